@@ -45,7 +45,10 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
   }
 }
 
-/** The commands that scripts run most often start without loading the declarations of all the others. */
+/**
+ * Loads the command definitions. The commands that scripts run most often load only their own
+ * group, so that they start faster.
+ */
 async function loadProgram(args: readonly string[], io: Io): Promise<Program> {
   switch (commandNameIn(args)) {
     case 'get':
@@ -143,7 +146,7 @@ function reword(text: string): string {
     .replace(/command-argument value '(.*)' is invalid for argument '(.*?)'\./, "invalid $2 '$1'.");
 }
 
-/** Returns the next step for an error message of commander. */
+/** Returns a hint to print after one of commander's error messages. */
 function hintFor(text: string, command: Command): string | undefined {
   if (/unknown option '-o(json|table)?'/.test(text) && !command.usage().includes('command'))
     return 'To choose the output format, use --output json or -w json.';

@@ -33,7 +33,7 @@ const commands = {
   'Help and completion:': helpCommands,
 };
 
-/** @param args see {@link programWith}. */
+/** Builds the CLI with all of its commands. @param args see {@link programWith}. */
 export function buildProgram(io: Io, args?: readonly string[]): Program {
   return programWith({ commands, localAccess }, io, args);
 }

@@ -41,11 +41,17 @@ export interface Program {
 
 interface Commands {
   readonly commands: CommandDefinitions;
-  /** Required if the commands include `reboot`. */
+  /**
+   * Reads the connection settings stored on this host. Required if the commands include `reboot`.
+   */
   readonly localAccess?: () => LocalAccess | undefined;
 }
 
-/** @param args the command line. Commands that it does not name get no options, which shortens startup. */
+/**
+ * Builds the CLI with these commands.
+ * @param args the command line. Commands that it does not name get no options, which shortens
+ * startup.
+ */
 export function programWith(
   { commands, localAccess }: Commands,
   io: Io,
@@ -128,11 +134,15 @@ For scripting, see "lockstep help environment" and "lockstep help exit-codes".`;
 
 interface GivenEndpoints {
   readonly given: string;
-  /** The option or variable; undefined for the default endpoint. */
+  /** The option or environment variable that set the endpoints; undefined for the default. */
   readonly from?: string;
 }
 
-/** Options take precedence over variables, and endpoints over a domain. @throws UsageError */
+/**
+ * Returns the endpoints and where they were set. Options take precedence over environment
+ * variables, and explicit endpoints over an SRV domain.
+ * @throws UsageError
+ */
 function givenEndpoints(
   { endpoints, discoverySrv, discoverySrvName }: Partial<GlobalOptions>,
   env: Io['env'],
@@ -148,7 +158,10 @@ function givenEndpoints(
   return variable ? { given: variable.value, from: variable.from } : { given: defaultEndpoint };
 }
 
-/** Returns false if the command line or the environment has any setting for a connection. */
+/**
+ * Returns whether to connect with the settings stored on this host. Most `reboot` commands do,
+ * unless the command line or environment has any connection setting.
+ */
 function usesLocalAccess(
   { args: [group, command = ''] }: Command,
   options: Partial<GlobalOptions>,

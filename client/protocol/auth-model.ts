@@ -24,7 +24,9 @@ export interface LoginParams {
 export interface LoginResult {
   readonly header: Header;
   readonly name: string;
-  /** Accepted by all members, also over HTTP as `Authorization: Bearer <token>`. */
+  /**
+   * The auth token. All members accept it, including over HTTP as `Authorization: Bearer <token>`.
+   */
   readonly token: string;
   readonly expiresInMs: number;
 }
@@ -76,7 +78,7 @@ export interface RoleGetResult {
 export interface WirePermission {
   readonly permission: PermissionKind;
   readonly key: WireBytes;
-  /** Absent for a single key; "\0" for all keys from `key` on. */
+  /** The exclusive end of the range. Absent for a single key; "\0" for all keys from `key` on. */
   readonly rangeEnd?: WireBytes | undefined;
 }
 

@@ -14,7 +14,10 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is all of ASCII, on purpose.
 const ascii = /^[\x00-\x7f]*$/;
 const loneSurrogate = /[\uD800-\uDBFF](?![\uDC00-\uDFFF])|(?<![\uD800-\uDBFF])[\uDC00-\uDFFF]/;
-/** A repeated group would overflow the stack on inputs of a few megabytes. */
+/**
+ * Checks only the characters. Matching groups of four would overflow the stack on inputs of a few
+ * megabytes.
+ */
 const base64Alphabet = /^[a-z\d+/]*={0,2}$/i;
 const charactersPerCall = 8192;
 

@@ -263,7 +263,9 @@ const { once: _deleteOnce, ...nestedDelete } = methods['kv.deleteRange'];
 const { once: _txnOnce, large: _large, ...nestedTxn } = methods['kv.txn'];
 const { minRevision: _, ...nestedRange } = methods['kv.range'];
 
-/** Nested objects, without the fields that are valid only for a whole call. */
+/**
+ * The field tables for nested objects, which omit the fields that are valid only at the top level.
+ */
 export const nestedTables = {
   once: new FieldTable('once', onceFields),
   turn: new FieldTable('turn', turnFields),

@@ -17,7 +17,7 @@ export interface HistoryResult {
   /** Newest first, and in key order within a revision. */
   readonly events: readonly WireEvent[];
   readonly more: boolean;
-  /** Keys that were deleted up to this revision may be missing. */
+  /** The history is complete after this revision. Keys deleted at or before it may be missing. */
   readonly completeRevision: number;
 }
 
@@ -26,7 +26,7 @@ export interface RecallParams extends KeySelector {
   readonly revision?: number | undefined;
   /** In seconds since 1970. */
   readonly time?: number | undefined;
-  /** From the result of the previous chunk. */
+  /** The pagination cursor from the previous chunk's result. */
   readonly after?: WireBytes | undefined;
 }
 

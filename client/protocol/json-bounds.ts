@@ -20,7 +20,7 @@ export function jsonRefusal(text: string): string | undefined {
         at = closingQuote(text, at);
         break;
       case 0x3a: // :
-        // Most inputs have fewer fields than this, so there is no need to compare their names.
+        // Count distinct names only after this many fields, so that most inputs skip the work.
         if (++fields <= namesMax) break;
         names.add(text.slice(name, at));
         if (names.size > namesMax) return `it has more than ${namesMax} distinct field names`;

@@ -91,7 +91,7 @@ class Scanner {
         this.#at++;
         return true;
       }
-      // Also true at the end of the text, where `code` is NaN.
+      // Reject control characters, and also the end of the text, where `code` is NaN.
       if (!(code >= 0x20)) return false;
       if (code !== 0x5c) this.#at++;
       else if (!this.#match(escaped)) return false;

@@ -3,20 +3,24 @@ import type { LeaseId } from './model.ts';
 /** A prefix's JSON Schema is stored under this key followed by the prefix. */
 export const schemaKeyStart = '.lockstep-schema/';
 
-/** The name of a folder's shape key, which records which values of an imported file are strings. */
+/**
+ * The name of a folder's type metadata key, which records which values of an imported file are
+ * strings.
+ */
 export const shapeName = '.lockstep-document';
 
 /**
- * The last part of the key of a queue entry, for locks and elections: `<lease in hex>` as written by etcd's concurrency
- * package, `<lease>.<id>` by version 0.1.0, or `<lease>.<kind>-<id>`.
+ * Returns whether `last`, a key's final segment, names a lock or election queue entry for this
+ * lease: `<lease in hex>` as written by etcd's concurrency package, `<lease>.<id>` by version
+ * 0.1.0, or `<lease>.<kind>-<id>`.
  */
 export function isQueueKeyOf(lease: LeaseId, last: string): boolean {
   return last.split('.', 1)[0] === leaseInHex(lease);
 }
 
 /**
- * Returns undefined for entries without a kind. Their ids start with hex digits, and no kind is all
- * hex digits.
+ * Extracts the kind from `<lease>.<kind>-<id>`, or returns undefined if there is none. An ID can't
+ * be mistaken for a kind: IDs start with hex digits, and no kind is all hex digits.
  */
 export function kindInQueueKey(last: string): string | undefined {
   return /^[^.]*\.([a-z]*[g-z][a-z]*)-/.exec(last)?.[1];

@@ -22,9 +22,15 @@ export const limits = {
   /** In seconds, as in etcd: about 285 years. */
   leaseTtlMax: 9_000_000_000,
   watchRangesMax: 64,
-  /** Number of clients whose replies are stored; the least recently active client is evicted first. */
+  /**
+   * Number of clients whose replies are stored for exactly-once retries. The least recently active
+   * client is evicted first.
+   */
   onceClientsMax: 10_000,
-  /** Only the revision of a larger reply is stored. */
+  /**
+   * Size of a reply stored for exactly-once retries. For a larger reply, only the revision is
+   * stored.
+   */
   onceReplyBytesMax: 16 * 1024,
   /** Length of a user or role name, in characters. */
   authNameLengthMax: 1024,

@@ -187,7 +187,10 @@ export type OperatorChangeName = Extract<
   `${'cluster' | 'maintenance' | 'auth'}.${string}`
 >;
 
-/** The value is true if the method accepts {@link Once}. */
+/**
+ * Maps each non-idempotent client method to whether it accepts {@link Once}, the exactly-once
+ * parameter.
+ */
 const changes: {
   readonly [Name in Exclude<ChangingMethodName, OperatorChangeName>]: TakesOnce<Name>;
 } = {
@@ -206,7 +209,9 @@ export function changesStore(name: Exclude<MethodName, OperatorChangeName>): boo
   return takesOnce[name] !== undefined;
 }
 
-/** Returns true if the method accepts {@link Once}. */
+/**
+ * Returns true if the method accepts a request number ({@link Once}) for exactly-once execution.
+ */
 export function isNumbered(name: MethodName): boolean {
   return takesOnce[name] === true;
 }

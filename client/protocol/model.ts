@@ -20,7 +20,7 @@ export interface Header {
   readonly term: number;
 }
 
-/** Revisions are numbers from a single counter of the whole cluster. */
+/** A key-value pair as sent on the wire. Revisions come from a single cluster-wide counter. */
 export interface WireKeyValue {
   readonly key: WireBytes;
   readonly value: WireBytes;
@@ -166,7 +166,7 @@ export interface Compare extends KeySelector {
   readonly operand: WireBytes | number;
 }
 
-/** Exactly one field is required. */
+/** One operation in a transaction. Exactly one field must be set. */
 export interface TxnOperation {
   readonly range?: RangeParams | undefined;
   readonly put?: PutParams | undefined;
@@ -182,12 +182,18 @@ export interface TxnParams {
   readonly compare?: readonly Compare[] | undefined;
   readonly success?: readonly TxnOperation[] | undefined;
   readonly failure?: readonly TxnOperation[] | undefined;
-  /** Like `once`, only valid in the outermost transaction. [W-65] */
+  /**
+   * Raises the limits on size and number of writes [W-65]. Like `once`, it is valid only in the
+   * outermost transaction.
+   */
   readonly large?: boolean | undefined;
   readonly once?: Once | undefined;
 }
 
-/** Has the same field as the operation. `revision` is the store's revision after the operation. */
+/**
+ * One operation's result, under the same field name as the operation. `revision` is the store's
+ * revision after the operation.
+ */
 export interface TxnOperationResult {
   readonly range?: (Omit<RangeResult, 'header'> & { readonly revision: number }) | undefined;
   readonly put?: (Omit<PutResult, 'header'> & { readonly revision: number }) | undefined;

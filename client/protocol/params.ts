@@ -17,12 +17,12 @@ export function isMethodName(name: string): name is MethodName {
   return methodTables.has(name);
 }
 
-/** In the order of docs/reference/protocol.md. */
+/** Returns a method's parameter names, in the order of docs/reference/protocol.md. */
 export function paramNames(method: MethodName): readonly string[] {
   return methodTables.get(method)?.names ?? [];
 }
 
-/** For APIs that receive params as text. */
+/** Returns a parameter's type, for APIs that receive params as text and must convert them. */
 export function paramKind(method: MethodName, name: string): Kind | undefined {
   return methodTables.get(method)?.fields.get(name)?.kind;
 }
@@ -42,7 +42,8 @@ export function parseParams<Name extends MethodName>(method: Name, raw: unknown)
     );
   }
   if (table !== undefined) checkFields(params, table, 'params', 0);
-  // The fields match their table, and the compiler has checked the table against the type.
+  // The cast is safe: the fields match their table, and the compiler has checked the table against
+  // the type.
   return params as ParamsOf<Name>;
 }
 
@@ -114,7 +115,7 @@ function checkField(
   throw invalid(wrong);
 }
 
-/** Returns false if the value has another type. */
+/** Validates a nested object or list. Returns false if the value is not of the expected type. */
 function checkNested(value: unknown, kind: Kind, path: string, depth: number): boolean {
   switch (kind) {
     case 'once':
@@ -180,7 +181,7 @@ function isBase64(value: unknown): boolean {
   return isRecord(value) && typeof value.base64 === 'string' && Object.keys(value).length === 1;
 }
 
-/** Clamps numbers to 2^53 - 1. */
+/** Returns whether the param is a non-negative integer, and clamps it to 2^53 - 1 in place. */
 function isCount(params: Record<string, unknown>, name: string): boolean {
   const value = params[name];
   if (typeof value !== 'number' || !(value >= 0)) return false;

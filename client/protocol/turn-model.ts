@@ -1,4 +1,7 @@
-/** How an entry in the queue of a lock or election learns that it has its turn. Protocol [W-43] to [W-47]. */
+/**
+ * The messages that tell a waiter in a lock or election queue when its *turn* has come, meaning
+ * that no older entry blocks it. Protocol [W-43] to [W-47].
+ */
 
 import type { WireBytes } from './bytes.ts';
 import { isQueueKeyOf, kindInQueueKey } from './key-names.ts';
@@ -6,11 +9,17 @@ import { type Header, type LeaseId, noLease } from './model.ts';
 
 /** Selects the older entries for which an entry waits. */
 export interface TurnRule {
-  /** The prefixes of their keys. */
+  /** The key prefixes of the queues to wait on. */
   readonly queues: readonly string[];
-  /** Entries of another kind are ignored. */
+  /**
+   * The kind of entry to wait for, as in `<lease>.<kind>-<id>`. Entries of another kind are
+   * ignored.
+   */
   readonly kind: string;
-  /** If this field is true in the JSON value of an entry, neither that entry nor any older one blocks. */
+  /**
+   * The name of a JSON field. If it is true in an entry's value, neither that entry nor any older
+   * one blocks.
+   */
   readonly clearedBy?: string | undefined;
 }
 
@@ -26,13 +35,19 @@ export interface WatchTurnParams {
 }
 
 export interface TurnState {
-  /** `later`: the notification `watch.turn` follows. `never`: the entry does not exist. */
+  /**
+   * `now`: nothing blocks the entry. `later`: a `watch.turn` notification will follow. `never`: the
+   * entry does not exist.
+   */
   readonly turn: 'now' | 'later' | 'never';
   /** With `later`, the key of the entry directly ahead. */
   readonly ahead?: WireBytes | undefined;
 }
 
-/** Absent if the put had no `turn`, or if the client has to ask with `watch.turn`. */
+/**
+ * The queue state in a put's result. Absent if the put had no `turn`, or if the client has to ask
+ * with `watch.turn`.
+ */
 export type PutTurn = { readonly [Name in keyof TurnState]?: TurnState[Name] | undefined };
 
 export interface WatchTurnResult extends TurnState {
@@ -42,7 +57,10 @@ export interface WatchTurnResult extends TurnState {
 /** Notification `watch.turn`: sent once for each result with `later`. */
 export interface TurnNotice {
   readonly key: WireBytes;
-  /** The revision at which the entry had its turn. If it is absent, the client has to ask again. */
+  /**
+   * The revision at which the entry became unblocked. If absent, the client must call `watch.turn`
+   * again.
+   */
   readonly revision?: number | undefined;
 }
 
@@ -75,7 +93,10 @@ interface OlderKey {
   readonly lease: LeaseId;
 }
 
-/** The key must use the same encoding as the rule's prefixes. */
+/**
+ * Returns how an older key affects a waiting entry. The key must use the same encoding as the
+ * rule's prefixes.
+ */
 export function relationTo(rule: TurnRule, { key, value, lease }: OlderKey): Relation {
   const start = key.lastIndexOf('/') + 1;
   if (lease === noLease || !rule.queues.includes(key.slice(0, start))) return 'unrelated';
@@ -99,8 +120,8 @@ export function shareOf(rule: TurnRule, kv: OlderKey): QueueCount {
 }
 
 function fieldIn(json: string, field: string): unknown {
-  // A member evaluates most keys without their values, and throwing an exception takes
-  // microseconds.
+  // Skip parsing empty values. A member evaluates most keys without their values, and each
+  // exception would cost microseconds.
   if (json === '') return undefined;
   try {
     return JSON.parse(json)[field];

@@ -110,13 +110,13 @@ export interface HeartbeatParams {
   readonly clusterId: ClusterId;
   readonly memberId: MemberId;
   readonly revision: number;
-  /** Also false while the member is `unhealthy`. */
+  /** Whether the member has a leader. Always false while the member is `unhealthy`. */
   readonly hasLeader: boolean;
   /** Why the member cannot do its job, as in its status. Clients should look for another member [W-17]. */
   readonly unhealthy?: string | undefined;
   /**
-   * A different id for the same cluster means that all members lost their data and revisions
-   * started over.
+   * Identifies the store's lineage. A different ID for the same cluster means that all members lost
+   * their data and revisions started over.
    */
   readonly historyId?: string | undefined;
   /** The clusters whose backup was restored into this one, the latest first. */

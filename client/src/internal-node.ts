@@ -1,4 +1,4 @@
-/** Inner names that need Node. The entry `internal/node` may change with any version. */
+/** Internals that require Node. The `internal/node` entry point may change in any version. */
 
 export { actAfterDeath } from './guardian/after-death-node.ts';
 export { Guardian } from './guardian/guardian-node.ts';

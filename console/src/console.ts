@@ -35,13 +35,16 @@ const fleetRoot = 'reboot/' as ByteString;
 
 export const fleetBoard = new OnDemand(() => import('./reboots/fleet-board.ts'));
 
-/** @param auth undefined before a login. */
+/** Creates the console's client. @param auth undefined until the user logs in. */
 export function connect(endpoints: readonly string[], auth?: Credentials): Client {
   return new Client({ endpoints, connectTimeoutMs, learnEndpoints: !isBelowPath, auth });
 }
 
 export interface ConsoleOptions {
-  /** The address of the page comes first. The client learns the other members, and uses them when this one is gone. */
+  /**
+   * The endpoints to connect to, starting with the member that served the page. The client
+   * discovers the other members and fails over to them.
+   */
   readonly endpoints: readonly string[];
   /** Called when the page must be redrawn. */
   readonly changed: () => void;
@@ -132,7 +135,10 @@ export class Console {
     return `${location.protocol}//${endpoint.replace(/^\w+:\/\/|\/.*$/g, '')}/`;
   }
 
-  /** Undefined until its code has loaded, which it does only if the cluster has a fleet or the user opens the view. */
+  /**
+   * The fleet view's state. Undefined until its code has loaded, which happens only if the cluster
+   * has a fleet or the user opens the view.
+   */
   get fleet(): FleetBoard | undefined {
     return this.#fleet;
   }
@@ -152,12 +158,12 @@ export class Console {
     ].includes(undefined);
   }
 
-  /** Undefined while connected and before the first connection. */
+  /** When the connection was lost. Undefined while connected, and before the first connection. */
   get lostAt(): Date | undefined {
     return this.#lostAt;
   }
 
-  /** The time on the members' clock, which timestamps versions. */
+  /** The current time in Unix milliseconds, by the members' clock, which also timestamps writes. */
   get now(): number {
     return this.cluster.clock.now ?? Date.now();
   }
@@ -170,7 +176,7 @@ export class Console {
     return this.#address.view;
   }
 
-  /** Stays open behind other views. */
+  /** The key that is open in the side panel. It stays open while another view is shown. */
   get open(): OpenKey | undefined {
     return this.#open;
   }
@@ -209,7 +215,10 @@ export class Console {
     this.keys.showSecrets(areShown);
   }
 
-  /** Returns a message of another program as one line, without secrets unless they are shown. */
+  /**
+   * Formats another program's message as one line, masking secrets unless the user has revealed
+   * them.
+   */
   shownText(text: string): string {
     return textPreview(this.keys.showsSecrets ? text : maskedText(text).text, 600);
   }
@@ -246,7 +255,7 @@ export class Console {
     this.#closing.signal.addEventListener('abort', () => clearInterval(ticks));
   }
 
-  /** Discards unsaved input. */
+  /** Stops all polling and watches, and closes the client. Unsaved input is discarded. */
   close(): void {
     this.#closing.abort();
     this.#wake();
@@ -270,14 +279,14 @@ export class Console {
     if (user !== undefined) this.#userChanged(user);
   }
 
-  /** If there is unsaved input, only shows a reminder. */
+  /** Logs out, or shows a reminder instead if there is unsaved input. */
   logOut(): void {
     if (this.isDirty) this.#remind();
     else this.#userChanged(undefined);
   }
 
   /**
-   * Shows an address, unless it would discard unsaved input.
+   * Navigates to a page address, unless that would discard unsaved input.
    * @param how `replace` keeps the step out of the browser's history.
    */
   go(address: Address, how: 'push' | 'replace' = 'push'): void {
@@ -309,7 +318,8 @@ export class Console {
   }
 
   showDialog(dialog: Dialog | undefined): void {
-    // The browser then returns the focus to the button that has opened the dialog.
+    // Close the element explicitly, so that the browser returns the focus to the button that opened
+    // it.
     if (this.#dialog !== undefined) document.querySelector('dialog')?.close();
     this.#dialog?.close?.();
     this.#dialog = dialog;
@@ -341,7 +351,10 @@ export class Console {
     this.changed();
   }
 
-  /** Follows the fleet, the jobs and the locks once the keys show that there are any, for the count in the header. */
+  /**
+   * Starts watching the fleet, jobs and locks once their keys appear, so that the header can count
+   * their problems. Also refreshes the overview's action log.
+   */
   #followPrograms(): void {
     const { index, isPartial } = this.keys.feed;
     if (index.hasPrefix(fleetRoot) || (isPartial && this.view === 'overview')) this.#followFleet();

@@ -76,7 +76,8 @@ addEventListener('beforeunload', (event) => {
 addEventListener('pagehide', () => {
   if (console_.user !== undefined && !console_.currentUser.mustLogIn) handOver(console_.user);
 });
-// A page restored from the back/forward cache still has its credentials.
+// Delete the saved credentials, because a page restored from the back/forward cache still has them
+// in memory.
 addEventListener('pageshow', takeOver);
 document.addEventListener('keydown', (event) => handleKeys(event, console_));
 document.addEventListener('click', ({ target }) => {

@@ -5,7 +5,7 @@
  */
 
 async function reason(): Promise<string> {
-  // A POST also sends the Origin header.
+  // Test with a POST, which sends the Origin header just as a module request does.
   const { status } = await fetch('console.js', { method: 'POST' });
   return status === 403
     ? `This member does not allow requests from the origin ${location.origin}. Start the members with --allow-origin ${location.origin}`

@@ -2,7 +2,7 @@
 export { checkJob, type SchemaJob } from './service/schemas/schema-job.ts';
 export { answerSchemaJobs, SchemaThread } from './service/schemas/schema-thread.ts';
 
-/** Loads the core only when it is needed. */
+/** Loads `backup/lineage.ts` on demand, since it pulls in the server core. */
 export function loadLineage(): Promise<typeof import('./backup/lineage.ts')> {
   return import('./backup/lineage.ts');
 }

@@ -246,7 +246,10 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
 class MemberLifecycle implements MemberEvents {
   /** Resolves with the reason when the member has failed and everything is closed. */
   readonly failure: Promise<Error>;
-  /** Called after a failure, before the network and the data directory are closed. Returns whether a successor can start. */
+  /**
+   * Called after a failure, before the network and the data directory are closed. Returns whether a
+   * replacement member can start in this one's place.
+   */
   beforeClosing: (error: Error) => Promise<boolean> = async () => false;
   onMembersChanged = (): void => {};
   readonly #log: Log;

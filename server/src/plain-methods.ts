@@ -1,6 +1,6 @@
 /**
- * Plain methods only copy fields between an API and the store. A method's JSON handler, etcd API
- * handler and gateway call are all derived from its row in this table. Its permissions are in
+ * Passthrough methods only copy fields between an API and the store. A method's JSON handler, etcd
+ * API handler and gateway call are all derived from its row in this table. Its permissions are in
  * `access-rules.ts`.
  */
 import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
@@ -82,7 +82,7 @@ const rows = {
 type Rows = typeof rows;
 export type PlainMethod = keyof Rows;
 
-/** The plain methods whose row has this `etcd`. */
+/** The names of the methods whose row has an `etcd` field of type `Etcd`. */
 type WithEtcd<Etcd> = {
   [Name in PlainMethod]: Rows[Name] extends { readonly etcd: Etcd } ? Name : never;
 }[PlainMethod];
@@ -93,14 +93,17 @@ export type PlainEtcdName = Rows[PlainInEtcd]['etcd']['method'];
 /** The methods that need a handwritten mapping to etcd calls. */
 export type CustomInEtcd = Exclude<StoreMethod, PlainMethod> | WithEtcd<'by hand'>;
 
-/** A row without the types of its fields, which {@link Row} has checked. */
+/** A row of the table with its field types erased, since {@link Row} has checked them. */
 export interface PlainRow {
   readonly name: PlainMethod;
   /** The values of the params that a client has left out. */
   readonly defaults?: object;
-  /** The fields after the header, in their order. A reply may have further fields, which no client must see. */
+  /**
+   * The reply fields to return after the header, in order. Any others must stay hidden from
+   * clients.
+   */
   readonly result?: object;
-  /** Absent if etcd has no such method. */
+  /** How the method maps to etcd's API; absent if etcd has no such method. */
   readonly etcd?: EtcdCall | 'by hand';
 }
 
@@ -123,7 +126,7 @@ type Row<Name extends StoreMethod> = Part<
     readonly etcd?: EtcdCallOf<Name, keyof EtcdMethods> | 'by hand';
   };
 
-/** A part of a row is present if and only if it has fields. */
+/** Requires the property `Key` if `Fields` has any fields, and forbids it otherwise. */
 type Part<Key extends string, Fields> = [keyof Fields] extends [never]
   ? { readonly [_ in Key]?: never }
   : { readonly [_ in Key]: Fields };
@@ -141,7 +144,10 @@ type DefaultedFields<Name extends StoreMethod> = {
       : never;
 }[keyof RequestOf<Name> & keyof Params<Name>];
 
-/** True if the params are the request of the store and nothing else, and the reply contains the result. */
+/**
+ * Whether a method can be passed through: its params match the store's request, and the reply
+ * contains its result.
+ */
 type IsPlain<Name extends StoreMethod> = [
   keyof Params<Name>,
   { [Field in keyof Params<Name> & string]: Params<Name>[Field] } & Pick<

@@ -25,7 +25,7 @@ export interface Disk {
    * @throws Error with the operating system's error code.
    */
   open(name: string, mode: 'read' | 'write' | 'create'): DiskFile;
-  /** Atomic; replaces an existing file. Durable after {@link syncDirectory}. */
+  /** Renames a file atomically, replacing any existing one. Durable after {@link syncDirectory}. */
   rename(from: string, to: string): void;
   /** Durable after {@link syncDirectory}. */
   remove(name: string): void;
@@ -130,8 +130,8 @@ export interface TokenClaims {
   /** Milliseconds since 1970. */
   readonly expiresAtMs: number;
   /**
-   * Ties the token to one password, because a rolled-back or copied store reuses revisions. Absent
-   * from JWTs and version 1.0 tokens.
+   * Part of the password hash's salt. It ties the token to one password, because a rolled-back or
+   * copied store reuses revisions. Absent from JWTs and version 1.0 tokens.
    */
   readonly salt?: string | undefined;
 }
@@ -149,7 +149,10 @@ export interface Tokens {
 
 export interface Credentials {
   readonly tokens: Tokens;
-  /** Tokens for URLs. Every member signs them with the secret that it is given. */
+  /**
+   * Issues and reads tickets, which are tokens for use in URLs. They are always signed with the
+   * `secret` argument.
+   */
   readonly tickets: Tokens;
   hash(password: string): Promise<string>;
   matches(password: string, hash: string): Promise<boolean>;

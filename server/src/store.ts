@@ -79,9 +79,9 @@ export { isReadOnly, requiresExistingKey } from './core/model.ts';
 export interface ScanRequest extends KeyRange {
   /** Return only keys after this key; empty for all keys. */
   readonly after: ByteString;
-  /** 0 for the current revision. */
+  /** The revision to read at; 0 for the current one. */
   readonly revision: number;
-  /** 0 for no limit. */
+  /** The maximum number of keys; 0 for no limit. */
   readonly limit: number;
   /** The maximum size of keys and values. The key that reaches the limit is still included. */
   readonly bytesMax: number;
@@ -108,7 +108,7 @@ export interface LeaseTimeToLiveReply {
   /** Remaining seconds; -1 if the lease does not exist. */
   readonly ttl: number;
   readonly grantedTtl: number;
-  /** In key order. */
+  /** The keys attached to the lease, sorted. */
   readonly keys: readonly ByteString[];
 }
 
@@ -138,7 +138,7 @@ export interface SnapshotStream {
    * `server_stopped`.
    */
   next(): Promise<Uint8Array | undefined>;
-  /** Idempotent. */
+  /** Releases the snapshot. Idempotent. */
   close(): void;
 }
 
@@ -166,7 +166,7 @@ export interface CompactRequest {
   readonly revision: number;
   /** Wait until the history is deleted. */
   readonly physical: boolean;
-  /** The revision may be in the future: the store then continues from there. */
+  /** Allow a future `revision`, and advance the store to it. */
   readonly advance?: boolean | undefined;
 }
 
@@ -198,13 +198,13 @@ export interface Alarms {
   readonly alarms: readonly Alarm[];
 }
 
-/** `undefined` selects all. */
+/** Selects the alarms to clear. An undefined field matches any value. */
 export interface AlarmSelection {
   readonly memberId: MemberId | undefined;
   readonly alarm: AlarmKind | undefined;
 }
 
-/** The hash is used for a password that was set in another system. */
+/** A plaintext password, or a bcrypt hash imported from another system. */
 export type NewPassword = { readonly password: string } | { readonly passwordHash: string };
 
 export interface UserRequest {
@@ -225,7 +225,11 @@ export interface StoreMethods {
   'kv.range': { request: RangeRequest; reply: RangeReply };
   'kv.scan': { request: ScanRequest; reply: ScanReply };
   'kv.history': { request: ChangesRequest; reply: ChangesReply };
-  /** @throws TableError `future_revision`; `cluster_too_old` for a time. */
+  /**
+   * Reads keys as of a past revision or time.
+   * @throws TableError `future_revision`; `cluster_too_old` if the cluster can't look up a time
+   * yet.
+   */
   'kv.recall': { request: RecallRequest; reply: RecallReply };
   /** @throws TableError `lease_not_found`, `key_not_found`, `no_space`. */
   'kv.put': { request: PutRequest; reply: PutReply };
@@ -283,7 +287,9 @@ export interface StoreMethods {
   'maintenance.defragment': { request: object; reply: object };
   /** Removes the earlier values of keys. `index` is that of its log entry. @throws TableError `cluster_too_old`. */
   'maintenance.erase': { request: KeyRange; reply: { readonly index: number } };
-  /** Changes nothing in the store: the service notes the time. */
+  /**
+   * Confirms that a backup was saved. The store is unchanged; the service only records the time.
+   */
   'maintenance.confirmSnapshot': { request: object; reply: object };
   'auth.status': {
     request: object;
@@ -292,7 +298,7 @@ export interface StoreMethods {
   /** The service sets the secret that signs tokens, unless the store is a gateway. */
   'auth.enable': { request: { readonly secret?: string }; reply: object };
   'auth.disable': { request: object; reply: object };
-  /** A store that keeps the users itself receives only hashes of passwords. */
+  /** Adds a user. On a member, the service hashes the password before the store sees it. */
   'auth.userAdd': { request: NewUserRequest; reply: object };
   'auth.userDelete': { request: UserRequest; reply: object };
   'auth.userChangePassword': {
@@ -326,7 +332,7 @@ export type StoreMethod = keyof StoreMethods;
 export type RequestOf<Name extends StoreMethod> = StoreMethods[Name]['request'];
 export type ReplyOf<Name extends StoreMethod> = StoreMethods[Name]['reply'];
 
-/** Each method ignores the options that it does not need. */
+/** Options for {@link Store.run}. Each method ignores those that it doesn't need. */
 export interface RunOptions {
   /** See {@link ReadOptions}. */
   readonly serializable?: boolean | undefined;
@@ -345,7 +351,7 @@ export interface RunOptions {
   readonly checkedRevision?: number | undefined;
 }
 
-/** A function for each of these methods. */
+/** A handler for each of the store methods in `Names`. */
 export type StoreHandlers<Names extends StoreMethod = StoreMethod> = {
   readonly [Name in Names]: (
     request: RequestOf<Name>,
@@ -377,17 +383,22 @@ export interface WatchStream {
 
 export interface StoreStatus {
   readonly clusterId: ClusterId;
-  /** Undefined if the store does not identify its history. */
+  /** The store's lineage, by which clients detect a restore; undefined if it isn't known. */
   readonly history?: History | undefined;
   /** See {@link HeartbeatParams.epochsUntil}. */
   readonly epochsUntil?: number | undefined;
-  /** See `StatusResult`. */
+  /**
+   * Peer addresses where a different store has its own leader (split brain). See `StatusResult`.
+   */
   readonly otherStores?: readonly string[] | undefined;
   /** True while files of this member may hold erased values. */
   readonly isErasing?: boolean | undefined;
   /** True until a new member has its cluster's data. Its empty state says nothing about keys or users. */
   readonly isAwaitingData?: boolean | undefined;
-  /** True while a gateway cannot tell whether the ids are those that its clients know. */
+  /**
+   * True while a gateway can't tell whether its cluster was restored, so `clusterId` may be
+   * outdated.
+   */
   readonly mayBeReplaced?: boolean | undefined;
   readonly memberId: MemberId;
   readonly name: string;
@@ -395,7 +406,7 @@ export interface StoreStatus {
   readonly isLearner: boolean;
   /** True if requests are refused, because the data contradicts that of other members. */
   readonly isCorrupt: boolean;
-  /** Undefined while the member can do its job. */
+  /** Why the member can't serve; undefined while it is healthy. */
   readonly unhealthy: UnhealthyReason | undefined;
   /** True if the member is unhealthy in a way that could make its watches fall behind unnoticed. */
   readonly mayMissChanges?: boolean | undefined;
@@ -421,7 +432,10 @@ export interface StoreStatus {
   readonly clusterVersions: { readonly lowest: number; readonly highest: number };
 }
 
-/** All promises reject only with a TableError. */
+/**
+ * A member's replicated key-value store, as the service sees it. Promises reject only with a
+ * TableError.
+ */
 export interface Store {
   /** Runs a method. The reply has the revision and the term of the data in it. */
   run<Name extends StoreMethod>(
@@ -452,12 +466,14 @@ export interface Store {
   stamp(): Stamp;
   status(): StoreStatus;
   /**
-   * Returns the same epochs as the status, but cheaply. The list stays the same object until it
-   * changes.
+   * Returns the epochs, which map revisions to Raft terms, more cheaply than {@link status}. The
+   * array keeps its identity until it changes.
    */
   epochs(): readonly Epoch[] | undefined;
   /** Returns metrics since the process started. */
   readings(): StoreReadings;
-  /** Sends the totals to the other members regularly. */
+  /**
+   * Periodically sends this member's request totals to its peers, for cluster-wide request rates.
+   */
   shareRequests(totals: () => RequestTotals): void;
 }

@@ -6,7 +6,10 @@ export function blocksProgress(reason: string | undefined): boolean {
   return reason !== undefined && reason !== 'corrupt' && reason !== 'disk_full';
 }
 
-/** Uses the code `no_leader`, which makes every client retry or fail over. */
+/**
+ * Returns the error for a request to an unhealthy member. Its code is `no_leader`, which makes
+ * every client retry or fail over.
+ */
 export function unavailableError(reason: UnhealthyReason): TableError {
   const detail = reason === 'no_leader' ? '' : `; ${describeUnhealthy(reason)}`;
   return new TableError('no_leader', `etcdserver: no leader${detail}`);

@@ -1,2 +1,2 @@
-/** A test checks that this is the version in package.json. */
+/** The Lockstep version. A test checks that it matches package.json. */
 export const version = '1.4.0';

@@ -11,7 +11,7 @@ interface Host {
   api: SimApi | undefined;
   cut: CutKind | undefined;
   readonly connections: Set<ClientConnection>;
-  /** Connection attempts to a silent host. */
+  /** Pending connection attempts, which are retried when the host stops dropping packets. */
   readonly attempts: Set<() => void>;
 }
 

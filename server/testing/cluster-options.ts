@@ -59,7 +59,7 @@ export interface CheckedOptions extends TestClusterOptions {
 
 const names = 'abcde';
 const delayMsMax = 60_000;
-/** Small, because the files are kept in memory. */
+/** Small WAL and snapshot sizes, because simulated disks keep their files in memory. */
 const smallFiles = { walSegmentBytes: 256 * 1024, snapshotBytesMin: 1024 * 1024 };
 
 /** Validates the options and adds the defaults. @throws ConfigError with all problems. */

@@ -1,6 +1,7 @@
 import type { SimTime } from './sim-time.ts';
 
-// Read when the module is loaded, so that fake timers of a test do not stop the cluster.
+// Capture the real `setImmediate` at load time, so that a test's fake timers don't stop the
+// cluster.
 const { setImmediate } = globalThis;
 
 /** Limit of events inside members that run before control returns to the event loop. */
@@ -15,7 +16,10 @@ const eventsPerInstantMax = 100_000;
  */
 export class EventPump {
   readonly #time: SimTime;
-  /** Returns true while promises depend on events inside the members. */
+  /**
+   * Returns true while a member's internal events may settle promises, so that microtasks must be
+   * flushed after each one.
+   */
   readonly #isBusy: () => boolean;
   #armed = false;
   /** Settles when the current call that advances time is done; concurrent calls run one after the other. */

@@ -184,7 +184,10 @@ class SimSocket implements MemberEnd {
     this.heartbeat(heartbeat);
   }
 
-  /** A client is not silent while the member does not read. */
+  /**
+   * Counts the consecutive checks without data from the client. The count resets while the member
+   * has paused reading.
+   */
   #countSilence(): number {
     this.#silentSweeps = this.#hasHeard || !this.#isReading ? 0 : this.#silentSweeps + 1;
     this.#hasHeard = false;

@@ -20,7 +20,10 @@ const noBytes = new Uint8Array(0);
 interface Inode {
   current: Uint8Array;
   durable: Uint8Array;
-  /** Sectors of `current` that may differ from `durable`, with the number of their last write. */
+  /**
+   * Maps each sector of `current` that may differ from `durable` to the sequence number of its last
+   * write.
+   */
   dirty: Map<number, number>;
   /** Writes in progress. They are not in `current` yet, but any part of them may survive a crash. */
   inFlight: Set<PendingWrite>;

@@ -114,7 +114,10 @@ export class SimMember {
     return this.#isOn;
   }
 
-  /** True while promises depend on events inside the member. */
+  /**
+   * True while a request or a shutdown is pending, so that the member's internal events may settle
+   * promises.
+   */
   get isBusy(): boolean {
     return this.#isLeaving || this.#process?.api.isBusy === true;
   }
@@ -243,7 +246,8 @@ export class SimMember {
     const { time, clients } = this.#world;
     handOver(stopping.member).then(() => {
       clients.close(this.address);
-      // Clients might never read their responses.
+      // Disconnect the remaining clients after a timeout, since they might never read their
+      // responses.
       time.after(stopMs, () => {
         if (epoch === this.#epoch) clients.unplug(this.address);
       });

@@ -1,4 +1,7 @@
-/** For this project's own simulations that span months. The package does not export it. */
+/**
+ * Skips wall-clock time in this project's own simulations that span months. The package does not
+ * export it.
+ */
 
 const skipped = new WeakMap<object, number>();
 

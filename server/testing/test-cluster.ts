@@ -29,7 +29,7 @@ export interface DroppedReplies {
   stop(): void;
 }
 
-/** Much longer than any election. */
+/** The virtual time allowed for the cluster to start, far longer than any election takes. */
 const startMsMax = 60_000;
 const untilMsMax = 60_000;
 

@@ -62,7 +62,7 @@ lockstep user delete root`,
   ],
 });
 
-/** Like etcdctl, first grants the root role to the root user if necessary. */
+/** Enables authentication. Like etcdctl, grants the root role to the root user if necessary. */
 async function enable(client: Client): Promise<void> {
   const { Auth, LockstepError } = await import('@lockstep/client');
   const auth = new Auth(client);
@@ -86,7 +86,10 @@ export async function withAuth<Result>(
   return withClient(context, (client) => use(new Auth(client)));
 }
 
-/** Grants or revokes, and prints `text`. Warns if the change has no effect yet. */
+/**
+ * Runs a grant or revocation and prints `text`. Warns if authentication is disabled, because the
+ * change then has no effect yet.
+ */
 export async function changePermissions(
   context: Context,
   change: (auth: Auth) => Promise<unknown>,
@@ -102,7 +105,9 @@ export async function changePermissions(
   });
 }
 
-/** Returns undefined if the store cannot tell, like an etcd 3.4 behind a gateway. */
+/**
+ * Returns undefined if the store can't report its auth status, as with etcd 3.4 behind a gateway.
+ */
 export async function isAuthEnabled(auth: Auth): Promise<boolean | undefined> {
   const { LockstepError } = await import('@lockstep/client');
   try {

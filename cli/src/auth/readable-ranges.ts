@@ -8,7 +8,10 @@ import {
 } from '@lockstep/client/protocol';
 import type { Context } from '../framework/index.ts';
 
-/** A gateway stores its receipts from this byte on, and doesn't let clients read them. */
+/**
+ * Keys that start with this byte hold a gateway's receipts for exactly-once writes, which clients
+ * may not read.
+ */
 const receiptsByte = 0xff;
 
 /** Returns the ranges that the user's roles allow reading, which may overlap. Empty if the username is unknown. */

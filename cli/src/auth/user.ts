@@ -31,7 +31,8 @@ echo secret | lockstep user add ada
 lockstep user add bob --new-user-password secret`,
       table: 'as text',
       async run(context, { name: given, newUserPassword, password: hasPassword }) {
-        // Names in certificates have colons, such as system:node.
+        // Split NAME:PASSWORD only if a password is still needed, because certificate usernames
+        // such as system:node contain colons.
         const colon = hasPassword && newUserPassword === undefined ? given.indexOf(':') : -1;
         const name = colon < 0 ? given : given.slice(0, colon);
         const inName = colon < 0 ? undefined : given.slice(colon + 1);

@@ -24,7 +24,7 @@ import {
   utf8,
 } from './der.ts';
 
-/** Both are in PEM. */
+/** A certificate and its private key, both PEM-encoded. */
 export interface IssuedCertificate {
   readonly cert: string;
   readonly key: string;
@@ -83,7 +83,10 @@ export function createAuthority(
   return { name, privateKey, keyId, cert: pem('CERTIFICATE', cert), key: pemOfKey(privateKey) };
 }
 
-/** Returns undefined unless `createAuthority` could have made this pair. */
+/**
+ * Parses a CA certificate and its key. Returns undefined unless `createAuthority` could have made
+ * them.
+ */
 export function readAuthority({ cert, key }: IssuedCertificate): Authority | undefined {
   try {
     const [certificate, privateKey] = [new X509Certificate(cert), createPrivateKey(key)];
@@ -96,7 +99,10 @@ export function readAuthority({ cert, key }: IssuedCertificate): Authority | und
   }
 }
 
-/** @throws RangeError if a host is neither a host name nor an IP address. */
+/**
+ * Generates a key pair and a certificate signed by the CA.
+ * @throws RangeError if a host is neither a host name nor an IP address.
+ */
 export function issue(authority: Authority, options: CertificateOptions): IssuedCertificate {
   const { publicKey, privateKey } = keyPair();
   return { cert: certify(authority, publicKey, options), key: pemOfKey(privateKey) };
@@ -132,8 +138,9 @@ function backdatedNow(): Date {
 }
 
 /**
- * The keys are imported from PEM, because Node deadlocks if the garbage collector runs while a key
- * object that came directly from `generateKeyPairSync` is being exported as a JWK.
+ * Generates a P-256 key pair. The keys are reimported from PEM, because Node deadlocks if the
+ * garbage collector runs while a key object that came directly from `generateKeyPairSync` is being
+ * exported as a JWK.
  */
 function keyPair(): { publicKey: KeyObject; privateKey: KeyObject } {
   const { publicKey, privateKey } = generateKeyPairSync('ec', {

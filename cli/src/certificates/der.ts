@@ -34,7 +34,7 @@ export const octets = (bytes: Uint8Array): Buffer => tagged(tags.octetString, by
 export const utf8 = (text: string): Buffer => tagged(tags.utf8String, Buffer.from(text));
 export const booleanTrue = (): Buffer => tagged(tags.boolean, Buffer.from([0xff]));
 
-/** @param unused the number of unused bits in the last byte. */
+/** Encodes a BIT STRING. @param unused the number of unused bits in the last byte. */
 export function bits(bytes: Uint8Array, unused = 0): Buffer {
   return tagged(tags.bitString, Buffer.from([unused]), bytes);
 }

@@ -9,7 +9,10 @@ const dayMs = 24 * 60 * 60 * 1_000;
 const authorityDays = 3_650;
 /** Browsers reject server certificates that are valid for longer. */
 const certificateDays = 397;
-/** Members check this common name, because the same CA also signs client certificates. */
+/**
+ * The peer certificate's common name. Members check it, because the same CA also signs client
+ * certificates.
+ */
 const peerName = 'lockstep-peer';
 const keyMode = 0o600;
 const commonNameCharactersMax = 64;

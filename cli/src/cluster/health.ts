@@ -34,7 +34,10 @@ interface Probe {
   readonly header: ResponderIds | undefined;
 }
 
-/** @param path the command's name in its examples, since it is also in the `endpoint` group. */
+/**
+ * Defines the `health` command.
+ * @param path its name in the examples: `health` or `endpoint health`.
+ */
 export function healthCommand(path: string): CommandDefinition {
   return defineCommand({
     usage: 'health',
@@ -82,7 +85,10 @@ export function healthCommand(path: string): CommandDefinition {
 const unlistedSentence =
   'no member that has joined the cluster uses this address (if the member was removed, drop it from your endpoints)';
 
-/** A member is not healthy just because something answers at its address. */
+/**
+ * Returns the probe results, marking an endpoint unhealthy if the wrong member or cluster responded
+ * there.
+ */
 function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): HealthResult[] {
   const members = checked.members.filter(({ endpoint }) => endpoint !== undefined);
   return probes.map(({ finding, header }, at) => {
@@ -105,7 +111,9 @@ function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Heal
   });
 }
 
-/** Returns the faults of members that have no endpoint to check, as behind a gateway. */
+/**
+ * Returns a result for each unhealthy member that has no endpoint to probe, as behind a gateway.
+ */
 function hiddenMemberFaults({ members }: CheckedCluster): HealthResult[] {
   return members.flatMap(({ name, memberId, endpoint, health }) =>
     health?.fault === undefined || endpoint !== undefined
@@ -144,7 +152,8 @@ async function check(client: Client): Promise<[ResponderIds | undefined, string]
   const { describeUnhealthy } = await import('@lockstep/client/internal/base');
   const status = await statusOf(client);
   const problem = status?.unhealthy && describeUnhealthy(status.unhealthy, status.name);
-  // Without a leader, the read waits for an election in progress.
+  // Report an unhealthy member immediately, unless it has no leader: the read below then waits for
+  // any election in progress.
   if (problem && status.leaderId !== null) return [status.header, problem];
   const header = await read(client).catch((error: unknown) => {
     if (!problem) throw error;
@@ -175,8 +184,8 @@ async function read(client: Client): Promise<ResponderIds> {
     return (await client.range('health', { countOnly: true })).header;
   } catch (error) {
     if (!(error instanceof DeniedError)) throw error;
-    // Without the permission to read, list the members: every user may, and it requires a quorum too. Corrupt members also
-    // answer, so check the alarms.
+    // The user may not read the key, so list the members instead, which needs a quorum but no
+    // permission. A corrupt member answers that request too, so also check the alarms.
     await new Members(client).list();
     const { alarms, header } = await new Maintenance(client).status();
     const isOwn = ({ memberId }: { memberId: string }): boolean => memberId === header.memberId;

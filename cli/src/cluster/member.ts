@@ -171,7 +171,7 @@ lockstep member remove 127.0.0.1:4014`,
           if (target !== member.memberId) refuseReplaced(list, target, member.memberId);
           const result = await members.remove(member.memberId);
           const atAddress = list.filter(({ peerAddress }) => peerAddress === member.peerAddress);
-          // A member shares its address with its replacement.
+          // Keep the endpoint in admin.env if a member and its replacement share this address.
           const notes = atAddress.length > 1 ? [] : await forget(context, member);
           return { json: result, text: `member ${memberTitle(member)} removed\n`, notes };
         }),
@@ -181,7 +181,10 @@ lockstep member remove 127.0.0.1:4014`,
   ],
 });
 
-/** Updates the file from `member init`, where health checks and backups get their endpoints. */
+/**
+ * Removes the member's endpoint from admin.env, which `member init` wrote and which health checks
+ * and backups use. Returns notes for the user.
+ */
 async function forget({ io }: Context, { peerAddress }: MemberInfo): Promise<string[]> {
   const { thisMachine } = await import('../setup/machine.ts');
   const { forgetEndpoint } = await import('../setup/admin-file.ts');
@@ -230,7 +233,10 @@ function memberTitles(members: readonly MemberInfo[]): string {
   return members.map(memberTitle).join(', ');
 }
 
-/** The new member has no name until it starts, so an operator could remove the old one by mistake. */
+/**
+ * Throws if the member is being replaced, so that the operator has to specify an ID. The
+ * replacement has no name until it starts, so the old member could be removed by mistake.
+ */
 function refuseReplaced(members: readonly MemberInfo[], target: string, memberId: string): void {
   const successor = members.find(({ replaces }) => replaces === memberId);
   if (successor === undefined) return;
@@ -239,7 +245,7 @@ function refuseReplaced(members: readonly MemberInfo[], target: string, memberId
   );
 }
 
-/** The new member would refuse an invalid name only when it is started, on another host. */
+/** Validates a member name now, rather than when the new member is started on another host. */
 function checkName(name: string): void {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(name)) return;
   throw new UsageError(
@@ -248,7 +254,10 @@ function checkName(name: string): void {
   );
 }
 
-/** The settings can be pasted into a shell or an environment file, so the YAML is a comment. */
+/**
+ * Returns the settings to start a new member with. The YAML version is commented out, so that they
+ * can be pasted into a shell or an environment file.
+ */
 function startInstructions(
   name: string,
   added: MemberInfo,

@@ -69,7 +69,7 @@ lockstep migrate --to 127.0.0.1:4379 --prefix app/ --until-caught-up --overwrite
   },
 });
 
-/** @throws UsageError */
+/** Returns the connection options for the etcd cluster in --from or --to. @throws UsageError */
 function etcdOf({ io, timeoutMs }: Context, options: MigrateOptions): EtcdClientOptions {
   const { from, to } = options;
   if ((from === undefined) === (to === undefined)) {

@@ -117,15 +117,18 @@ async function mayHaveOtherKeys(target: EtcdClientOptions, prefix: ByteString): 
   try {
     return await hasOtherKeys(target, prefix);
   } catch (error) {
-    // Rejected credentials also fail the migration, which reports them. A user without read
-    // permission may still compact an etcd.
+    // If the read was denied, assume there are other keys, because such a user may still compact
+    // etcd. Rejected credentials need no warning: the migration will fail and report them.
     return (
       !(error instanceof SideError) || error.message.endsWith(errorTable.permission_denied.text)
     );
   }
 }
 
-/** Returns the next step for an authentication error. Watch errors have a prefix before etcd's text. */
+/**
+ * Returns advice for an authentication error. Matches the end of the message, because watch errors
+ * add a prefix to etcd's text.
+ */
 function nextStepOf(refusal: string, side: SideName, flag: string): string | undefined {
   const { user_name_empty: noUser, auth_failed: failed, permission_denied: denied } = errorTable;
   if (refusal.endsWith(noUser.text)) {
@@ -143,7 +146,8 @@ async function advanceRevision(context: Context, revision: number): Promise<void
   try {
     await withClient(withTimeout, (client) => client.compact(revision, { advance: true }));
   } catch (error) {
-    // An earlier attempt whose answer was lost has succeeded, or another client has compacted the revision.
+    // Ignore `compacted`: either an earlier attempt succeeded but its response was lost, or another
+    // client has compacted the revision.
     if ((error as { code?: unknown }).code !== 'compacted') throw error;
   }
 }

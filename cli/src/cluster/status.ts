@@ -18,7 +18,10 @@ interface Row {
   readonly status: StatusResult;
 }
 
-/** @param path the command's name in its examples, since it is also in the `endpoint` group. */
+/**
+ * Defines the `status` command.
+ * @param path its name in the examples: `status` or `endpoint status`.
+ */
 export function statusCommand(path: string, place: HelpPlacement = 'heading'): CommandDefinition {
   return defineCommand({
     usage: 'status',
@@ -34,7 +37,7 @@ export function statusCommand(path: string, place: HelpPlacement = 'heading'): C
   });
 }
 
-/** Fails if an endpoint does not answer, but prints all others. */
+/** Returns the status of each endpoint that responds, with a nonzero exit code if any does not. */
 async function statusOf(context: Context, checked: CheckedCluster): Promise<Answer> {
   const { Maintenance } = await import('@lockstep/client');
   let exitCode = 0;
@@ -74,7 +77,10 @@ async function statusOf(context: Context, checked: CheckedCluster): Promise<Answ
   };
 }
 
-/** Returns a warning if the endpoints are not of one cluster, as after a start without `initial-cluster`. */
+/**
+ * Returns a warning if the endpoints belong to different clusters, as happens when members start
+ * without `initial-cluster`.
+ */
 export function splitBrainWarnings(
   ids: readonly (readonly [endpoint: string, clusterId: string])[],
 ): string[] {
@@ -91,7 +97,7 @@ export function splitBrainWarnings(
 
 export interface CheckedCluster {
   readonly endpoints: readonly string[];
-  /** Empty unless the endpoints come from the member list. */
+  /** The cluster's members. Empty unless the endpoints to check came from the member list. */
   readonly members: readonly (MemberInfo & { readonly endpoint: string | undefined })[];
   /** The given endpoints that respond but are not in the member list, such as members of another cluster. */
   readonly unlisted: readonly string[];
@@ -105,7 +111,10 @@ export interface ResponderIds {
   readonly memberId: string;
 }
 
-/** Returns true if a listed member has answered at an unlisted endpoint, so that it is checked anyway. */
+/**
+ * Returns true if an unlisted endpoint is just another address of a listed member, which is checked
+ * anyway.
+ */
 export function isMemberAlias(
   checked: CheckedCluster,
   endpoint: string,
@@ -137,7 +146,7 @@ export async function clusterToCheck(context: Context, isCluster = false): Promi
       endpoint: member.clientAddress === '' ? undefined : `${scheme}${member.clientAddress}`,
     }));
     const found = members.flatMap(({ endpoint }) => endpoint ?? []);
-    // A gateway hides the addresses of its members.
+    // Fall back to the user's endpoints if the list has no addresses, because a gateway hides them.
     const endpoints = found.length > 0 || !isKnown ? found : context.endpoints;
     const listed = new Set(endpoints.map(withoutScheme));
     const unlisted = context.endpoints.filter(
@@ -152,7 +161,7 @@ export async function clusterToCheck(context: Context, isCluster = false): Promi
 
 type EndpointKind = 'alias' | 'absent' | 'other';
 
-/** Long enough for one connection attempt. */
+/** Timeout for probing an endpoint that isn't in the member list. Allows one connection attempt. */
 const nonMemberMsMax = 2_000;
 
 async function kindOf(
@@ -174,11 +183,13 @@ async function kindOf(
       use,
     );
     if (isMemberAlias(cluster, endpoint, header)) return 'alias';
-    // A removed member responds for a moment each time its service restarts.
+    // Treat a leaderless server with this cluster's ID as absent: it is a removed member, which
+    // responds briefly each time its service restarts.
     return header.clusterId === cluster.clusterId && leaderId === null ? 'absent' : 'other';
   } catch (error) {
     const { code, failures = [] } = error as { code?: unknown; failures?: Failures };
-    // Each cluster from `member init` has its own CA.
+    // An untrusted or rejected connection still shows that a server is there. It may be another
+    // cluster, because `member init` gives each one its own CA.
     const hasResponded = failures.some(
       ([, { fault }]) => fault === 'untrusted' || fault === 'refused',
     );
@@ -227,7 +238,10 @@ function cells({ endpoint, status }: Row): string[] {
   ];
 }
 
-/** Errors are sentences. In a cell they would widen the table, or be cut off on a terminal. */
+/**
+ * Returns a member's errors as lines below the table. In a cell they would widen the table, or be
+ * cut off on a terminal.
+ */
 function errorLines({ endpoint, status }: Row): string[] {
   return status.errors.map((error) => `${status.name || endpoint}: ${error}`);
 }
@@ -248,7 +262,10 @@ function statusLine({ endpoint, status }: Row): string {
   return parts.join(', ');
 }
 
-/** Adds the highest version that the member supports, if it is higher. Members without the field only support version 1. */
+/**
+ * Formats the cluster version, followed by the highest one that the member supports if that is
+ * higher. Members that don't report a version support only version 1.
+ */
 function clusterVersion({
   clusterVersion: now = 1,
   clusterVersions,

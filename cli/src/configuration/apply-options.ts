@@ -16,7 +16,7 @@ export const guardHelp = `
 Up to 10,000 keys (about 120 through a gateway) are written per transaction. A transaction fails if
 any key that was compared or is due to be deleted has changed since the differences were shown.`;
 
-/** Called before anything is read. @throws UsageError */
+/** Rejects conflicting options. Called before anything is read. @throws UsageError */
 export function checkApplyOptions(options: ApplyOptions): void {
   const modes = [
     ...(options.yes === true ? ['--yes'] : []),

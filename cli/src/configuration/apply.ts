@@ -40,7 +40,7 @@ export function apply(
 ): Promise<number> {
   context.io.outlastReader?.();
   const noted = new Set<string>();
-  // A range may be read more than once.
+  // Print each note only once, because a range may be read several times.
   const note = (sentence: string): void => {
     if (!noted.has(sentence)) warn(context.io, sentence);
     noted.add(sentence);
@@ -56,7 +56,8 @@ export function apply(
       });
       if (options.check === true) return exitCodes.different;
       if (options.dryRun === true) {
-        // A pipeline may preview the diff as a read-only user.
+        // Only warn about missing write permission, because a pipeline may preview the diff as a
+        // read-only user.
         if (
           !(await mayWrite(
             client,
@@ -108,7 +109,7 @@ function description(plan: Plan): string {
 async function write({ io }: Context, client: Client, plan: Plan): Promise<Answer> {
   const writing = new GuardedWrite(client, plan);
   const stopping = new AbortController();
-  // Stops between two transactions, so that the message below is true.
+  // On a signal, stop between two transactions, so that the progress reported below is accurate.
   const release =
     plan.transactions.length > 1
       ? io.onStop((signal) => stopping.abort(new Error(`stopped by ${signal}`)))
@@ -141,7 +142,10 @@ function undoCommand(ranges: readonly Range[], revisions: readonly number[]): st
     .join(' && ');
 }
 
-/** Leaves out shapes and schemas, which are undone with their folder. */
+/**
+ * Returns the plan's key ranges, except for type metadata and schema keys, which are reverted along
+ * with their folder.
+ */
 function rangesOf({ comparison: { selectors } }: Plan): readonly Range[] {
   const ranges = selectors.filter(
     (one) => 'prefix' in one || (describedFolder(one.key) === undefined && !isReserved(one.key)),
@@ -150,8 +154,8 @@ function rangesOf({ comparison: { selectors } }: Plan): readonly Range[] {
 }
 
 /**
- * Returns the ranges' common folder if the user may read it, so that the undo is a single change
- * too.
+ * Returns the ranges for the undo command. Uses their common parent folder if the user may read it,
+ * so that the undo is a single change too.
  */
 async function rangesToUndo(client: Client, plan: Plan): Promise<readonly Range[]> {
   const ranges = rangesOf(plan);
@@ -166,7 +170,7 @@ async function rangesToUndo(client: Client, plan: Plan): Promise<readonly Range[
   );
 }
 
-/** Returns for example "5-7,9". */
+/** Formats revisions as ranges, such as "5-7,9". */
 function revisionList(revisions: readonly number[]): string {
   const runs: number[][] = [];
   for (const revision of revisions) {

@@ -21,12 +21,12 @@ export interface DirectoryOptions {
   readonly capacity: RequestLimits;
 }
 
-/** Bounds the memory for values. */
+/** How many files are read at a time, which limits memory use. */
 const concurrentReads = 16;
 
 /**
- * The files below a directory as keys below a prefix: the path of a file, with "/", is the rest of its key.
- * Symbolic links to files are followed, links to directories are skipped.
+ * Presents a directory tree as keys: each file's key is the prefix plus its relative path,
+ * separated by "/". Symbolic links to files are followed, and links to directories are skipped.
  */
 export class Directory implements Target {
   readonly #directory: string;
@@ -36,9 +36,9 @@ export class Directory implements Target {
   readonly #skipped: string[] = [];
   /** The digest of each value that was compared, by its path. */
   readonly #digests = new Map<string, string>();
-  /** Relative paths in byte order. */
+  /** The relative paths of the files to import, in byte order. */
   readonly #files: ReadonlySet<string>;
-  /** The directories of these files. */
+  /** The relative paths of all directories that contain files to import. */
   readonly #directories: ReadonlySet<string>;
 
   /** Lists the files. @throws UsageError that names the files that cannot be imported. */
@@ -122,7 +122,7 @@ export class Directory implements Target {
     return value.subarray(0, value.at(-2) === 0x0d ? -2 : -1);
   }
 
-  /** @param below '' or a relative path that ends with "/". */
+  /** Recursively lists the files to import. @param below '' or a relative path ending in "/". */
   #filesIn(below: string): string[] {
     const entries = this.#attempt(() =>
       readdirSync(join(this.#directory, below), { withFileTypes: true, encoding: 'buffer' }),
@@ -138,7 +138,7 @@ export class Directory implements Target {
       return [];
     }
     const path = below + name;
-    // "lockstep files" keeps its own data in them.
+    // Ignore reserved names, which `lockstep files` uses for its state and temporary files.
     if (name.startsWith(reservedStart)) return [];
     if (this.#skips(name)) return this.#skip(path);
     if (entry.isDirectory()) return this.#filesIn(`${path}/`);
@@ -178,7 +178,7 @@ export class Directory implements Target {
   }
 }
 
-/** @throws UsageError */
+/** @throws UsageError unless the path is a directory. */
 function checkDirectory(directory: string): void {
   let stats: Stats;
   try {

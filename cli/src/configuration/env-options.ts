@@ -14,7 +14,7 @@ export interface EnvChoices {
   readonly permitted: readonly string[];
 }
 
-/** @throws UsageError if they are given for another format. */
+/** Validates --upcase and --permit-variable. @throws UsageError if used without `--format env`. */
 export function envChoices(
   format: string | undefined,
   given: {

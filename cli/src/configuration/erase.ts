@@ -10,7 +10,10 @@ import {
   withClient,
 } from '../framework/index.ts';
 
-/** The members archive an hour of history, and then write a whole snapshot. */
+/**
+ * Timeout for erasing, which is slow: the members archive an hour of history and then write a full
+ * snapshot.
+ */
 const workMsMax = 300_000;
 
 export const erase = defineCommand({
@@ -54,7 +57,8 @@ lockstep erase app/password --yes`,
       const history = new KeyHistory(client);
       if (options.prefix === true) await refuseNeighbors(history, key);
       const hint = options.prefix === true ? '' : ' (to treat it as a prefix, add --prefix)';
-      // The compaction can cost other keys their history.
+      // Stop if there is nothing to erase, because erasing compacts the store, which can discard
+      // the history of other keys.
       if ((await knownKeyIn(history, selector)) === undefined)
         throw new Error(
           `nothing was erased: the store has no record of ${what}${hint}\n  the data files may still contain a value that is no longer in the history; to purge them, write a new key and erase it`,
@@ -88,7 +92,8 @@ async function knownKeyIn(
 async function refuseNeighbors(history: KeyHistory, prefix: string): Promise<void> {
   const folder = `${prefix}/`;
   if (prefix.endsWith('/') || (await knownKeyIn(history, { prefix: folder })) === undefined) return;
-  // "0" sorts right after "/", and UTF-8 never contains the byte 0xff.
+  // The matching keys before and after the folder: "0" sorts right after "/", and UTF-8 never
+  // contains the byte 0xff.
   const before = { key: `${prefix}\0`, rangeEnd: folder };
   const after = { key: `${prefix}0`, rangeEnd: Buffer.from([...Buffer.from(prefix), 0xff]) };
   const neighbor = (await knownKeyIn(history, before)) ?? (await knownKeyIn(history, after));
@@ -107,14 +112,17 @@ async function explain(error: unknown): Promise<never> {
   );
 }
 
-/** Waits for the members that answer. Returns the names of those that have not confirmed a clean disk. */
+/**
+ * Waits for the reachable members to finish erasing. Returns the names of the members that may
+ * still have the values on disk.
+ */
 async function uncleanMembers(client: Client, index: number): Promise<string[]> {
   const { Maintenance, Members } = await import('@lockstep/client');
   const { setTimeout } = await import('node:timers/promises');
   const maintenance = new Maintenance(client);
   const members = await new Members(client).list();
   const isClean = async (address: string): Promise<boolean> => {
-    // A gateway hides the addresses.
+    // A gateway hides the members' addresses, so their status can't be checked.
     if (address === '') return false;
     for (const until = Date.now() + workMsMax; Date.now() < until; await setTimeout(200)) {
       const status = await maintenance.status(members.length === 1 ? undefined : address);

@@ -16,7 +16,7 @@ import {
 } from '../framework/index.ts';
 import type { EnvChoices } from './env-options.ts';
 
-/** Writes the document that the keys of a folder make up. */
+/** Exports a folder's keys as one document, to a file or to standard output. */
 export async function exportFolder(
   context: Context,
   given: string,
@@ -41,7 +41,7 @@ export async function exportFolder(
   const content = files.get('') ?? new Uint8Array();
   if (file === undefined) await print(io, content);
   else if (before !== undefined && problems.length > 0) warn(io, `${file} was left unchanged`);
-  // A new file may hold secrets.
+  // Create a new file with mode 0600, because it may contain secrets.
   else
     await replaceSharedFile(before === undefined ? resolve(file) : realpathSync(file), content, {
       before,

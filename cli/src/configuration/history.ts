@@ -50,7 +50,7 @@ lockstep history app/ --prefix --limit 5`,
   },
 });
 
-/** Explains what is missing from the list. */
+/** Yields notes that explain why the printed history may be incomplete. */
 function* notesOn(
   { events, more, completeRevision }: ChangesReply,
   key: string,

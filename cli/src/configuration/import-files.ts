@@ -53,7 +53,7 @@ export async function importDocument(
   const name = path === '-' ? 'the input' : path;
   const refuse = (error: unknown): never => {
     if (!(error instanceof DocumentError)) throw error;
-    // The reason may quote the line.
+    // With --keys-only, omit the parser's reason, because it may quote a value.
     const why = options.keysOnly
       ? error.message.replace(
           /^(line \d+): .*/s,
@@ -83,7 +83,10 @@ export async function importDocument(
   });
 }
 
-/** Stops soon after the limit, which the reader of the format then reports. */
+/**
+ * Reads the input, but stops soon after `bytesMax`. The document parser then reports that it is too
+ * large.
+ */
 async function readAll(
   input: AsyncIterable<Uint8Array | string>,
   bytesMax: number,

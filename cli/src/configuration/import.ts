@@ -4,7 +4,10 @@ import { documentFormats, formatOf } from '@lockstep/editing/formats';
 import { defineCommand, printableText, UsageError } from '../framework/index.ts';
 import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
 
-/** A type-checked copy, so that startup doesn't have to load the client. */
+/**
+ * The name of the key that holds a folder's type metadata. This is a type-checked copy of the
+ * client's constant, so that startup doesn't have to load the client.
+ */
 const shapeName: typeof storedName = '.lockstep-document';
 
 export const importCommand = defineCommand({

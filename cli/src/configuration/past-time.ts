@@ -19,16 +19,16 @@ export function pastTime(given: string, flag: string, now: Date): Date {
 function timeOf(text: string, flag: string, now: Date): Date {
   if (/^\d+(?:\.\d+)?[a-z]+$/.test(text)) return new Date(now.getTime() - durationMs(text, flag));
   const date = /^\d{4}-\d\d-\d\d(?:[T ](\d\d:\d\d\S*))?$/.exec(text);
-  // JavaScript parses a date without a time as UTC.
+  // Add a time if the date has none, because JavaScript would parse a bare date as UTC.
   if (date !== null) {
-    // It also parses November 31 as December 1.
+    // Reject days that don't exist, because JavaScript parses November 31 as December 1.
     const isDay = new Date(text.slice(0, 10)).getUTCDate() === Number(text.slice(8, 10));
     return new Date(isDay ? `${text.slice(0, 10)}T${date[1] ?? '00:00'}` : Number.NaN);
   }
   const [whole, day, hours, minutes = '0'] =
     /^(yesterday|today)?\s*(?:(\d{1,2}):(\d{2}))?$/i.exec(text) ?? [];
   if (!whole) return new Date(Number.NaN);
-  // Without a time, the start of the day.
+  // A day without a time means midnight at the start of that day.
   const time = new Date(now);
   if (day?.toLowerCase() === 'yesterday') time.setDate(time.getDate() - 1);
   if (Number(hours ?? 0) > 23 || Number(minutes) > 59) return new Date(Number.NaN);

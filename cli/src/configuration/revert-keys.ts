@@ -13,7 +13,7 @@ export interface RevertPoint {
   readonly moment: number | Date;
   /** With --change, the last revision to undo. */
   readonly until?: number;
-  /** Returns whether a revision is undone, if --change leaves gaps. */
+  /** Returns whether to undo a revision. Set if the revisions listed in --change have gaps. */
   readonly isOwn?: ((revision: number) => boolean) | undefined;
 }
 
@@ -57,7 +57,10 @@ export async function revertKeys(
   }
 }
 
-/** Returns how to reset the schemas that have changed since the moment, together with their values; otherwise ''. */
+/**
+ * Returns a hint with the command that reverts both schemas and values, or '' if no schema has
+ * changed since `moment`.
+ */
 async function schemaRevertHint(
   client: Client,
   given: string,
@@ -74,7 +77,8 @@ async function schemaRevertHint(
     return events.filter(isLater).map(({ revision }) => revision);
   };
   const own = folderPrefix(given);
-  // The schema of an outer folder can be reset only with all values of that folder.
+  // Start at the outermost folder, because its schema can be reverted only together with all of its
+  // values.
   for (const prefix of [...foldersAbove(own).filter((one) => one !== '' && one !== own), own]) {
     const key = schemaKeyStart + prefix;
     const ofSchemas = await revisionsSince(prefix === own ? { prefix: key } : { key });
@@ -88,8 +92,8 @@ async function schemaRevertHint(
 }
 
 /**
- * `web` means the folder `web/` if it has keys now or had them then. Otherwise it means the key
- * `web`, or failing that, a key prefix.
+ * Resolves the operand to a key range. `web` means the folder `web/` if it has keys now or had them
+ * at `moment`. Otherwise it means the key `web`, or failing that, a key prefix.
  */
 async function rangeOf(
   client: Client,
@@ -122,7 +126,10 @@ async function rangeOf(
   return { prefix };
 }
 
-/** Refuses to reset `web-eu/` for `web`. */
+/**
+ * Makes a prefix comparison throw if it would change keys in another folder, such as `web-eu/` for
+ * the prefix `web`.
+ */
 function withoutFolders(comparison: Comparison, start: string): Comparison {
   const includes: Comparison['includes'] = (difference) => {
     const isIncluded = comparison.includes(difference);

@@ -38,7 +38,8 @@ export async function checkSchemas(
     throw new Error(
       'nothing was written: a change that spans multiple transactions cannot replace a schema; delete the schema first',
     );
-  // A schema that is written or deleted does not apply to the steps in between.
+  // Drop the stored schemas that the plan writes or deletes, because they don't apply to its
+  // intermediate steps.
   const movedKeys = new Set(moved.map(({ key }) => bytesFromArray(key)));
   const kept: Checked[] = schemas
     .filter(({ keyBytes }) => !movedKeys.has(bytesFromArray(keyBytes)))
@@ -68,7 +69,10 @@ export async function checkSchemas(
   }
 }
 
-/** A user may have permission to read only some folders' schemas. */
+/**
+ * Reads the schemas that apply to the plan's keys. `areAll` is false if the user lacks permission
+ * to read some of them.
+ */
 async function readSchemas(
   client: Client,
   { comparison }: Plan,
@@ -100,7 +104,7 @@ async function checkSchema(
 ): Promise<void> {
   const prefix = keyBytes.subarray(schemaKeyStart.length);
   const start = bytesFromArray(prefix);
-  // The shapes of the parent folders say which values are strings.
+  // The parent folders' type metadata keys, which say which values are strings.
   const shapes = foldersAbove(start).map((folder) => folder + shapeName);
   const isRead = ({ key }: Change): boolean =>
     bytesFromArray(key).startsWith(start) || shapes.includes(bytesFromArray(key));

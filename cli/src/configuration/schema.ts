@@ -143,7 +143,7 @@ async function schemaLocationOf(given: string): Promise<{ prefix: string; key: s
   return { prefix, key: schemaKeyStart + prefix };
 }
 
-/** Terminals interpret control characters. Escaping them doesn't change a JSON string's value. */
+/** Escapes control characters, which a terminal would interpret. The JSON value stays the same. */
 function withEscapes(json: string): string {
   return json.replace(
     /(?![\t\r\n])[\p{Cc}\p{Bidi_Control}]/gu,

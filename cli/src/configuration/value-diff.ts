@@ -35,7 +35,10 @@ function shownTime(time: Date): string {
   return time.toISOString().replace('.000Z', 'Z');
 }
 
-/** Returns the old and the new value, or their changed lines. A missing value is undefined. */
+/**
+ * Returns the diff lines for a value: the old and new value, or only the parts that changed.
+ * `before` or `after` is undefined if the key doesn't exist.
+ */
 export function valueRows(
   io: Io,
   before: Uint8Array | undefined,
@@ -58,7 +61,10 @@ export function valueRows(
   ];
 }
 
-/** Returns a short text with control characters escaped, and the size of any other value. */
+/**
+ * Formats short text with its control characters escaped. For a long or binary value, returns only
+ * the size.
+ */
 export function formatValue(value: Uint8Array): string {
   if (value.length === 0) return '(empty)';
   return shortText(value) ?? `(${value.length} ${value.length === 1 ? 'byte' : 'bytes'})`;
@@ -103,7 +109,7 @@ export function changedItems(before: Uint8Array, after: Uint8Array): string[] | 
 function parseNested(value: Uint8Array): object | undefined {
   try {
     const read: unknown = JSON.parse(textOf(value) ?? '');
-    // Fails for a value that is nested too deeply to compare.
+    // `JSON.stringify` throws if the value is nested too deeply to compare.
     return isNested(read) && JSON.stringify(read) ? read : undefined;
   } catch {
     return undefined;
@@ -149,7 +155,7 @@ function* itemRows(old: unknown, recent: unknown, path: string): Generator<strin
 }
 
 function shortText(value: Uint8Array): string | undefined {
-  // A character has at most 4 bytes.
+  // Skip decoding a value that must be too long: a UTF-8 character has at most 4 bytes.
   if (value.length > 4 * charactersMax || textOf(value) === undefined) return undefined;
   const escaped = printable(value);
   return escaped.length <= charactersMax ? escaped : undefined;

@@ -22,7 +22,7 @@ interface Candidate {
   readonly priority: number;
 }
 
-/** Leads while the command runs, or until Ctrl-C. */
+/** Waits to be elected, then stays leader while the command runs or until Ctrl-C. */
 export function campaign(
   context: Context,
   request: Candidate,
@@ -39,7 +39,7 @@ export function campaign(
   });
 }
 
-/** If the lease expires during the wait, campaigns again. */
+/** Campaigns until elected, starting again if the lease expires during the wait. */
 async function untilElected(
   context: Context,
   client: Client,

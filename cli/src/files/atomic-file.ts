@@ -21,12 +21,13 @@ export async function replaceSharedFile(
   content: Uint8Array,
   { before, mode = before?.mode }: FileAttributes,
 ): Promise<void> {
-  // Containers that share a directory can have the same process id.
+  // Add a UUID, because processes in containers that share a directory can have the same PID.
   const temporary = join(dirname(path), `${temporaryStart}${process.pid}-${randomUUID()}`);
   const prepare = async (file: FileHandle): Promise<void> => {
     if (before !== undefined) {
       await keepOwner(file, before);
-      // The copy sets the old mode, which must not permit more than the new one even for a moment.
+      // Copying the ACL also copies the old mode, so skip it if that would grant more access than
+      // the new mode, even briefly.
       if ((before.mode & 0o777 & ~(mode ?? 0)) === 0) await keepAccessList(file, path, before);
     }
     if (mode !== undefined) await file.chmod(mode & 0o7777);
@@ -40,7 +41,7 @@ export async function replaceSharedFile(
   } catch (error) {
     const { code, syscall } = error as NodeJS.ErrnoException;
     if (code !== 'ENOENT' || syscall !== 'rename') throw error;
-    // A process starting in another container mistook the file for a leftover.
+    // Retry: a process starting in another container deleted the temporary file as a leftover.
     await replaceSharedFile(path, content, { before, mode });
   }
 }
@@ -50,7 +51,8 @@ export async function replaceSharedFile(
  * passed as descriptors so that nobody can swap in a link.
  */
 async function keepAccessList(file: FileHandle, path: string, { mode }: Stats): Promise<void> {
-  // With an ACL, the group bits are its mask, and no entry grants more than the mask.
+  // Without group bits there is nothing to copy: they are the ACL's mask, and no entry grants more
+  // than the mask.
   if (process.platform !== 'linux' || (mode & 0o070) === 0) return;
   const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY } = constants;
   const old = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK).catch(() => undefined);

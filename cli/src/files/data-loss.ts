@@ -1,16 +1,17 @@
 /** Distinguishes keys that were deleted from keys that the store has lost. */
 
 /**
- * What a folder contains, from least to most. Programs rewrite their leased keys after a data loss.
+ * What a folder contains, from least to most. Leased keys rank below settings, because programs
+ * recreate them after a data loss.
  */
 export const contentLevels = ['nothing', 'leased keys', 'settings'] as const;
 export type ContentLevel = (typeof contentLevels)[number];
 
-/** The keys from which files are made. */
+/** Identifies the store and the folders that the files are generated from. */
 export interface Source {
   /** The cluster ID, followed by the history ID once the store has reported it. */
   readonly history: readonly string[];
-  /** The prefix and its defaults. */
+  /** The content level of the synced folder and of the defaults folder, by prefix. */
   readonly folders: Readonly<Record<string, ContentLevel>>;
 }
 
@@ -19,8 +20,8 @@ export function isOtherHistory(before: Source, now: Source): boolean {
 }
 
 /**
- * For a store that hasn't been restored. Without history IDs, an emptied folder is the sign of data
- * loss.
+ * Returns whether the store has lost its data, assuming that it wasn't restored from a backup. The
+ * sign is a new history ID or, if either ID is unknown, an emptied folder.
  */
 export function hasLostData(
   before: { readonly source: Source | undefined; readonly wasEmptied: boolean },

@@ -2,12 +2,12 @@ import { reservedStart } from '@lockstep/client/internal';
 import { byAge, isValue, type Layout, type NamedValue } from '@lockstep/editing';
 import { printable } from '../framework/index.ts';
 
-/** The limit of Linux and macOS. */
+/** The maximum length of a file name on Linux and macOS. */
 const nameBytesMax = 255;
 
 /**
- * Returns one file for each key. If a name is both a file and a directory, the key that was created first keeps its place,
- * so that a new key never removes the file of another.
+ * Returns one file for each key. If a name would be both a file and a directory, the older key
+ * wins, so that a new key never removes another key's file.
  */
 export function filePerKey(values: readonly NamedValue[]): Layout {
   const files = new Map<string, Uint8Array>();

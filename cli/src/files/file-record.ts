@@ -14,9 +14,12 @@ interface Content {
   readonly needsRun: boolean;
   /** The revision of the store at the last change of files. */
   readonly revision: number;
-  /** Undefined before the first update, and in the records of version 1.1. */
+  /**
+   * The store and folders that the files came from. Undefined before the first sync, and in state
+   * files from version 1.1.
+   */
   readonly source?: Source | undefined;
-  /** Whether a folder of the source was found empty since, in a store that had been replaced. */
+  /** Set if, since the last sync, the store was replaced and a source folder was found empty. */
   readonly wasEmptied?: true | undefined;
 }
 
@@ -78,7 +81,10 @@ export class FileRecord {
     return this.#content.wasEmptied === true;
   }
 
-  /** Records a successful run. If the disk is full, the command is rerun only after a restart. */
+  /**
+   * Records that the hook command succeeded. If that can't be saved, as on a full disk, the command
+   * is rerun only after a restart.
+   */
   async ran(): Promise<void> {
     try {
       await this.change({ needsRun: false });

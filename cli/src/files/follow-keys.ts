@@ -66,7 +66,7 @@ interface FilesRequest {
 
 interface SyncJob {
   readonly prefix: string;
-  /** The prefix whose values are used for names that the first one does not have. */
+  /** The prefix that supplies default values for names missing under `prefix`. */
   readonly defaults: string | undefined;
   readonly once: boolean;
   readonly policy: HookPolicy;
@@ -75,7 +75,7 @@ interface SyncJob {
   readonly files: WrittenFiles;
   /** The path of the only file, with --format. */
   readonly file: string | undefined;
-  /** Whether the files have types. */
+  /** Whether to read type metadata as well, which JSON and YAML output need. */
   readonly withShapes: boolean;
   layout(own: Folder, defaults: Folder | undefined, present: Buffer): Layout;
   /** Returns the names that are currently on disk but missing from the layout. */
@@ -86,7 +86,7 @@ interface Folder {
   readonly prefix: string;
   readonly contentLevel: ContentLevel;
   readonly values: readonly NamedValue[];
-  /** The shape inherited from parent folders. */
+  /** The type metadata inherited from parent folders. */
   readonly outer: Shape | undefined;
 }
 
@@ -133,14 +133,14 @@ export async function syncFiles(context: Context, request: FilesRequest): Promis
       command?.stop(signal);
     },
   );
-  // A startup script must not continue without its files.
+  // An interrupted --once must fail, so that a startup script doesn't continue without its files.
   return once && stoppedBy !== undefined ? signalCode(stoppedBy) : exitCode;
 }
 
 interface OutputLocation {
   readonly directory: string;
   readonly recordName: string;
-  /** The only file, with --format. */
+  /** With --format, the name of the single output file. */
   readonly file?: string;
 }
 
@@ -148,7 +148,10 @@ function directoryLocation(path: string): OutputLocation {
   return { directory: resolve(path), recordName: `${reservedStart}files.json` };
 }
 
-/** Follows a symbolic link, so that the link stays. */
+/**
+ * Locates the output file for --format. Resolves a symbolic link, so that the target is replaced
+ * rather than the link.
+ */
 async function fileLocation(path: string): Promise<OutputLocation> {
   const isDirectory = await stat(path).then(
     (stats) => stats.isDirectory(),
@@ -159,7 +162,8 @@ async function fileLocation(path: string): Promise<OutputLocation> {
   const real = await realpath(path).catch(() => resolve(path));
   const file = basename(real);
   const directory = dirname(real);
-  // The record's name in 1.2. It changed so that programs that read `*.json` don't pick it up.
+  // Keep using a state file from version 1.2 if there is one. The name has since changed, so that
+  // programs that read `*.json` don't pick it up.
   const earlier = `${reservedStart}${file}.json`;
   const recordName = existsSync(join(directory, earlier))
     ? earlier
@@ -211,7 +215,7 @@ async function follow(
   }
 }
 
-/** Waits for a member, except with --once. */
+/** Reads and starts watching the folders. Retries until a member responds, except with --once. */
 async function openFolders(
   context: Context,
   client: Client,
@@ -253,7 +257,10 @@ function folderIn({ cache }: FollowedFolders, prefix: string): Folder {
   return { prefix, contentLevel, values, outer: outerIn(cache, prefix) };
 }
 
-/** Returns false for a candidate, and for an entry without a kind: both may hold an address. */
+/**
+ * Returns whether a key is a lock's queue entry. Election candidates and entries of unknown kind
+ * don't count, because their values may be addresses that belong in the files.
+ */
 function isLockKey({ keyBytes, lease }: KeyValue): boolean {
   const last = textOf(keyBytes)?.split('/').at(-1) ?? '';
   const kind = kindInQueueKey(last);
@@ -266,7 +273,8 @@ function warningsOf(
   hidden: readonly string[],
   isFirst: boolean,
 ): string[] {
-  // With defaults, the files have content even if one of the two prefixes is mistyped.
+  // The effect of each folder being empty. With defaults, a mistyped prefix is easy to miss,
+  // because the files still have content.
   const results =
     folders.length > 1
       ? [', so only the defaults are written', ', so no defaults are applied']
@@ -282,13 +290,16 @@ type History = ReturnType<typeof historyOf>;
 interface Progress {
   /** The warnings of the last update, which are not printed again. */
   warned: readonly string[];
-  /** The history of the keys in the cache. The client learns of a new one before the cache. */
+  /**
+   * The identity of the store that the cached keys came from. The client notices a replaced store
+   * before the cache does.
+   */
   read: History;
-  /** The history of the keys in the files; undefined before the first update. */
+  /** The identity of the store that the files came from; undefined before the first sync. */
   written: History;
 }
 
-/** Returns a folder whose keys are gone although nobody has deleted them. */
+/** Returns a folder whose keys are gone because the store was replaced, if there is one. */
 function lostFolder(
   { client, followed: { cache } }: Store,
   now: Source,
@@ -319,7 +330,11 @@ function suspectEmptyFolder(
   return record.source?.folders[prefix] === undefined ? prefix : undefined;
 }
 
-/** @param empty a folder without keys. @param lost the names whose keys the store has lost. */
+/**
+ * Returns warnings that explain why files are left unchanged after a suspected data loss.
+ * @param empty a folder without keys.
+ * @param lost the names whose keys the store has lost.
+ */
 function lossWarnings(
   empty: string | undefined,
   lost: readonly string[],

@@ -27,7 +27,7 @@ export function singleFile(
   };
   const { files, problems } = renderedFile(name, values, { ...options, lastGood });
   const next = Buffer.from(files.get(name) ?? []);
-  // Quotes that change no value are no reason to reload a service.
+  // Keep the current env file if only its quoting differs, to avoid reloading a service needlessly.
   const differsInQuotes =
     options.format === 'env' &&
     `${present}`.replace(/='([\w./:@-]+)'$/gm, '=$1') === `${next}` &&
@@ -40,7 +40,7 @@ export function missingNames(present: Buffer, next: Buffer, format: DocumentForm
   const namesIn = (file: Buffer): string[] =>
     textsIn(documentIn(file, format), '').map(([name]) => name);
   const [before, after] = [namesIn(present), new Set(namesIn(next))];
-  // A section's entries come right after the section's name.
+  // Report only leaf names. A section can be recognized because its entries directly follow it.
   return before.filter((name, at) => !after.has(name) && !before[at + 1]?.startsWith(`${name}/`));
 }
 

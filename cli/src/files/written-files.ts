@@ -11,9 +11,9 @@ import type { FileRecord } from './file-record.ts';
 export interface Destination {
   readonly directory: string;
   readonly record: FileRecord;
-  /** Undefined to keep the mode of existing files. */
+  /** The files' permission bits, or undefined to keep those of existing files. */
   readonly mode: number | undefined;
-  /** Whether to delete the files that are no longer given. */
+  /** Whether to delete previously synced files whose keys are gone. */
   readonly deletesFiles: boolean;
   /** Whether a command has to run after changes. */
   readonly hasCommand: boolean;
@@ -44,7 +44,9 @@ interface FileEntry {
 /** A link, directory or special file occupies the file's path. */
 class OccupiedError extends Error {}
 
-/** Syncs the given files to disk, and deletes previously synced files that are no longer given. */
+/**
+ * Writes a set of files to disk, and deletes previously synced files that are no longer in the set.
+ */
 export class WrittenFiles {
   readonly #destination: Destination;
   #root: string | undefined;
@@ -53,7 +55,7 @@ export class WrittenFiles {
     this.#destination = destination;
   }
 
-  /** Never rejects. */
+  /** Makes the directory match `files`. Never rejects: failures are listed in the result. */
   async update(files: Files, origin: Origin): Promise<Update> {
     const update: Update = { written: [], deleted: [], failures: [] };
     await this.#update(files, origin, update).catch((error: unknown) => {
@@ -64,7 +66,7 @@ export class WrittenFiles {
 
   async #update(files: Files, { revision, source, lost }: Origin, update: Update): Promise<void> {
     const { record, hasCommand, directory, deletesFiles } = this.#destination;
-    // It may have been deleted since the last update.
+    // The directory may have been deleted since the last update.
     await mkdir(directory, { recursive: true });
     if (this.#root === undefined) {
       this.#root = await realpath(directory);
@@ -133,7 +135,10 @@ export class WrittenFiles {
     return join(this.#root ?? this.#destination.directory, name);
   }
 
-  /** Follows no symbolic link below the directory. @throws OccupiedError */
+  /**
+   * Returns a file's path and stats, without following symbolic links below the directory.
+   * @throws OccupiedError
+   */
   async #locate(name: string): Promise<FileEntry> {
     const parts = name.split('/');
     for (const at of parts.keys()) {
@@ -172,7 +177,7 @@ export class WrittenFiles {
     return true;
   }
 
-  /** Also deletes any directories that this leaves empty. */
+  /** Deletes a file, and any directories that this leaves empty. */
   async #delete({ path }: FileEntry): Promise<void> {
     await unlink(path);
     let directory = dirname(path);

@@ -21,7 +21,7 @@ export function durationMs(given: string, flag: string): number {
 }
 
 export interface WaitTime {
-  /** Undefined for no limit. */
+  /** The maximum time to wait, or undefined for no limit. */
   readonly waitMs: number | undefined;
   /** The option as typed, for error messages. */
   readonly wait: string | undefined;

@@ -22,7 +22,7 @@ export function childEnvironment(
   if (user === undefined) return found;
   const [name = ''] = user.split(':', 1);
   found.LOCKSTEP_USER = name;
-  // With --user NAME:PASSWORD, the variable holds the password of another user.
+  // With --user NAME:PASSWORD, any inherited LOCKSTEP_PASSWORD belongs to another user.
   if (name !== user) delete found.LOCKSTEP_PASSWORD;
   return found;
 }

@@ -31,13 +31,13 @@ export function cliInvocation(
 ): string {
   const file = realPathOf(program);
   if (file === undefined) return 'lockstep';
-  // npm adds these folders only for the process that it starts.
+  // Ignore npm's .bin folders, which are on the PATH only for processes that npm starts.
   const paths = (env.PATH ?? '')
     .split(delimiter)
     .filter((path) => env.npm_command === undefined || basename(path) !== '.bin');
   const found = paths.map((path) => realPathOf(join(path, 'lockstep'))).find(Boolean);
   if (found === file) return 'lockstep';
-  // When invoked as etcd, the CLI can only run `serve`.
+  // Resolve a symlink named etcd, because under that name the CLI can only run `serve`.
   const path = resolve(basename(program) === 'etcd' ? file : program);
   const near = relative(folder, path);
   if (near.startsWith('..')) return shellQuoted(path);

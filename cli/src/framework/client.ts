@@ -6,7 +6,9 @@ import { withPassword } from './password.ts';
 const noticeAfterMs = 1_000;
 const warned = new WeakSet<Io>();
 
-/** Warns once, however many connections the command opens. */
+/**
+ * Warns that authentication is disabled, only once even if the command opens several connections.
+ */
 export function warnOfDisabledAuth({ io }: Context): void {
   if (warned.has(io)) return;
   warned.add(io);
@@ -23,7 +25,7 @@ export async function withClient<Result>(
     readonly endpoints?: readonly string[];
     readonly learnEndpoints?: boolean;
     readonly exactlyOnce?: boolean;
-    /** Whether this command enables authentication, which would make the warning obsolete. */
+    /** Set if this command enables authentication, to suppress the warning that it is disabled. */
     readonly enablesAuth?: boolean;
   } = {},
 ): Promise<Result> {

@@ -5,7 +5,7 @@ export function rawArgsOf(command: Command): readonly string[] {
   return (programOf(command) as Command & { readonly rawArgs: readonly string[] }).rawArgs;
 }
 
-/** Returns for example `['lease', 'grant']`. */
+/** Returns a command's full name as words, such as `['lease', 'grant']`. */
 export function pathOf(command: Command): string[] {
   return command.parent === null ? [] : [...pathOf(command.parent), command.name()];
 }

@@ -17,8 +17,8 @@ import {
 } from './options.ts';
 
 /**
- * Where the help lists a command: among the few that a newcomer sees first, under its heading only,
- * or among the frozen extras.
+ * Where the help lists a command: among the common commands (`first`), only under its heading
+ * (`heading`), or among the extras, which get no new features (`extras`).
  */
 export type HelpPlacement = 'first' | 'heading' | 'extras';
 
@@ -35,9 +35,9 @@ interface Declaration<Usage extends string, OperandRows, Options, Request> {
   readonly description: string;
   readonly operands?: OperandRows;
   readonly options?: Options;
-  /** Follows the options in the help. */
+  /** Additional help text, printed after the options. */
   readonly help?: string;
-  /** A test runs all examples. */
+  /** Example command lines for the help. A test runs all of them. */
   readonly examples: string;
   /**
    * Converts the operands and options to the input of `run`. Runs before `--output table` is
@@ -49,8 +49,8 @@ interface Declaration<Usage extends string, OperandRows, Options, Request> {
     context: Context,
   ): Request | Promise<Request>;
   /**
-   * If unset, `--output table` is rejected before `run`. Declare it after `parse`, from which its
-   * type is inferred.
+   * Whether the command supports `--output table`. If unset, that format is rejected before `run`.
+   * Declare this after `parse`, from which its type is inferred.
    */
   readonly table?: TableSupport<NoInfer<Request>>;
   /**
@@ -64,7 +64,10 @@ type TableSupport<Request> =
   | true
   /** The command has no table, but accepts `--output table`. */
   | 'as text'
-  /** Names the variant that has no table output, such as `--follow`. */
+  /**
+   * Tables are supported unless `except` returns the name of an unsupported variant, such as
+   * `--follow`.
+   */
   | { except(request: Request, name: string): string | undefined };
 
 type OperandTable = Readonly<Record<string, Pick<OptionRow, 'help' | 'choices'>>>;
@@ -86,7 +89,10 @@ type OperandsOf<Words, Rows> = Words extends `${infer First} ${infer Rest}`
 export interface ProgramHooks {
   context(): Context;
   setExitCode(code: number): void;
-  /** Returns false if this invocation needs only the command's summary line for the help. */
+  /**
+   * Returns whether this invocation needs the command's full definition, rather than just its
+   * summary line for the help.
+   */
   needs(command: Command): boolean;
 }
 
@@ -178,7 +184,7 @@ interface Group {
   readonly commands: CommandDefinitions;
 }
 
-/** A list, or a list for each heading in the help. */
+/** A flat list of commands, or lists keyed by their heading in the help. */
 export type CommandDefinitions =
   | CommandDefinition[]
   | Readonly<Record<string, readonly CommandDefinition[]>>;

@@ -21,7 +21,10 @@ export const exitCodes = {
   notFree: 121,
   /** The lock was lost, and its command was stopped. */
   lockLost: 122,
-  /** Replaces 1, 2 and 3 if a command was to run under a lock, so that they remain exit codes of that command. */
+  /**
+   * An error prevented acquiring the lock. Used instead of 1, 2 and 3 when running a command under
+   * a lock, so that those codes always come from that command.
+   */
   notAcquired: 125,
   /** The same codes as in a shell. */
   notRunnable: 126,
@@ -58,7 +61,10 @@ export function isUnanswered({ code }: { readonly code: unknown }): boolean {
   return code === 'unavailable' || code === 'deadline_exceeded';
 }
 
-/** Returns the message, with a next step, and the exit code. Depends on error codes and classes only, not on texts. */
+/**
+ * Returns an error's message, with a suggested fix, and its exit code. Errors are classified only
+ * by code and class, never by their text.
+ */
 export function describeFailure(error: unknown, origin: RequestOrigin): Failure {
   if (!(error instanceof Error)) return { message: String(error), exitCode: exitCodes.refused };
   const { code, ambiguous } = error as CodedError;
@@ -83,7 +89,10 @@ export function describeFailure(error: unknown, origin: RequestOrigin): Failure 
   };
 }
 
-/** Without --user, the common name of the client certificate is the user name, and that user may not exist. */
+/**
+ * Returns a hint for permission errors: without --user, the username is the client certificate's
+ * common name, and that user may not exist.
+ */
 function certificateHint(code: unknown, { auth, tls }: RequestOrigin): string | undefined {
   if (code !== 'permission_denied' && code !== 'user_not_found') return undefined;
   if (auth !== undefined || tls?.()?.cert === undefined) return undefined;
@@ -110,7 +119,7 @@ function noMember(
         ? 'its host may be rebooting; if not, check lockstep.service on that host'
         : (isDefault && localClusterHint()) ||
           'start one with "lockstep serve", or set --endpoints';
-  // The member gives the reason and the next step.
+  // If the member rejected the connection, show its message, which has the reason and the fix.
   if (why !== undefined && faults.includes('refused')) {
     return { message: why.slice(1, -1), exitCode: exitCodes.noAnswer };
   }

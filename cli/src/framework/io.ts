@@ -34,8 +34,8 @@ export interface Io {
   /** Handles signals, by default {@link stopSignals}. @returns a function that removes the handler. */
   onStop(run: (signal: StopSignal) => void, signals?: readonly StopSignal[]): () => void;
   /**
-   * Call it in a long-running command. From then on, output that cannot be written is dropped; until then, the process waits
-   * for a slow reader, and exits when the reader closes the pipe.
+   * Drops output that cannot be written from now on; for long-running commands. By default, the
+   * process waits for a slow reader, and exits when the reader closes the pipe.
    */
   dropUnwritable(): void;
   /**
@@ -87,7 +87,10 @@ export const processIo: Io = {
   },
 };
 
-/** Node aborts at its exit if it cannot restore the settings of a terminal that was closed. */
+/**
+ * Points standard streams whose terminal has closed at /dev/null. Node would otherwise abort on
+ * exit, when it fails to restore the terminal's settings.
+ */
 function replaceClosedTerminals(): void {
   if (process.platform === 'win32') return;
   for (const fd of [0, 1, 2]) {
@@ -97,7 +100,10 @@ function replaceClosedTerminals(): void {
   }
 }
 
-/** @param output not called before the first write: in the bundle, it loads a module of the server. */
+/**
+ * Wraps a `ProcessOutput` in a stream that never blocks, and warns about dropped lines.
+ * @param output not called before the first write, because in the bundle it loads a server module.
+ */
 function streamTo(
   output: () => ProcessOutput,
   { isTTY, columns, rows }: OutputStream,

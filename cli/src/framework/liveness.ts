@@ -8,7 +8,10 @@ import { connect, createServer } from 'node:net';
 
 const answer = 'alive';
 
-/** Answers until the process exits. Of several processes in a container, the first answers. */
+/**
+ * Answers liveness checks until the process exits. If a container has several processes, only the
+ * first one answers.
+ */
 export function serveLiveness(): void {
   const path = socketName();
   if (path === undefined) return;
@@ -16,7 +19,8 @@ export function serveLiveness(): void {
     socket.on('error', () => {});
     socket.end(answer);
   });
-  // Another process answers, or the system forbids the socket; neither may stop a member.
+  // Ignore listen errors, which must not stop a member. Another process may own the socket, or the
+  // system may forbid it.
   server.on('error', () => {});
   server.listen({ path });
   server.unref();

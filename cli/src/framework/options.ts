@@ -21,7 +21,7 @@ export interface OptionRow {
   collect?(value: string, before: unknown): unknown;
 }
 
-/** Returns the rows of options that the help lists under a heading. */
+/** Returns the options with `heading` set, so that the help lists them together. */
 export function underHeading<const Table extends OptionTable>(
   heading: string,
   options: Table,
@@ -71,7 +71,10 @@ export type OptionsOf<Table> = {
   >;
 };
 
-/** `--no-member` has no default if `--member <name>` exists. */
+/**
+ * The flags that always have a value: those that are required, have a default or are negated. A
+ * negated flag such as `--no-member` doesn't count if `--member <name>` also exists.
+ */
 type AlwaysSet<Table> = {
   [Flags in keyof Table]: Table[Flags] extends { default: unknown } | { required: true }
     ? Flags

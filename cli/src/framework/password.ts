@@ -47,7 +47,10 @@ export async function withPassword(
   return { name, password: await askPassword(io, `Password for ${name}: `) };
 }
 
-/** @throws UsageError for an empty password, which an unset variable produces. */
+/**
+ * Returns the password argument, or reads one if there is none.
+ * @throws UsageError if it is empty, as happens with an unset shell variable.
+ */
 export async function newPassword(
   io: Io,
   name: string,

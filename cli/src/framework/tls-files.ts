@@ -52,7 +52,7 @@ function fileOf(
 function read({ value: file, from }: Given): string {
   try {
     const text = readFileSync(file, 'utf8');
-    // Node would treat it as unset and trust its default CAs.
+    // Reject an empty file, because Node would treat it as unset and trust its default CAs.
     if (text === '') throw new Error('the file is empty');
     return text;
   } catch (error) {

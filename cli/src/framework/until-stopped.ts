@@ -32,10 +32,16 @@ export async function untilStopped(
   }
 }
 
-/** Attempts at several endpoints can fail in many combinations. */
+/**
+ * Limits the distinct reasons reported per outage, because several endpoints can fail in many
+ * combinations.
+ */
 const reasonsMax = 10;
 
-/** Warns when the connection is lost, and why it stays so; otherwise an outage looks like a watch without events. */
+/**
+ * Reports lost connections and failed reconnects. Without this, an outage would look like a watch
+ * with no events.
+ */
 async function reportDisconnects({ io }: Context, client: Client): Promise<void> {
   let lost: boolean | undefined;
   let said = new Set<string | undefined>();

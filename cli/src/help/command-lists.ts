@@ -66,7 +66,7 @@ function headingOf(command: Command): string {
   return command.helpGroup() || 'Commands:';
 }
 
-/** Returns `reboot` for `reboot groups set`. */
+/** Returns the top-level command, such as `reboot` for `reboot groups set`. */
 function outermost(command: Command): Command {
   return command.parent?.parent ? outermost(command.parent) : command;
 }

@@ -10,7 +10,7 @@ export interface Run<Item> {
 }
 
 interface WaitingRun<Item> extends Run<Item> {
-  /** When the first change since the last run came. */
+  /** When the first change since the last run arrived, as a `performance.now()` timestamp. */
   readonly since: number;
   readonly dueAt: number;
 }
@@ -39,7 +39,7 @@ export class RunQueue<Item> {
     this.#onDropped = onDropped;
   }
 
-  /** Resolves when the queue has room for the next item. */
+  /** Queues a run for the item. If the queue is full, resolves only once it has space again. */
   async add(key: string, item: Item, bytes = 0): Promise<void> {
     const now = performance.now();
     const before = this.#waiting.get(key);
@@ -85,8 +85,8 @@ export class RunQueue<Item> {
   }
 
   /**
-   * Schedules a failed run again, unless a newer item of its key waits.
-   * @returns the time until then; undefined if the run is not repeated.
+   * Schedules a retry of a failed run, unless a newer item with the same key is queued.
+   * @returns the delay in milliseconds, or undefined if the run won't be retried.
    */
   retry(run: Run<Item>): number | undefined {
     if (!this.#policy.retries || this.#hasEnded || this.#waiting.has(run.key)) return undefined;
@@ -96,7 +96,7 @@ export class RunQueue<Item> {
     return waitMs;
   }
 
-  /** Makes the waiting runs due now, except those that have failed. */
+  /** Ends the queue: drops pending retries, and makes all other runs due immediately. */
   end(): void {
     this.#hasEnded = true;
     for (const { key, failures } of [...this.#waiting.values()]) {

@@ -13,7 +13,9 @@ import { holderName } from '../locks/holder-name.ts';
 /** A run that is due for longer than this is shown as late. */
 const lateAfterMs = 10_000;
 
-/** Lists jobs. The job whose whole name is the prefix also has its schedule and its history. */
+/**
+ * Formats the job list. A job whose name equals the prefix is shown with its schedule and history.
+ */
 export function listAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
   const named = jobs.filter(({ name }) => name === prefix);
   const linesOf = (job: JobStatus): string[] => [
@@ -35,7 +37,8 @@ export function listAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
 }
 
 /**
- * Lists the jobs that need attention. Finding no jobs is no evidence that the work is being done.
+ * Formats `jobs --check`, which lists the jobs that need attention. Finding no jobs also fails the
+ * check, because nothing shows that the work is being done.
  */
 export function checkAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
   const troubled = jobs.filter((job) => jobProblems(job).length > 0);
@@ -60,7 +63,9 @@ function problemLine({ name }: JobStatus, { summary, detail }: JobProblem): stri
   return printableText(`${name} ${summary}: ${detail}`);
 }
 
-/** Returns the problems that the next run, the last run and the leader do not show. */
+/**
+ * Returns the problems that aren't already evident from the next run, last run and leader fields.
+ */
 function remainingProblems(job: JobStatus): readonly JobProblem[] {
   const said = ['late', 'no-process', job.lastRun?.state];
   return jobProblems(job).filter(({ kind }) => !said.includes(kind));

@@ -10,7 +10,8 @@ import {
   withClient,
 } from '../framework/index.ts';
 
-// Not a command group, because "run" on its own is a prefix, as in 1.0.
+// A single command rather than a group, because `jobs run` without a name must still list the jobs
+// with the prefix "run", as in version 1.0.
 export const jobs = defineCommand({
   usage: 'jobs [prefix] [name]',
   shownUsage: '[options] [prefix | run NAME | pause NAME | resume NAME | remove NAME]',
@@ -68,7 +69,8 @@ const jobActions: Readonly<Record<string, JobAction>> = {
     if (!jobExists(await inspectJob(client, name)))
       throw new UsageError(`there is no job ${JSON.stringify(name)}`);
     const run = await runJobNow(client, name).catch((error: unknown) => {
-      // The store has answered, so the advice for its timeouts would mislead.
+      // If the store is reachable, report a timeout without the usual advice to check the cluster,
+      // which would mislead.
       throw error instanceof DeadlineError && client.isConnected
         ? new UsageError(error.message)
         : error;
@@ -135,8 +137,8 @@ async function list(context: Context, prefix: string, check: boolean): Promise<A
 }
 
 /**
- * A job's user may read its keys, but not every key that starts with its name. Such a user sees
- * only that job.
+ * Lists the jobs under a prefix. If that is denied, falls back to the job with exactly this name,
+ * because a user may have access to a job's keys but not to the whole prefix.
  */
 async function readableJobs(client: Client, prefix: string): Promise<readonly JobStatus[]> {
   const { DeniedError } = await import('@lockstep/client');

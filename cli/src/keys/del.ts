@@ -30,7 +30,8 @@ lockstep del config/ --prefix --prev-kv`,
   async run(context, { key, range_end: rangeEnd, yes, prevKv, ...options }) {
     const { io } = context;
     const selector = selection(key, rangeEnd, options);
-    // Users of rm and Redis read "del A B" as two keys, and an empty key is often an unset variable.
+    // Confirm deletions that may be accidental: users of rm and Redis take "del A B" to mean two
+    // keys rather than a range, and an empty key is often an unset variable.
     const maySurprise = rangeEnd !== undefined || (key === '' && !('key' in selector));
     const asks = maySurprise && yes !== true && io.stdin.isTTY === true && io.stdout.isTTY === true;
     return withClient(context, async (client) => {

@@ -6,7 +6,10 @@ const variableBytesMax = 64 * 1024;
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** These variables are not inherited, because an event may lack some of them. */
+/**
+ * Matches the variables that describe an event. They are never inherited, because the current event
+ * may not set all of them.
+ */
 const eventVariables =
   /^(LOCKSTEP_(EVENT_TYPE|EVENT_KEY|KEY|KEY_BASE64|VALUE|VALUE_BYTES|PREV_VALUE|REVISION|CREATE_REVISION|VERSION|LEASE)|ETCD_WATCH_.*)$/;
 
@@ -20,7 +23,7 @@ export function eventEnvironment(
   const variables: Environment = {
     LOCKSTEP_EVENT_TYPE: type,
     LOCKSTEP_KEY: key,
-    // Tells `lockstep` in the command that LOCKSTEP_KEY is not the private key of a certificate.
+    // Tells a nested `lockstep` that LOCKSTEP_KEY holds the event's key rather than a TLS key file.
     LOCKSTEP_EVENT_KEY: key,
     LOCKSTEP_TLS_KEY: tlsKeyOf(base),
     LOCKSTEP_KEY_BASE64: key === undefined ? Buffer.from(keyBytes).toString('base64') : undefined,
@@ -53,7 +56,10 @@ function previous(prevKv: KeyValue | undefined): string | undefined {
   return prevKv === undefined ? undefined : textVariable(prevKv.valueBytes);
 }
 
-/** Returns undefined if the bytes are too long, not UTF-8, or contain NUL. */
+/**
+ * Decodes bytes for an environment variable. Returns undefined if they are too long, aren't UTF-8
+ * or contain NUL.
+ */
 function textVariable(bytes: Uint8Array): string | undefined {
   if (bytes.length > variableBytesMax || bytes.includes(0)) return undefined;
   return textOf(bytes);

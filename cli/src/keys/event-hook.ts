@@ -63,7 +63,10 @@ interface Hook {
   readonly exitOnError: boolean;
 }
 
-/** If the buffer is full while the command runs, the client pauses the watch. */
+/**
+ * Runs the command for every event, in order. If the watch's buffer fills up meanwhile, the client
+ * pauses the watch.
+ */
 async function runForEach(client: Client, request: WatchRequest, hook: Hook): Promise<boolean> {
   const { signal, exitOnError } = hook;
   for await (const event of eventsOf(client.watch({ ...request, signal }), hook)) {
@@ -75,7 +78,10 @@ async function runForEach(client: Client, request: WatchRequest, hook: Hook): Pr
   return true;
 }
 
-/** Runs the command for the latest event: of all keys with --settle, otherwise of each key. */
+/**
+ * Runs the command only for each key's latest event or, with --settle, for the latest event
+ * overall.
+ */
 async function runForLatest(
   client: Client,
   request: WatchRequest,

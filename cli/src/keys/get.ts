@@ -50,7 +50,10 @@ lockstep get config/ --prefix --watch`,
   },
 });
 
-/** The watch starts at the revision after the read, so no event is missed or printed twice. */
+/**
+ * Prints the keys, then watches them from the next revision, so that no event is missed or printed
+ * twice.
+ */
 async function getAndWatch(
   context: Context,
   selector: WatchSelector,
@@ -108,7 +111,10 @@ async function printRange(
   }
 }
 
-/** A scan returns keys in order, and the total count only at the end. */
+/**
+ * Returns whether a large range can be printed in chunks. A scan returns keys only in ascending
+ * order, and the total count only at the end.
+ */
 function canScan({ output }: Context, range: ReturnType<typeof rangeOptions>): boolean {
   const { sortOrder, sortTarget } = range;
   return output === 'simple' && sortTarget === 'key' && sortOrder !== 'descend';
@@ -127,7 +133,7 @@ async function scan(
   for await (const kvs of reading.chunks()) {
     await print(io, getLines({ kvs, count: kvs.length }, options));
   }
-  // Always set: a scan has at least one chunk.
+  // `reading.revision` is always set here, because a scan has at least one chunk.
   return reading.revision ?? revision;
 }
 

@@ -51,7 +51,7 @@ const sortTargets: Readonly<Record<string, SortTarget>> = {
   VERSION: 'version',
 };
 
-/** @throws UsageError */
+/** Validates the flags of `put` and converts them to client options. @throws UsageError */
 export function checkedPutOptions(
   options: PutOptions,
   hasValue: boolean,
@@ -81,7 +81,7 @@ type ReadRange = {
     | 'sortTarget']: NonNullable<RangeOptions[Name]>;
 };
 
-/** @throws UsageError */
+/** Validates the flags of `get` and converts them to client options. @throws UsageError */
 export function rangeOptions(options: GetOptions): ReadRange {
   const { keysOnly = false, printValueOnly = false, countOnly = false } = options;
   const shapes = [

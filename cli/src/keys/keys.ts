@@ -68,7 +68,10 @@ printf '%s\\n' 'create("owner") = "0"' '' 'put owner me' '' 'get owner' '' | loc
   watch,
 ];
 
-/** The highest value of `--max-request-bytes`. Below it, the member decides. */
+/**
+ * The most that `put` reads from standard input, which is the highest allowed
+ * `--max-request-bytes`. The member enforces any lower limit.
+ */
 const inputBytesMax = 10 * 1024 * 1024;
 
 async function readAll({ io }: Context): Promise<Uint8Array> {
@@ -87,7 +90,10 @@ async function readAll({ io }: Context): Promise<Uint8Array> {
   return Buffer.concat(chunks);
 }
 
-/** An unset shell variable leaves `put` without a value. */
+/**
+ * Printed when `put` overwrites a value with empty input, usually because a shell variable was
+ * unset.
+ */
 const emptiedWarning =
   "no value was given and standard input is empty, so the key is now empty; to do this without a warning, run: lockstep put KEY ''";
 

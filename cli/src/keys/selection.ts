@@ -31,7 +31,7 @@ export function noMatchNotes({ stdout, stderr }: Io, selector: WatchSelector): s
   return stdout.isTTY && stderr.isTTY ? [nothingIn(selector)] : [];
 }
 
-/** Returns true for one key whose name is that of a folder. */
+/** Returns true if the selector is a single key that ends with "/". */
 export function isFolderName(selector: WatchSelector): boolean {
   return 'key' in selector && !('rangeEnd' in selector) && String(selector.key).endsWith('/');
 }

@@ -108,7 +108,7 @@ function utf8(text: string): ByteString {
   return bytesFromArray(encoder.encode(text));
 }
 
-/** For error messages. Invalid UTF-8 becomes U+FFFD. */
+/** Decodes bytes for an error message. Invalid UTF-8 becomes U+FFFD. */
 export function displayText(bytes: ByteString): string {
   return new TextDecoder().decode(arrayFromBytes(bytes));
 }

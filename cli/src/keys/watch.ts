@@ -164,7 +164,7 @@ export async function printEvents(
 interface WatchOperands {
   readonly key: string;
   readonly rangeEnd: string | undefined;
-  /** Never empty. */
+  /** The command after "--", if any; never empty. */
   readonly command: readonly string[] | undefined;
 }
 

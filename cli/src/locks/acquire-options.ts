@@ -11,7 +11,10 @@ import { type LockTimes, lockTimes } from './lock-times.ts';
 
 export const ttlDefault = 10;
 
-/** @param subject for example `the lock`. */
+/**
+ * Returns the options shared by the commands that acquire a lock or permit.
+ * @param subject what the help calls it, such as `the lock`.
+ */
 export function acquireOptions(subject: string, inspector: string) {
   return {
     '--ttl <seconds>': {
@@ -37,7 +40,7 @@ export interface AcquireRequest {
   readonly identity: string;
 }
 
-/** @throws UsageError */
+/** Validates the options and combines them with the operands. @throws UsageError */
 export function acquireRequest(
   { operands: [name = ''], command }: Operands,
   options: AcquireOptions,

@@ -18,16 +18,16 @@ import { StoreWait } from './store-wait.ts';
 
 export interface LockTarget {
   readonly kind: HeldKind;
-  /** For messages: `the lock "nightly"`. */
+  /** How messages refer to the target, such as `the lock "nightly"`. */
   readonly title: string;
   /** Explains the deadlock if a holder's command tries to acquire the target again. */
   readonly deadlock: string;
   /** Limits how often the command is started. */
   readonly startLimit?: StartLimit | undefined;
   lockable(session: Session): Lockable;
-  /** For messages: `alice holds it`. */
+  /** Describes the current holders for a message, such as `alice holds it`. */
   describeHolders(client: Client): Promise<string>;
-  /** For messages. Position 1 is next. */
+  /** Describes a queue position for a message. Position 1 is next in line. */
   describePosition(position: number): string;
 }
 
@@ -67,7 +67,8 @@ async function holdFor(
     startLimit === undefined
       ? undefined
       : new FirstStart(client, request, startLimit, (line) => warn(context.io, line));
-  // A host that skips the run exits with 0, so its shell would run whatever follows `cd /opt &&`.
+  // With --once-within, first check that the command can be started. A host that skips the run
+  // exits with 0, so with `-- cd /opt && job`, its shell would still run `job`.
   const obstacle = firstStart && (await startProblemOf(command?.[0] ?? '', context.childEnv()));
   if (obstacle !== undefined) {
     warn(context.io, `the command could not be run: ${obstacle.text}`);
@@ -95,7 +96,8 @@ async function holdFor(
     await firstStart?.record(lock);
     return await hold(context, client, held, { wrapper, command, graceMs });
   } catch (error) {
-    // The command has not started. Closing the client first would warn of a held lock.
+    // Release the lock, since the command hasn't started. Closing the client first would warn that
+    // a lock is still held.
     await session.close();
     throw error;
   }
@@ -108,7 +110,7 @@ async function holdFor(
 function retryForMsOf({ tries, waitTime }: AcquireRequest, limit: StartLimit | undefined): number {
   if (tries) return 0;
   if (limit === undefined) return waitTime.waitMs ?? 0;
-  // Any later, the record of a start on another host could have expired.
+  // Wait at most one --once-within period, after which another host's start key could have expired.
   return Math.min(waitTime.waitMs ?? Number.POSITIVE_INFINITY, limit.ttl * 1_000);
 }
 
@@ -117,7 +119,10 @@ interface Sessions {
   open(call: CallOptions): Promise<Session>;
 }
 
-/** If the lease expires during the wait, opens a new session and enters the queue again. */
+/**
+ * Acquires the lock. If the lease expires during the wait, opens a new session and rejoins the
+ * queue.
+ */
 async function acquireWithRetries(
   context: Context,
   { store, open }: Sessions,
@@ -131,7 +136,8 @@ async function acquireWithRetries(
     try {
       return { session, lock: await acquire(context, session, attempt, onQueued) };
     } catch (error) {
-      // An entry that this user may no longer delete must end with its lease.
+      // The user may no longer be allowed to delete the queue entry, so remove it by ending its
+      // lease.
       if (error instanceof DeniedError) await session.close();
       throw error;
     }
@@ -148,7 +154,10 @@ async function acquireWithRetries(
   }
 }
 
-/** @throws NotFree; the signal's reason, or any error of a write. */
+/**
+ * Makes one attempt to acquire the lock, waiting in the queue unless --try is set.
+ * @throws NotFree, the signal's reason, or any write error.
+ */
 async function acquire(
   { io }: Context,
   session: Session,

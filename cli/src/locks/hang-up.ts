@@ -2,7 +2,7 @@ import { closeSync, constants, openSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import type { Io } from '../framework/index.ts';
 
-/** The SIGHUP of a terminal can arrive shortly before or after the terminal is gone. */
+/** How long before or after a terminal closes its SIGHUP may arrive. */
 const closingMs = 1_000;
 
 /**
@@ -12,7 +12,8 @@ const closingMs = 1_000;
 export function onHangUp(io: Io, run: () => void): () => void {
   let hadUnusedTerminal = ![0, 1, 2].some((fd) => isatty(fd)) && hasTerminal();
   if (!hadUnusedTerminal) return io.onStop(run, ['SIGHUP']);
-  // A terminal can also close without a signal. Any later SIGHUP is then a reload request.
+  // Poll the terminal, because it can close without a signal. Any later SIGHUP is then a reload
+  // request.
   const looking = setInterval(() => {
     if (hasTerminal()) return;
     clearInterval(looking);

@@ -27,7 +27,7 @@ import { AlreadyStarted, type FirstStart } from './once-within.ts';
 export interface StopHandling {
   /** The signal handler. It is replaced when the lock is acquired. */
   handle: (signal: StopSignal) => void;
-  /** Aborts if a signal arrives before the handler is replaced. */
+  /** Aborts if a signal arrives while this process is still acquiring the lock. */
   readonly waiting: AbortSignal;
   readonly guardian: Guardian;
 }
@@ -39,7 +39,7 @@ export interface HeldLock {
   readonly lock: Lock;
   /** Returns why the lease has ended; undefined while it is valid. */
   leaseEnd(): string | undefined;
-  /** With --once-within. */
+  /** Records the run. Set only with --once-within. */
   readonly firstStart?: FirstStart | undefined;
 }
 
@@ -70,14 +70,16 @@ export async function waitAndHold(
   const handle = (signal: StopSignal): void => (wrapper?.handle ?? interrupt)(signal);
   const forget = io.onStop(handle, [...stopSignals, 'SIGQUIT', 'SIGUSR1', 'SIGUSR2']);
   const hangUp = (): void => handle('SIGHUP');
-  // Without a command, nothing else would end the hold after the terminal has closed.
+  // Without a command, always stop on SIGHUP, because nothing else would release the lock after the
+  // terminal closes.
   const forgetHangUp = command === undefined ? io.onStop(hangUp, ['SIGHUP']) : onHangUp(io, hangUp);
   const guarded = (client: Client): Promise<number> => {
     const guardian = Guardian.forCommand(client, cliScript());
     wrapper = { handle: interrupt, waiting: waiting.signal, guardian };
     return use(client, waiting, wrapper);
   };
-  // This process renews the lock of the command, whether or not its own messages can be written.
+  // Never block or exit on unwritable output, because this process must keep renewing the command's
+  // lock.
   if (command !== undefined) io.dropUnwritable();
   try {
     if (command !== undefined && process.platform === 'win32') {
@@ -88,7 +90,7 @@ export async function waitAndHold(
   } catch (error) {
     if (error instanceof Interrupted) return signalCode(error.signal);
     if (error instanceof AlreadyStarted) {
-      // Cron mails any output.
+      // Report the skipped run only on a terminal, because cron would email the message.
       if (io.stderr.isTTY === true) warn(io, error.message);
       return exitCodes.ok;
     }
@@ -96,7 +98,8 @@ export async function waitAndHold(
       warn(io, error.message);
       return exitCodes.notFree;
     }
-    // With a command, exit codes below 121 are those of the command.
+    // With a command, exit with `notAcquired` instead of throwing, because codes below 121 are
+    // reserved for that command.
     if (command === undefined) throw error;
     warn(io, `${describeFailure(error, context).message}\n  the command was not run`);
     return exitCodes.notAcquired;
@@ -174,7 +177,8 @@ async function runUnderLock(
       return exitCodes.lockLost;
     }
     const running = new LockedCommand(command, env, (line) => warn(io, line));
-    // If the guardian was just killed, its replacement receives these instructions.
+    // Tell the guardian process which command to stop if this process dies. If the guardian was
+    // just killed, its replacement gets the message.
     const { pid } = running;
     if (pid !== undefined) guardian.setWork({ kind: 'command', variable, pid }).catch(() => {});
     wrapper.handle = (signal) => running.signal(signal);
@@ -200,7 +204,8 @@ async function runUnderLock(
     guardian.setWork({ kind: 'nothing' }).catch(() => {});
     if (failure !== undefined) warn(io, `the command could not be run: ${failure}`);
     await held.firstStart?.ended(lock, end);
-    // The lease has outlasted the command, even if it has ended during that write.
+    // If the lease ended while the result was being recorded, keep the exit code: the lock was held
+    // for the command's whole run.
     if (held.leaseEnd() !== undefined) return exitCode;
     return await release(io, held, exitCode);
   } finally {

@@ -1,7 +1,7 @@
 import type { LockHolder } from '@lockstep/locks';
 import { printable } from '../framework/index.ts';
 
-/** Escapes the name, because any client can write control characters into it. */
+/** Returns a holder's display name, escaped because any client can put control characters in it. */
 export function holderName({
   identity,
   process,
@@ -11,7 +11,7 @@ export function holderName({
   return name ? printable(Buffer.from(name)) : `the owner of lease ${lease}`;
 }
 
-/** Returns the cell of a table. */
+/** Returns a holder's name for a table cell, or '' if it has none. */
 export function holderCell({
   identity,
   process = '',

@@ -104,7 +104,10 @@ lockstep inspect semaphore gpu --output table`,
   ],
 });
 
-/** Undefined if there is no holder, or its lease has just expired. */
+/**
+ * The remaining and granted TTL of the holder's lease. Undefined if there is no holder, or its
+ * lease has just expired.
+ */
 type LeaseTimes = Pick<LeaseInfo, 'ttl' | 'grantedTtl'> | undefined;
 
 function lockLines(name: string, { holder, waiting }: LockQueue, times: LeaseTimes): string[] {

@@ -18,9 +18,10 @@ const ttlMin = 2;
 const graceMsDefault = 5_000;
 
 /**
- * Divides the TTL. The margin covers the grace period and clock drift, so that the command has exited before another client
- * can acquire the lock.
- * @throws UsageError if less than half of the TTL is left for renewals: one late renewal would lose the lock.
+ * Derives the lock's timing from --ttl and --grace. The margin covers the grace period and clock
+ * drift, so that the command has exited before another client can acquire the lock.
+ * @throws UsageError if less than half of the TTL is left for renewals: one late renewal would lose
+ * the lock.
  */
 export function lockTimes(options: LockTimeOptions, runsCommand: boolean): LockTimes {
   const ttlMs = durationMs(options.ttl, '--ttl');
@@ -55,7 +56,7 @@ function fits(ttl: number, graceMs: number): boolean {
   return driftMs(ttl) + graceMs <= (ttl * 1_000) / 2;
 }
 
-/** The same as the default `marginMs` of a session. */
+/** Returns the allowance for clock drift, which equals a session's default `marginMs`. */
 function driftMs(ttl: number): number {
   return Math.max(500, ttl * 100);
 }
@@ -69,15 +70,18 @@ const systemClocks: Clocks = { now: () => performance.now(), wall: () => Date.no
 const sampleMs = 200;
 
 /**
- * Returns the rest of the grace period. If a loss is detected late, because the process was stopped or the host was
- * suspended, the delay is subtracted, because the lease expires regardless.
+ * Tracks how much of the grace period is left once the lock is lost. If the loss is detected late,
+ * as after the process or host was suspended, the delay is subtracted, because the lease expires
+ * regardless.
  */
 export class GraceWindow {
   readonly #graceMs: number;
   readonly #remainingMs: () => number;
   readonly #clocks: Clocks;
   readonly #timer: NodeJS.Timeout;
-  /** The time until which the lock is known to be held, on both clocks. */
+  /**
+   * The time until which the lock is known to be held, on the monotonic clock and the wall clock.
+   */
   #until = { now: 0, wall: 0 };
 
   /** @param remainingMs returns how long the lock is still known to be held, or 0. */
@@ -86,7 +90,8 @@ export class GraceWindow {
     this.#remainingMs = remainingMs;
     this.#clocks = clocks;
     this.sample();
-    // After a loss, `remainingMs` is 0, so the last value before it has to be known.
+    // Sample regularly, because `remainingMs` returns 0 once the lock is lost, and `leftMs` needs
+    // the last value before that.
     this.#timer = setInterval(() => this.sample(), sampleMs);
   }
 

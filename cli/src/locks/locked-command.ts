@@ -24,19 +24,28 @@ export interface CommandExit {
 
 type CommandProcess = Pick<ListedProcess, 'pid' | 'group' | 'ignoresCtrlC'>;
 
-/** Longer than a graceful shutdown takes with the `closeOnSignals` defaults. */
+/**
+ * How long child processes may keep running after a stopped command exits. Longer than a graceful
+ * shutdown takes with the `closeOnSignals` defaults.
+ */
 const finishMs = 30_000;
 
 /**
- * A command that runs under a lock. It inherits the standard streams. Its processes are those of
- * its session, because `timeout` and shells with job control leave its process group.
+ * A command that runs under a lock and inherits the standard streams. Its processes are tracked by
+ * Unix session, because `timeout` and shells with job control leave its process group.
  */
 export class LockedCommand {
-  /** Only a command that has finished its work may leave processes behind. */
+  /**
+   * Resolves when the command has exited. Its child processes are terminated too, unless it
+   * finished on its own.
+   */
   readonly ended: Promise<CommandExit>;
   readonly #group: ProcessGroup;
   readonly #warn: (line: string) => void;
-  /** `SIGINT` and `SIGTERM`: the group has received this signal. `stopping`: the lock is lost. */
+  /**
+   * `SIGINT` and `SIGTERM` mean that this signal was forwarded to the process group. `stopping`
+   * means that the lock was lost.
+   */
   #state: 'running' | 'SIGINT' | 'SIGTERM' | 'stopping' | 'ended' = 'running';
 
   constructor(words: readonly string[], env: NodeJS.ProcessEnv, warn: (line: string) => void) {
@@ -63,7 +72,8 @@ export class LockedCommand {
 
   signal(signal: StopSignal): void {
     if (this.#state === 'ended') return;
-    // Many programs reload on other signals, or print their threads.
+    // Only these two signals count as a request to stop. On others, many programs reload or print a
+    // thread dump.
     const isStop = signal === 'SIGTERM' || signal === 'SIGINT';
     if (isStop && this.#state !== 'stopping') this.#state = signal;
     this.#group.send(signal);
@@ -80,9 +90,13 @@ export class LockedCommand {
     await this.ended;
   }
 
-  /** A shell or npm exits immediately, while the service that it started is still working. */
+  /**
+   * Gives the command's remaining processes time to exit, then kills them. A shell or npm exits
+   * immediately on a signal, while the service that it started is still working.
+   */
   async #letOthersFinish(): Promise<void> {
-    // A second signal kills many programs in the middle of their cleanup.
+    // Skip processes that already got the signal, because a second one kills many programs in the
+    // middle of their cleanup.
     const wasAsked = ({ group, ignoresCtrlC }: CommandProcess): boolean =>
       group === this.pid &&
       (this.#state === 'SIGTERM' || (this.#state === 'SIGINT' && !ignoresCtrlC));
@@ -117,7 +131,10 @@ export class LockedCommand {
     }, killedMsMax);
   }
 
-  /** Where processes can't be listed, the whole group is treated as one process. */
+  /**
+   * Lists the command's live processes. On systems that can't list processes, the whole group is
+   * treated as one.
+   */
   async #processes(): Promise<readonly CommandProcess[]> {
     const { pid } = this;
     if (pid === undefined) return [];
@@ -135,7 +152,7 @@ function exitOf(file: string, exit: Exit): Omit<CommandExit, 'wasStopped'> {
   return { exitCode, failure: exitText(file, exit) };
 }
 
-/** Part of variable names such as LOCKSTEP_LOCK_KEY. */
+/** What is being held, as it appears in variable names such as LOCKSTEP_LOCK_KEY. */
 export type HeldKind = 'LOCK' | 'SEMAPHORE' | 'ELECTION';
 
 export function lockEnvironment(

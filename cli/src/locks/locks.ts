@@ -114,7 +114,10 @@ lockstep lock nightly`,
 
 export const lockCommands = [lock, unlock, semaphore, inspect];
 
-/** A cron job must survive a store restart, and no process needs its lock soon. */
+/**
+ * Returns the default TTL in seconds. It is longer with --once-within, because a cron job must
+ * survive a store restart, and no other process needs its lock soon.
+ */
 function ttlFor(limit: StartLimit | undefined): number {
   return limit === undefined ? ttlDefault : Math.min(Math.max(limit.ttl, 30), 300);
 }

@@ -19,16 +19,22 @@ export class AlreadyStarted extends Error {}
 export interface StartLimit {
   /** The option as typed, for messages. */
   readonly onceWithin: string;
-  /** The same in seconds. */
+  /** The --once-within period in seconds, which is the start key's TTL. */
   readonly ttl: number;
 }
 
-/** A record ends with the start time by its host's clock. Version 1.0 writes only the identity. */
+/**
+ * Matches the timestamp at the end of the start key's value, taken from the starting host's clock.
+ * Version 1.0 writes only the identity.
+ */
 const timeInRecord = / at (\d{4}-\d\d-\d\dT[\d:.]+Z)$/;
 
-/** The history must not delay the command for long. */
+/** Timeout for writing to the job's history, which must not delay the command for long. */
 const historyMsMax = 5_000;
-/** A result is worth a longer wait, because a run without one raises an alert. Unless the command was stopped, the wait lasts as long as the lock. */
+/**
+ * Timeout for recording a run's result. It is longer, because a run without a result raises an
+ * alert. Unless the command was stopped, it extends to the lock's remaining time.
+ */
 const resultMsMax = 20_000;
 
 /**
@@ -55,7 +61,9 @@ export class FirstStart {
     this.#name = name;
     this.#warn = warn;
     this.#client = client;
-    // Early 0.1 (f5000ef) waits for leased keys directly below the name of a lock, such as `jobs/nightly.once` for `jobs`.
+    // The extra "/start" level is for early 0.1 builds (f5000ef), which treat any leased key
+    // directly under a lock's name as a queue entry: `jobs/nightly.once` would block the lock
+    // `jobs`.
     this.#key = `${name}.once/start`;
     this.#identity = identity;
     this.#limit = limit;
@@ -87,7 +95,7 @@ export class FirstStart {
       for await (const { kv } of watch) waiting.abort(this.#startedBy(kv));
     };
     follow().catch((error: unknown) => {
-      // Without the watch, `record` still finds the start of another host.
+      // Ignore a denied watch, because `record` will still detect another host's start.
       if (!end.signal.aborted && !(error instanceof DeniedError)) waiting.abort(error);
     });
     return () => end.abort();
@@ -101,7 +109,10 @@ export class FirstStart {
     return Date.now() - this.#beganAt >= this.#withinMs / 2;
   }
 
-  /** The key of another host's start may have expired while this host could not reach the store. */
+  /**
+   * Throws if the job's history shows a recent start. That host's start key may have expired while
+   * this host couldn't reach the store.
+   */
   async #refuseIfStartedMeanwhile(call: CallOptions): Promise<void> {
     const runs = await this.#runs();
     const since = this.#beganAt - this.#withinMs;
@@ -121,9 +132,10 @@ export class FirstStart {
     if (!this.#isExpired(earlier)) throw this.#startedBy(earlier);
     if (this.#isLate) await this.#refuseIfStartedMeanwhile(patient());
     const host = this.#identity || processName();
-    // Gives up before an outage could cost the lock.
+    // Time out the history write before an outage could cause the lock to be lost.
     const ms = Math.ceil(Math.min(historyMsMax, 0.8 * lock.remainingMs()));
-    // The history needs the waiters, which leave when the key is written.
+    // Write the history before the start key. It records missed runs from the lock's waiters, which
+    // leave the queue once that key appears.
     await this.#writeHistory('start', ms, (runs, call) => runs.start(lock.token, host, call));
     const { id: lease } = await this.#client.leases.grant({ ttl: this.#limit.ttl }, patient());
     let isRecorded = false;
@@ -167,7 +179,10 @@ export class FirstStart {
     return this.#writeHistory('missed run', historyMsMax, (runs, call) => runs.miss(call));
   }
 
-  /** Never rejects, because the command matters more than its history. */
+  /**
+   * Writes to the job's history within `ms`. Only warns on failure, because the command matters
+   * more than its history.
+   */
   async #writeHistory(
     what: string,
     ms: number,
@@ -183,8 +198,9 @@ export class FirstStart {
   }
 
   /**
-   * An outage, or an election in etcd, makes a lease last longer. The clocks of the hosts may differ by up to the TTL, so a
-   * start is certainly over when it is two TTLs old.
+   * Returns whether the start key is missing or stale. An outage or an etcd election can extend its
+   * lease, so its timestamp is checked too. Host clocks may differ by up to one TTL, so the key
+   * counts as stale after two.
    */
   #isExpired(start: KeyValue | undefined): boolean {
     if (start === undefined) return true;

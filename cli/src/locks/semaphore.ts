@@ -73,7 +73,8 @@ lockstep semaphore acquire gpu`,
           lockable: (session) => new Semaphore(session, name, { limit, weight, identity }),
           async describeHolders(client) {
             const state = await inspectSemaphore(client, name);
-            // Without --try, the waiters may include this process.
+            // Report the number of waiters only with --try, because it could otherwise include this
+            // process.
             const others = request.tries ? state.waiting.length : 0;
             return describeHolders(state, others);
           },

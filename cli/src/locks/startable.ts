@@ -9,7 +9,7 @@ const pathDefault = '/usr/bin:/bin';
 const firstLineBytesMax = 256;
 
 export interface StartProblem {
-  /** The same distinction that a shell makes. */
+  /** Selects the exit code, as in a shell: 127 or 126. */
   readonly kind: 'notFound' | 'notRunnable';
   readonly text: string;
 }
@@ -19,7 +19,7 @@ export async function startProblemOf(
   program: string,
   env: Io['env'],
 ): Promise<StartProblem | undefined> {
-  // Some systems have a `cd` executable, which has no effect.
+  // Reject `cd` explicitly, because some systems have a `cd` executable, which has no effect.
   if (program === 'cd') {
     const text = `"cd" is a shell builtin; wrap the whole command line in sh -c '...'`;
     return { kind: 'notFound', text };
@@ -51,7 +51,9 @@ async function stateOf(file: string): Promise<'executable' | 'refused' | 'missin
   }
 }
 
-/** Returns the program after `#!`. A file may be executable without being readable. */
+/**
+ * Returns the program after `#!`, or undefined if there is none or the executable is unreadable.
+ */
 async function interpreterOf(file: string): Promise<string | undefined> {
   const handle = await open(file).catch(() => undefined);
   try {

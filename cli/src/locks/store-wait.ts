@@ -3,11 +3,14 @@ import { isOutage } from '@lockstep/locks/internal';
 import { type Context, warn } from '../framework/index.ts';
 
 const retryMs = 500;
-/** A shorter --wait would report a slow connection as a store that does not answer. */
+/**
+ * The minimum request timeout, so that a short --wait doesn't mistake a slow connection for an
+ * unresponsive store.
+ */
 const connectMsMin = 1_000;
 
 interface StoreWaitLimits {
-  /** --wait. Undefined if it is not given. */
+  /** The --wait duration, if any. */
   readonly waitMs: number | undefined;
   /** How long to keep retrying a request. */
   readonly retryForMs: number;
@@ -32,7 +35,10 @@ export class StoreWait {
     return performance.now() - this.#beganAt;
   }
 
-  /** @throws the signal's reason; the error of the last attempt. */
+  /**
+   * Sends the request, retrying during an outage until the time limit.
+   * @throws the signal's reason, or the last attempt's error.
+   */
   async untilAnswered<Result>(request: (call: CallOptions) => Promise<Result>): Promise<Result> {
     const { io, timeoutMs: usualMs } = this.#context;
     const { waitMs = Number.POSITIVE_INFINITY, retryForMs, signal } = this.#limits;
@@ -43,7 +49,8 @@ export class StoreWait {
         return await request({ signal, timeoutMs });
       } catch (error) {
         if (!isOutage(error) || this.passedMs + retryMs >= retryForMs) throw error;
-        // Cron would mail it. If the wait fails, its error says the same.
+        // Warn only on a terminal, because cron would email the message. If the wait fails, its
+        // error reports the outage anyway.
         if (!this.#hasWaited && io.stderr.isTTY === true)
           warn(io, 'no member is responding; still waiting');
         this.#hasWaited = true;

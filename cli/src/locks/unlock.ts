@@ -74,7 +74,10 @@ const outcomes: Readonly<Record<FreeOutcome, string>> = {
   removed: 'no longer holds the lock but may still be running: stop that process',
 };
 
-/** A mutex, a readers-writer lock and a semaphore can have the same name. */
+/**
+ * Returns the holders of the mutex, read-write lock and semaphore with this name, which can all
+ * coexist.
+ */
 async function holdersOf(client: Client, name: string): Promise<readonly LockHolder[]> {
   const { InvalidError } = await import('@lockstep/client');
   const { inspectMutex, inspectRwLock, inspectSemaphore, NoLimitError } = await import(
@@ -86,7 +89,8 @@ async function holdersOf(client: Client, name: string): Promise<readonly LockHol
     inspectSemaphore(client, name).then(
       (state) => state.holders,
       (error: unknown) => {
-        // The limit key may also be another program's setting.
+        // There is no such semaphore: its limit key is missing, or is really another program's
+        // setting.
         if (error instanceof NoLimitError || error instanceof InvalidError) return [];
         throw error;
       },
@@ -100,7 +104,7 @@ async function leadersNamed(client: Client, name: string): Promise<string[]> {
   const { inspectElection } = await import('@lockstep/election');
   const { claimHolderOf, claimText } = await import('@lockstep/election/internal');
   const advice = '"unlock" only releases locks, so restart that process if it is stuck';
-  // A lock's user may lack permission to read these keys.
+  // Ignore errors, because the user may have access to the lock but not to job or election keys.
   const blockedBy = await claimHolderOf(client, name, {}).catch(() => undefined);
   if (blockedBy !== undefined)
     return [

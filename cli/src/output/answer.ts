@@ -7,9 +7,9 @@ import { type Io, print, warn } from '../framework/io.ts';
  * selected.
  */
 export interface Answer {
-  /** Without it and without `jsonLines`, `--output json` prints the text. */
+  /** The value for `--output json`. If neither this nor `jsonLines` is set, `text` is printed. */
   readonly json?: Lazy<object>;
-  /** Any number of values, each on a line. */
+  /** Multiple values for `--output json`, printed one per line. */
   readonly jsonLines?: Lazy<readonly object[]>;
   readonly text: Lazy<Text>;
   /** Returns a table, or tables and lines. Without it, `--output table` prints the text. */
@@ -31,7 +31,7 @@ export interface Table {
   readonly rows: readonly (readonly string[])[];
 }
 
-/** Prints an answer in the format of `--output`, and returns its exit code. */
+/** Prints a command's result in the `--output` format, and returns its exit code. */
 export async function show(context: Context, answer: Answer): Promise<number> {
   const { io, output } = context;
   const { notes = [], warnings = [], exitCode = exitCodes.ok } = answer;
@@ -45,7 +45,10 @@ export async function show(context: Context, answer: Answer): Promise<number> {
   return exitCode;
 }
 
-/** Returns the JSON or the text of an answer, for a log that must not wait for its reader. */
+/**
+ * Formats a command's result as JSON or text without printing it, for logs that must not block on a
+ * slow reader.
+ */
 export function formatAnswer({ output }: Context, answer: Answer): string | Uint8Array {
   const { json, jsonLines } = answer;
   if (output === 'json' && (json ?? jsonLines) !== undefined) {

@@ -1,6 +1,9 @@
 /** The padding on both sides of a cell, and one border. */
 export const frameColumns = 3;
-/** If a column would be narrower, each row is printed as a table of its own. */
+/**
+ * The minimum width of a truncated column. If that doesn't fit, each row is printed as its own
+ * table.
+ */
 const cellColumnsMin = 10;
 
 /**

@@ -30,7 +30,7 @@ export async function table(
   };
   const terminalWidth = io.stdout.isTTY === true ? io.stdout.columns : undefined;
   if (terminalWidth === undefined) return draw(rows, head, undefined);
-  // Measuring very long cells is slow.
+  // Cut cells to the terminal's width first, because measuring very long ones is slow.
   const short = rows.map((row) => row.map((cell) => cell.slice(0, terminalWidth)));
   const widths = cellWidths([head, ...short], terminalWidth);
   if (widths !== 'vertical') return draw(short, head, widths);

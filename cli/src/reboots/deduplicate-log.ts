@@ -1,4 +1,7 @@
-/** Errors are retried at least once a minute. */
+/**
+ * How long a message must be absent before it is logged again. A persistent error recurs at least
+ * once a minute.
+ */
 const quietMs = 120_000;
 
 /** Returns a function that logs a message once, and again if the message has not occurred for two minutes. */

@@ -20,7 +20,10 @@ interface Plan {
   readonly holders: readonly ImportedHolder[];
 }
 
-/** @param groupMap entries of the form `THERE=HERE`. */
+/**
+ * Imports another coordinator's groups and slot holders, or only previews them without `apply`.
+ * @param groupMap group renames, each as `THERE=HERE`.
+ */
 export async function importSlots(
   context: Context,
   from: OtherCoordinator,

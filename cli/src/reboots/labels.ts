@@ -8,7 +8,10 @@ export function labelsOf(label: readonly string[] | undefined): Labels | undefin
   return label && orUsageError(() => parseLabels(label), '--label');
 }
 
-/** @throws Error when no host has the labels, because a label is probably misspelt. */
+/**
+ * Returns the hosts that have all of these labels.
+ * @throws Error if there are none, because a label is probably misspelled.
+ */
 export function hostsWith(hosts: readonly HostStatus[], labels: Labels): HostStatus[] {
   const found = hosts.filter((host) => hasLabels(host, labels));
   if (found.length > 0) return found;

@@ -86,7 +86,7 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
         order: 'resume',
         send: async (operator, scope, reason) => {
           if (scope !== 'fleet' && !('group' in scope)) return operator.resume(scope, reason);
-          // The user may lack permission to read the hosts.
+          // The status is only needed for warnings, and the user may lack permission to read it.
           const status = () => operator.status().catch(() => undefined);
           const before = scope === 'fleet' ? await status() : undefined;
           await operator.resume(scope, reason);
@@ -362,7 +362,10 @@ async function rebootHostNow(
   });
 }
 
-/** @throws Error if the user says no. */
+/**
+ * Warns about rebooting an unhealthy host, and asks for confirmation on a terminal.
+ * @throws Error if the user declines.
+ */
 async function confirmUnhealthy({ io }: Context, host: string, why: string): Promise<void> {
   const risk = 'it will reboot even if other hosts are down or it is still serving traffic';
   warn(io, printableText(`${host} is failing a check, so ${risk}: ${why}`));

@@ -4,7 +4,8 @@ import { InvalidArgumentError } from 'commander';
 import { durationMs, UsageError } from '../framework/index.ts';
 
 /**
- * Otherwise the last value would win, and the caller would assume that the others were applied too.
+ * Rejects an option that is repeated with different values. Otherwise the last one would win, and
+ * the user would assume that all were applied.
  */
 export function once(value: string, before: string | undefined): string {
   if (before === undefined || before === value) return value;

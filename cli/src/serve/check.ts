@@ -10,7 +10,7 @@ export async function checkedStart(
   isManaged: boolean,
 ): Promise<string> {
   const { checkMember } = await import('@lockstep/server/internal/start');
-  // The member creates these certificates when it starts.
+  // Skip checking self-signed certificates, which the member creates only when it starts.
   const created = selfSigned.map(({ port }) => ({ [`${port}Tls`]: undefined }));
   const { isNew, warnings } = await checkMember(Object.assign({}, config, ...created));
   for (const warning of warnings) warn(io, warning);

@@ -11,8 +11,8 @@ const flags: Readonly<Record<string, string>> = {
 };
 
 /**
- * All clients connect right after startup, and the compiler would take CPU time from their first
- * requests.
+ * The delay before the flag is set. All clients connect right after startup, and the compiler would
+ * take CPU time from their first requests.
  */
 const delayMs = 2_000;
 

@@ -44,7 +44,10 @@ export async function runLocalCluster(
   }
 }
 
-/** Runs before the members start, because their error would name flags that only `serve` has. */
+/**
+ * Checks that the ports are free before the members start, because a member's own error would
+ * suggest flags that only `serve` has.
+ */
 async function checkPorts(members: readonly PlannedMember[]): Promise<void> {
   const addresses = members.flatMap(({ address, peerAddress }) => [address, peerAddress]);
   for (const { host, port } of addresses.flatMap((address) => parseAddress(address) ?? [])) {
@@ -154,7 +157,7 @@ In another shell:
 }
 
 interface ChildExit {
-  /** "signal SIGKILL" or "exit code 1". */
+  /** How the process ended, such as "signal SIGKILL" or "exit code 1". */
   readonly how: string;
   readonly wasReady: boolean;
 }
@@ -208,7 +211,7 @@ function startChild(
       reject,
     );
   });
-  // The caller may only wait for `ended`.
+  // Avoid an unhandled rejection if the caller awaits only `ended`.
   ready.catch(() => {});
   return {
     pid: process_.pid,

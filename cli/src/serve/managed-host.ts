@@ -8,8 +8,9 @@ import { pathsBelow } from '../setup/paths.ts';
 import { isMarked } from '../setup/settings-file.ts';
 
 /**
- * Returns undefined unless `init` or `join` wrote this configuration file. The first line is the
- * marker, because 1.3 wrote it too and would reject a new setting.
+ * Returns the safeguards for a host whose configuration file `init` or `join` wrote, or undefined
+ * for any other host. The file is recognized by its first line, because version 1.3 wrote that line
+ * too and would reject a new setting.
  */
 export async function managedHostOf(
   io: Io,

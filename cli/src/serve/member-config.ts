@@ -21,7 +21,8 @@ export interface GivenGateway {
 }
 
 /**
- * Reads the settings from the command line, the variables and the file. With an upstream, they are those of a gateway.
+ * Merges the settings from the command line, environment variables and configuration file. Returns
+ * a gateway's configuration if an upstream is set, and otherwise a member's.
  * @throws ConfigError
  */
 export async function readConfig(
@@ -112,7 +113,10 @@ async function rootPasswordOf({
   return line;
 }
 
-/** Refuses an empty file, because the member would have all defaults: perhaps a new cluster, and no TLS. */
+/**
+ * Reads the YAML configuration. Rejects an empty file, because the defaults could start a new
+ * cluster without TLS.
+ */
 async function readSettings(name: string, path: string): Promise<FileSettings> {
   const { ConfigError, readYaml } = await import('@lockstep/server/internal/config');
   const bytes = await readGiven('the configuration file', path);

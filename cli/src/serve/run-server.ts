@@ -15,17 +15,23 @@ import { createSelfSigned } from './self-signed.ts';
 import { limitYoungGeneration } from './young-generation.ts';
 
 const stopMsMax = 15_000;
-/** As in etcd, systemd waits at most this long for a leader: the first member of a new cluster finds none. */
+/**
+ * How long to wait for a leader before telling systemd that the service is ready anyway, as etcd
+ * does. The first member of a new cluster can't elect one alone.
+ */
 const leaderMsMax = 5_000;
 
-/** Runs a member or a gateway until a signal arrives or it fails, or only checks its start. */
+/**
+ * Runs a member or gateway until it is stopped or fails. With --check, only validates its settings.
+ */
 export async function runServer({ io }: Context, options: MemberOptions): Promise<Answer | number> {
   io.dropUnwritable();
   limitYoungGeneration();
   const given = await readConfig(io, options);
   for (const warning of given.warnings) warn(io, warning);
   const isCheck = options.check === true;
-  // Joining a cluster and reading a large store can take long.
+  // Answer liveness checks from the start, because joining a cluster or loading a large store can
+  // be slow.
   if (!isCheck) serveLiveness();
   if ('gateway' in given) {
     const { gateway } = given;
@@ -61,7 +67,7 @@ interface RunningServer {
 interface ServerPlan<Server extends RunningServer> {
   readonly kind: 'member' | 'gateway';
   start(): Promise<Server>;
-  /** Returns the text for a terminal. */
+  /** Returns the startup message to print on a terminal. */
   greetingOf(server: Server): string;
 }
 
@@ -90,8 +96,8 @@ async function runUntilStopped<Server extends RunningServer>(
       const leader = Promise.race([server.ready, pause(leaderMsMax, undefined, { ref: false })]);
       void leader.then(() => {
         systemd.ready();
-        // Printed after the startup log so that it stays in view. Programs read the log from the
-        // same stream.
+        // Print the greeting after the startup log so that it stays in view, and only on a
+        // terminal, because programs may read the log from the same stream.
         if (io.stdout.isTTY && !stopping.signal.aborted) io.stdout.write(greetingOf(server));
       });
       const reason = await Promise.race([stopped, server.failed]);

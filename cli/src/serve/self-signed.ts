@@ -13,7 +13,7 @@ import { createAuthority, isHostName, issue } from '../certificates/certificate.
 type SelfSigned = MergedSettings['selfSigned'][number];
 
 const dayMs = 24 * 60 * 60 * 1_000;
-/** A certificate that expires earlier is replaced when the member starts. */
+/** A certificate with fewer days left than this is replaced when the member starts. */
 const daysLeftMin = 30;
 
 /** Creates each certificate that does not exist or expires soon. */

@@ -3,7 +3,9 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /** The young generation consists of two semi-spaces. Under load, Node 24 would grow each to 64 MiB. */
 const semiSpaceBytesMax = 8 * 2 ** 20;
-/** The newest V8 that is known to have the flag. V8 prints an error for a flag that it doesn't know. */
+/**
+ * The newest V8 known to have `--semi-space-growth-factor`. V8 prints an error for unknown flags.
+ */
 const v8MajorMax = 14;
 
 /**
@@ -16,7 +18,8 @@ export function limitYoungGeneration(): void {
   const isConfigured = /semi[-_]space/.test([process.env.NODE_OPTIONS, ...process.execArgv].join());
   if (isConfigured || Number.parseInt(process.versions.v8, 10) > v8MajorMax) return;
   let factor = 2;
-  // V8 also shrinks the young generation of an idle process, after which it must be able to grow again.
+  // After each GC, allow growth only while below the limit. V8 shrinks the young generation of an
+  // idle process, so it must be able to grow again.
   const adjust = (): void => {
     const next = 2 * semiSpaceBytes() <= semiSpaceBytesMax ? 2 : 1;
     if (next !== factor) setFlagsFromString(`--semi-space-growth-factor=${next}`);

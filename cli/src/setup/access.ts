@@ -3,13 +3,16 @@ import type { Context } from '../framework/index.ts';
 /** How a host reaches a store. */
 export interface StoreAccess {
   readonly endpoints: readonly string[];
-  /** In PEM. Missing if the store has no TLS, or a public certificate. */
+  /** The PEM-encoded CA certificate. Omitted if the store has no TLS, or uses a public CA. */
   readonly ca?: string | undefined;
-  /** Missing if the store has no users. */
+  /** The credentials. Omitted if the store has no users. */
   readonly login?: { readonly name: string; readonly password: string } | undefined;
 }
 
-/** Many hosts may join concurrently, and password checks are deliberately slow. */
+/**
+ * A generous login timeout: many hosts may join concurrently, and password checks are deliberately
+ * slow.
+ */
 const loginMsMax = 20_000;
 
 /**

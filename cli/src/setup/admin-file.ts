@@ -1,4 +1,6 @@
-/** The first host's secrets: the environment file with root's credentials, and the CA. */
+/**
+ * Manages the secrets on the host where `init` ran: admin.env, with root's credentials, and the CA.
+ */
 import { type Authority, readAuthority } from '../certificates/certificate.ts';
 import type { StoreAccess } from './access.ts';
 import { HostChanges, type PlannedFile, readIfAny, secretMode } from './host-changes.ts';
@@ -7,7 +9,10 @@ import { parseMemberAddress } from './member-address.ts';
 import type { Paths } from './paths.ts';
 import { assignment, isMarked, variablesIn } from './settings-file.ts';
 
-/** Returns undefined if no `init` has written the file. The host's own member is the first endpoint. */
+/**
+ * Reads root's connection settings from admin.env, or returns undefined unless `init` wrote that
+ * file. The local member is the first endpoint.
+ */
 export async function adminAccess(paths: Paths): Promise<StoreAccess | undefined> {
   const text = await readIfAny(paths.admin);
   if (!isMarked(text)) return undefined;
@@ -18,8 +23,8 @@ export async function adminAccess(paths: Paths): Promise<StoreAccess | undefined
 }
 
 /**
- * Returns the file with these endpoints. Listing every member keeps commands working while the
- * local one is down.
+ * Returns admin.env with its endpoints replaced. Listing every member keeps commands working while
+ * the local one is down.
  */
 export async function adminFile(paths: Paths, endpoints: readonly string[]): Promise<PlannedFile> {
   const list = [...new Set(endpoints)].join();
@@ -34,8 +39,8 @@ export async function adminFile(paths: Paths, endpoints: readonly string[]): Pro
 }
 
 /**
- * Drops a removed member from the file. One that never started has only a peer address. Returns
- * false if it isn't listed.
+ * Drops a removed member's endpoint from admin.env, and returns false if it isn't listed. Matches
+ * by peer address, because a member that never started has no other.
  */
 export async function forgetEndpoint(machine: Machine, peerAddress: string): Promise<boolean> {
   const { endpoints = [] } = (machine.isRoot && (await adminAccess(machine.paths))) || {};

@@ -1,4 +1,4 @@
-/** The data directory of a member that the package runs. */
+/** Locates and prepares the data directory of the member that lockstep.service runs. */
 import { mkdir, readdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { readYaml } from '@lockstep/server/internal/config';
@@ -7,15 +7,18 @@ import type { Machine } from './machine.ts';
 import { packagedDataDir } from './member-files.ts';
 import type { Paths } from './paths.ts';
 
-/** Returns the directory in the host's settings. @throws ConfigError if they cannot be parsed. */
+/** Returns the data directory set in member.yaml. @throws ConfigError if that can't be parsed. */
 export async function dataDirOf(paths: Paths): Promise<string> {
   const { raw, etcd } = await readYaml((await readIfAny(paths.member)) ?? '', paths.member);
   const given = String(raw.dataDir ?? etcd['data-dir'] ?? packagedDataDir);
-  // The service's working directory is the default data directory.
+  // A relative path starts at the default data directory, which is the service's working directory.
   return given === packagedDataDir ? paths.data : resolve(paths.data, given);
 }
 
-/** systemd creates only the default directory, and the member may not be allowed to create another. */
+/**
+ * Creates a custom data directory for the lockstep user. systemd creates only the default one, and
+ * the member may lack permission to create another.
+ */
 export async function prepareDataDir(machine: Machine, dataDir: string): Promise<void> {
   if (dataDir === machine.paths.data) return;
   await mkdir(dirname(dataDir), { recursive: true, mode: 0o755 });
@@ -23,7 +26,10 @@ export async function prepareDataDir(machine: Machine, dataDir: string): Promise
   await machine.run('chown', 'lockstep:', dataDir);
 }
 
-/** Entries created by the file system, or by a member that fails to start. */
+/**
+ * Directory entries that don't count as member data, because the file system or a failed start
+ * creates them.
+ */
 const notData = /^(lost\+found|lock\.(info|sock)|\.writable-\d+|gave-way\.txt)$/;
 
 export function namesIn(folder: string): Promise<string[]> {

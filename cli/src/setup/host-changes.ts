@@ -8,7 +8,7 @@ export interface PlannedFile {
   readonly path: string;
   readonly text: string;
   readonly mode: number;
-  /** Default: root. */
+  /** The user who owns the file. Default: root. */
   readonly owner?: string;
 }
 
@@ -53,7 +53,7 @@ export class HostChanges {
     }
   }
 
-  /** Changes are undone in reverse order. */
+  /** Registers a rollback step. The steps run in reverse order. */
   onFailure(undo: () => Promise<unknown>): void {
     this.#undo.push(undo);
   }

@@ -64,23 +64,27 @@ export interface MemberOptions {
 export interface LocalMember {
   /** How root reaches the member. */
   readonly access: StoreAccess;
-  /** Empty if an earlier `init` has written them. */
+  /** The files to write. Empty if an earlier `init` already wrote them. */
   readonly files: readonly PlannedFile[];
-  /** If an existing member needs additional names, its extended certificate. */
+  /** The reissued certificate to write, if --tls-san adds names to an existing member. */
   readonly extension: readonly PlannedFile[];
   readonly hasData: boolean;
 }
 
-/** Nothing renews the certificates, and a fleet without its store stays unpatched. */
+/**
+ * Certificates last ten years, because nothing renews them, and a fleet that can't reach its store
+ * stays unpatched.
+ */
 const certificateMs = 3_650 * 24 * 3_600_000;
 const startMsMax = 90_000;
 const rejoin =
   'if other members are running, rejoin this one with "lockstep member invite ADDRESS | lockstep member join -"';
 
 /**
- * Changes nothing.
- * @param withOtherStore the next step on a host that has a store from elsewhere.
- * @throws Error if the host has a store or settings that `init` has not made.
+ * Works out the member's files and credentials, without changing the host.
+ * @param withOtherStore the advice to show if the host already has a store that was set up another
+ * way.
+ * @throws Error if the host has a store or settings that `init` did not create.
  */
 export async function planMember(
   machine: Machine,
@@ -92,7 +96,7 @@ export async function planMember(
   const [settings, access] = [await readIfAny(paths.member), await adminAccess(paths)];
   const dataDir = await dataDirOf(paths);
   const hasSettings = hasCustomSettings(settings);
-  // The admin file is written last.
+  // admin.env is written last, so if it exists, an earlier `init` wrote all of the files.
   if (access !== undefined) {
     if (!hasSettings) {
       throw new Error(
@@ -147,7 +151,10 @@ async function checkWasAlone(paths: Paths, settings: string | undefined): Promis
   throw new Error(lines.join('\n  '));
 }
 
-/** Plans the member for the backup of a lost store. It has the CA of that store, which the clients trust. */
+/**
+ * Plans a member that restores a lost cluster from a backup. It reuses that cluster's CA, which
+ * clients already trust.
+ */
 export async function planRestoredMember(
   machine: Machine,
   { address: given, tlsSan }: MemberOptions,
@@ -276,11 +283,14 @@ interface StartOptions {
   readonly restore?: string | undefined;
 }
 
-/** The only step that creates a cluster on this host. The service never does. */
+/**
+ * Initializes the data directory for a new cluster, either empty or from a backup. The service
+ * itself never creates a cluster on this host.
+ */
 async function createCluster({ io }: Context, machine: Machine, file: string | undefined) {
   const dataDir = await dataDirOf(machine.paths);
   await prepareDataDir(machine, dataDir);
-  // The service doesn't inherit this shell's environment.
+  // Resolve the settings with an empty environment, because the service won't inherit this shell's.
   const config = await singleMemberConfig(
     { ...io, env: {} },
     { config: machine.paths.member, dataDir },
@@ -312,7 +322,8 @@ export async function startMember(
   const end = Date.now() + startMsMax;
   for (;;) {
     try {
-      // A new member holds back this request until it has enabled authentication.
+      // List the users as a readiness check: a new member responds only once it has enabled
+      // authentication.
       await withClient(contextOf(context, access), (client) => new Auth(client).users(), {
         enablesAuth: true,
       });

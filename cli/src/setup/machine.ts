@@ -67,13 +67,16 @@ function succeeds(run: Promise<string>): Promise<boolean> {
   );
 }
 
-/** Enables a service, and does not wait for its start, which has no timeout. */
+/** Enables and starts a service, but doesn't wait for startup, which has no timeout. */
 export async function startUnit(machine: Machine, unit: string): Promise<void> {
   await machine.run('systemctl', 'daemon-reload');
   await machine.run('systemctl', 'enable', '--now', '--no-block', unit);
 }
 
-/** Also ends a restart loop, whose attempts hold the ports and the data directory. */
+/**
+ * Stops a service. This also ends a restart loop, which would keep taking the ports and the data
+ * directory.
+ */
 export async function stopUnit(machine: Machine, unit: string): Promise<void> {
   await machine.run('systemctl', 'stop', unit);
 }

@@ -15,14 +15,14 @@ export interface MemberAddress {
   readonly client: string;
   readonly peer: string;
   /**
-   * On Debian, a host's own name resolves to loopback, so a member addressed by name listens on all
-   * interfaces.
+   * The IP address to listen on. A member addressed by name listens on all interfaces, because on
+   * Debian a host's own name resolves to loopback.
    */
   readonly bound: string;
   readonly listen: { readonly client: string; readonly peer: string };
 }
 
-/** @param what names the text in an error. @throws UsageError */
+/** Parses `HOST[:PORT]`. @param what how errors refer to the input. @throws UsageError */
 export function parseMemberAddress(text: string, what: string): MemberAddress {
   const [, host = '', digits = '2379'] =
     isIP(text) !== 0 ? [text, text] : (/^\[?(.*?)\]?(?::(\d{1,5}))?$/.exec(text) ?? []);
@@ -56,7 +56,11 @@ export async function ownAddress(): Promise<string> {
   throw new UsageError(`use --address to specify how other hosts reach this one (it has ${known})`);
 }
 
-/** @param ifTaken the next step if another program uses a port. @throws Error if a member could not listen. */
+/**
+ * Checks that the client and peer ports are free.
+ * @param ifTaken the advice to show if another program uses one.
+ * @throws Error if a member could not listen.
+ */
 export async function checkPorts({ bound, port }: MemberAddress, ifTaken: string): Promise<void> {
   for (const one of [port, port + 1]) {
     const fault = await listenFault(bound, one);

@@ -1,4 +1,7 @@
-/** The certificate of a member that the package runs, and the names for which it is valid. */
+/**
+ * Issues and inspects the certificate of the member that lockstep.service runs, including its
+ * subject alternative names.
+ */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
@@ -19,7 +22,10 @@ import { type MemberAddress, parseMemberAddress } from './member-address.ts';
 import { addressIn, ownedByMember } from './member-files.ts';
 import type { Paths } from './paths.ts';
 
-/** For clients behind an SSH tunnel. A peer checks the address that it dialed, so these names don't affect it. */
+/**
+ * Added to every member certificate, for clients behind an SSH tunnel. Peers verify the address
+ * that they dialed, so these names don't affect them.
+ */
 export const loopbackNames: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 
 const handshakeMsMax = 5_000;
@@ -56,7 +62,7 @@ export function without(names: readonly string[], others: readonly string[]): st
   return names.filter((name) => !others.includes(name));
 }
 
-/** The certificate is valid as long as its CA. */
+/** Returns the options for a member certificate, which expires together with its CA. */
 function optionsFor(ca: Authority, names: readonly string[]): CertificateOptions {
   return {
     commonName: 'member',
@@ -75,8 +81,8 @@ export function memberCertificate(
 }
 
 /**
- * Returns a certificate with further names, or undefined if it has them all. It is for the same key, so that a running
- * member needs just one file replaced, which is atomic.
+ * Reissues a certificate with additional names, or returns undefined if it already has them. The
+ * key stays the same, so a running member needs only one atomic file replacement.
  */
 export function extendedCertificate(
   ca: Authority,
@@ -97,7 +103,7 @@ export function certificateFiles(
   ];
 }
 
-/** Returns undefined if the file is missing or corrupt. */
+/** Reads this host's member certificate. Returns undefined if the file is missing or corrupt. */
 export async function installedCertificate(paths: Paths): Promise<X509Certificate | undefined> {
   const text = (await readIfAny(paths.memberCert)) ?? '';
   try {
@@ -132,7 +138,11 @@ export async function servedCertificate(
     .finally(() => socket.destroy());
 }
 
-/** Connecting makes the member reload its files. @throws Error if it does not serve the installed certificate. */
+/**
+ * Connects repeatedly, which makes the member reload its files, until it serves the installed
+ * certificate.
+ * @throws Error on timeout.
+ */
 export async function untilServed(paths: Paths, address: string): Promise<void> {
   const [installed, ca] = [await installedCertificate(paths), await readIfAny(paths.ca)];
   for (const end = Date.now() + reloadMsMax; Date.now() < end; await sleep(250)) {

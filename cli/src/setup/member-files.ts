@@ -1,4 +1,4 @@
-/** The settings of a member that the package runs. */
+/** Parses and generates member.yaml, the configuration of the member that lockstep.service runs. */
 import { formatAddress, parseAddress } from '@lockstep/client/internal/base';
 import { type PlannedFile, publicMode, secretMode } from './host-changes.ts';
 import type { MemberAddress } from './member-address.ts';
@@ -9,7 +9,10 @@ export const ownedByMember = { mode: secretMode, owner: 'lockstep' };
 export const packagedDataDir = '/var/lib/lockstep';
 const packagedLines = [`data-dir: ${packagedDataDir}`, 'listen: 127.0.0.1:2379'];
 
-/** Returns whether the settings differ from those of the package. An operator may choose the disk beforehand. */
+/**
+ * Returns whether member.yaml differs from the packaged default. Ignores `data-dir`, because an
+ * operator may choose the disk before setup.
+ */
 export function hasCustomSettings(settings: string | undefined): boolean {
   return activeLines(settings).some(
     (line) => !packagedLines.includes(line) && keyOf(line) !== 'data-dir',
@@ -24,8 +27,9 @@ interface Settings {
 }
 
 /**
- * @param earlier the current file. Everything in it is kept, except for the name, the peers to join and, if the member
- * moves, its addresses.
+ * Returns the member.yaml to write.
+ * @param earlier the current file. Everything in it is kept, except for the name, the peers to join
+ * and, if the member moves, its addresses.
  */
 export function settingsFile(
   paths: Paths,

@@ -21,7 +21,8 @@ export async function pastMembership({ membership }: Paths): Promise<PastMembers
 export function recordMembership({ membership }: Paths, hasPeers: boolean): void {
   if (existsSync(membership)) {
     if (!hasPeers || readFileSync(membership, 'utf8') === 'multiple\n') return;
-    // Deleting works even on a full disk, and a missing record is the safe default.
+    // Delete the old record first. That works even on a full disk, and a missing record is the safe
+    // default.
     rmSync(membership);
   }
   mkdirSync(dirname(membership), { recursive: true });

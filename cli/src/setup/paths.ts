@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 export type Paths = ReturnType<typeof pathsBelow>;
 
-/** Returns the files of a host that the packages, `init` and `join` write. */
+/** Returns the paths, under `root`, of the files that the OS packages, `init` and `join` write. */
 export function pathsBelow(root: string) {
   const settings = join(root, 'etc/lockstep');
   const at = (name: string): string => join(settings, name);

@@ -1,4 +1,7 @@
-/** Environment files, in a syntax that both systemd and a shell can read. */
+/**
+ * Helpers for the files that setup commands write: the "Written by" marker, and an environment file
+ * syntax that both systemd and a shell can read.
+ */
 
 type SetupCommand = `${'member' | 'reboot'} ${'init' | 'join'}`;
 
@@ -7,7 +10,7 @@ export function markerOf(writer: SetupCommand): string {
   return `# Written by "lockstep ${writer}".`;
 }
 
-/** Returns the command that has written a file. */
+/** Returns the setup command named in a file's "Written by" line, if it has one. */
 export function markerIn(text = ''): SetupCommand | undefined {
   return /# Written by "lockstep ((?:member|reboot) (?:init|join))/.exec(text)?.[1] as
     | SetupCommand
@@ -48,7 +51,10 @@ export function assignment(name: string, value: string): string {
   return `${name}=${isPlain ? value : `"${value.replace(/[\\"$`]/g, '\\$&')}"`}`;
 }
 
-/** Joins words so that systemd splits them again, for a variable without braces in `ExecStart=`. */
+/**
+ * Quotes and joins arguments so that systemd splits them correctly when it expands `$NAME` (without
+ * braces) in `ExecStart=`.
+ */
 export function joinWords(words: readonly string[]): string {
   const quoted = (word: string): string => `'${word.replace(/[\\']/g, '\\$&')}'`;
   return words.map((word) => (/^[^\s'"\\]+$/.test(word) ? word : quoted(word))).join(' ');

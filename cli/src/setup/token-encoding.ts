@@ -9,14 +9,17 @@ import { askPassword, type Io } from '../framework/index.ts';
 
 const bytesMax = 256 * 1024;
 
-/** The gzip checksum detects a truncated or altered token. */
+/**
+ * Encodes a value as gzipped JSON in base64url. The gzip checksum detects a truncated or altered
+ * token.
+ */
 export function encodeSecret(prefix: string, value: object): string {
   return prefix + gzipSync(JSON.stringify(value)).toString('base64url');
 }
 
 /**
- * Ignores whitespace, because email and chat wrap long lines.
- * @param isValid may throw for a value of another shape.
+ * Decodes a token. Ignores whitespace, because email and chat wrap long lines.
+ * @param isValid may throw for a malformed value.
  * @returns undefined unless the text is a complete token.
  */
 export function decodeSecret<Value>(

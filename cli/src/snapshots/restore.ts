@@ -91,18 +91,25 @@ export async function singleMemberConfig(io: Io, options: object): Promise<Membe
   return { ...config, initialCluster: [{ name: config.name, address: config.peerAdvertise }] };
 }
 
-/** Uses the same checks, variables and defaults as `serve`. @throws ConfigError */
+/**
+ * Resolves the member's configuration with the same checks, environment variables and defaults as
+ * `serve`.
+ * @throws ConfigError
+ */
 async function configOf(io: Io, options: object): Promise<MemberConfig> {
   const { resolveConfig } = await import('@lockstep/server/internal/config');
   const { mergeSources } = await import('@lockstep/server/internal/etcd-settings');
   const { raw } = mergeSources({ ...options }, io.env);
   const initialCluster = withoutSchemes(raw.initialCluster);
-  // The default is the address of this member in the list.
+  // Default to this member's address in --initial-cluster.
   const peerAdvertise = withoutSchemes(raw.peerAdvertise) ?? addressIn(initialCluster, raw.name);
   return resolveConfig({ ...raw, initialCluster, peerAdvertise });
 }
 
-/** A restore opens no connections, so the schemes do not matter. `serve` checks them later. */
+/**
+ * Strips http:// and https://, which don't matter because a restore opens no connections. `serve`
+ * checks the schemes later.
+ */
 function withoutSchemes(addresses: unknown): string | undefined {
   if (typeof addresses !== 'string') return undefined;
   return addresses.replace(/https?:\/\/([^/,]*)\/?/g, '$1');
@@ -113,7 +120,7 @@ function addressIn(cluster: string | undefined, name: unknown = 'default'): stri
   return entry?.slice(entry.indexOf('=') + 1).trim();
 }
 
-/** @throws UsageError */
+/** Parses `--bump-revision`. @throws UsageError */
 export function bumpOf(given: string | undefined): RevisionBump | undefined {
   if (given === undefined || given === 'clock') return given;
   const bump = /^\d{1,16}$/.test(given) ? Number(given) : Number.NaN;

@@ -15,8 +15,8 @@ export async function scheduledBackups(directory: string): Promise<string[]> {
 }
 
 /**
- * Keeps the verified backup regardless of its timestamp, plus the newest complete ones. Returns the
- * deleted files.
+ * Deletes all but `keep` backups, and returns the deleted files. Keeps the verified backup
+ * regardless of its timestamp, plus the newest complete ones.
  * @param unique files that are neither deleted nor counted.
  */
 export async function deleteOld(
@@ -29,7 +29,7 @@ export async function deleteOld(
   const others = (await scheduledBackups(directory)).filter((file) => file !== verified);
   const sizes = await Promise.all(others.map(async (file) => (await stat(file)).size));
   const cutOff = others.filter((_, at) => (sizes[at] || 1) % blockBytes !== 0);
-  // A timestamp in the future says nothing about the file's age.
+  // Delete truncated backups first, then those dated in the future, whose real age is unknown.
   const goesFirst = (file: string): number =>
     Number(file > verified) + 2 * Number(cutOff.includes(file));
   const surplus = (files: readonly string[]): string[] =>
@@ -50,8 +50,9 @@ export async function deleteOld(
 }
 
 /**
- * Returns the backups with writes that the current one lacks. A rollback is detectable only for a
- * limited number of elections, so an empty `NAME.keep` file records it.
+ * Returns the backups that contain writes missing from the current one. A rollback of the store is
+ * detectable only for a limited number of elections, so an empty `NAME.keep` file marks the
+ * affected backups.
  * @param pieces the content of the current backup, if it has no file.
  */
 export async function backupsWithLostWrites(
@@ -67,7 +68,8 @@ export async function backupsWithLostWrites(
     if (older === undefined) continue;
     const relation = newest === undefined ? 'foreign' : relationOf(newest, older);
     const mark = `${file}.keep`;
-    // On a full disk, the next run tries again.
+    // Protect the backup if the store was rolled back. If the disk is full, the next run tries
+    // again.
     if (relation === 'setBack') await writeFile(mark, '').catch(() => {});
     if (relation === 'continues') await rm(mark, { force: true });
     else if (relation !== 'distant' || existsSync(mark)) found.add(file);

@@ -35,7 +35,10 @@ export class NoRoomError extends Error {}
 
 const attemptsMax = 3;
 
-/** Starts again if a member stops during the transfer; another one then answers. */
+/**
+ * Saves a snapshot to a file. If the member stops during the transfer, starts over with another
+ * one.
+ */
 export async function saveSnapshot(
   context: Context,
   file: string,
@@ -76,8 +79,8 @@ async function saveOnce(
 ): Promise<SavedSnapshot> {
   const { force = false, serializable = false, signal } = options;
   const present = statSync(file, { throwIfNoEntry: false });
-  // The rename would replace the path itself. /dev is checked too, as /dev/stdout may point to a
-  // regular file.
+  // Reject special files, which the rename would replace rather than write to. /dev is checked too,
+  // as /dev/stdout may point to a regular file.
   if (file === '-' || present?.isFile() === false || dirname(resolve(file)) === '/dev')
     throw new Error(`${file} is not a regular file: save to a regular file, then copy it`);
   if (!force && present !== undefined) throw alreadyExists(file);
@@ -120,7 +123,8 @@ async function saveOnce(
     await moveInto(temporary, file, force);
     return { ...saved, hash: decoder.hash };
   } catch (error) {
-    // Either the member or this client reports the timeout, whichever is first.
+    // A lost quorum shows up as either error code, depending on whether the member or this client
+    // times out first.
     if (!serializable && noQuorum.has(codeOf(error))) {
       warn(context.io, "use --serializable to save the member's local data without a quorum");
     }
@@ -131,7 +135,10 @@ async function saveOnce(
   }
 }
 
-/** Older temporary files cannot belong to a running save, which fails after 30 s without data. */
+/**
+ * The age at which a temporary file counts as abandoned. A running save fails after 30 s without
+ * data.
+ */
 const staleMs = 10 * 60_000;
 
 /**
@@ -160,7 +167,10 @@ async function writeAll(handle: FileHandle, bytes: Uint8Array): Promise<void> {
   }
 }
 
-/** Without `force`, uses link(2), which fails if the file was created meanwhile. */
+/**
+ * Gives the temporary file its final name. Without `force`, uses link(2), which fails if the file
+ * was created meanwhile.
+ */
 async function moveInto(temporary: string, file: string, force: boolean): Promise<void> {
   if (force) await rename(temporary, file);
   else {

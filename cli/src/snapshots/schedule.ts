@@ -88,7 +88,7 @@ export async function saveOnSchedule(
   }
 }
 
-/** Old backups are deleted once the new one is safe, or beforehand if disk space is short. */
+/** Saves a backup and then deletes old ones. If disk space is short, deletes them first. */
 async function saveAndPrune(
   context: Context,
   directory: string,
@@ -140,7 +140,10 @@ async function newestComplete(files: readonly string[]): Promise<string | undefi
   return undefined;
 }
 
-/** Avoids a transfer that cannot succeed, and that a member of version 1.1 would count as a backup. */
+/**
+ * Throws if there is no space for a backup as large as the last one. This avoids a doomed transfer,
+ * which a version 1.1 member would count as a backup.
+ */
 async function checkDiskSpace(directory: string): Promise<void> {
   const newest = (await scheduledBackups(directory)).at(-1);
   const needed = newest === undefined ? 1 : (await stat(newest)).size;
@@ -193,7 +196,9 @@ function timeOf(file: string): number {
   return Date.parse(basename(file).replace(backupNamePattern, '$1:$2:$3'));
 }
 
-/** Node's timers fire immediately if the delay exceeds 24 days. */
+/**
+ * Sleeps an hour at a time, because Node's timers fire immediately if the delay exceeds 24 days.
+ */
 async function longSleep(ms: number, signal: AbortSignal): Promise<void> {
   const hourMs = 3_600_000;
   for (let left = ms; left > 0; left -= hourMs) {

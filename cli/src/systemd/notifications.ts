@@ -18,11 +18,14 @@ export class SystemdNotifications {
       this.#path === ''
         ? Promise.resolve(undefined)
         : openNotifySocket(this.#path).catch(() => undefined);
-    // Programs that this process starts would report their own state.
+    // Keep child processes from reporting their own state to systemd.
     delete process.env.NOTIFY_SOCKET;
   }
 
-  /** From now on also sends `WATCHDOG=1` while the event loop runs, if the unit has `WatchdogSec`. */
+  /**
+   * Sends `READY=1`. If the unit has `WatchdogSec`, also keeps sending `WATCHDOG=1` while the event
+   * loop runs.
+   */
   ready(): void {
     this.#notify('READY=1');
     const { WATCHDOG_USEC: us, WATCHDOG_PID: pid = `${process.pid}` } = this.#io.env;
@@ -43,7 +46,8 @@ export class SystemdNotifications {
 
   #send(state: State, socket: number | undefined): void {
     if (socket !== undefined && isWritten(socket, state)) return;
-    // Sends on behalf of its parent when run as root, and otherwise under its own PID.
+    // Fall back to systemd-notify, which sends on behalf of this process when run as root, and
+    // otherwise under its own PID.
     const child = spawn('systemd-notify', [state], {
       env: { ...process.env, NOTIFY_SOCKET: this.#path },
       stdio: 'ignore',
@@ -68,11 +72,14 @@ function isWritten(socket: number, state: State): boolean {
   }
 }
 
-/*
- * By default systemd accepts notifications of the main process only, and Node cannot open a datagram socket of the Unix
- * family. So Perl, which every Debian and Ubuntu has, connects the socket and passes its descriptor over the IPC channel.
- * Node keeps such a descriptor until the channel closes. Perl also passes its end of the channel, descriptor 3, which
- * keeps the channel open after Perl has exited. Perl has no function for sendmsg(2), only the system call.
+/**
+ * A Perl script that connects to systemd's notification socket and passes the descriptor back over
+ * the IPC channel. By default, systemd accepts notifications only from the main process, but Node
+ * can't open Unix datagram sockets. Every Debian and Ubuntu system has Perl.
+ *
+ * Node keeps a received descriptor until the channel closes, so the script also passes its own end
+ * of the channel (descriptor 3), which keeps it open after Perl exits. It uses `syscall` because
+ * Perl has no sendmsg(2) function.
  */
 const program = String.raw`
 use Socket;

@@ -13,7 +13,7 @@ const namedEscapes: Readonly<Record<string, string>> = {
 const printablePattern = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Bytes that are not valid UTF-8 become `\xff`. */
+/** Decodes bytes for display. Invalid UTF-8 becomes hex escapes such as `\xff`. */
 export function printable(bytes: Uint8Array): string {
   return escapeBytes(bytes, /[^\s\S]/);
 }

@@ -183,7 +183,7 @@ function pairsOf(wires: RecallResult['kvs']): KeyValue[] {
   return wires.map((wire) => new KeyValue(wire));
 }
 
-/** The order of `kv.history`. */
+/** Sorts events as `kv.history` does: newest first, then by key. */
 function latestFirst(one: WatchEvent, other: WatchEvent): number {
   if (one.revision !== other.revision) return other.revision - one.revision;
   const [left = '', right = ''] = [one, other].map(({ kv }) => bytesFromWire(kv.wireKey));

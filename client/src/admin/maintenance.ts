@@ -111,7 +111,7 @@ export class Maintenance {
       throw errorFromCode('no_leader', 'the cluster has no leader; try again after the election');
     }
     if (leader.clientAddress === '') {
-      // A gateway hides the addresses, and calls the leader itself.
+      // A gateway hides member addresses, so let it forward the call to the leader.
       await this.#call('maintenance.moveLeader', { targetId }, options);
       return;
     }

@@ -62,7 +62,7 @@ export async function fetchSnapshot(
     signal?.throwIfAborted();
     if (error instanceof LockstepError) {
       if (!confirms || error.code !== 'invalid_params') throw error;
-      // Members up to version 1.1 refuse the option.
+      // Retry without `confirms`, which members up to version 1.1 reject.
       return fetchSnapshot(wire, endpoint, { ...options, confirms: false });
     }
     if (giveUp.signal.aborted) {

@@ -1,5 +1,5 @@
 export interface Address {
-  /** An IPv6 address has no brackets. */
+  /** A hostname or IP address. IPv6 addresses have no brackets. */
   readonly host: string;
   readonly port: number;
 }

@@ -7,7 +7,7 @@ export type Variables = Readonly<Record<string, string | undefined>>;
 
 export interface Given {
   readonly value: string;
-  /** The name of the variable or option. */
+  /** The name of the environment variable or option that supplied the value. */
   readonly from: string;
 }
 
@@ -17,7 +17,7 @@ export function inDns(domain: string, clusterName: string | undefined): string {
   return `srv://${domain}${clusterName ? `/${clusterName}` : ''}`;
 }
 
-/** Endpoints take precedence over a domain. */
+/** Reads the endpoints from LOCKSTEP_ENDPOINTS, falling back to the SRV discovery domain. */
 export function endpointsIn(
   env: Variables,
   clusterName = env.LOCKSTEP_DISCOVERY_SRV_NAME,
@@ -29,16 +29,16 @@ export function endpointsIn(
   );
 }
 
-/** LOCKSTEP_ variables take precedence over ETCDCTL_ variables. */
+/** Returns the path of a TLS file. LOCKSTEP_ variables take precedence over ETCDCTL_ variables. */
 export function tlsFileIn(env: Variables, name: TlsFileName): Given | undefined {
   const upper = name.toUpperCase();
   if (name !== 'key') return firstSet(env, [`LOCKSTEP_${upper}`, `ETCDCTL_${upper}`]);
-  // In a command run by `lockstep watch`, LOCKSTEP_KEY is the event's key.
+  // Ignore LOCKSTEP_KEY in a command run by `lockstep watch`, where it holds the event's key.
   const own = env.LOCKSTEP_KEY === env.LOCKSTEP_EVENT_KEY ? [] : ['LOCKSTEP_KEY'];
   return firstSet(env, [...own, 'LOCKSTEP_TLS_KEY', 'ETCDCTL_KEY']);
 }
 
-/** @param user NAME or NAME:PASSWORD. */
+/** Returns the user name and password, if a user is set. @param user NAME or NAME:PASSWORD. */
 export function loginIn(
   env: Variables,
   user = env.LOCKSTEP_USER || undefined,

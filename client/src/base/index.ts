@@ -1,4 +1,7 @@
-/** The part of the entry `internal` that loads no client, for the server. It may change with any version. */
+/**
+ * The subset of the `internal` entry point that the server can import without loading the client.
+ * It may change in any version.
+ */
 
 export { whenAborted } from './abort-listener.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';

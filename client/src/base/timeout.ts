@@ -7,7 +7,10 @@ import type { Clock } from './clock.ts';
 
 const checksPerTimeout = 20;
 const checkIntervalMsMin = 10;
-/** Later blocks count toward the timeout, so that a loop that keeps blocking cannot wait forever. */
+/**
+ * How many event loop stalls may extend one timeout, so that a loop that keeps blocking cannot wait
+ * forever.
+ */
 const blocksMax = 20;
 /** Recurring gaps up to this length mean that the event loop is busy, but still reads its sockets. */
 const busyGapMsMax = 200;
@@ -16,7 +19,7 @@ export interface Deadline {
   readonly timeoutMs: number;
   deadlineAt: number;
   checkedAt: number;
-  /** How often the deadline was postponed. */
+  /** How many times a blocked event loop has postponed the deadline. */
   blocks: number;
 }
 
@@ -30,7 +33,8 @@ function checkIntervalMs({ timeoutMs }: Deadline): number {
  */
 export function checkDeadline(deadline: Deadline, now: number): number {
   const gapMs = now - deadline.checkedAt;
-  // The first gap has no floor, because a single short block can use up a short timeout.
+  // Extend the deadline for the first stall even if it is brief, because one brief stall can use up
+  // a short timeout.
   const floorMs = deadline.blocks > 0 ? busyGapMsMax : 0;
   if (gapMs > Math.max(floorMs, 2 * checkIntervalMs(deadline)) && deadline.blocks < blocksMax) {
     deadline.deadlineAt += gapMs;

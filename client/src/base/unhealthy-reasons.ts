@@ -14,7 +14,7 @@ export function unhealthyReasons(): UnhealthyReason[] {
   return Object.keys(problems) as UnhealthyReason[];
 }
 
-/** Also accepts the reasons that a later version may add. */
+/** Describes why a member is unhealthy. Accepts unknown reasons, which a later version may add. */
 export function describeUnhealthy(reason: string, memberName?: string): string {
   const problem = problems[reason as UnhealthyReason] ?? `is unhealthy (${reason})`;
   return `${memberName === undefined ? 'this member' : `member ${memberName}`} ${problem}`;

@@ -40,7 +40,9 @@ const optionRules: OptionRules<CacheOptions & DecodeOptions> = {
   onDecodeError: true,
 };
 
-/** Failovers and restarts finish sooner than this and don't deserve a warning. */
+/**
+ * How long a cache may be stale before it warns. Failovers and restarts finish sooner than this.
+ */
 const outageWarningMs = 30_000;
 
 export interface CacheChange<Entry> {
@@ -64,7 +66,7 @@ export interface CacheSource<Entry> {
   readonly watch: Watch;
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** Returns undefined to keep the previous entry. */
+  /** Converts a key-value pair to a cache entry. Returns undefined to keep the previous entry. */
   shape(kv: KeyValue): Entry | undefined;
   /** Returns true if the event should be skipped. */
   ignores?(event: WatchEvent): boolean;
@@ -81,7 +83,10 @@ export interface CacheSource<Entry> {
 
 type State =
   | { readonly kind: 'current' }
-  /** If `refusal` is unset, the client is waiting for a member. */
+  /**
+   * `refusal` is the error with which the store rejected the watch. If unset, the client is waiting
+   * for a member.
+   */
   | { readonly kind: 'stale'; readonly since: number; readonly refusal?: LockstepError | undefined }
   | { readonly kind: 'closed'; readonly since: number; readonly reason: unknown };
 
@@ -416,8 +421,8 @@ export interface CacheOwner<Shaped>
   extends Pick<CacheSource<Shaped>, 'shape' | 'beforeChanges' | 'supplement'> {
   leavesOut?(kv: KeyValue): boolean;
   /**
-   * Resolves to true if the owner has changed the ranges, so that a retry may succeed. Never
-   * rejects.
+   * Called when the store rejects the watch. Resolves to true if the owner has changed the ranges,
+   * so that a retry may succeed. Never rejects.
    */
   avoidRefusal?(): Promise<boolean>;
   /** If set, a timeout calls this and opens the cache empty and stale, instead of failing. */

@@ -19,8 +19,8 @@ export interface KeyChanges {
 }
 
 /**
- * Called before each load. Returns a revision if it loaded the keys itself, for example to read
- * only as many as fit.
+ * Returns the ranges to follow, and is called before each load. It also returns a revision if it
+ * loaded the keys itself, for example to read only as many as fit.
  */
 export type KeySource = () => Promise<{
   readonly ranges: readonly Selector[];
@@ -72,7 +72,10 @@ export async function* follow(
   }
 }
 
-/** Combines the batches of each listing, for a watch with the `initial` and `relist` options. */
+/**
+ * Yields a watch's changes, merging the batches of each full listing into one. The watch must use
+ * the `initial` and `relist` options.
+ */
 export async function* wholeRevisions(watch: Watch): AsyncGenerator<KeyChanges, void, undefined> {
   const listed: WatchEvent[] = [];
   for await (const item of watch.items()) {

@@ -19,7 +19,7 @@ export class RestoreDetector {
   readonly #keysOnly: boolean;
   readonly #keys = new Map<string, KeyValue>();
   #revision = 0;
-  /** The history from which the keys were read. */
+  /** The store's lineage at the time the keys were read. */
   #history: StoreHistory | undefined;
   /** Identifies the connection over which the keys were read. */
   #greeting: object | undefined;

@@ -30,8 +30,8 @@ export interface Call extends Deadline {
   attempts: number;
   ticket: RequestNumber | undefined;
   /**
-   * The `turn` parameter as JSON. A retry on a 1.0 member sends the same put without it, so it is
-   * still applied only once.
+   * The `turn` parameter of a lock request, as JSON. A retry on a 1.0 member sends the same put
+   * without it, so the put is still applied only once.
    */
   turn: string | undefined;
   /** True if an earlier attempt may have been applied. */

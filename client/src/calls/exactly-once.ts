@@ -28,7 +28,7 @@ export class RequestSequence {
     return { ledger: this, sequence };
   }
 
-  /** The cluster can discard the reply. */
+  /** Marks a write as finished, so that the cluster can discard its stored reply. */
   settle({ sequence }: RequestNumber): void {
     this.#open.delete(sequence);
   }

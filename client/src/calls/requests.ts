@@ -81,7 +81,7 @@ export class Requests {
   readonly #clock: Clock;
   readonly #settings: RequestSettings;
   readonly #timers: DeadlineTimers;
-  // By id, oldest first.
+  // Writes that are waiting for a request number, by call ID, oldest first.
   readonly #unnumbered = new TransientMap<number, Call>();
   #waiting = new TransientMap<number, Call>();
   #inFlight = new TransientMap<number, Call>();
@@ -100,7 +100,9 @@ export class Requests {
   }
 
   /**
-   * @param changes false if the params make the call read-only, for a method that can change the store.
+   * Sends a request, retrying where that is safe, and resolves with its result.
+   * @param changes false if the params make the call read-only, for a method that can change the
+   * store.
    * @param turn see {@link Call.turn}.
    */
   call<Name extends Exclude<MethodName, OperatorChangeName>>(
@@ -126,7 +128,8 @@ export class Requests {
     if (options === null) return Promise.reject(nullOptions(method));
     const { signal, timeoutMs = this.#settings.callTimeoutMs } = options;
     const { phase } = this.#link.life.state;
-    // A lease that is granted while the client closes must still be revoked.
+    // Allow `lease.revoke` until the very end, because a lease granted during closing must still be
+    // revoked.
     const refused = phase === 'closed' || (phase === 'ending' && method !== 'lease.revoke');
     if (refused) return Promise.reject(new ClosedError());
     const fault = callFault(method, options);
@@ -205,7 +208,9 @@ export class Requests {
     return this.#inFlight.values();
   }
 
-  /** Ignores unknown ids: the call was canceled or has timed out. */
+  /**
+   * Handles a response. Unknown IDs are ignored, because the call was canceled or has timed out.
+   */
   reply(id: number, result: unknown, error: unknown): void {
     const call = this.#inFlight.get(id);
     if (call === undefined) return;
@@ -221,7 +226,10 @@ export class Requests {
     else this.#onFailed(call, failure);
   }
 
-  /** A corrupt member rejects calls without running them, so they fail only if there is no better member. */
+  /**
+   * Retries a call that a corrupt member rejected without running it. The call fails only if there
+   * is no better member.
+   */
   #retryElsewhere(call: Call, error: LockstepError): void {
     call.lastError = error;
     this.#delayed.set(call.id, call);

@@ -22,13 +22,18 @@ export interface ChannelOptions {
 
 export interface HandshakeHandler {
   greeted(greeting: HeartbeatParams): void;
-  /** Can also follow `greeted`, until {@link Channel.listen} is called. */
+  /**
+   * Called if the socket closes before {@link MemberSocket.listen} is called, even after `greeted`.
+   */
   closed(end: TransportEnd): void;
 }
 
 type Listener = Omit<TransportHandler, 'opened'>;
 
-/** One WebSocket to a member. It buffers what follows the greeting until the client decides to use it. */
+/**
+ * One WebSocket to a member. Frames that follow the *greeting* (the first heartbeat) are buffered
+ * until the client decides to use the socket.
+ */
 export class Channel {
   readonly endpoint: string;
   readonly transport: Transport;
@@ -46,7 +51,8 @@ export class Channel {
       handler.closed(abnormalEnd(reason));
     };
     const events: TransportHandler = {
-      // Wait for the greeting instead, because other servers accept WebSocket connections too.
+      // Ignore the open event and wait for the first heartbeat, because other servers accept
+      // WebSocket connections too.
       opened: () => {},
       frame: (text, message) => {
         if (this.#listener) return this.#listener.frame(text, message);

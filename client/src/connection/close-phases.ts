@@ -20,7 +20,7 @@ type LifeState = { readonly phase: 'open' } | Closing;
 
 interface Closing {
   phase: 'draining' | 'finishing' | 'ending' | 'closed';
-  /** Whether a lock from `acquire` counts as a task. */
+  /** Whether `close` also waits for locks from `acquire` to be released, as it does for tasks. */
   awaitsLocks: boolean;
 }
 
@@ -39,15 +39,18 @@ const endingMsMin = 500;
 export class LifeCycle {
   state: LifeState = { phase: 'open' };
   readonly closing = new AbortController();
-  /** Created with the first task, so that browser bundles that don't use locks omit its code. */
+  /**
+   * The running tasks. Created on first use, so that browser bundles that don't use locks omit the
+   * code.
+   */
   declare tasks?: Tasks;
   /** The locks that are held while the client is being closed. */
   declare locks?: Set<ClosingLock>;
-  /** See {@link announceStop}. */
+  /** Aborts when a graceful shutdown begins; see {@link announceStop}. */
   declare stopping?: AbortController;
   /** The deadline for tasks once a shutdown has been announced, on the monotonic clock. */
   declare stopsAt?: number;
-  /** The tasks that have not ended in time. */
+  /** The tasks that were still running when `drainMs` ran out. */
   declare cutOff?: readonly Task[];
   /** For each session, the function that closes it. */
   readonly sessions = new Set<() => Promise<void>>();
@@ -79,7 +82,8 @@ export class LifeCycle {
       phase: 'draining',
       awaitsLocks: (givenMs ?? this.stopsAt) !== undefined,
     };
-    // Listeners of `closing` read the state, add tasks, and may call `close` again.
+    // Set the state before aborting, because listeners read it, add tasks, and may call `close`
+    // again.
     this.state = state;
     this.closing.abort(new ClosedError());
     for (let waitedMs = 0; waitedMs < this.#drainMs && this.tasks?.size; ) {
@@ -90,7 +94,8 @@ export class LifeCycle {
     state.phase = 'ending';
     const ends = [...[...this.sessions].map((close) => close()), connection.drain()];
     if (this.#drainMs > 0 && connection.isUp) {
-      // Tasks that used up the time must not prevent the release of other locks.
+      // Allow a minimum time to revoke leases, so that other locks are released even if tasks used
+      // up `drainMs`.
       const ms = Math.max(leftMs(), Math.min(this.#drainMs, endingMsMin));
       await waitAtMost(clock, ms, Promise.all(ends));
     }
@@ -146,7 +151,10 @@ export function admission(life: LifeCycle, caller: 'plain' | 'under a task'): ()
 
 export interface HeldInClose {
   readonly session: object;
-  /** Returns false for a lock from `acquire`, `tryAcquire` or `campaign`. */
+  /**
+   * Returns whether a task runs under the lock. False for a lock from `acquire`, `tryAcquire` or
+   * `campaign`.
+   */
   hasTask(): boolean;
   /** See {@link Task.isCaller}. */
   isCaller(): boolean;
@@ -192,7 +200,7 @@ interface Task {
   readonly name: WorkName | undefined;
   /** The session whose lease must not be revoked while the task runs. */
   readonly session: object | undefined;
-  /** Only a closing client waits for the task to end. */
+  /** Callbacks to run when the task ends. Empty until the client is closing. */
   readonly whenEnded: (() => void)[];
   /**
    * Returns whether the task is awaiting the current `close` call, and would therefore wait for
@@ -220,11 +228,12 @@ class Tasks extends TransientMap<Task, Task> {
   }
 
   /**
-   * Ends the tasks that are awaiting the caller. A call from a timer that a task merely started
-   * doesn't count.
+   * Stops waiting for tasks that are themselves awaiting this `close` call, which would deadlock. A
+   * call from a timer that a task merely started doesn't count.
    */
   async endCallers(): Promise<void> {
-    // The functions that await the caller are known only after they have returned their promises.
+    // Wait a few microtasks, because the functions that await this call are known only after they
+    // have returned their promises.
     for (let tick = 0; tick < 3; tick++) await undefined;
     for (const task of this.keys()) if (task.isCaller()) this.#end(task);
   }

@@ -44,7 +44,10 @@ export interface Attempt {
   readonly waitMs: number;
 }
 
-/** Prevents a client from cycling, with no delay, through members that keep dropping it. */
+/**
+ * How long a connection must last for the next reconnect to skip the backoff. This keeps a client
+ * from spinning through members that keep dropping it.
+ */
 const workingMsMin = 1_000;
 
 export const checksPerSilence = 5;
@@ -95,12 +98,14 @@ export class ConnectionMachine {
     return [...all.slice(at + 1), ...all.slice(0, at)].filter((endpoint) => !isDomain(endpoint));
   }
 
-  /** Makes the endpoint that a search has found the current one. */
+  /** Switches to the endpoint that a failover search has found. */
   select(endpoint: string): void {
     this.#update(endpoint);
   }
 
-  /** `random` is in [0, 1). */
+  /**
+   * Advances to the next endpoint, and returns it with the backoff delay. `random` is in [0, 1).
+   */
   nextAttempt(random: number): Attempt {
     this.#current = (this.#current + 1) % this.#endpoints.length;
     const first = this.#failures === 0 || (this.#hasWorked && this.#endpoints.length > 1);

@@ -7,14 +7,20 @@ import type { ConnectionMachine } from './connection.ts';
 import { searchMembers } from './member-search.ts';
 import { PingCheck, type PingCheckOptions } from './ping-check.ts';
 
-/** How useful a member is to a client. A suspect member may only be waiting for an election. */
+/**
+ * Member health as the client sees it; higher is better. A `suspect` member may only be waiting for
+ * an election.
+ */
 const ranks = { silent: 0, corrupt: 1, unhealthy: 2, suspect: 3, healthy: 4 } as const;
 
-/** What the other parts of the client can observe about its member. */
+/** A sign of trouble with the connected member, as reported by calls, watches and sessions. */
 export type Symptom = 'corrupt' | 'canceled' | 'timeout';
 
 const timeoutPauseMsMax = 30_000;
-/** A proxy may pick the sick member again, so the first few searches try a short endpoint list repeatedly. */
+/**
+ * The minimum number of probes in each of the first `thoroughSearches` searches. A short endpoint
+ * list is repeated, because a proxy may pick the unhealthy member again.
+ */
 const probesMin = 3;
 const thoroughSearches = 3;
 
@@ -49,7 +55,10 @@ export class Failover {
   readonly #host: FailoverHost;
   readonly #pings: PingCheck;
   readonly #searches: Throttle;
-  /** If all members are slow, each looks better than the last, so timeouts alone rarely move the client. */
+  /**
+   * Rate-limits searches triggered by timeouts alone. If all members are slow, each would look
+   * better than the last.
+   */
   readonly #timeouts: Throttle;
   #channel: Channel | undefined;
   #search: Search | undefined;
@@ -73,7 +82,7 @@ export class Failover {
       : `the member is unhealthy: ${unhealthy}`;
   }
 
-  /** Starts over when a channel is dialed, greeted or gone. */
+  /** Resets the health tracking whenever a socket is dialed, completes its handshake or closes. */
   monitor(channel: Channel | undefined): void {
     this.#channel = channel;
     this.#leaderlessBeats = 0;
@@ -90,7 +99,9 @@ export class Failover {
     if (this.#search !== undefined && this.#rank === ranks.healthy) this.#endSearch(false);
   }
 
-  /** @param ready called once the client should use this member. */
+  /**
+   * Handles a member's first heartbeat. @param ready called once the client should use this member.
+   */
   greeted(isFirst: boolean, ready: () => void): void {
     // A new client sends nothing to a member without a leader if it can find a better one. Reconnects usually coincide
     // with an election, so they are not delayed.
@@ -110,7 +121,10 @@ export class Failover {
     if (isDue && this.problem !== undefined) this.#start(this.problem);
   }
 
-  /** @param done called when the client has left the member, or has decided to stay for now. */
+  /**
+   * Reports trouble with the current member, which may start a search for a better one.
+   * @param done called when the client has left the member, or has decided to stay for now.
+   */
   report(symptom: Symptom, reason: string, done?: (hasLeft: boolean) => void): void {
     if (symptom === 'timeout' && this.#rank === ranks.healthy && !this.#timeouts.take())
       done?.(false);
@@ -133,7 +147,10 @@ export class Failover {
     if (done !== undefined) this.#search.waiting.push(done);
   }
 
-  /** The current endpoint comes last. It is left out during its handshake, which more connections would only slow down. */
+  /**
+   * Returns the endpoints to try, with the current one last. That one is left out during its
+   * handshake, which more connections would only slow down.
+   */
   #candidates(): readonly string[] {
     const others = this.#options.machine.otherEndpoints;
     if (this.#channel?.heartbeat === undefined) return others;
@@ -146,7 +163,7 @@ export class Failover {
   }
 
   async #run(search: Search): Promise<void> {
-    // If the credentials cannot be read, the open connection is the only one to be had.
+    // If the credentials cannot be read, give up the search and keep the current connection.
     const options = await this.#host.prepare().catch(() => undefined);
     if (this.#search !== search) return;
     if (options === undefined) return this.#endSearch(false);
@@ -160,14 +177,18 @@ export class Failover {
           this.#host.exhausted(options);
           return this.#endSearch(false);
         }
-        // Behind a load balancer, the members' own addresses may be unreachable at every reconnect.
+        // Don't let an unanswered handshake lengthen future timeouts. Behind a load balancer, the
+        // members' own addresses may be unreachable at every reconnect.
         if (this.#channel?.heartbeat === undefined) this.#pings.forgive();
         this.#host.move(found, search.reason);
       },
     });
   }
 
-  /** A new connection to the same member helps only if the old one was dropped somewhere along the way. */
+  /**
+   * Returns whether a probed member is healthier than the current one and belongs to the same
+   * store. The same member qualifies only if its old connection has gone silent.
+   */
   #isBetter(greeting: HeartbeatParams): boolean {
     const rank = this.#rank;
     const isOther = greeting.memberId !== this.#channel?.heartbeat?.memberId;

@@ -30,13 +30,18 @@ export interface LinkHandler {
 
 export interface LinkOptions extends FailoverOptions, Pick<ChannelOptions, 'connectTimeoutMs'> {
   readonly dial?: Dial | undefined;
-  /** A function is called before each connection attempt or search. */
+  /** The TLS options, or a function that returns them before each connection attempt or search. */
   readonly tls?: ClientTls | (() => Promise<ClientTls | undefined>) | undefined;
 }
 
-/** The part of the connect timeout for which a search can delay the first connection. */
+/**
+ * The fraction of the connect timeout that a new client may spend looking for a healthier member.
+ */
 const searchShare = 0.75;
-/** Until then, a browser adds no noticeable delay, and a longer timeout would only slow down failover. */
+/**
+ * After this many failures, the connect timeout is extended to allow for browsers' reconnect
+ * throttling. Extending it sooner would only slow down failover.
+ */
 const failuresBeforeDelay = 8;
 
 /** Keeps one connection open until closed: reconnects when it is lost, and moves when {@link Failover} says so. */
@@ -49,7 +54,7 @@ export class Link {
   readonly #closing = new AbortController();
   #dial: Dial | undefined;
   #state: 'idle' | 'connecting' | 'up' | 'reconnecting' | 'closed' = 'idle';
-  /** Undefined between attempts. */
+  /** The current socket, or undefined between connection attempts. */
   #channel: Channel | undefined;
   #cancelTimer: () => void = () => {};
 
@@ -59,11 +64,11 @@ export class Link {
     this.#clock = options.clock;
     this.#handler = handler;
     this.failover = new Failover(options, {
-      // A slow probe does not hold up the others.
+      // Probes always get the extended timeout, because a slow probe doesn't hold up the rest.
       prepare: () => this.#prepare(true),
       isOwnStore: (greeting) => this.#isOwnStore(greeting),
       exhausted: ({ tls }) => {
-        // The next search also tries members that were added to the DNS.
+        // Refresh the SRV records, so that the next search also tries newly added members.
         const domains = this.#machine.endpoints.filter(isDomain);
         void Promise.allSettled(domains.map((domain) => lookUpDomain(domain, tls, options)));
       },
@@ -140,7 +145,10 @@ export class Link {
     this.failover.monitor(channel);
   }
 
-  /** Until its first connection is up, the client knows its store only from the member that greeted it. */
+  /**
+   * Returns whether a member belongs to this client's store. Before the first connection is up, it
+   * is compared with the member that responded first.
+   */
   #isOwnStore(greeting: HeartbeatParams): boolean {
     const first = this.#state === 'connecting' ? this.#channel?.heartbeat : undefined;
     if (first === undefined) return this.#handler.mismatch(greeting) === undefined;

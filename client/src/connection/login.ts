@@ -28,7 +28,7 @@ const retryMs = 500;
  * the user may exist by then.
  */
 const refusedMs = 5_000;
-/** How often the credentials callback is polled during that time. */
+/** How often the credentials callback is polled after a rejected login. */
 const rereadMs = 1_000;
 
 /**
@@ -46,7 +46,10 @@ export class Login {
   #loginError: unknown;
   #cancelNext: () => void = () => {};
 
-  /** @param auth a function is called by {@link load}, and before each further login on the same connection. */
+  /**
+   * @param auth the credentials, or a callback that is called by {@link load} and before each
+   * further login on the same connection.
+   */
   constructor(
     auth: ClientAuth | (() => Promise<ClientAuth | undefined>),
     clock: Clock,

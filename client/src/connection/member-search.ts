@@ -50,7 +50,7 @@ export function searchMembers({
       });
       probes.add(probe);
     } catch {
-      // The proxy settings may be invalid for this endpoint only.
+      // Try the next endpoint, because the proxy settings may be invalid for this one only.
       probeNext();
     }
   };

@@ -2,17 +2,20 @@ import type { Clock } from '../base/clock.ts';
 import type { Channel } from './channel.ts';
 import type { ConnectionSettings } from './connection.ts';
 
-/** A step takes 250 ms with the default of `silenceMs`. */
+/** Time is counted in timer steps, this many per `silenceMs`. By default, a step is 250 ms. */
 const stepsPerSilence = 20;
 const stepsToPing = 2;
 const stepsToAnswer = 5;
-/** Leaves time to try five other endpoints before the connection attempt times out. */
+/**
+ * Steps to wait for a handshake. This leaves time to try five other endpoints before the connection
+ * attempt times out.
+ */
 const stepsToGreet = 3;
 /** A ping queues behind requests, so allow an extra step per this many request bytes. */
 const bytesPerStep = 128 * 1024;
 /**
- * Each silence within this window adds {@link stepsToAnswer}, so that clients of a slow cluster
- * don't keep switching members.
+ * Each timeout within this window extends the next by {@link stepsToAnswer} steps, so that clients
+ * of a slow cluster don't keep switching members.
  */
 const recentMs = 30_000;
 
@@ -51,7 +54,10 @@ export class PingCheck {
     this.#onSilent = onSilent;
   }
 
-  /** False while a write is in flight that would fail with its connection, because a slow member may still answer it. */
+  /**
+   * Whether the member counts as unresponsive. Always false while a non-retryable write is in
+   * flight, because a slow member may still answer it.
+   */
   get isSilent(): boolean {
     return (
       this.#isOverdue &&

@@ -1,8 +1,8 @@
 import { type HeartbeatParams, SeenEpochs } from '@lockstep/client/protocol';
 
 /**
- * Identifies one history of a store. A store that loses its data or is restored from a backup
- * starts a new history, whose revisions are not comparable with earlier ones.
+ * Identifies a store's lineage, or *history*. A store that loses its data or is restored from a
+ * backup starts a new history, whose revisions are not comparable with earlier ones.
  */
 export interface StoreHistory {
   readonly clusterId: string;
@@ -10,22 +10,25 @@ export interface StoreHistory {
   historyId?: string | undefined;
 }
 
-/** Identifies the store of a client or gateway, and detects that another history has replaced it. */
+/**
+ * Tracks which store a client or gateway is using, and detects when it is restored, rolled back or
+ * replaced.
+ */
 export class StoreIdentity {
-  /** The highest revision of the history that the client has seen. */
+  /** The highest revision that the client has seen since the store was last replaced. */
   seenRevision = 0;
-  /** True if the last heartbeat had a lower revision. */
+  /** True if {@link seenRevision} is higher than the revision in the member's last heartbeat. */
   isAhead = false;
   #history: StoreHistory | undefined;
   #formerClusterIds: readonly string[] = [];
-  /** The clusters that this client has seen replaced, with their history ids. */
+  /** Maps the ID of each cluster that this client has seen replaced to its `historyId`. */
   readonly #replacedClusters = new Map<string, string | undefined>();
   readonly #epochs = new SeenEpochs();
-  /** The revision up to which this connection has reported epochs. */
+  /** The revision up to which this connection has reported epochs (leader terms). */
   epochsUntil = 0;
   readonly #onReplaced: () => void;
 
-  /** @param history by default, that of the first member that answers. */
+  /** @param history the expected lineage. Defaults to that of the first member that responds. */
   constructor(onReplaced: () => void, history?: StoreHistory) {
     this.#onReplaced = onReplaced;
     this.#history = history;
@@ -44,7 +47,8 @@ export class StoreIdentity {
   mismatch({ clusterId, historyId, formerClusterIds = [] }: HeartbeatParams): string | undefined {
     const known = this.#history;
     if (known === undefined || known.clusterId === clusterId) return undefined;
-    // A second restore from an older backup has only an ancestor in common with the first.
+    // Accept a cluster restored from ours or from one of its ancestors, as happens with a second
+    // restore from an older backup.
     const isRelated = (id: string): boolean =>
       id === known.clusterId ||
       (this.#formerClusterIds.includes(id) && !this.#replacedClusters.has(clusterId));
@@ -66,7 +70,8 @@ export class StoreIdentity {
     const isOtherCluster = known.clusterId !== clusterId;
     this.#formerClusterIds = formerClusterIds;
     if (mayBeReplaced) return undefined;
-    // A member without a leader may have been left behind by its cluster.
+    // Trust a different `historyId` only from a member with a leader. One without may have been
+    // left behind by its cluster.
     const isOtherHistory = hasLeader && this.relationTo({ clusterId, historyId }) !== 'same';
     const isRolledBack = epochs !== undefined && !this.#epochs.continueWith(epochs);
     if (epochs ?? this.epochsUntil) this.epochsUntil = epochsUntil ?? Infinity;
@@ -94,7 +99,11 @@ export class StoreIdentity {
     this.#epochs.revision = Math.max(this.#epochs.revision, Math.min(revision, this.epochsUntil));
   }
 
-  /** @param seen what {@link seenRevision} was before the linearizable read that returned `revision`. */
+  /**
+   * Treats the store as replaced if its revision has gone backward.
+   * @param seen what {@link seenRevision} was before the linearizable read that returned
+   * `revision`.
+   */
   checkRevision(revision: number, seen: number): void {
     const { history } = this;
     if (revision < seen && history !== undefined) this.#replace({ clusterId: history.clusterId });

@@ -36,7 +36,7 @@ function authIn(env: Variables): ClientAuth | undefined {
   return { name, password };
 }
 
-/** Returns a function, because a service can outlive its certificate. */
+/** Returns a function that rereads the TLS files, because a service can outlive its certificate. */
 function tlsIn(env: Variables): (() => ClientTls) | undefined {
   const [ca, cert, key] = [tlsFileIn(env, 'cacert'), tlsFileIn(env, 'cert'), tlsFileIn(env, 'key')];
   if (cert && !key)
@@ -56,7 +56,7 @@ function tlsIn(env: Variables): (() => ClientTls) | undefined {
 function read({ value: file, from }: Given): string {
   try {
     const text = readFileSync(file, 'utf8');
-    // Node would treat it as unset and trust its default CAs.
+    // Reject an empty file, because Node would treat it as unset and trust its default CAs.
     if (text === '') throw new Error('the file is empty');
     return text;
   } catch (error) {

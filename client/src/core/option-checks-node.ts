@@ -34,7 +34,7 @@ const clientRules: OptionRules<ClientOptions> = {
   learnEndpoints: rule.flag,
   waitingCallsMax: amount,
   exactlyOnce: rule.flag,
-  // Its value must never appear in an error message.
+  // Not validated here, because credentials must never appear in an error message.
   auth: true,
   onLoginIgnored: rule.function,
   connection: rule.object,
@@ -83,7 +83,9 @@ export function checkedReadyOptions(options: CallOptions): CallOptions {
   return checkedValues('ready()', options, readyRules);
 }
 
-/** `false` and the empty string are left out of a request, as 0 is. */
+/**
+ * Extends a rule to accept `false`, 0 and the empty string, which are all omitted from requests.
+ */
 function orOmitted({ must, accepts }: OptionRule): OptionRule {
   return {
     must,
@@ -94,7 +96,7 @@ function orOmitted({ must, accepts }: OptionRule): OptionRule {
 const [count, flag] = [orOmitted(rule.wholeFrom(0)), orOmitted(rule.flag)];
 const leaseId: OptionRule = {
   must: 'a lease ID string',
-  // The member checks the rest.
+  // Check only the type. The member validates the ID itself.
   accepts: (value) => value === null || ['string', 'number'].includes(typeof value),
 };
 const paramRules: OptionRules = {
@@ -141,7 +143,7 @@ export function checkedWatchOptions<Options extends WatchOptions>(options: Optio
 
 const leaseRules: OptionRules<LeaseRequest> = { ttl: true, id: true };
 
-/** The member checks the values. */
+/** Checks only the option names. The member validates the values. */
 export function checkLeaseRequest(request: LeaseRequest): void {
   checkedOptions('leases.grant()', request, leaseRules);
 }

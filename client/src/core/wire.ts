@@ -41,9 +41,9 @@ const beatsPerMemberList = 10;
 /**
  * The internals of a client:
  *
- *     Client -> Requests, Watcher -> Link -> Transport
- *                     ^                |
- *                     +-- incoming <---+
+ *     Client -> Requests, WatchManager -> Link -> Transport
+ *                     ^                     |
+ *                     +------ incoming <----+
  */
 export class Wire {
   readonly clock: Clock;
@@ -57,7 +57,7 @@ export class Wire {
   readonly #receiver: Receiver;
   readonly #login: Login | undefined;
   readonly #whenUp = new Set<(closed?: ClosedError) => void>();
-  /** Called when the store's history has been replaced. */
+  /** Callbacks to run when the store has been restored or replaced. */
   readonly whenReplaced = new Set<() => void>();
   /** The first heartbeat of the latest connection. */
   greeting: Partial<HeartbeatParams> = {};
@@ -169,7 +169,10 @@ export class Wire {
     });
   }
 
-  /** Reports a timeout, which may move the client. Sessions from other versions of this package rely on the name. */
+  /**
+   * Reports a timeout, which may trigger a failover. Sessions from other versions of this package
+   * rely on the method's name.
+   */
   rotate(reason: string): void {
     if (this.isUp) this.#link.failover.report('timeout', reason);
   }
@@ -233,7 +236,11 @@ export class Wire {
     return auth && checkedAuth(await currentValue('auth', auth, this));
   }
 
-  /** If the client is closed, the returned watch has failed with a ClosedError. @throws InvalidError. */
+  /**
+   * Opens a watch. If the client is closed, the returned watch has already failed with a
+   * ClosedError.
+   * @throws InvalidError.
+   */
   watch(
     ranges: readonly KeySelector[],
     options: WatchOptions,
@@ -263,7 +270,7 @@ export class Wire {
 
   /** Reads the credentials for the next connection. */
   async #prepare(): Promise<ClientTls | undefined> {
-    // Retrying a callback that fails immediately must not block the event loop.
+    // Yield first, so that retrying a callback that fails immediately doesn't block the event loop.
     await pause(this.clock, 0);
     await this.#login?.load();
     return this.tls();
@@ -315,8 +322,9 @@ export class Wire {
       ({ members, header }) => {
         if (linearizable) this.store.checkRevision(header.revision, seenRevision);
         if (!isLearning) return;
-        // Behind a tunnel or a container's port, the address of a single member can lead to another
-        // store. All single members with default settings have the same cluster id.
+        // Don't learn the address of a single-member cluster. Behind a tunnel or a mapped port it
+        // may lead to another store, and all single members with default settings share a cluster
+        // ID.
         const isAlone = members.every(({ memberId }) => memberId === header.memberId);
         // The address is empty until a member has started once.
         const endpoints = members.map(({ clientAddress }) => this.endpointOf(clientAddress));
@@ -356,7 +364,7 @@ export function wireOf(client: object): Wire {
   return wire;
 }
 
-/** JavaScript callers may pass other types. */
+/** Validates the credentials at runtime, because JavaScript callers may pass other types. */
 function checkedAuth(auth: ClientAuth): ClientAuth {
   const given: { name?: unknown; password?: unknown; token?: unknown } = auth;
   const { name, password, token } = given;

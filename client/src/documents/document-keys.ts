@@ -35,14 +35,14 @@ export interface Assembled {
 type MutableObject = Map<string, DocumentValue>;
 
 /**
- * Assembles keys into a document. Keys that aren't listed in any shape come last.
- * @param outer the shape inherited from parent folders or from the defaults.
+ * Assembles keys into a document. Keys that aren't listed in any type metadata come last.
+ * @param outer the type metadata inherited from parent folders or from the defaults.
  */
 export function documentOf(values: Values, outer?: Shape): Assembled {
   const shape = wholeShape(values, outer);
   const left = new Map([...values].filter(([name]) => describedFolder(name) === undefined));
   const placed: MutableObject = new Map();
-  /** Places the values that are listed in the shape. */
+  /** Builds the part of the document that is listed in the type metadata. */
   const known = (names: DocumentObject, before: string): MutableObject => {
     const object: MutableObject = new Map();
     for (const [name, kind] of names) {
@@ -68,7 +68,7 @@ export function documentOf(values: Values, outer?: Shape): Assembled {
 /**
  * Assembles a document in which every "/" in a key starts a nested object, even if it was part of
  * an imported name.
- * @param values keyed by full key, including the parent folders' shapes.
+ * @param values keyed by full key, including the parent folders' type metadata.
  */
 export function documentByKeys(
   values: Values,
@@ -82,7 +82,10 @@ export function documentByKeys(
   return { document, displaced: placeAll(document, own, new Map()) };
 }
 
-/** Returns the paths that could not be placed. */
+/**
+ * Inserts each value into the document at its path. Returns the paths that conflict or are nested
+ * too deeply.
+ */
 function placeAll(
   document: MutableObject,
   values: readonly (readonly [string, DocumentValue])[],
@@ -99,7 +102,7 @@ function placeAll(
         if (present !== undefined) placed.delete(names.slice(0, at + 1).join('/'));
         object.set(name, new Map());
       } else if (!isDocumentObject(present)) return false;
-      // Each object of the document was made here.
+      // The cast is safe, because every object in the document was created during this assembly.
       object = object.get(name) as MutableObject;
     }
     const present = object.get(last);
@@ -111,14 +114,17 @@ function placeAll(
   return values.flatMap(([path, value]) => (place(path, value) ? [] : [path]));
 }
 
-/** Files use `{}` or `null` as a placeholder for a section that is filled in elsewhere. */
+/**
+ * Returns true for `{}` or `null`, which files use as a placeholder for a section that is filled in
+ * elsewhere.
+ */
 function isEmpty(value: DocumentValue): boolean {
   return value === 'null' || (isDocumentObject(value) && value.size === 0);
 }
 
 /**
- * Merges the shapes of all documents under the prefix. A parent folder's shape wins unless
- * overridden, but `outer` has the lowest priority.
+ * Merges the type metadata of all documents under the prefix. A parent folder's metadata wins
+ * unless overridden, but `outer` has the lowest priority.
  */
 export function wholeShape(values: Values, outer?: Shape): Shape {
   const shapeIn = (folder: string): Shape | undefined => {
@@ -142,7 +148,8 @@ export function wholeShape(values: Values, outer?: Shape): Shape {
   }
   const { indent } = own ?? outer ?? emptyShape;
   const whole = joined(outer, overridden({ indent, names, plainNames: [...plainNames] }, parts));
-  // A section with its own shape keeps its position in the enclosing document.
+  // Restore the field order of `outer`, so that a section with its own metadata keeps its position
+  // in the enclosing document.
   const inOrder = (all: DocumentValue, order: DocumentValue, folder: string): DocumentValue => {
     if (!isDocumentObject(all) || !isDocumentObject(order) || values.has(folder + shapeName))
       return all;

@@ -5,17 +5,19 @@ import { isNumberWord } from './yaml-scalars.ts';
 export const reservedStart = '.lockstep-';
 
 /**
- * The name of a folder's *shape* key, which describes how its other keys form a document:
- * `{"indent": " ", "shape": {...}}`. The shape lists the document's names in order, each with a
- * *kind*: 1 for a string, even one that looks like a number, and otherwise 0. A list replaces the 0
- * for a value that contains {@link Word}s, and `plainNames` lists the names that are such words.
- * With `"overrides": true`, these kinds take precedence over those in parent folders, while `null`
- * defers to them. With `"flat": true`, the keys don't form a document.
+ * The name of the key that holds a folder's type metadata, or *shape*, which describes how its
+ * other keys form a document: `{"indent": " ", "shape": {...}}`. The shape lists the document's
+ * names in order, each with a type tag, or *kind*: 1 for a string, even one that looks like a
+ * number, and otherwise 0. A list replaces the 0 for a value that contains {@link Word}s, and
+ * `plainNames` lists the names that are such words. With `"overrides": true`, these kinds take
+ * precedence over those in parent folders, while `null` defers to them. With `"flat": true`, the
+ * keys don't form a document.
  */
 export const shapeName: typeof knownToMembers = `${reservedStart}document`;
 
 /**
- * Returns the folder that a shape key describes, with a trailing "/", or undefined for other keys.
+ * Returns the folder that a type metadata key describes, with a trailing "/", or undefined for
+ * other keys.
  */
 export function describedFolder(name: string): string | undefined {
   const folder = name.slice(0, -shapeName.length);
@@ -41,13 +43,15 @@ export class Word {
 }
 
 /**
- * A configuration file as a tree. Scalars other than words are kept as JSON text, so that numbers
- * keep all their digits.
+ * A configuration file as a tree. Scalars other than {@link Word}s are kept as JSON text, so that
+ * numbers keep all their digits.
  */
 export type DocumentValue = string | Word | readonly DocumentValue[] | DocumentObject;
 export type DocumentObject = ReadonlyMap<string, DocumentValue>;
 
-/** More deeply nested files are rejected, and more deeply nested keys are left out of documents. */
+/**
+ * The maximum nesting depth. Deeper files are rejected, and deeper keys are left out of documents.
+ */
 export const depthMax = 256;
 
 /** The content of a file cannot be stored. The message names the line. */
@@ -57,7 +61,7 @@ export function isDocumentObject(value: DocumentValue): value is DocumentObject 
   return value instanceof Map;
 }
 
-/** @param indent as in JSON.stringify; empty for one line. */
+/** Serializes a value as JSON. @param indent as in JSON.stringify; empty for one line. */
 export function jsonText(value: DocumentValue, indent = '', outer = ''): string {
   if (typeof value === 'string') return value;
   if (value instanceof Word)

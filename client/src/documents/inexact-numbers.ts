@@ -12,7 +12,8 @@ export function inexactKeys(
 ): Set<string> {
   const keys = new Set<string>();
   for (const path of inexactPaths(document, [])) {
-    // A key may hold a whole object.
+    // Find the key that holds this number. It may be an ancestor, because a key can hold a whole
+    // object.
     const names = [...foldersAbove(path).map((section) => section.slice(0, -1)), path];
     const holders = layers.map(({ values }) => names.findLast((name) => values.has(name)));
     const at = holders.findIndex((name) => name !== undefined);
@@ -21,7 +22,7 @@ export function inexactKeys(
   return keys;
 }
 
-/** List items share the list's path. */
+/** Returns the paths of the numbers that lose precision. List items share the list's path. */
 function inexactPaths(value: DocumentValue, names: readonly string[]): string[] {
   if (typeof value === 'string' || value instanceof Word)
     return isInexact(jsonText(value)) ? [names.join('/')] : [];

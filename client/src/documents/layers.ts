@@ -24,11 +24,14 @@ import {
 
 export interface Layer {
   readonly values: Values;
-  /** The shape inherited from parent folders. */
+  /** The type metadata inherited from parent folders. */
   readonly outer: Shape | undefined;
 }
 
-/** If the value `a` conflicts with the section `a/b`, the older one wins. */
+/**
+ * A layer that knows when its keys were created. If the value `a` conflicts with the section `a/b`,
+ * the older one wins.
+ */
 export interface AgedLayer extends Layer {
   readonly createRevisionOf: (name: string) => number;
 }
@@ -86,9 +89,9 @@ export function layeredDocument(
 ): Omit<Assembled, 'placed'> {
   if (defaults === undefined) return documentByAge(own);
   const below = documentByAge(defaults);
-  // An override that isn't listed in any shape takes its default's position, but keeps the type
-  // that a schema validated. It stays a string, like its default, only if parsing it as a number
-  // would change it.
+  // An override without type metadata takes its default's position, but keeps the type that a
+  // schema validated. It stays a string, like its default, only if parsing it as a number would
+  // change it.
   const names = changedKinds(below.shape.names, (name, kind) =>
     kind === textKind && isChangedAsNumber(own.values.get(name) ?? '') ? kind : unknownKind,
   );
@@ -139,8 +142,8 @@ export function layeredNames(
     if (name !== undefined && !own.has(name)) left.add(name);
     if (isDocumentObject(value)) value.forEach(collect);
   };
-  // Each default uses its name as its value. A flat file can hold both `a` and `a/b`, so names
-  // displaced from one document go into the next.
+  // Find the defaults that survive the merge by giving each its own name as its value. A flat file
+  // can hold both `a` and `a/b`, so conflicting names are retried in the next round.
   for (let names: readonly string[] = [...defaults], count = 0; names.length !== count; ) {
     const below = documentOf(new Map(names.map((name) => [name, JSON.stringify(name)])));
     collect(withDefaults(above.document, below.document));

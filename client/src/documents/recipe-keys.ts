@@ -29,13 +29,16 @@ export function isProgramRecord(
   if (typeof key !== 'string' || key === selected) return false;
   if (defaultFleetKeys.test(key)) return !defaultFleetKeys.test(selected);
   if (/.\.(?:job-pause|once\/(?:start|runs))$/s.test(key)) return true;
-  // Ordinary settings could also use the next two names.
+  // Ordinary settings could also end in `/limit` or `.last-run`, so check the value too.
   if (typeof value !== 'string') return false;
   if (key.endsWith('/limit')) return hasFields(value, ['limit', 'declared']);
   return jobOfKey(key) !== undefined && hasFields(value, ['number', 'startedAt']);
 }
 
-/** Only a fleet has such keys. They sort before its other keys, and begin with its name. */
+/**
+ * Matches keys that only a fleet has, and captures the fleet's name. They sort before its other
+ * keys.
+ */
 const fleetMark = /^(.+)\.(?:history\/\d{15}-[^/]+|coordinator\.door)$/s;
 /** The part of a record's key after the fleet name. */
 const fleetKeySuffix =

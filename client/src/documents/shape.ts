@@ -1,5 +1,6 @@
 /**
- * A shape describes a document: the order of its names and the kind of each value. See `shapeName`.
+ * A document's type metadata, called its *shape*: the order of its field names, and a type tag
+ * (*kind*) for each value. See `shapeName` for the stored format.
  */
 import {
   type DocumentObject,
@@ -12,34 +13,35 @@ import { strictJson } from './strict-json.ts';
 import { isNumberWord, isWord } from './yaml-scalars.ts';
 
 /**
- * How a key's text is parsed: `1` as a string, and `0` as JSON if it is valid JSON. A list works
- * like `0`, except that scalars that look like a {@link Word} are read as one. The list holds the
- * positions, among those scalars, of any that were quoted or tagged.
+ * A type tag, which says how a key's text is parsed: `1` as a string, and `0` as JSON if it is
+ * valid JSON. A list works like `0`, except that scalars that look like a {@link Word} are read as
+ * one. The list holds the positions, among those scalars, of any that were quoted or tagged.
  *
- * A kind never contains a value, because other users may be able to read the shape, and it outlives
- * erased values.
+ * A tag never contains a value, because other users may be able to read the metadata, and it
+ * outlives erased values.
  */
 export type Kind = string | readonly DocumentValue[];
 export const textKind = '1';
 export const jsonKind = '0';
 /**
- * A placeholder for a kind that the writer couldn't determine. It fixes the name's position and
- * leaves the kind to other shapes.
+ * The tag for a type that the writer couldn't determine. It fixes the name's position and leaves
+ * the type to other folders' metadata.
  */
 export const unknownKind = 'null';
 
 export interface Shape {
   readonly indent: string;
-  /** The leaves are kinds. */
+  /** The document's tree of field names, with a type tag ({@link Kind}) at each leaf. */
   readonly names: DocumentObject;
   readonly plainNames: readonly string[];
   /**
-   * True if the writer couldn't update the parent shapes, so this shape's kinds take precedence.
+   * True if these types take precedence over the parent folders' metadata, which the writer
+   * couldn't update.
    */
   readonly overrides?: boolean | undefined;
   /**
-   * True if it only assigns types to keys that aren't part of a document. `lockstep files` still
-   * writes those as a flat list.
+   * True if the keys have types but don't form a document. `lockstep files` still writes them as a
+   * flat list.
    */
   readonly isFlat?: boolean | undefined;
 }
@@ -47,7 +49,8 @@ export interface Shape {
 export const emptyShape: Shape = { indent: '  ', names: new Map(), plainNames: [] };
 
 /**
- * Returns undefined if the shape is invalid, in which case the document falls back to key order.
+ * Parses stored type metadata. Returns undefined if it is invalid, in which case the document falls
+ * back to key order.
  */
 export function shapeOf(text: string | undefined): Shape | undefined {
   const parsed = text === undefined ? undefined : strictJson(text);
@@ -69,7 +72,7 @@ export function shapeOf(text: string | undefined): Shape | undefined {
   };
 }
 
-/** Returns true if the keys that a shape describes come from a document. */
+/** Returns true if the metadata describes a nested document rather than a flat list of keys. */
 export function isOfDocument(shape: Shape | undefined): boolean {
   return shape !== undefined && shape.isFlat !== true;
 }
@@ -85,7 +88,10 @@ export function shapeText({ indent, names, plainNames, overrides, isFlat }: Shap
   return jsonText(fields);
 }
 
-/** Write access to a shape must not allow injecting anything but a scalar into a file. */
+/**
+ * Keeps only the names that are safe to write unquoted, so that write access to the metadata can't
+ * be used to inject YAML into a file.
+ */
 function wordsIn(list: DocumentValue | undefined): string[] {
   if (!Array.isArray(list)) return [];
   return list
@@ -115,7 +121,7 @@ export function kindOf(value: DocumentValue): Kind {
   return count === quoted.length ? jsonKind : quoted;
 }
 
-/** Parses a key's stored text according to its kind. */
+/** Parses a key's stored text according to its type tag. */
 export function valueIn(text: string, kind: Kind = jsonKind): DocumentValue {
   const value = (kind === textKind ? undefined : strictJson(text)) ?? JSON.stringify(text);
   if (typeof kind === 'string') return value;
@@ -128,12 +134,12 @@ export function valueIn(text: string, kind: Kind = jsonKind): DocumentValue {
   });
 }
 
-/** Returns true if the text parses as a string regardless of its kind. */
+/** Returns true if the text parses as a string regardless of its type tag. */
 export function isAlwaysText(text: string): boolean {
   return isSame(valueIn(text, textKind), valueIn(text, []));
 }
 
-/** Returns the word whose JSON is this scalar, if there is one. */
+/** Returns a JSON scalar's text if it would be ambiguous in unquoted YAML (a {@link Word}). */
 function wordIn(scalar: string | Word): string | undefined {
   if (scalar instanceof Word) return undefined;
   const text = stringIn(scalar);
@@ -149,7 +155,7 @@ function mapScalars(
   return new Map([...value].map(([name, item]) => [name, mapScalars(item, change)]));
 }
 
-/** Returns whether two values are equal, including name order and unquoted words. */
+/** Returns whether two values are equal, including their field order and YAML quoting. */
 export function isSame(one: DocumentValue, other: DocumentValue): boolean {
   const marked = (value: DocumentValue): string =>
     jsonText(mapScalars(value, (each) => (each instanceof Word ? `~${each.text}` : each)));
@@ -163,7 +169,7 @@ export function typeOf(value: DocumentValue): string {
   return value === 'null' ? 'null' : /^[tf]/.test(value) ? 'boolean' : 'number';
 }
 
-/** Returns the known kinds by key name. */
+/** Returns the known type tags by key name. */
 export function kindsIn({ names }: Pick<Shape, 'names'>): Map<string, Kind> {
   const kinds = new Map<string, Kind>();
   changedKinds(names, (path, kind) => {
@@ -173,7 +179,10 @@ export function kindsIn({ names }: Pick<Shape, 'names'>): Map<string, Kind> {
   return kinds;
 }
 
-/** Replaces each kind. A name whose kind becomes undefined is removed, and so is an object without names. */
+/**
+ * Maps each type tag in the tree through `change`. Names mapped to undefined are removed, and so
+ * are empty objects.
+ */
 export function changedKinds(
   names: DocumentObject,
   change: (path: string, kind: Kind) => Kind | undefined,
@@ -191,8 +200,8 @@ export function changedKinds(
 }
 
 /**
- * Removes deleted keys from a shape, so that they can't shadow another shape's entries. Sections
- * keep their positions.
+ * Removes deleted keys from type metadata, so that they can't shadow another folder's entries.
+ * Sections keep their positions.
  */
 export function living(shape: Shape, exists: (name: string) => boolean): Shape {
   const kept = (names: DocumentObject, before: string): DocumentObject => {
@@ -206,7 +215,10 @@ export function living(shape: Shape, exists: (name: string) => boolean): Shape {
   return { ...shape, names: kept(shape.names, '') };
 }
 
-/** Like {@link describedBy}, for the keys that exist. */
+/**
+ * Returns the type metadata that a folder inherits, like {@link describedBy}, but only for keys
+ * that exist.
+ */
 export function outerShape(
   above: ReadonlyMap<string, Shape>,
   prefix: string,
@@ -219,13 +231,15 @@ export function outerShape(
   return all && { ...all, names: (describedBy(new Map(shapes), prefix) ?? emptyShape).names };
 }
 
-/** Returns the part of a shape that describes one of its folders; undefined if it has none. */
+/**
+ * Returns the part of the type metadata that describes a subfolder, or undefined if there is none.
+ */
 function subshapeOf(shape: Shape, folder: string): Shape | undefined {
   const below = (names: DocumentObject, rest: string): DocumentObject => {
     let found: DocumentObject = new Map();
     const cut = new Map<string, DocumentValue>();
     for (const [name, value] of names) {
-      // A name may contain slashes.
+      // A field name may itself contain slashes, so the folder can end inside it.
       if (name.startsWith(rest)) cut.set(name.slice(rest.length), value);
       else if (isDocumentObject(value) && rest.startsWith(`${name}/`))
         found = mergeNames(below(value, rest.slice(name.length + 1)), found);
@@ -237,8 +251,8 @@ function subshapeOf(shape: Shape, folder: string): Shape | undefined {
 }
 
 /**
- * Returns the shape that a folder inherits, or undefined if no parent describes it. @param above
- * parent shapes by folder.
+ * Returns the type metadata that a folder inherits, or undefined if no parent describes it.
+ * @param above the parents' metadata, by folder.
  */
 export function describedBy(above: ReadonlyMap<string, Shape>, prefix: string): Shape | undefined {
   const parts = [...above].flatMap(
@@ -248,7 +262,9 @@ export function describedBy(above: ReadonlyMap<string, Shape>, prefix: string): 
   return whole && overridden(whole, parts);
 }
 
-/** Applies the kinds from those parts that override the shape. @param parts outermost first. */
+/**
+ * Applies the types from each of `parts` that has `overrides` set. @param parts outermost first.
+ */
 export function overridden(whole: Shape, parts: readonly Shape[]): Shape {
   const kinds = new Map(parts.flatMap((part) => (part.overrides ? [...kindsIn(part)] : [])));
   if (kinds.size === 0) return whole;
@@ -264,7 +280,7 @@ export function nested(path: string, value: DocumentValue): DocumentObject {
   );
 }
 
-/** The names and kinds of `recent` come first. */
+/** Merges two sets of type metadata. The field order and types in `recent` take precedence. */
 export function joined(old: Shape | undefined, recent: Shape): Shape {
   if (old === undefined) return recent;
   const plainNames = [...new Set([...recent.plainNames, ...old.plainNames])];
@@ -282,7 +298,7 @@ function mergeNames(old: DocumentObject, recent: DocumentObject): DocumentObject
   return addNames(new Map(recent), old);
 }
 
-/** Adds the names and kinds missing from `all`, copying any nested objects that it modifies. */
+/** Adds the names and type tags missing from `all`, copying any nested objects that it modifies. */
 export function addNames(
   all: Map<string, DocumentValue>,
   more: DocumentObject,

@@ -28,7 +28,7 @@ class ValidJson {
     const [token] = this.#token.exec(this.#text) ?? [];
     if (token === ']' || token === '}') return undefined;
     if (depth > depthMax) throw new RangeError();
-    // Removes the escapes that JSON does not need.
+    // Re-encode strings to remove unnecessary escapes.
     if (token === '"') return JSON.stringify(this.#string());
     if (token === '{') return this.#object(depth + 1);
     if (token !== '[') return token;

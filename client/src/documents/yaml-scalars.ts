@@ -26,7 +26,10 @@ export function isTextInOldYaml(json: string): boolean {
   return isJsonNumber(json) && /e/i.test(json) && !/\.\d+e[-+]/i.test(json);
 }
 
-/** Returns true for a word that is a JSON number. All other words become JSON strings. */
+/**
+ * Returns true for an ambiguous YAML scalar that becomes a JSON number, such as `1e-05`. All other
+ * ambiguous scalars become strings.
+ */
 export function isNumberWord(text: string): boolean {
   return isTextInOldYaml(text) && !isLikeHash(text);
 }

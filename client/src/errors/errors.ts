@@ -236,7 +236,7 @@ export class EvictedReplyError extends LockstepError {
 
 type ErrorClass = new (code: ErrorCode, message: string, details: ErrorDetails) => LockstepError;
 
-/** All other codes use {@link LockstepError}. */
+/** The error class for each code. Unlisted codes use {@link LockstepError}. */
 const classes: { readonly [Code in ErrorCode]?: ErrorClass } = {
   invalid_params: InvalidError,
   unknown_method: InvalidError,
@@ -282,14 +282,17 @@ export function invalid(message: string): InvalidError {
   return new InvalidError('invalid_params', message);
 }
 
-/** Takes `retryable` and `ambiguous` from the member, so error codes added in newer versions are handled correctly. */
+/**
+ * Converts a member's error response to an error. `retryable` and `ambiguous` come from the member,
+ * so codes added in newer versions are handled correctly.
+ */
 export function errorFromWire(wire: unknown): LockstepError {
   const error = isObject(wire) ? wire : {};
   const data = isObject(error.data) ? error.data : {};
   const message = typeof error.message === 'string' ? error.message : 'the member sent an error';
   const details = { retryable: data.retryable === true, ambiguous: data.ambiguous !== false };
   if (typeof data.code !== 'string') return new LockstepError('unknown', message, details);
-  // May be a code of a newer version.
+  // Don't validate the code, because a newer member may send one that this client doesn't know.
   const code = data.code as ErrorCode;
   if (code === 'compacted') {
     const revision = typeof data.compactRevision === 'number' ? data.compactRevision : 0;

@@ -16,7 +16,8 @@ function isInstance(this: new () => unknown, value: unknown): boolean {
     'retryable' in value &&
     'ambiguous' in value &&
     !inherits.call(LockstepError, value);
-  // A minified class may share its name with an unrelated one.
+  // Match by class name, but only if it ends in "Error": a minified class may share its name with
+  // an unrelated one.
   return isOther && this.name.endsWith('Error') && classNames(value).includes(this.name);
 }
 

@@ -1,4 +1,7 @@
-/** The guardian's side of `releaseOnDeath`. Whatever fails here, the leases still expire. */
+/**
+ * Runs in the guardian process after a lock holder has died, to implement `releaseOnDeath`. If
+ * anything fails here, the leases still expire.
+ */
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../base/error-message.ts';
@@ -10,7 +13,10 @@ import type { GuardedLease } from '../session/lease-guard.ts';
 import { type Instructions, parseInstructions } from './messages-node.ts';
 import { endWork, locateCommand } from './orphan-processes-node.ts';
 
-/** A supervisor may wait for the guardian before it restarts the holder. */
+/**
+ * The time limit for each cleanup step. It is short because a supervisor may wait for the guardian
+ * before restarting the holder.
+ */
 const waitMsMax = 5_000;
 /** The delay before also trying the next member, because a frozen member never returns an error. */
 const nextMemberMs = 150;
@@ -38,7 +44,7 @@ async function untilWorkHasEnded(instructions: Instructions): Promise<void> {
   const known = { ...instructions, work: await locateCommand(instructions) };
   let survivor: string | undefined = 'its work';
   const isAlive = async (): Promise<boolean> => {
-    // A single scan can miss a process that forks and exits while it runs.
+    // Scan twice, because a single scan can miss a process that forks and exits meanwhile.
     survivor = (await endWork(known)) ?? (await endWork(known));
     return survivor !== undefined;
   };

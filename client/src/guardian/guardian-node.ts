@@ -1,4 +1,7 @@
-/** The holder's side of `releaseOnDeath`. */
+/**
+ * The lock holder's side of `releaseOnDeath`: manages the *guardian*, a helper process that revokes
+ * the holder's leases if it dies.
+ */
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { backoffMs } from '../base/durations.ts';
@@ -11,7 +14,7 @@ import type { ClientTls } from '../transport/transport.ts';
 import { GuardianProcess } from './guardian-process-node.ts';
 import type { Workload } from './messages-node.ts';
 
-/** A wrapper does no work itself, but runs a command. */
+/** A `program` does the work under its locks itself, while a `wrapper` only runs a command. */
 type HolderKind = 'program' | 'wrapper';
 
 const refreshMsFirst = 500;
@@ -120,6 +123,7 @@ function asText({ ca, cert, key, serverName }: ClientTls): ClientTls {
 }
 
 /**
+ * Returns the path of the guardian's script.
  * @throws InvalidError if the guardian would fail to run after the holder dies, when it is too late
  * to report.
  */

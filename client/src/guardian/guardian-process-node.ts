@@ -43,7 +43,10 @@ export class GuardianProcess {
     this.#child = this.#start();
   }
 
-  /** Resolves once the instructions would survive this process's death, or with an error. */
+  /**
+   * Sends changed instructions to the guardian. Resolves once they would survive this process's
+   * death, or with an error.
+   */
   tell(instructions: Partial<Omit<Instructions, 'pids'>>): Promise<Error | undefined> {
     let text = '';
     for (const [name, value] of Object.entries(instructions)) {
@@ -84,7 +87,10 @@ export class GuardianProcess {
   }
 }
 
-/** A guardian that has crashed would crash again. */
+/**
+ * The guardian is restarted if one of these signals kills it. It isn't restarted after a crash,
+ * which would only recur.
+ */
 const stopSignals: ReadonlySet<string> = new Set(['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGHUP']);
 
 function lineOf(name: string, value: unknown): string {
@@ -93,7 +99,8 @@ function lineOf(name: string, value: unknown): string {
 
 function spawnGuardian(file: string | undefined): ChildProcess {
   const { execPath, execArgv, env } = process;
-  // Other flags would load parts of the holder, or open its debugger port.
+  // Pass on only the CA trust flags. Other flags would load the holder's code or open its debugger
+  // port.
   const trust = [env.NODE_OPTIONS, ...execArgv].join(' ').match(/--use-\w+-ca\b/g) ?? [];
   const options: SpawnOptions = {
     // In a session of its own, the guardian survives a kill of the holder's process group.
@@ -103,7 +110,8 @@ function spawnGuardian(file: string | undefined): ChildProcess {
     env: {
       ...env,
       NODE_OPTIONS: trust.join(' '),
-      // As arguments, these would make `pkill -f lockstep` kill the guardian with the holder.
+      // Pass these in the environment. As arguments, they would make `pkill -f lockstep` kill the
+      // guardian along with the holder.
       GUARDIAN_NODE: execPath,
       GUARDIAN_FILE: file ?? '',
       GUARDIAN_ARGUMENT: guardianArgument,

@@ -20,7 +20,7 @@ export type Workload =
 
 export interface Instructions {
   readonly pids: { readonly holder: number; readonly guardian: number };
-  /** Null if processes cannot be listed on this system. */
+  /** The lock holder's process, or null if processes cannot be listed on this system. */
   readonly holder: ListedProcess | null;
   readonly work: Workload;
   /** The process group that the shell kills, or 0. The shell cannot read it from `work`. */
@@ -45,7 +45,7 @@ export const instructionNames: readonly (keyof Instructions)[] = [
 
 /** Returns undefined if the holder died before sending all instructions. */
 export function parseInstructions(text: string): Instructions | undefined {
-  // The holder may have died in the middle of the last line.
+  // Drop an unterminated last line, because the holder may have died while writing it.
   const lines = text.split('\n').slice(0, -1);
   const instructions: Record<string, unknown> = {};
   for (const name of instructionNames) {

@@ -46,15 +46,17 @@ async function survivorOf(
   all: readonly ListedProcess[],
 ): Promise<ListedProcess | undefined> {
   if (work.kind === 'children') {
-    // The holder may share its session with others, so nothing is killed. Its children have been
-    // adopted by the same process as the guardian. Some, such as `timeout`, have left its group.
+    // Look for the holder's orphans, which have been adopted by the same process as the guardian.
+    // Match by Unix session, since some, such as `timeout`, leave the process group. Nothing is
+    // killed, because unrelated processes may share that session.
     const adopter = all.find(({ pid }) => pid === pids.guardian)?.parent;
     return all.find(({ session, parent }) => session === holder?.session && parent === adopter);
   }
   if (work.kind !== 'command') return undefined;
   const left = all.filter(({ session }) => session === work.pid);
   for (const { pid } of left) sendSignal(pid, 'SIGKILL');
-  // A process with a session of its own may be a daemon, or an installer: it is not killed.
+  // Report, but don't kill, a descendant that started its own Unix session. It may be a daemon or
+  // an installer.
   return left[0] ?? oldestWith(work.variable, all);
 }
 

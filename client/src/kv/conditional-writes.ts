@@ -142,7 +142,8 @@ export async function modify(
             next,
             lease === undefined ? { ignoreLease: current !== undefined } : { lease },
           );
-    // The reply has no value, because the cluster stores only small replies for a retry.
+    // Read the key back without its value, because the cluster stores only small replies for
+    // retries.
     const reply = await client
       .txn()
       .if(compare.modRevision(key, '=', modRevision))

@@ -127,7 +127,10 @@ export function toWireBytes(bytes: Bytes): WireBytes {
   return wireFromBytes(bytesFromArray(bytes));
 }
 
-/** Returns a new object. @throws LockstepError `invalid_params` if the selector selects no keys. */
+/**
+ * Converts a selector to its wire format, as a new object.
+ * @throws LockstepError `invalid_params` if the selector is invalid.
+ */
 export function wireSelector(selector: Selector): KeySelector {
   if (typeof selector === 'string' || selector instanceof Uint8Array) {
     return { key: toWireBytes(selector) };

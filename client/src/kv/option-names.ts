@@ -84,7 +84,8 @@ export function checkKeyOptions(what: keyof typeof known, options: object, keys?
   checkOptionNames(what, options, known[what], hints);
   if (typeof keys !== 'object' || keys === null || keys instanceof Uint8Array) return;
   refuseCondition(keys);
-  // The fields of a class instance, such as a pair from `get`, are not misplaced options.
+  // Check only plain objects. The fields of a class instance, such as a result of `get`, are not
+  // misplaced options.
   if (keys.constructor === Object)
     checkOptionNames(`the selector passed to ${what}`, keys, selector);
 }

@@ -80,7 +80,8 @@ export class Scan implements AsyncIterable<KeyValue> {
     signal: AbortSignal,
   ): Promise<ScanResult> {
     const { serializable = false } = this.#options;
-    // After a reconnect, the new member may be behind this revision.
+    // Make a serializable read wait for this revision, because after a reconnect the new member may
+    // be behind.
     const minRevision = serializable ? (this.#revision ?? this.#seenRevision()) : 0;
     const params = {
       ...this.#selector,

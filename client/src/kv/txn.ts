@@ -131,7 +131,10 @@ export interface GetOutcome {
   readonly revision: number;
 }
 
-/** The timeout and the conditions apply to the whole transaction. */
+/**
+ * The options for one operation in a transaction. Omits the timeout, signal and condition, which
+ * apply to the whole transaction.
+ */
 type Step<Options> = Omit<Options, 'timeoutMs' | 'signal' | 'ifRevision'>;
 
 /** Writes a key, like {@link Client.put}. */
@@ -173,7 +176,10 @@ function get(
   );
 }
 
-/** The transaction did run, so throw only when the missing pair is accessed. */
+/**
+ * Stands in for a read whose result was too large to return. The transaction did run, so it throws
+ * only when `kv` is accessed.
+ */
 function evictedOutcome(revision: number): GetOutcome {
   return {
     revision,

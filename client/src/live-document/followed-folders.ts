@@ -37,7 +37,11 @@ export interface FollowedFolders {
   readonly formerShapes?: ReadonlyMap<string, KeyValue> | undefined;
 }
 
-/** @param options `withShapes` is false if no type matters. @throws InvalidError if the folders overlap; as {@link LiveCache.open}. */
+/**
+ * Starts watching the folders, and resolves once they are loaded.
+ * @param options also says whether to watch the parents' type metadata.
+ * @throws InvalidError if the folders overlap; the same errors as {@link LiveCache.open}.
+ */
 export async function followFolders(
   client: Client,
   folders: Folders,
@@ -190,8 +194,8 @@ export async function deniedAmong<Key extends string | { readonly prefix: string
 }
 
 /**
- * Returns the shape that a folder inherits from its parents. @param others fallbacks for keys
- * missing from the cache.
+ * Returns the type metadata that a folder inherits from its parents.
+ * @param others fallbacks for keys missing from the cache.
  */
 export function outerIn(
   cache: LiveCache,

@@ -282,7 +282,8 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     return {
       values,
       outer: outerIn(this.#cache, folder, lost),
-      // An existing key always wins over a lost one.
+      // Rank keys that the store has lost as the newest, so that an existing key always wins a name
+      // conflict.
       createRevisionOf: (name) =>
         this.#cache.get(folder + name)?.createRevision ??
         2 ** 52 + (lost.get(folder + name)?.createRevision ?? 0),

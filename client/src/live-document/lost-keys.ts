@@ -16,7 +16,7 @@ export class LostKeys {
   readonly #client: Client;
   readonly #folders: readonly string[];
   #keys = new Map<string, KeyValue>();
-  /** The last history that had all keys. */
+  /** The most recent store lineage in which no keys were missing. */
   #history: Readonly<StoreHistory> | undefined;
 
   constructor(client: Client, folders: readonly string[]) {
@@ -24,12 +24,15 @@ export class LostKeys {
     this.#folders = folders;
   }
 
-  /** The lost values, and the lost shapes that have their types. */
+  /** The lost values and their type metadata, by key. */
   get keys(): ReadonlyMap<string, KeyValue> {
     return this.#keys;
   }
 
-  /** @param followed what the changes apply to; undefined while it is first loaded. */
+  /**
+   * Updates the lost keys, before the changes reach the cache.
+   * @param followed the watched folders; undefined during the initial load.
+   */
   apply({ events, isFirst }: KeyChanges, followed: FollowedFolders | undefined): void {
     if (!isFirst && this.#keys.size === 0) return;
     const history = historyOf(this.#client);
@@ -37,13 +40,15 @@ export class LostKeys {
     if (isFirst) {
       const all = [...this.#keys.values(), ...(followed?.cache.entries() ?? [])];
       const [was, is] = [this.#history?.historyId, history?.historyId];
-      // A new store may not report its id until a later heartbeat.
+      // Treat a missing ID as a change too, because a new store may not report its ID until a later
+      // heartbeat.
       const isNewStore = was !== undefined && was !== is;
       // If the store has no history ids, an empty folder is the sign of data loss.
       const isEmptied = (folder: string): boolean =>
         valuesAmong(all, folder).length > 0 && valuesAmong(puts, folder).length === 0;
       const isLoss = isNewStore || this.#folders.some(isEmptied);
-      // A gateway has no such ids, and cannot tell a restore from a loss.
+      // Keys removed by a restore don't count as lost. A gateway has no `historyId`, so it cannot
+      // tell a restore from data loss.
       const isRestored = (was ?? is) !== undefined && isStoreRestored(this.#client);
       const lost = isLoss && !isRestored ? all : [];
       this.#keys = new Map(
@@ -65,7 +70,8 @@ export class LostKeys {
       const described = typeof kv.wireKey === 'string' ? describedFolder(kv.wireKey) : undefined;
       if (described?.startsWith(folder)) return described;
       if (described === undefined || !folder.startsWith(described)) return [];
-      // An import further up counts only if the folder is, or was, a section of its file.
+      // An import into a parent folder counts only if this folder is, or was, a section of the
+      // imported file.
       const hasSection = [kv, this.#keys.get(kv.key)].some((one) => {
         const shape = typeof one?.wireValue === 'string' ? shapeOf(one.wireValue) : undefined;
         return shape && describedBy(new Map([[described, shape]]), folder);

@@ -15,7 +15,10 @@ export interface OptionRule {
   readonly isRequired?: true | undefined;
 }
 
-/** `true` stands for an option whose value is checked elsewhere, or can be anything. */
+/**
+ * Maps each option to its validation rule, or to `true` if it is checked elsewhere or can be
+ * anything.
+ */
 export type OptionRules<Options = Record<string, unknown>> = {
   readonly [Name in keyof Required<Options>]: OptionRule | true;
 };
@@ -61,7 +64,7 @@ export const rule = {
     must: 'an AbortSignal, such as controller.signal',
     accepts: (value: unknown): boolean => isObject(value) && 'aborted' in value,
   },
-  /** Infinity stands for no limit. */
+  /** A positive duration, where Infinity means no limit. */
   ms: number('a positive number of milliseconds', (ms) => ms > 0),
   finiteMs: number('a positive, finite number of milliseconds', (ms) => ms > 0 && ms < Infinity),
   delayMs: number('a finite number of milliseconds, 0 or more', (ms) => ms >= 0 && ms < Infinity),
@@ -74,7 +77,7 @@ export const rule = {
     return { must, accepts: (value) => words.includes(value as string) };
   },
   required: (given: OptionRule): OptionRule => ({ ...given, isRequired: true }),
-  /** For numbers that 1.0 also accepted as strings, such as from an environment variable. */
+  /** Extends a rule to accept numeric strings, such as from an environment variable, as 1.0 did. */
   orText: (given: OptionRule): OptionRule => ({
     ...given,
     convert: (value) =>

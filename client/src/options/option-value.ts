@@ -15,8 +15,8 @@ interface CallbackState {
   /** Counts the accepted results, so that a superseded call cannot supply old credentials. */
   results: number;
   /**
-   * How long the last call took, if it was slow. Otherwise, every other attempt would time out,
-   * possibly always the one for the only healthy endpoint.
+   * Extra timeout for the next call: the last call's duration, if it was slow. Without it, every
+   * other attempt would time out, possibly always the one for the only healthy endpoint.
    */
   extraMs: number;
   late?: { readonly value: object; readonly at: number } | undefined;
@@ -63,7 +63,7 @@ export function currentValue<Value extends object>(
     const call = async (): Promise<Value> => option();
     call().then(
       (value) => {
-        // Otherwise, a client configured for TLS would connect in plaintext.
+        // Reject a missing result, or a client configured for TLS would connect in plaintext.
         if (!isObject(value)) return fail('must return an object');
         const at = clock.now();
         if (waiting.has(succeed)) succeed(value);

@@ -5,7 +5,7 @@ import type { Platform } from './platform.ts';
 export * from '../tracing/trace-browser.ts';
 export { httpGet } from '../transport/transport-browser.ts';
 
-// Bundlers remove calls of empty functions, and of those that return their argument.
+// No-op versions of the Node-only functions. Bundlers remove calls to empty and identity functions.
 export function checkParams(): void {}
 export function checkLeaseRequest(): void {}
 export function callFault(): undefined {}
@@ -42,12 +42,12 @@ export function withVariables(): never {
   throw invalid('Client.fromEnv() works only in Node');
 }
 
-/** See `platform-node.ts`. */
+/** Maps each client to its internals; see `platform-node.ts`. */
 export const connections: WeakMap<object, unknown> = new WeakMap();
 
 /** For browsers and other runtimes with a built-in WebSocket. */
 export const platform: Platform = {
   dial: async () => dialBrowser,
-  // Chromium waits 1 to 5 seconds.
+  // After repeated failures, Chromium delays new WebSocket connections by 1 to 5 seconds.
   dialDelayMsMax: 5_000,
 };

@@ -51,8 +51,8 @@ export function processName(): string {
 }
 
 /**
- * Returns the store's history identity, which changes after a restore. Undefined before the first
- * connection.
+ * Returns the store's lineage, which changes after a restore or data loss. Undefined before the
+ * first connection.
  */
 export function historyOf(client: Client): Readonly<StoreHistory> | undefined {
   return wireOf(client).store.history;

@@ -13,38 +13,54 @@ import type { Client } from '../core/client.ts';
 import { type Wire, wireOf } from '../core/wire.ts';
 import { LockstepError } from '../errors/errors.ts';
 
-/** A queue entry's state, from the member's response and its later notification [W-43]. */
+/**
+ * Whether a lock queue entry is still blocked, according to the member's response and its later
+ * notification [W-43].
+ */
 export class Turn {
   /** The response's revision. For a new entry, this is its create revision. */
   revision = 0;
-  /** Undefined if the member didn't report it. */
+  /**
+   * Whether the entry is unblocked `now`, `later` or `never`. Undefined if the member didn't report
+   * it.
+   */
   state: TurnState['turn'] | undefined;
   ahead: TurnState['ahead'];
-  /** Set by the notification: true if the entry has its turn, false if the member has to be asked again. */
+  /**
+   * Set by the notification: true if the entry is now unblocked, false if the member must be
+   * queried again.
+   */
   hasCome: boolean | undefined;
   /** Called when {@link hasCome} is set. */
   wake: (() => void) | undefined;
 }
 
-/** Tracks the queue entries for which a client expects a turn notification. */
+/**
+ * Sends a client's lock queue requests, and routes each `watch.turn` notification to the waiting
+ * entry.
+ */
 export class Turns {
   static readonly #byClient = new WeakMap<Client, Turns>();
   readonly #wire: Wire;
-  /** By key. A notification may be handled before the response that announces it. */
+  /**
+   * The entries awaiting a notification, by key. They are added when the request is sent, because a
+   * notification may be handled before the response.
+   */
   readonly #expected = new TransientMap<unknown, Turn>();
   /** False once the member of this connection has refused `kv.countQueue`. */
   #mayCount = true;
 
   private constructor(wire: Wire) {
     this.#wire = wire;
-    // Several copies of this package may use one client.
+    // Chain to any existing handler, because several copies of this package may share one client.
     const others = wire.onTurn;
     wire.onTurn = (notice) => {
       others?.(notice);
       if (notice === undefined) this.#askAllAgain();
       else this.#onNotice(notice);
     };
-    // A 1.0 client has no such set and receives no turn notifications.
+    // `whenReplaced` is missing on a 1.0 client, which receives no `watch.turn` notifications
+    // anyway.
     wire.whenReplaced?.add(() => this.#askAllAgain());
   }
 
@@ -56,7 +72,10 @@ export class Turns {
     return made;
   }
 
-  /** False for a 1.0 member, and before the first connection. */
+  /**
+   * Whether the member supports server-side lock waits. False for a 1.0 member, and before the
+   * first connection.
+   */
   get isOffered(): boolean {
     return this.#wire.greeting.offersTurns === true;
   }
@@ -71,13 +90,19 @@ export class Turns {
     return this.#wire.requests.call('kv.deleteRange', { key });
   }
 
-  /** Asks about an entry that exists. @throws UnavailableError if the connection is lost; the errors of a read. */
+  /**
+   * Asks whether an existing entry is still blocked.
+   * @throws UnavailableError if the connection is lost; any read error.
+   */
   ask(key: string, createRevision: number, turn: TurnRule, call: CallOptions): Promise<Turn> {
     const params = { key, createRevision, turn };
     return this.#expect(key, this.#wire.requests.call('watch.turn', params, call));
   }
 
-  /** Returns undefined if the member is older than 1.2. @throws the errors of a read. */
+  /**
+   * Counts a queue's entries on the member. Returns undefined if the member is older than 1.2.
+   * @throws any read error.
+   */
   async count(params: CountQueueParams, call: CallOptions): Promise<CountQueueResult | undefined> {
     if (!this.#mayCount) return undefined;
     try {

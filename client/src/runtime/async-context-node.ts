@@ -6,8 +6,9 @@ const resourceType = 'LockstepBackground';
 const contextSlots = ['kResourceStore', 'context_frame'];
 
 /**
- * This module may be loaded during a request, and Node has no API for leaving all stores. A runtime
- * with other slots falls back to the context in which the module was loaded.
+ * Creates a resource with no AsyncLocalStorage context by clearing its internal slots. This module
+ * may be loaded during a request, and Node has no API for leaving all stores. A runtime with other
+ * slots keeps the context in which the module was loaded.
  */
 function resourceWithoutContext(): AsyncResource {
   const resource = new AsyncResource(resourceType);

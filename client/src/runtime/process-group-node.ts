@@ -40,7 +40,7 @@ export class ProcessGroup {
     }
   }
 
-  /** Returns whether the group has any processes, including zombies. */
+  /** Signals the group, and returns whether it has any processes, including zombies. */
   send(signal: NodeJS.Signals | 0): boolean {
     const pid = this.child?.pid;
     if (pid === undefined) return false;

@@ -10,7 +10,7 @@ export interface ListedProcess {
   readonly session: number;
   /** In clock ticks since the boot. */
   readonly startedAt: number;
-  /** True for the background processes of a shell script, for example. */
+  /** Whether the process ignores SIGINT, as a shell script's background processes do. */
   readonly ignoresCtrlC: boolean;
 }
 
@@ -18,12 +18,15 @@ const sigintBit = 2;
 const openFilesMax = 64;
 const pollMsFirst = 10;
 const pollMsMax = 50;
-/** A process in uninterruptible sleep cannot be killed. */
+/**
+ * How long to wait for a process to exit after SIGKILL. One in uninterruptible sleep may never do
+ * so.
+ */
 export const killedMsMax = 1_000;
 
 /**
- * Returns undefined if the processes cannot be listed. Leaves out zombies: they stay until their
- * parent reaps them, which in a container may never happen.
+ * Lists the running processes, or returns undefined if that is impossible. Omits zombies, which in
+ * a container may never be reaped.
  */
 export async function livingProcesses(): Promise<readonly ListedProcess[] | undefined> {
   if ((await ownProcess()) === undefined) return undefined;
@@ -38,7 +41,10 @@ export async function livingProcesses(): Promise<readonly ListedProcess[] | unde
   }
 }
 
-/** Returns undefined if /proc is missing or belongs to another PID namespace. */
+/**
+ * Returns this process's entry, or undefined if /proc is missing or belongs to another PID
+ * namespace.
+ */
 export async function ownProcess(): Promise<ListedProcess | undefined> {
   const own = await livingProcess('self').catch(() => undefined);
   return own?.pid === process.pid ? own : undefined;

@@ -16,7 +16,7 @@ export async function replaceFile(
   content: string | Uint8Array,
   { temporary = `${path}.new`, firstMode = 0o600, prepare }: ReplaceOptions,
 ): Promise<void> {
-  // A file left behind by a killed process may have a different mode.
+  // Remove any temporary file left by a killed process, because it may have a different mode.
   await rm(temporary, { force: true });
   const file = await open(temporary, 'wx', firstMode);
   try {

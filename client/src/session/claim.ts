@@ -1,6 +1,6 @@
 /**
- * A task may keep running after its lease expires in an outage. Its claim prevents other runs from
- * overlapping with it.
+ * A *claim* is a key that says a job's task is still running although its lease expired in an
+ * outage. It keeps other runs from overlapping with that task.
  */
 import type { LeaseId } from '@lockstep/client/protocol';
 import { pause } from '../base/clock.ts';
@@ -26,14 +26,15 @@ export interface Claim {
 /** Keeps a claim in the store until it is withdrawn. Never rejects. */
 export async function keepClaim(client: Client, claim: Claim): Promise<void> {
   while (!claim.signal.aborted && client.connection.state !== 'closed') {
-    // The job's campaign already reports outages.
+    // Ignore errors and retry. The job's election loop already reports outages.
     await writeAndKeep(client, claim).catch(() => {});
     await pause(client.clock, retryMs, claim.signal);
   }
 }
 
 /**
- * The claim has its own lease, so it expires even if the store is unreachable when the task ends.
+ * Writes the claim and renews it until it is withdrawn. It has its own lease, so it expires even if
+ * the store is unreachable when the task ends.
  */
 async function writeAndKeep(client: Client, claim: Claim): Promise<void> {
   const { prefix, host, ttlMs, signal } = claim;

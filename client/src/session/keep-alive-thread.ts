@@ -13,7 +13,9 @@ import {
 } from './renewal-thread-node.ts';
 
 const askEveryMs = 1_000;
-/** After an outage, the lease may have only a few seconds left. */
+/**
+ * Caps the reconnect backoff, because after an outage the lease may have only a few seconds left.
+ */
 const reconnectMsMax = 500;
 
 function serve({ lease, access: first, port, clockOffsetMs }: Assignment): void {
@@ -29,11 +31,12 @@ function serve({ lease, access: first, port, clockOffsetMs }: Assignment): void 
     connection: { capMs: reconnectMsMax },
     exactlyOnce: false,
   });
-  // Only a connected client learns of new members. The renewals report a failure.
+  // Connect now, because only a connected client learns of new members. Any failure will show up in
+  // the renewals.
   client.ready().catch(() => {});
   const post = (message: FromThread): void => port.postMessage(message);
   let askedAt = Number.NEGATIVE_INFINITY;
-  // A new password or certificate may be why a renewal has failed.
+  // Asks the main thread for fresh credentials, in case a renewal failed because they were rotated.
   const askForAccess = (): void => {
     if (clock.now() - askedAt < askEveryMs) return;
     askedAt = clock.now();

@@ -62,7 +62,7 @@ export class KeepAliveLoop {
     });
   }
 
-  /** Never rejects; after a failure, schedules a retry. */
+  /** Sends one keep-alive and schedules the next, or a retry after a failure. Never rejects. */
   async #attempt(): Promise<void> {
     const { clock, requests } = this.#wire;
     const sent = momentOf(clock);

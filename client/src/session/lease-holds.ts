@@ -20,11 +20,17 @@ import {
   type Report,
 } from './lease-renewer.ts';
 
-/** Keeps a lease alive for a job's task. */
+/** A request for the lease renewer to keep a lease alive while a job's task runs. */
 export interface LeaseHold {
-  /** Ends the hold after this time. The lease renewer then deletes the job's entry, if any. */
+  /**
+   * Stops renewing for this task after `ms` milliseconds. The renewer then deletes the job's queue
+   * entry, if any.
+   */
   limit(ms: number): void;
-  /** Returns whether the lease is gone, and the lease renewer has written a claim instead. */
+  /**
+   * Returns whether the lease is gone and the renewer has written a claim, which marks the task as
+   * still running.
+   */
   isClaimed(): boolean;
   release(): void;
 }
@@ -44,7 +50,8 @@ type ChannelState =
 
 const beatsPerTtl = 5;
 /**
- * Long enough for a job that runs every minute to keep its thread, while a nightly job releases it.
+ * How long an idle renewer is kept. A job that runs every minute keeps its thread, while a nightly
+ * job releases it.
  */
 const idleMsMax = 90_000;
 
@@ -58,18 +65,18 @@ export function simulateThread(client: Client, threadClient: () => Client): void
 }
 
 /**
- * The session's interface to its {@link LeaseRenewer}, which starts with the first hold and stops
- * when idle.
+ * The session's interface to its {@link LeaseRenewer}. The renewer starts with the first *hold* (a
+ * request to keep the lease alive) and stops when idle.
  */
 export class LeaseHolds {
   readonly #client: Client;
   readonly #options: HoldsOptions;
   readonly #holds = new Map<number, Hold>();
-  /** Each claim's lease, by hold id. */
+  /** Maps a hold's ID to the lease of the claim key that was written for its task. */
   readonly #claims = new Map<number, LeaseId>();
   readonly #followed = new Map<string, Set<(kv: KeyRead) => void>>();
   #state: ChannelState = { kind: 'none' };
-  /** Undefined before the session has begun, and after it has ended. */
+  /** The session's keep-alive callbacks. Undefined before the session begins and after it ends. */
   #session: KeepAliveEvents | undefined;
   #sessionHold: LeaseHold | undefined;
   #cancelBeat: () => void = () => {};
@@ -88,7 +95,10 @@ export class LeaseHolds {
     this.#sessionHold = await this.hold(undefined);
   }
 
-  /** See {@link HoldMessage} for `entry`, and {@link LeaseHold.limit} for `limitMs`. */
+  /**
+   * Has the renewer keep the lease alive until the hold is released. See {@link HoldMessage} for
+   * `entry`, and {@link LeaseHold.limit} for `limitMs`.
+   */
   async hold(entry: HeldEntry | undefined, limitMs = Infinity): Promise<LeaseHold> {
     const id = ++this.#lastId;
     if (this.#state.kind === 'none')
@@ -113,7 +123,10 @@ export class LeaseHolds {
     this.#session = session;
   }
 
-  /** Running tasks keep the lease of a lost session, but not that of a closed one. */
+  /**
+   * Called when the session ends. Renewals continue for running tasks if it was lost, but not if it
+   * was closed.
+   */
   end(how: 'lost' | 'closed'): void {
     this.#session = undefined;
     this.#sessionHold?.release();
@@ -162,8 +175,8 @@ export class LeaseHolds {
   #release(id: number): void {
     this.poll();
     const claim = this.#claims.get(id);
-    // The thread may exit before withdrawing the claim. If this revoke fails, the claim simply
-    // expires.
+    // Revoke the claim's lease here, because the thread may exit before it can. If this fails, the
+    // claim simply expires.
     if (claim !== undefined) this.#client.leases.revoke(claim).catch(() => {});
     this.#claims.delete(id);
     if (!this.#holds.delete(id)) return;
@@ -172,7 +185,10 @@ export class LeaseHolds {
     if (this.#session === undefined && this.#holds.size === 0) this.#close();
   }
 
-  /** @throws InvalidError if the thread does not start with `keepAlive: 'worker'`. */
+  /**
+   * Starts the renewer in the worker thread, or in this thread as a fallback.
+   * @throws InvalidError if the thread does not start with `keepAlive: 'worker'`.
+   */
   async #open(): Promise<void> {
     const channel = await this.#channelToThread().catch((cause: unknown) => {
       if (this.#options.keepAlive !== 'worker') return warnOfNoThread(cause);
@@ -185,11 +201,11 @@ export class LeaseHolds {
     this.#use(channel ?? this.#channelInThisThread());
   }
 
-  /** Resolves with undefined if no thread is expected. */
+  /** Starts a renewer in the worker thread. Resolves with undefined if no thread should be used. */
   async #channelToThread(): Promise<RenewerChannel | undefined> {
     const { leaseId, ttlMs, handoverDelayMs, keepAlive } = this.#options;
     const wire = wireOf(this.#client);
-    // A test cluster has a clock of its own, and no sockets.
+    // A test cluster can't use the thread, because it has a simulated clock and no sockets.
     if (keepAlive === 'loop' || wire.clock !== systemClock) return undefined;
     if (platform.startRenewer === undefined) return undefined;
     if (keepAlive === undefined && wire.options.dial !== undefined)
@@ -222,7 +238,8 @@ export class LeaseHolds {
   #use(channel: RenewerChannel): void {
     const holds = [...this.#holds];
     this.#close();
-    // Register separately, because the client stops tracking a session once it is lost.
+    // Have the client stop the renewer on close. The session can't, because the client stops
+    // tracking it once it is lost.
     const leave = addSession(wireOf(this.#client).life, async () => this.#close());
     this.#state = { kind: 'open', channel, leave };
     for (const [id, hold] of holds) this.#set(id, hold);

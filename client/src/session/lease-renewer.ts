@@ -16,7 +16,7 @@ export interface HeldLease {
 /** The queue entry of a job whose task is running, or of a lock held by that task. */
 export interface HeldEntry {
   readonly key: string;
-  /** Takes the place of a job's entry if the lease is gone. */
+  /** The claim to write if the lease is gone, which marks the job's task as still running. */
   readonly claim?: Pick<Claim, 'prefix' | 'host'> | undefined;
 }
 
@@ -24,7 +24,7 @@ export interface HeldEntry {
 export interface HoldMessage {
   readonly kind: 'hold';
   readonly id: number;
-  /** Undefined if all keys of the lease must stay. */
+  /** The queue entry to keep alive, or undefined to keep all of the lease's keys. */
   readonly entry: HeldEntry | undefined;
   /** When the hold ends, and a job's entry is deleted, by the monotonic clock. */
   readonly until: number;
@@ -42,7 +42,7 @@ export type RenewerMessage =
   | { readonly kind: 'follow' | 'unfollow'; readonly key: string }
   | { readonly kind: 'alive' };
 
-/** Undefined if the key does not exist. */
+/** The result of the renewer reading a key, or undefined if the key does not exist. */
 export type KeyRead = Pick<KeyValue, 'createRevision' | 'wireValue'> | undefined;
 
 export type Report =
@@ -51,7 +51,7 @@ export type Report =
   | { readonly kind: 'claimed'; readonly id: number; readonly leaseId: LeaseId }
   | { readonly kind: 'read'; readonly key: string; readonly kv: KeyRead };
 
-/** The session's end of the channel to its lease renewer. */
+/** The session's end of the message channel to its lease renewer. */
 export interface RenewerChannel {
   send(message: RenewerMessage): void;
   /** Delivers pending reports, even while the event loop is blocked. */
@@ -206,7 +206,8 @@ export class LeaseRenewer {
 
   #isIdle(key: string): boolean {
     const held = this.#heldKeys.filter((one) => one !== undefined);
-    // The session of a job may be merely blocked, and its task may use the other keys.
+    // On a job's lease, delete only job entries. The session may be merely blocked, and its task
+    // may be using the other keys.
     if (held.every(isJobEntry) && !isJobEntry(key)) return false;
     return this.#isAbandoned && !held.some((one) => idOf(one) === idOf(key));
   }

@@ -44,21 +44,32 @@ export interface Assignment {
 export type ToThread =
   | RenewerMessage
   | { readonly kind: 'access'; readonly access: ConnectionInfo };
-/** The reply to `failing` is the current {@link ConnectionInfo}. */
+/** Messages from the thread. `failing` asks for the current {@link ConnectionInfo}. */
 export type FromThread = Report | { readonly kind: 'failing' };
 
 interface Thread {
   readonly started: Promise<Worker>;
-  /** Called if the thread exits unexpectedly. */
+  /**
+   * One callback for each session that uses the thread, called if the thread exits unexpectedly.
+   */
   readonly users: Set<(reason: unknown) => void>;
 }
 
-/** The number is the message format's version: increment it for incompatible changes. */
+/**
+ * Holds the thread that all copies of this package share. The number is the message format's
+ * version: increment it for incompatible changes.
+ */
 const processState = shared<{ thread?: Thread | undefined }>('stand-in thread 2', () => ({}));
 
-/** A blocked event loop cannot answer `failing`, so the thread also gets new values in advance. */
+/**
+ * How often to send the thread fresh credentials unprompted, because a blocked event loop cannot
+ * answer its requests.
+ */
 const accessMsMax = 60_000;
-/** A thread that starts later still gets its messages. */
+/**
+ * How long to wait for the thread to start before continuing. A thread that starts later still gets
+ * its messages.
+ */
 const startMsMax = 5_000;
 
 /** Returns the time of a monotonic clock that all threads share. */
@@ -137,7 +148,8 @@ function startThread(): Thread {
   });
   const thread: Thread = { started, users: new Set() };
   const onEnd = (reason: unknown): void => {
-    // The thread has no users left, and a test runner may already have torn down the globals.
+    // Ignore the exit if no session uses the thread. A test runner may already have torn down the
+    // globals.
     if (thread.users.size === 0) return;
     forget(thread);
     for (const user of [...thread.users]) user(reason);
@@ -157,8 +169,8 @@ function newWorker(): Worker {
   const extension = url.endsWith('.ts') ? 'ts' : 'js';
   const file = new URL(`./keep-alive-thread.${extension}`, url);
   if (!isPermitted({ name: 'read', path: file })) throw new Error('Deno needs --allow-read');
-  // TypeScript needs its loader.
+  // When running from source, inherit this process's flags, which include the TypeScript loader.
   if (extension === 'ts') return new Worker(file);
-  // Flags of this process, such as --input-type, may not fit the thread's file.
+  // Don't inherit this process's flags, because some, such as --input-type, would break the thread.
   return withoutPreloads(() => new Worker(file, { execArgv: [] }));
 }

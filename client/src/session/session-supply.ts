@@ -1,4 +1,4 @@
-/** The part of a session that {@link SessionSupply} needs. */
+/** The part of a session that {@link SessionProvider} needs. */
 interface SessionLike {
   remainingMs(): number;
   close(): Promise<void>;
@@ -23,7 +23,10 @@ export class SessionSupply<Session extends SessionLike> {
     return this.#state.kind === 'opened' ? this.#state.session : undefined;
   }
 
-  /** @throws any error of `open`. The next call then tries again. */
+  /**
+   * Returns the live session, opening a new one if needed.
+   * @throws any error from `open`. The next call then tries again.
+   */
   async current(): Promise<Session> {
     const { latest } = this;
     if (latest !== undefined && latest.remainingMs() > 0) return latest;

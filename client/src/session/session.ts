@@ -131,7 +131,10 @@ export class Session implements AsyncDisposable {
   readonly #ended: () => void;
   readonly #options: SessionOptions;
   #endedBy: 'close' | 'loss' | undefined;
-  /** Shared by a lost session and all sessions that replace it. */
+  /**
+   * Provides the replacement once this session is lost. All of its successors share the same
+   * provider.
+   */
   #replacements = new SessionSupply<Session>(() => this.#openReplacement());
   #cancelCheck: () => void = () => {};
   #closing: Promise<void> | undefined;
@@ -229,7 +232,8 @@ export class Session implements AsyncDisposable {
       if (signal?.aborted || error instanceof AmbiguousError) revoke().catch(() => {});
     });
     const { ttl: granted } = await granting;
-    // Only other clients, which wait for the lease to expire, notice the hand-over delay.
+    // Exclude the handover delay from this session's TTL. It affects only other clients, which wait
+    // for the lease to expire.
     const ttlMs = (granted - delay) * 1_000;
     const { marginMs = Math.max(marginMsMin, ttlMs * marginShare) } = options;
     try {
@@ -240,7 +244,8 @@ export class Session implements AsyncDisposable {
       }
       if (options.releaseOnDeath)
         guard = await inBackground(() => guardOf(client, { leaseId, ttlMs, handoverDelayMs }));
-      // The grant may have waited for a connection, which must not use up a short lease.
+      // Renew right away if the grant was slow, for example while connecting, so that a short lease
+      // isn't already used up.
       if (clock.now() - sent.now > ttlMs / 4) {
         sent = momentOf(clock);
         const renewed = await requests.call('lease.keepAlive', { id: leaseId }, call);
@@ -380,7 +385,7 @@ export class Session implements AsyncDisposable {
     this.#cancelCheck = this.#clock.after(ms, () => this.#check());
   }
 
-  /** @internal See `LeaseHolds.follow`. */
+  /** @internal See `RenewerController.follow`. */
   follow(key: string, onRead: (kv: KeyRead) => void): (() => void) | undefined {
     return this.#holds.follow(key, onRead);
   }
@@ -416,7 +421,7 @@ export class Session implements AsyncDisposable {
 
   #onLost(why: string, cause: unknown = this.#keepAlive.lastFailure): void {
     const reason = new LeaseLostError(`the session was lost: ${why}`, cause);
-    // Any request may be the first to notice the loss.
+    // Run the listeners outside the async context of whichever request happened to notice the loss.
     inBackground(() => this.#end(reason, 'lost'));
   }
 
@@ -442,6 +447,7 @@ function randomLeaseId(): LeaseId {
 
 async function guardOf(client: Client, lease: GuardedLease): Promise<Guard | undefined> {
   if (platform.guard === undefined) throw invalid('releaseOnDeath requires Node');
-  // A test cluster has a clock of its own, and dies with this process.
+  // Skip the guardian for a test cluster (recognized by its simulated clock), which dies with this
+  // process.
   return client.clock === systemClock ? platform.guard(client, lease) : undefined;
 }

@@ -36,15 +36,15 @@ const optionRules: OptionRules<CloseOnSignalsOptions> = {
   before: rule.function,
   after: rule.function,
 };
-/** Kubernetes kills a container after 30 s. */
+/** Stays below the 30 seconds after which Kubernetes kills a container. */
 const drainMsDefault = 25_000;
 const afterMsMin = 500;
 
 /**
  * Shuts a service down gracefully on SIGTERM, SIGINT or SIGUSR2. It stops starting new job runs and
  * `election.run` terms, calls `before`, lets tasks that hold locks finish, closes the client, and
- * then terminates the process with the same signal. If a step fails or times out, the exit code is
- * 1. If you have several clients, call this for each one; the process exits once all of them are
+ * then terminates the process with the same signal. The exit code is 1 if a step fails or times
+ * out. If you have several clients, call this for each one; the process exits once all of them are
  * closed.
  *
  * SIGUSR2 is ignored if Node uses it for diagnostic reports or heap snapshots.
@@ -95,7 +95,8 @@ async function stop(
   if (!mayAwaitClose) preparation.check();
   const isDrained = await life.close(wire, leftMs());
   if (!isDrained) onCutOff();
-  // Work that still runs must end with the process, before its lease expires.
+  // If tasks are still running, give the hooks minimal time, so that the process exits before the
+  // tasks' leases expire.
   const restMs = (): number => (isDrained ? Math.max(leftMs(), afterMsMin) : afterMsMin);
   if (mayAwaitClose) await preparation.wait(restMs());
   const isPrepared = preparation.check();

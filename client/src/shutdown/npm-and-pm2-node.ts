@@ -33,13 +33,14 @@ export function onNpmShellKilled(run: () => void): void {
 
 function isWaitingNpmShell(pid: number): boolean {
   const script = process.env.npm_lifecycle_script;
-  // After a single `&`, the shell may end before this process does.
+  // Skip scripts that run something in the background with `&`, since their shell may exit first by
+  // design.
   if (!script || script.replaceAll(/&&|>&/g, '').includes('&')) return false;
   try {
     const [, flag, command = ''] = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
     return flag === '-c' && command.startsWith(script);
   } catch {
-    // Only Linux has this file.
+    // Only Linux has /proc.
     return false;
   }
 }

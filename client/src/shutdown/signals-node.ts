@@ -8,7 +8,9 @@ import { shared } from '../runtime/process-globals-node.ts';
 import type { Service } from './close-on-signals.ts';
 import { onNpmShellKilled, warnIfPm2KillsEarly } from './npm-and-pm2-node.ts';
 
-/** From systemd and containers; from Ctrl-C and pm2; from nodemon. */
+/**
+ * SIGTERM comes from systemd and containers, SIGINT from Ctrl-C and pm2, and SIGUSR2 from nodemon.
+ */
 const signals = ['SIGTERM', 'SIGINT', 'SIGUSR2'] as const;
 type Signal = (typeof signals)[number];
 
@@ -24,12 +26,16 @@ export function onStopSignal({ drainMs, stop, unfinished }: Service): void {
   shared('unfinished work 1', listenForExit).push(unfinished);
 }
 
-/** Returns the list of callbacks that name the work an exit would cut off. */
+/**
+ * Installs an exit listener that warns about interrupted tasks. Returns its list of callbacks,
+ * which name those tasks.
+ */
 function listenForExit(): Service['unfinished'][] {
   const sources: Service['unfinished'][] = [];
   process.once('exit', () => {
     const names = sources.flatMap((unfinished) => unfinished());
-    // Node would not print a warning until the next event loop iteration.
+    // Use console.error, because a process warning wouldn't be printed until the next event loop
+    // iteration.
     if (names.length > 0)
       console.error(
         `closeOnSignals(): other code is exiting the process, which interrupts ${names.join(', ')}`,
@@ -45,7 +51,9 @@ function dumpsAtSigusr2(): boolean {
   return /--heapsnapshot[-_]signal[= ]"?SIGUSR2/.test([env.NODE_OPTIONS, ...execArgv].join(' '));
 }
 
-/** Returns the list of callbacks to run on the first signal. */
+/**
+ * Installs the signal handlers. Returns the list of callbacks that they run on the first signal.
+ */
 function listen(): Stop[] {
   const stops: Stop[] = [];
   let isStopping = false;
@@ -68,8 +76,8 @@ async function stopAll(stops: Stop[], signal: Signal): Promise<void> {
     isClean = false;
     console.error(error);
   });
-  // The pipe's reader may have been signaled too, and reporting each write error would cause
-  // another.
+  // Ignore output errors. The pipe's reader may have been signaled too, and reporting each error
+  // would cause another.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   // A program that is still starting may add clients meanwhile.
   while (stops.length > 0) {
@@ -86,13 +94,14 @@ async function stopAll(stops: Stop[], signal: Signal): Promise<void> {
 function exitWithSignal(signal: Signal): void {
   const code = 128 + constants.signals[signal];
   try {
-    // Dying from a signal skips the exit listeners that libraries use to flush logs and kill child
-    // processes.
+    // Run the exit listeners, which dying from a signal would skip. Libraries use them to flush
+    // logs and kill child processes.
     process.emit('exit', code);
   } finally {
     process.removeAllListeners('exit').removeAllListeners(signal);
     process.kill(process.pid, signal);
-    // PID 1 in a container ignores signals that it has no listener for.
+    // Fall back to exiting, because PID 1 in a container ignores signals that it has no listener
+    // for.
     process.exit(code);
   }
 }

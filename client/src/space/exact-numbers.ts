@@ -6,17 +6,23 @@
 interface Originals {
   /** The text of long numbers directly in this object or array, by key. */
   readonly own: Map<string, string>;
-  /** The text of all long numbers of the document, for copied arrays. */
+  /**
+   * The original text of every long number in the document. Used for copied arrays, which lose
+   * their symbol property.
+   */
   readonly all: ByNumber;
 }
 
 /**
- * Undefined if several numbers round to the same value. Short results are omitted: a 1 rounded from
- * 1.00000000000000001 is indistinguishable from any other 1.
+ * Maps a rounded number to its original text, or to undefined if several numbers round to it. Short
+ * results are omitted: a 1 rounded from 1.00000000000000001 is indistinguishable from any other 1.
  */
 type ByNumber = Map<number, string | undefined>;
 
-/** An object or array of the document, and the same part of the decoded value. */
+/**
+ * An object or array in the document, both as parsed with placeholders (`marked`) and as decoded
+ * (`value`).
+ */
 interface Part {
   readonly marked: object;
   readonly value: Container;
@@ -27,7 +33,10 @@ interface Part {
 const originals = Symbol('original numbers');
 type Container = Record<string, unknown> & { [originals]?: Originals };
 
-/** Numbers with up to 15 digits are exact, unless the exponent is extreme. */
+/**
+ * Matches numbers that may lose precision. Those with up to 15 digits are exact, unless the
+ * exponent is extreme.
+ */
 export const mayBeRounded = /[\d.]{16}|e[+-]?\d{3}/i;
 const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
 /**
@@ -36,7 +45,10 @@ const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
 const mark = `number ${Math.random()} `;
 const markedNumbers = new RegExp(`"${mark}(.+?)"`, 'g');
 
-/** False until the first value is marked. Before that, the faster `JSON.stringify` without a function is enough. */
+/**
+ * Whether any decoded value has had a rounded number. Until then, the faster `JSON.stringify`
+ * without a replacer is enough.
+ */
 let hasMarked = false;
 
 /** Adds the original text of the rounded numbers in `text` to the value that was decoded from it. */

@@ -101,7 +101,7 @@ export class SpaceKeys<Value> {
     return key;
   }
 
-  /** Never selects keys outside the space. */
+  /** Converts a relative range to a selector, which never extends beyond the space's prefix. */
   selector(range: SpaceRange): Selector {
     if (!isObject(range))
       throw misuse("a range such as { prefix: 'a/' } or { from: 'a', to: 'b' }");
@@ -131,7 +131,7 @@ export class SpaceKeys<Value> {
     try {
       return this.codec.decode(kv.valueBytes);
     } catch (cause) {
-      // `kv.key` throws if the key is not valid UTF-8.
+      // Decode leniently, because `kv.key` throws if the key is not valid UTF-8.
       const key = new TextDecoder().decode(kv.keyBytes);
       const message = `cannot decode the value of ${JSON.stringify(key)}: ${this.#reasonOf(cause)}`;
       throw new DecodeError(message, { key, bytes: kv.valueBytes, cause });

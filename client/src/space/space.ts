@@ -91,8 +91,8 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
     const selector = this.#keys.selector(range);
     let { limit, revision } = options ?? {};
     let left = limit || Number.POSITIVE_INFINITY;
-    // The member counts shape keys toward the limit, so a scan that hits one is repeated with a
-    // higher limit.
+    // The member counts type metadata keys toward the limit, so a scan that hits one is repeated
+    // with a higher limit.
     for (let seen = 0; ; ) {
       const scan = this.client.scan(selector, { ...options, limit, revision });
       let count = 0;

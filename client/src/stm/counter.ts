@@ -74,7 +74,7 @@ export class Counter {
     try {
       let call: CallOptions = { ...options, timeoutMs };
       let seen = this.#seen ?? (await this.#read(call));
-      // The cached value may be old: read it again before refusing.
+      // Reread before reporting an overflow, because the cached value may be stale.
       if (!Number.isSafeInteger(seen.value + amount)) seen = await this.#read(call);
       for (;;) {
         const sum = this.#sum(seen.value, amount);
@@ -92,7 +92,8 @@ export class Counter {
         // Another client's call succeeded, so the counter makes progress: retry without a delay.
         seen = stateOf(reply.results[0].entry);
         const left = timeout.remainingMs();
-        // Report now that nothing was added, instead of an unknown outcome after the deadline.
+        // Give up if there is no time for another attempt. A definite failure is better than an
+        // unknown outcome at the deadline.
         if (left <= leftBefore - left) {
           throw new ConflictError(
             `could not add to ${JSON.stringify(this.name)} within ${timeoutMs} ms: other clients kept updating it first`,

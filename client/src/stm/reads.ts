@@ -73,7 +73,7 @@ export class Reads {
     await Promise.allSettled(this.#pending);
   }
 
-  /** The other reads wait for the first one, which determines the revision. */
+  /** Runs and tracks a read. Later reads wait for the first one, which determines the revision. */
   #read<Result>(
     read: (revision: number) => Promise<{ readonly result: Result; readonly revision: number }>,
   ): Promise<Result> {

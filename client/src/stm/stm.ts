@@ -146,7 +146,9 @@ class StmRunner<Value> {
     return { timeoutMs: this.#leftMs, signal };
   }
 
-  /** @returns undefined if the revision of the reads was compacted during the run. */
+  /**
+   * Runs the callback once. Returns undefined if the revision it was reading has been compacted.
+   */
   async #attempt<Result>(
     attempt: Attempt<Value>,
     change: (t: Transaction<Value>) => Promise<Result> | Result,
@@ -169,7 +171,8 @@ class StmRunner<Value> {
       throw this.#timeoutError();
     }
     if (thrown !== undefined) throw thrown.error;
-    // The function caught the error, so its writes may be based on incomplete reads.
+    // Fail even though the callback caught the read error, because its writes may be based on
+    // incomplete reads.
     if (readFailure !== undefined) throw readFailure.error;
     return ended;
   }
@@ -177,7 +180,7 @@ class StmRunner<Value> {
   /** @returns false if there was a conflict. */
   async #commit(attempt: Attempt<Value>): Promise<boolean> {
     const success = attempt.operations;
-    // Reads of a single revision need no commit.
+    // A read-only run needs no commit, because all of its reads saw the same revision.
     if (success.length === 0) return true;
     const dependencies = attempt.dependencies(this.#isolation);
     const { txnOperationsMax } = limits;

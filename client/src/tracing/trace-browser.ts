@@ -14,6 +14,6 @@ export const waitChannels: TracingChannels = {
 };
 export const taskChannels: TracingChannels = waitChannels;
 
-// Bundlers remove calls of empty functions.
+// No-op versions for browsers. Bundlers remove calls to empty functions.
 export function traceCall(): undefined {}
 export function traceEnd(): void {}

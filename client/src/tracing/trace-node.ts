@@ -57,7 +57,7 @@ export function traceEnd(
   caller.runInAsyncScope(() => traceSettled(callChannels, traced));
 }
 
-/** Node's own `tracingChannel` is missing in old versions. */
+/** Builds the channels by hand, because old Node versions lack `tracingChannel`. */
 function tracingChannels(name: string): TracingChannels {
   return {
     start: channel(`tracing:${name}:start`),

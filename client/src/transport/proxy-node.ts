@@ -8,9 +8,12 @@ import { startTimeout } from '../base/timeout.ts';
 type Connect = NonNullable<RequestOptions['createConnection']>;
 
 export interface Route {
-  /** Undefined for a direct connection. */
+  /** Opens a tunnel through the proxy. Undefined for a direct connection. */
   readonly connect: Connect | undefined;
-  /** Makes the next connection use the other route, if there is a proxy. */
+  /**
+   * Reports a failure. If there is a proxy, the next connection switches between direct and
+   * proxied.
+   */
   failed(): void;
 }
 
@@ -84,7 +87,7 @@ function matchesNoProxy(entry: string, host: string, port: string): boolean {
   return ending !== '.' && only === port && `.${withoutFinalDot(host)}`.endsWith(ending);
 }
 
-/** A name with a final dot is the same name, but no search domain is added to it. */
+/** Strips the trailing dot from a fully qualified name, so that both forms compare equal. */
 function withoutFinalDot(name: string): string {
   return name.replace(/\.$/, '');
 }
@@ -106,7 +109,7 @@ function connectViaProxy(proxy: string, name: string, url: URL): Connect {
   };
 }
 
-/** @param target host:port. */
+/** Opens an HTTP CONNECT tunnel through the proxy. @param target host:port. */
 async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
   if (proxy instanceof Error) throw proxy;
   const login = decodeURIComponent(`${proxy.username}:${proxy.password}`);

@@ -39,7 +39,7 @@ export const dialBrowser: Dial = (url, handler, tls) => {
   };
 };
 
-/** The browser manages client certificates and certificate authorities. */
+/** Ignores the `tls` option, because the browser manages certificates itself. */
 export const httpGet: HttpGet = async (url, { authorization, signal }) => {
   const headers = authorization === undefined ? {} : { authorization };
   const { status, headers: responseHeaders, body } = await fetch(url, { headers, signal });

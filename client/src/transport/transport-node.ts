@@ -29,7 +29,7 @@ export const dialNode: Dial = (url, handler, tls) => {
     maxPayload: frameBytesMax,
     ...(tls && secureOptions(tls)),
   });
-  // Bun replaces `ws` with a WebSocket of its own, which has no stream.
+  // The underlying socket. Stays null in Bun, which replaces `ws` with its own WebSocket.
   let stream: Socket | null = null;
   let problem: TransportEnd | undefined;
   let done = false;
@@ -48,7 +48,8 @@ export const dialNode: Dial = (url, handler, tls) => {
     if (!done) handler.alive();
   };
   socket.on('open', () => {
-    // A large message may take seconds on a slow network.
+    // Count partial data as a sign of life, because a large message may take seconds on a slow
+    // network.
     stream?.on('data', alive);
     if (!done) handler.opened();
   });
@@ -61,7 +62,7 @@ export const dialNode: Dial = (url, handler, tls) => {
     socket.terminate();
   });
   socket.on('ping', alive).on('pong', alive);
-  // Reported by the 'close' event, which always follows.
+  // Save the error for the 'close' event, which always follows.
   socket.on('error', (error: Error & { code?: string }) => {
     problem = abnormalEnd(describeError(error), faults[error.code ?? '']);
   });
@@ -75,7 +76,8 @@ export const dialNode: Dial = (url, handler, tls) => {
   });
   return {
     send(frames) {
-      // The 'close' event reports an error to all calls in flight.
+      // Drop the frames if the socket is closing. The 'close' event reports the failure to all
+      // calls in flight.
       if (socket.readyState !== WebSocket.OPEN) return;
       if (stream) stream.write(textFrames(frames));
       else for (const frame of frames) socket.send(frame);
@@ -135,7 +137,7 @@ export function describeError(error: Error & { code?: string; errors?: readonly 
   }
 }
 
-/** Enough for the error response of a member or proxy. The rest is not read. */
+/** How much of an error response to read. This is enough for a member's or proxy's message. */
 const bytesMax = 4096;
 
 async function refusalOf(response: IncomingMessage, url: string): Promise<TransportEnd> {
@@ -173,7 +175,7 @@ async function readBodyStart(response: IncomingMessage): Promise<string> {
       if (length >= bytesMax) break;
     }
   } catch {
-    // The connection was closed. The status is known.
+    // The connection closed early. Use what has arrived, since the status code is already known.
   }
   return Buffer.concat(chunks).subarray(0, bytesMax).toString();
 }

@@ -78,7 +78,7 @@ export function endpointUrl(endpoint: string, isTls = false): string {
   try {
     url = new URL(withScheme.replace(/^http/, 'ws'));
   } catch {
-    // Refused below.
+    // An invalid URL is rejected below.
   }
   if (!url?.hostname || !/^wss?:$/.test(url.protocol) || /\s/.test(endpoint)) {
     throw invalid(
@@ -89,7 +89,8 @@ export function endpointUrl(endpoint: string, isTls = false): string {
     const right = endpoint.replace(/^(http|ws):/, '$1s:');
     throw invalid(`the endpoint "${endpoint}" is plaintext, but TLS is configured: use ${right}`);
   }
-  // `url.port` is also empty for the ports 80 and 443.
+  // Add the default port to a bare host. Test the original text, because `url.port` is also empty
+  // for ports 80 and 443.
   if (!/:\/\/|:\d+(\/|$)/.test(endpoint)) url.port ||= `${defaultClientPort}`;
   if (url.pathname.endsWith('/')) url.pathname += webSocketPath.slice(1);
   return url.href;

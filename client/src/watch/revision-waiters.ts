@@ -83,7 +83,8 @@ export class RevisionWaiters {
       .catch(() => undefined)
       .then(() => {
         this.#asking = false;
-        // Progress is ordered with the events, so the waiters may need a later request.
+        // Request progress again while waiters remain. It is ordered with the events, so one
+        // request may not be enough.
         if (this.#waiters.size > 0) this.#clock.after(askAgainMs, () => this.ask(watch));
       })
       .catch(() => {});

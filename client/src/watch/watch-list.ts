@@ -35,7 +35,7 @@ export async function readList(
       );
       for await (const chunk of scan.chunks()) {
         revision = scan.revision ?? revision;
-        // Ranges may overlap; deliver each key once.
+        // Ranges may overlap, so skip keys that this listing has already found.
         const fresh = chunk.filter((kv) => !found.hasKey(kv.wireKey));
         for (const kv of fresh) found.set(kv);
         const changed = fresh.filter((kv) => subscription.known?.has(kv) !== true);
@@ -57,7 +57,8 @@ export async function readList(
     subscription.known.add(found);
     throw error;
   }
-  // During an initial listing, `known` has only keys of an interrupted attempt.
+  // Emit deletes for known keys missing from this listing. In an initial listing, these can only
+  // come from an interrupted attempt.
   if (!noDelete) {
     for (const key of subscription.known ?? []) {
       if (found.hasKey(key)) continue;

@@ -9,7 +9,10 @@ import { parseResumeToken, type WatchEvent, type WatchItem, type WatchOptions } 
 
 export const watchBufferBytes = 8 * 1024 * 1024;
 
-/** Reasons that do not depend on the member, so the watch restarts on the same one. */
+/**
+ * Reasons for ending a watch that would apply on any member, so the watch restarts without a
+ * failover.
+ */
 export const sameOnEveryMember: ReadonlySet<WatchEndReason> = new Set([
   'slow_consumer',
   'permission_denied',
@@ -36,11 +39,14 @@ export interface Subscription {
   nextRevision: number;
   /** See {@link WatchSource.idleRevision}. */
   idleRevision: number;
-  /** The history of the resume token, until it has been compared with the store. */
+  /**
+   * The store lineage from the resume token. Cleared once it has been compared with the connected
+   * store's.
+   */
   resumed: StoreHistory | undefined;
-  /** The history in which the watch started. */
+  /** The store's lineage when the watch started. */
   history: StoreHistory | undefined;
-  /** The store was replaced since the last delivered mark. */
+  /** True if the store was restored or replaced, and the keys haven't been listed again yet. */
   isReplaced: boolean;
   /** The pending listing: all keys initially, or the changes after a compaction. */
   list: 'initial' | 'difference' | undefined;
@@ -58,7 +64,10 @@ export interface Subscription {
   release: () => void;
 }
 
-/** A watch with an observer does not end if the store refuses it, but tries again. */
+/**
+ * Receives a watch's status changes. A watch with an observer retries instead of failing when the
+ * store rejects it.
+ */
 export interface WatchObserver {
   /** Called when a member starts or stops serving the watch. */
   running(isRunning: boolean): void;
@@ -98,12 +107,13 @@ export function createSubscription(
     observer,
     release: () => {},
   };
-  // Calling ready() is optional, and iterating the watch throws the same error.
+  // Avoid an unhandled rejection: calling ready() is optional, and iterating the watch throws the
+  // same error.
   subscription.started.promise.catch(() => {});
   return subscription;
 }
 
-/** Also notifies the observer and the diagnostics channel. */
+/** Sets the watch's state, and notifies the observer and the diagnostics channel. */
 export function enterState(subscription: Subscription, state: Subscription['state']): void {
   const previous = subscription.state;
   subscription.state = state;

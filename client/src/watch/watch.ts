@@ -161,7 +161,10 @@ export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDis
   readonly #source: WatchSource;
   readonly #shape: (event: WatchEvent) => Event | typeof skipped;
   #taken = 0;
-  /** The history of `#taken`, if it is not the first one. */
+  /**
+   * The store lineage that `#consumedRevision` belongs to. Set only after the store has been
+   * replaced.
+   */
   #history: StoreHistory | undefined;
 
   /** @internal Use `client.watch` or `space.watch`. */
@@ -225,7 +228,8 @@ export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDis
           yield item;
           const reset = item.type === 'relisted' ? item.reset : undefined;
           this.#history = reset ?? this.#history;
-          // A merged mark can follow newer events.
+          // Move backward only on a reset. With `overflow: 'latest'`, a marker can follow newer
+          // events.
           this.#taken = reset ? item.revision : Math.max(this.#taken, item.revision);
         }
       }

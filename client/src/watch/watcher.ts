@@ -43,7 +43,10 @@ import {
 } from './watch-state.ts';
 
 const retryMs = 500;
-/** A rejected watch needs manual intervention, so there is no point in retrying quickly. */
+/**
+ * The longest retry delay for a rejected watch. It needs manual intervention, so retrying quickly
+ * is pointless.
+ */
 const refusedRetryMs = 2_000;
 const markBytes = 128;
 
@@ -218,7 +221,8 @@ export class Watcher {
     subscription.partial ??= { revision, events: [], bytes: 0 };
     const { partial } = subscription;
     if (partial.revision !== revision) {
-      // After a reconnect, the member sends this revision again from its first event.
+      // The fragments of the previous revision are incomplete. Reconnect, so that the member
+      // resends it from its first event.
       this.#link.drop(`received only part of revision ${partial.revision}`);
       return;
     }
@@ -241,7 +245,10 @@ export class Watcher {
     this.#push(subscription, { type: 'events', revision, events, isListed: false }, bytes);
   }
 
-  /** Returns false if the watch has already passed the revision. */
+  /**
+   * Advances the watch to a progress notification's revision. Returns false if it is already past
+   * it, or is midway through a fragmented revision.
+   */
   #onProgress(subscription: Subscription, revision: number): boolean {
     if (subscription.partial !== undefined || revision < subscription.nextRevision - 1)
       return false;
@@ -297,14 +304,17 @@ export class Watcher {
     else this.#create(subscription);
   }
 
-  /** Prepares to read the keys again, because the revisions of the watch belong to an earlier history. */
+  /**
+   * Prepares to reload the keys after the store was replaced, which invalidates the watch's
+   * revisions.
+   */
   #onReplaced(subscription: Subscription): void {
     const { known, options, nextRevision, list } = subscription;
     if (options.startRevision) {
       return this.#fail(subscription, new WatchCompactedError(0, 1, 'the store was replaced'));
     }
     if (nextRevision === 0) {
-      // The consumer has no revision of the earlier history.
+      // The watch has no position in the old store yet, so it can simply start in the new one.
       subscription.history = undefined;
       if (list === undefined) return;
     }
@@ -332,7 +342,7 @@ export class Watcher {
       (result) => {
         if (this.#byId.get(watchId) !== subscription) return;
         enterState(subscription, 'running');
-        // Events can arrive before this reply.
+        // Don't move backward, because events can arrive before this reply.
         subscription.nextRevision = Math.max(subscription.nextRevision, result.startRevision);
         subscription.started.resolve(result.startRevision);
         this.#sync(subscription, result.startRevision, result.header.revision);
@@ -342,8 +352,9 @@ export class Watcher {
   }
 
   /**
-   * A running watch tells its observer that changes are arriving. Gateways and members before 1.5 accept a watch without
-   * a leader, so in case of doubt, a linearizable read must succeed first.
+   * Creates the watch on the member. If it has an observer and the member looks unhealthy, a
+   * linearizable read must succeed first. Gateways and members before 1.5 accept a watch without a
+   * leader, which would wrongly tell the observer that changes are arriving.
    */
   #requestWatch(
     subscription: Subscription,
@@ -407,7 +418,7 @@ export class Watcher {
   #onListFailed(subscription: Subscription, error: unknown): void {
     subscription.listing = undefined;
     enterState(subscription, 'stopped');
-    // The next listing skips the keys in `known`, which were delivered already.
+    // Retrying delivers no duplicates, because the next listing skips the keys in `known`.
     if (this.#mayRetry(subscription, error) || error instanceof CompactedError)
       this.#retryLater(subscription);
     else this.#observeOrFail(subscription, error);
@@ -442,7 +453,10 @@ export class Watcher {
     } else this.#observeOrFail(subscription, error);
   }
 
-  /** Once a watch has started, it outlasts a corrupt member as it would a dead one. */
+  /**
+   * Returns whether to retry after an error. Once a watch has synced, it treats a corrupt member
+   * like a dead one and retries.
+   */
   #mayRetry({ synced }: Subscription, error: unknown): error is LockstepError {
     if (!(error instanceof LockstepError)) return false;
     return error.retryable || (error.code === 'corrupt' && synced);
@@ -578,7 +592,8 @@ function latestOnly(waiting: readonly Sized<WatchItem>[]): readonly Sized<WatchI
   for (const { batch: item, size } of waiting) {
     if (item.type !== 'events') {
       const before = marks.get(item.type)?.batch;
-      // Deletes that an earlier listing missed are missing in later listings too.
+      // Keep only the last marker of each type. A merged `relisted` is complete only if both were,
+      // because a later listing doesn't recover missed deletes.
       marks.delete(item.type);
       const isAgain = before?.type === 'relisted' && item.type === 'relisted';
       const complete = isAgain && before.complete && item.complete;
@@ -586,7 +601,8 @@ function latestOnly(waiting: readonly Sized<WatchItem>[]): readonly Sized<WatchI
       continue;
     }
     revision = item.revision;
-    // The queue may contain both a listing and later revisions; the merged batch is of the last kind.
+    // The queue may contain both a listing and later revisions. The merged batch takes `isListed`
+    // from the last batch.
     isListed = item.isListed;
     for (const event of item.events) {
       const id = keyId(event.kv.wireKey);

@@ -23,12 +23,12 @@ export class ActionLog {
     this.#changed = changed;
   }
 
-  /** Newest first. */
+  /** The most recent console actions, newest first. */
   get actions(): readonly LoggedAction[] {
     return this.#actions;
   }
 
-  /** @throws any error of a write. */
+  /** Appends an action to the log. @throws any write error. */
   async add(deed: string, reason: string): Promise<void> {
     await this.#client.put(actionKey, JSON.stringify({ deed, reason }));
   }

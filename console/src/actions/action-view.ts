@@ -26,7 +26,7 @@ class ConfirmDialog implements Dialog {
   readonly #console: Console;
   #action: Action;
   #reason = '';
-  /** Set while the action runs. */
+  /** The progress message; set only while the action runs. */
   #progress: string | undefined;
   #fault: string | undefined;
 
@@ -78,7 +78,10 @@ class ConfirmDialog implements Dialog {
       : 'This action will be logged anonymously because authentication is disabled.';
   }
 
-  /** @throws the error of the action, if the dialog is closed by then. */
+  /**
+   * Runs and logs the action, and shows any error in the dialog.
+   * @throws the action's error if the dialog has been closed by then.
+   */
   async #run(): Promise<void> {
     const console = this.#console;
     const { client, currentUser, actionLog, toast } = console;
@@ -110,8 +113,8 @@ class ConfirmDialog implements Dialog {
   }
 
   /**
-   * @throws Error if the confirmation is out of date. The dialog then shows the current one, if
-   * any.
+   * Checks that the action still matches what the user confirmed.
+   * @throws Error if it has changed. The dialog then shows the updated action, if any.
    */
   async #confirm(): Promise<void> {
     const asked = this.#action;

@@ -11,18 +11,21 @@ export interface Action {
   /** What can go wrong. */
   readonly risk?: string | undefined;
   readonly needsReason?: boolean;
-  /** A key that it writes. A user who may not write the key gets a disabled button. */
+  /** A key that the action writes. The button is disabled if the user may not write this key. */
   readonly key: string;
-  /** For the log, after the name of the author: `paused the group web`. */
+  /** The action log entry, in the past tense and without the author: `paused the group web`. */
   readonly deed: string;
-  /** Facts that the user's decision depends on, besides the dialog's text. */
+  /**
+   * State that the user's decision depends on but the dialog doesn't show. The action is rejected
+   * if it changes.
+   */
   readonly basis?: unknown;
   /**
    * Reads the actions that currently apply to the subject. This action runs only if it is still
    * among them, unchanged. If unset, `run` must check that itself.
    */
   readonly current?: ((client: Client) => Promise<readonly Action[]>) | undefined;
-  /** Resolves with a sentence about the result. */
+  /** Performs the action, and resolves with a message that describes the result. */
   run(context: ActionContext): Promise<string | { readonly nothingDone: string }>;
 }
 
@@ -31,11 +34,16 @@ export interface ActionContext {
   /** The name of the author. */
   readonly by: string;
   readonly reason: string;
-  /** Called when a first step has taken effect. @param deed the log entry for this step. */
+  /**
+   * Shows a progress message once the action's first step has taken effect.
+   * @param deed the log entry for this step.
+   */
   begun(sentence: string, deed: string): void;
 }
 
-/** Returns actions that are compared with the result of `current` before they run. */
+/**
+ * Attaches `current` to each action, so that it is checked against the latest state before it runs.
+ */
 export function withRecheck(
   actions: readonly Action[],
   current: NonNullable<Action['current']>,

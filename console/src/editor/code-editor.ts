@@ -1,4 +1,4 @@
-/** CodeMirror, set up for values. */
+/** The CodeMirror editor for a key's value. */
 import { history, historyKeymap, insertNewline, standardKeymap } from '@codemirror/commands';
 import { json, jsonParseLinter } from '@codemirror/lang-json';
 import {
@@ -15,7 +15,7 @@ import { tags } from '@lezer/highlight';
 export interface FieldState {
   readonly text: string;
   readonly isJson: boolean;
-  /** For screen readers. */
+  /** The field's label for screen readers. */
   readonly label: string;
 }
 
@@ -32,7 +32,8 @@ const theme = EditorView.theme({
   '.cm-line': { padding: '0 12px 0 8px' },
   '.cm-gutters': { background: 'var(--ground)', border: '0', color: 'var(--quiet)' },
   '.cm-lineNumbers .cm-gutterElement': { minWidth: '34px', padding: '0 8px' },
-  // Chromium would copy a background to the text that replaces the bracket, as an inline style that the page forbids.
+  // Highlight brackets with an outline. Chromium would copy a background color to text typed over
+  // the bracket as an inline style, which the content security policy forbids.
   '&.cm-focused .cm-matchingBracket, &.cm-focused .cm-nonmatchingBracket': {
     backgroundColor: 'transparent',
     outline: '1px solid var(--field-line)',

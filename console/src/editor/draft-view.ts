@@ -55,7 +55,10 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
     ${schemaBoxes(validation)}`;
 }
 
-/** A program treats the string "False" as true, and the number 1.10 as 1.1. */
+/**
+ * Warns if the edit changes the value's type. For example, a program treats the string "False" as
+ * true, and the number 1.10 as 1.1.
+ */
 function typeChange({ types }: Console, { kv }: OpenKey, { text, form }: Draft): unknown {
   if (kv === undefined || (form !== 'text' && form !== 'json')) return nothing;
   const [was, will] = [types.of(kv), types.of({ wireKey: kv.wireKey, wireValue: text })];

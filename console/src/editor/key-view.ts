@@ -29,7 +29,9 @@ import { type OpenKey, valueIn } from './open-key.ts';
 
 const comparedLinesMax = 200;
 
-/** Each key gets a new panel, which starts at its top. */
+/**
+ * Renders the open key's side panel. Each key gets a new element, which resets the scroll position.
+ */
 export function keyPanel(console: Console, open: OpenKey): TemplateResult {
   const { draft, shown, kv } = open;
   const panel = html`
@@ -149,7 +151,7 @@ function deleteConfirmation(open: OpenKey): TemplateResult {
 
 function value(console: Console, open: OpenKey, shown: KeyValue): TemplateResult {
   const { key, form, kv, shownVersion } = open;
-  // An earlier version may have had another type.
+  // Show the type only for the current version, because an earlier one may have had another.
   const type = shown === kv ? console.types.of(kv) : undefined;
   const isFlag = shown === kv && form === 'text' && hasSwitch(kv, type);
   const isReadOnly = !console.currentUser.mayWrite(key);
@@ -199,7 +201,7 @@ function details(kv: KeyValue): unknown {
   );
 }
 
-/** Copies the link to an address. Shows the link instead if the browser refuses. */
+/** Copies a console link to the clipboard, or displays it if the browser doesn't allow copying. */
 function copyLink(console: Console, address: Address): void {
   const link = console.base + fragmentOf(address);
   const fill = (event: ClipboardEvent): void => {

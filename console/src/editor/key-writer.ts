@@ -8,7 +8,7 @@ const flags = [
   ['on', 'off'],
 ] as const;
 
-/** Returns undefined if the value is not a flag. */
+/** Parses a boolean value (true/false or on/off). Returns undefined for any other value. */
 export function flagOf({
   wireValue,
 }: KeyValue): { readonly isOn: boolean; readonly opposite: string } | undefined {
@@ -21,13 +21,16 @@ export interface Write {
   readonly key: ByteString;
   /** The version that the user has seen; undefined if the key does not exist. */
   readonly seen: KeyValue | undefined;
-  /** Undefined deletes the key. */
+  /** The new value, or undefined to delete the key. */
   readonly value: ByteString | undefined;
   /** What to tell the user, after the name of the key: "was saved". */
   readonly outcome: string;
 }
 
-/** Writes single keys if they are still as the user has seen them, and offers to undo each write. A key keeps its lease. */
+/**
+ * Writes individual keys, provided they haven't changed since the user saw them, and offers to undo
+ * each write. A key keeps its lease.
+ */
 export class KeyWriter {
   readonly #client: Client;
   readonly #toast: Toast;
@@ -51,17 +54,17 @@ export class KeyWriter {
         );
         this.#toast.show({ text: `The change to ${keyText(key)} was undone.` });
       });
-    // Restored without its lease, a process's key would stay forever.
+    // Deleting a leased key can't be undone: it would come back without its lease and never expire.
     const canUndo = value !== undefined || seen?.lease === noLease;
     this.#toast.show({ text: `${keyText(key)} ${outcome}.`, undo: canUndo ? undo : undefined });
   }
 
-  /** Like {@link write}, but tells the user about a failure. */
+  /** Runs {@link write} in the background, and shows any error in a toast. */
   start(write: Write): void {
     this.#reporting(write.key, () => this.write(write));
   }
 
-  /** Does nothing if the value is not a flag. */
+  /** Toggles a boolean value. Does nothing for any other value. */
   flip(seen: KeyValue): void {
     const value = flagOf(seen)?.opposite as ByteString | undefined;
     if (value !== undefined)
@@ -78,7 +81,9 @@ export class KeyWriter {
       .finally(() => this.#busy.delete(key));
   }
 
-  /** Returns the revision of the write. */
+  /**
+   * Writes or deletes the key if it is still at `modRevision`. Returns the revision of the write.
+   */
   async #guarded(
     key: ByteString,
     modRevision: number,

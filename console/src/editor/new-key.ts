@@ -8,7 +8,7 @@ import { unsaved } from './open-key.ts';
 export class NewKey {
   key: string;
   text = '';
-  /** Undefined until the user has chosen one. */
+  /** The value format that the user selected, if any. */
   chosenForm: ValueForm | undefined;
   readonly #writer: KeyWriter;
   /** The key whose whitespace the user has been warned about. */
@@ -25,7 +25,10 @@ export class NewKey {
     this.#changed = changed;
   }
 
-  /** A text that begins like JSON must be JSON, unless the user says otherwise. */
+  /**
+   * The value's format. Unless the user selected one, text that starts like JSON is treated as
+   * JSON.
+   */
   get form(): ValueForm {
     return this.chosenForm ?? (/^\s*[[{]/.test(this.text) ? 'json' : 'text');
   }

@@ -19,7 +19,7 @@ export interface Draft {
   readonly base: KeyValue | undefined;
   /** The original value, whose line breaks and JSON formatting are preserved. */
   readonly model: ByteString;
-  /** The text of `base` in this form. */
+  /** The value of `base` in the draft's format, for detecting unsaved changes. */
   readonly unchanged: string | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface Draft {
 export class OpenKey {
   readonly key: ByteString;
   readonly history: KeyVersions;
-  /** Whether the user has asked for the secrets of this key. */
+  /** Whether the user has revealed this key's secrets. */
   showsSecrets = false;
   readonly #client: Client;
   readonly #writer: KeyWriter;
@@ -40,7 +40,7 @@ export class OpenKey {
   #bestForm: { readonly of: KeyValue | undefined; readonly form: ValueForm } | undefined;
   #shownVersion: KeyValue | undefined;
   #draft: Draft | undefined;
-  /** The version that the user is asked to delete. */
+  /** The version whose deletion is awaiting confirmation. */
   #toDelete: KeyValue | undefined;
   #isBusy = false;
   #refusal: string | undefined;
@@ -149,7 +149,7 @@ export class OpenKey {
     this.#refuse(undefined);
   }
 
-  /** Converts the draft to another form, if it is valid. */
+  /** Converts the draft to another format, such as hex, if the draft is valid. */
   chooseDraft(form: ValueForm): void {
     if (this.#draft === undefined) return;
     const typed = parse(this.#draft.text, this.#draft.form, this.#draft.model);
@@ -251,7 +251,8 @@ export class OpenKey {
       await this.#writer.write({ key: this.key, ...write });
       return true;
     } catch (error) {
-      // The editor shows a conflict with the other value, as soon as the watch reports it.
+      // A conflicting draft needs no error message, because the editor shows the conflict as soon
+      // as the watch reports the other value.
       const isShown = error instanceof ConflictError && this.#draft !== undefined;
       if (!isShown) this.#refusal = failureText(error, 'change this key');
       return false;
@@ -261,7 +262,9 @@ export class OpenKey {
     }
   }
 
-  /** Uses a separate watch, because the key may not be in the list. */
+  /**
+   * Keeps the open key up to date. It has its own watch, because the key list may not include it.
+   */
   async #follow(signal: AbortSignal): Promise<void> {
     const retryAfter = (error: unknown): number => {
       this.#fault = failureText(error, 'read this key');
@@ -293,7 +296,9 @@ export function valueIn(kv: KeyValue | undefined): ByteString {
   return kv === undefined ? emptyBytes : bytesOf(kv.wireValue);
 }
 
-/** A store that has lost its data reuses revision numbers. */
+/**
+ * Compares values as well as revisions, because a store that has lost its data reuses revisions.
+ */
 function isSameVersion(one: KeyValue | undefined, other: KeyValue | undefined): boolean {
   return one?.modRevision === other?.modRevision && valueIn(one) === valueIn(other);
 }

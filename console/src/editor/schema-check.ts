@@ -42,11 +42,11 @@ export interface Input {
 
 export interface Validation {
   readonly key: ByteString;
-  /** The schemas above the key that the user may read, the innermost last. */
+  /** The readable schemas of the key's parent folders, innermost last. */
   readonly scopes: readonly SchemaScope[];
-  /** Why the text is not valid in its form. */
+  /** The parse error, if the text is invalid in the selected format. */
   readonly fault?: string;
-  /** Undefined if the value has not been checked. */
+  /** The schema violations. Undefined if the value hasn't been checked. */
   readonly problems?: readonly string[];
 }
 
@@ -82,7 +82,10 @@ export class SchemaCheck {
     return validation && folderOf(validation.key) === folderOf(input.key) ? validation : undefined;
   }
 
-  /** Must be called when editing ends, because the schemas may change before the next edit. */
+  /**
+   * Stops the worker and clears the cache. Call it when editing ends, because the schemas may
+   * change before the next edit.
+   */
   stop(): void {
     clearTimeout(this.#timer);
     this.#id++;
@@ -126,7 +129,7 @@ async function scopeOf(client: Client, folder: ByteString): Promise<SchemaScope 
   for await (const kv of client.scan({ prefix }, { limit: limits.schemaKeysMax })) {
     values.set(bytesOf(kv.wireKey), bytesOf(kv.wireValue));
   }
-  // The shapes of the parent folders say which values are strings.
+  // Also read the parent folders' type metadata, which says which values are strings.
   for (const above of [emptyBytes, ...pathTo(folder).slice(0, -1)]) {
     const key = (above + shapeName) as ByteString;
     const kv = await client.get(arrayFromBytes(key)).catch((error: unknown) => {
@@ -147,7 +150,10 @@ interface UrlPolicy {
 
 let policy: UrlPolicy | undefined;
 
-/** The content security policy permits a worker only from the URL that this policy returns. */
+/**
+ * Starts the validation worker. The content security policy requires its URL to come from this
+ * Trusted Types policy.
+ */
 function newWorker(): Worker {
   const rules = { createScriptURL: () => 'console-schema-worker.js' };
   const { trustedTypes } = globalThis as { trustedTypes?: TrustedTypes };

@@ -32,7 +32,10 @@ export function schemaBoxes(validation: Validation | undefined): unknown {
   });
 }
 
-/** Returns undefined if the schema does not name the key in its `properties`, or refers to other parts. */
+/**
+ * Returns the part of a schema that describes one key. Undefined if `properties` doesn't list the
+ * key, or that part uses `$ref`.
+ */
 function subschemaOf({ folder, schema }: SchemaScope, key: ByteString): ByteString | undefined {
   try {
     let part = JSON.parse(textFromBytes(schema) ?? '');

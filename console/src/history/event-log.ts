@@ -4,12 +4,12 @@ import type { WriteInfo } from '../page/widgets.ts';
 export interface LoggedEvent extends WriteInfo {
   readonly verb: 'created' | 'changed' | 'deleted';
   readonly key: ByteString;
-  /** Parts of the values; whole values would use too much memory. */
+  /** Excerpts of the old and new values. Whole values would use too much memory. */
   readonly before: string | undefined;
   readonly after: string | undefined;
-  /** The same without secrets, if the values have any. */
+  /** `before` and `after` with their secrets masked. Set only if they contain any. */
   readonly masked?: readonly [before: string | undefined, after: string | undefined] | undefined;
-  /** False for internal keys. */
+  /** Whether to offer an undo, which internal keys don't get. */
   readonly canUndo?: boolean;
 }
 
@@ -22,7 +22,7 @@ export class EventLog {
   #missed: LoggedEvent[] = [];
   #missedCount = 0;
   #filledUpTo = 0;
-  /** The button pauses the log until it is pressed again; the pointer, while it is over the list. */
+  /** What is pausing the log: the Pause button, or the pointer hovering over the list. */
   readonly #pausedBy = new Set<'button' | 'pointer'>();
 
   constructor(max: number) {
@@ -58,7 +58,7 @@ export class EventLog {
     return this.#missedCount;
   }
 
-  /** Makes room for older events. */
+  /** Raises the size limit, so that older events can be loaded. */
   grow(by: number): void {
     this.#max += by;
   }
@@ -76,7 +76,7 @@ export class EventLog {
     if (list.unshift(event) > this.#max) list.pop();
   }
 
-  /** Adds events from the history, newest first, except those that the log has. */
+  /** Merges in events from the store's history, newest first, skipping duplicates. */
   fill(events: readonly LoggedEvent[]): void {
     const known = new Set([...this.#events, ...this.#missed].map(idOf));
     this.#filledUpTo = Math.max(this.#filledUpTo, ...events.map(({ modRevision }) => modRevision));

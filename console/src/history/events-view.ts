@@ -12,7 +12,7 @@ import type { LoggedEvent, Revision } from './event-log.ts';
 /** A revision's other keys are collapsed. */
 const keysShown = 3;
 
-/** Shows the last changes of the folder, or of all keys in a view of its own. */
+/** Renders the current folder's recent changes or, in the Changes view, those of all keys. */
 export function eventsPanel(console: Console): TemplateResult {
   const { address, recent } = console;
   const { log } = recent;

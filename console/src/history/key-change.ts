@@ -3,7 +3,7 @@ import type { KeyValue } from '@lockstep/client';
 export interface KeyChange {
   readonly type: 'put' | 'delete';
   readonly kv: KeyValue;
-  /** Undefined for a new key, and if the earlier value is no longer known. */
+  /** The previous version. Undefined for a new key, or if that version is no longer known. */
   readonly prevKv: KeyValue | undefined;
 }
 

@@ -50,7 +50,9 @@ export class KeyVersions {
     if (isAfterGap) this.#read().catch(() => {});
   }
 
-  /** Forgets the changes, which a restored store may not have. */
+  /**
+   * Discards the loaded changes and reads them again, because a restored store may not have them.
+   */
   reread(): void {
     this.#changes = [];
     this.#read().catch(() => {});

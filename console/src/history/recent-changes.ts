@@ -12,14 +12,14 @@ import { changeKindOf, type KeyChange } from './key-change.ts';
 
 const loggedMax = 100;
 /**
- * The size of each request. Busy locks can fill the history, so reading continues until there are
- * `shownMin` changes to show.
+ * The page sizes of successive history requests. Busy locks can fill the history, so reading
+ * continues until there are `shownMin` changes to show.
  */
 const limits = [30, 100, 300, 600];
 const shownMin = 30;
-/** No further request is made after so many characters of values. */
+/** Reading stops once the loaded values total this many characters. */
 const charactersMax = 1_000_000;
-/** An etcd has to send all of its history. */
+/** Timeout for reading the history, which is slow with etcd because it has to send all of it. */
 const readMsMax = 10_000;
 
 interface ReadCursor {
@@ -74,7 +74,10 @@ export class RecentChanges {
     if (this.#isWatched) this.read();
   }
 
-  /** Reads the history. Must be called when a watch starts that passes the later changes to {@link add}. */
+  /**
+   * Loads earlier changes from the history. Call it whenever the watch that feeds {@link add}
+   * starts.
+   */
   read(): void {
     this.#isWatched = true;
     this.#stop.abort();
@@ -121,7 +124,7 @@ export class RecentChanges {
     this.#changed();
   }
 
-  /** Returns where to continue, if there are older changes. */
+  /** Loads one range's changes into the log. Returns a cursor if there are older ones. */
   async #fillFrom(
     { selector, before }: ReadCursor,
     signal: AbortSignal,
@@ -139,7 +142,8 @@ export class RecentChanges {
       shown += wanted.length;
       for (const { kv, prevKv = kv } of events) characters += lengthOf(kv) + lengthOf(prevKv);
       if (!more && !isCut) return undefined;
-      // A store without timestamps keeps no history of its own, and would resend all its revisions.
+      // Stop once enough is loaded, or if the store has no timestamps. Such a store keeps no
+      // separate history, and would resend all of its revisions for each page.
       if (shown >= shownMin || characters > charactersMax || !before?.kv.writtenAt) break;
     }
     return { selector, before };

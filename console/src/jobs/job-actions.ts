@@ -1,4 +1,7 @@
-/** What `lockstep jobs run`, `pause`, `resume` and `remove` do, and when a job needs them. */
+/**
+ * The console's equivalents of `lockstep jobs run`, `pause`, `resume` and `remove`, and the job
+ * problems shown on the overview.
+ */
 import type { JobStatus } from '@lockstep/election';
 import type { JobProblem } from '@lockstep/election/internal';
 import { type Action, withRecheck } from '../actions/action.ts';
@@ -26,7 +29,7 @@ function runNow({ name, leader, lastRun }: JobStatus): Action {
     effects: [
       `${leader && clientText(leader)} will start a run, unless one is already in progress and does not finish within 10 s.`,
       'The schedule does not change, and a paused job stays paused.',
-      // Two operators may respond to the same alert.
+      // Mention an earlier manual run, because two operators may respond to the same alert.
       ...(lastRun?.isRequested
         ? [`The last run (run ${lastRun.number}) was also started manually.`]
         : []),
@@ -94,7 +97,10 @@ function remove({ name, schedule, lastRun }: JobStatus): Action {
   };
 }
 
-/** The recipes are already loaded, since they were used to read the job. */
+/**
+ * Returns a job's problems. The lazy `recipes` module is already loaded, since it was used to read
+ * the job.
+ */
 export function problemsOf(job: JobStatus, now: number): readonly JobProblem[] {
   return recipes.now?.jobProblems(job, now) ?? [];
 }
@@ -108,7 +114,7 @@ export function jobConcerns({ name, state }: ShownLock, now: number): Concern[] 
   const problems = job === undefined ? [] : problemsOf(job, now);
   const [first] = problems;
   if (job === undefined || first === undefined) return [];
-  // Removing a command job would only hide its problem.
+  // Offer no actions for a job started by cron, because removing it would only hide its problem.
   const isCommand = job.schedule?.kind === 'command';
   return [
     {

@@ -86,7 +86,8 @@ function host({ leader, schedule, lastRun: run }: JobStatus): TemplateResult {
 
 function lastRun(console: Console, job: JobStatus): TemplateResult {
   const { lastRun: run } = job;
-  // Other columns show the other kinds, and a pause must not hide the error of the last run.
+  // Skip the problems that other columns show. If none are left, show the last run's error, so that
+  // a pause doesn't hide it.
   const problems = problemsOf(job, console.now).filter(
     ({ kind }) => kind !== 'late' && kind !== 'no-process',
   );

@@ -27,7 +27,7 @@ export class KeyBrowser {
   #address = viewAddress('keys');
   #search = new Search('');
   #showsSecrets = false;
-  /** By folder; the key `undefined` has the result of the search. */
+  /** Cached listings, by folder. The search results are stored under `undefined`. */
   readonly #listings = new Map<ByteString | undefined, Listing>();
   #flat: { readonly nested: Listing; readonly listing: Listing } | undefined;
   #listed: { readonly index: KeyIndex; readonly version: number } | undefined;
@@ -42,12 +42,15 @@ export class KeyBrowser {
     this.#changed = changed;
   }
 
-  /** The last address of the view, also while another view is shown. */
+  /** The Keys view's most recent page address, which is kept while another view is shown. */
   get address(): Address {
     return this.#address;
   }
 
-  /** The position of the chosen row; -1 for none. The choice stays with its key when rows move, and ends when the key is deleted. */
+  /**
+   * The index of the selected row, or -1. The selection follows its key when rows move, and is
+   * cleared when the key is deleted.
+   */
   get active(): number {
     const active = this.#active;
     if (active === undefined) return -1;
@@ -68,7 +71,10 @@ export class KeyBrowser {
     return this.#showsSecrets;
   }
 
-  /** The search finds only what the page shows. */
+  /**
+   * Reveals or masks secrets. Drops the cached search results, because the search skips masked
+   * text.
+   */
   showSecrets(areShown: boolean): void {
     this.#showsSecrets = areShown;
     this.#listings.delete(undefined);
@@ -147,7 +153,9 @@ export class KeyBrowser {
     return { ...viewAddress('keys'), folder, internal: this.#address.internal };
   }
 
-  /** A key opens beside the rows, which stay as they are. */
+  /**
+   * Returns a row's link target. A key opens in the side panel without changing the listed rows.
+   */
   addressOf(row: Row): Address {
     return isFolder(row) ? this.folderAddress(row.key) : { ...this.#address, key: row.key };
   }

@@ -16,7 +16,7 @@ import { after, type KeyRange, rangeOf, selectorOf } from './key-range.ts';
 const pageLimits: IndexLimits = { keys: 50_000, characters: 16_000_000 };
 /** Maximum number of requests that look for folders after the last listed key. */
 const hopsMax = 100;
-/** If a value doesn't fit in the index, its row needs only the first bytes. */
+/** How much of a value to keep for its table row if the whole value doesn't fit in the index. */
 const previewBytes = 512;
 const previewsMax = 1_000;
 /** How often the page renders while keys are loading. Each render iterates over all of them. */
@@ -66,7 +66,10 @@ export class KeyFeed {
     return this.#state === 'live';
   }
 
-  /** True if a longer prefix could list keys that are missing. */
+  /**
+   * True if keys are missing because of the size limit or a denied read, so a narrower prefix could
+   * show more.
+   */
   get isPartial(): boolean {
     return this.#state === 'denied' || this.#index.more > 0;
   }
@@ -75,7 +78,7 @@ export class KeyFeed {
     return this.#fault;
   }
 
-  /** Reads the keys with a prefix, unless the index has them all. */
+  /** Loads the keys under a prefix, unless the index already has all of them. */
   need(prefix: ByteString): void {
     this.#needed = prefix;
     if (this.#scope === undefined) this.#follow(emptyBytes);
@@ -148,7 +151,10 @@ export class KeyFeed {
     }
   }
 
-  /** Fills a new index. The first one is shown while it grows; a later one replaces the old index when it is whole. */
+  /**
+   * Loads the keys into a new index, and returns their revision. The first index is shown while it
+   * loads; a later one replaces the old index only once it is complete.
+   */
   async #read(signal: AbortSignal): Promise<number> {
     const { client, user, changed } = this.#options;
     await user.refresh();

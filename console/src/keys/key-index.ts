@@ -15,7 +15,7 @@ export interface Entry {
 
 export interface IndexLimits {
   readonly keys: number;
-  /** The total length of the values. */
+  /** The maximum total length of all values. */
   readonly characters: number;
 }
 
@@ -30,7 +30,10 @@ export function isInternal({
   return isProgramRecord(wireKey, wireValue) || `/${wireKey}`.includes(`/${reservedStart}`);
 }
 
-/** The first keys of a range in byte order, with their values as far as the limits allow. Later keys are only counted. */
+/**
+ * A sorted in-memory copy of a key range. Values beyond the size limit are omitted, and keys beyond
+ * the key limit are only counted.
+ */
 export class KeyIndex {
   readonly #limits: IndexLimits;
   readonly #entries: Entry[] = [];
@@ -48,12 +51,15 @@ export class KeyIndex {
     return this.#entries;
   }
 
-  /** The number of keys after the last entry. */
+  /** The number of keys that didn't fit in the index. They all sort after the last entry. */
   get more(): number {
     return this.#more;
   }
 
-  /** The number of keys after the last entry in some folders, when they were read. */
+  /**
+   * The number of keys that didn't fit in the index, by folder, as of the initial read. May omit
+   * folders.
+   */
   get laterFolders(): ReadonlyMap<ByteString, number> {
     return this.#laterFolders;
   }
@@ -72,14 +78,17 @@ export class KeyIndex {
     return this.#limits.keys - this.#entries.length;
   }
 
-  /** Called after reading the last key that fits. */
+  /** Records how many keys didn't fit, in total and by folder. Called once the index is full. */
   cut(more: number, laterFolders: ReadonlyMap<ByteString, number>): void {
     this.#more = more;
     this.#laterFolders = laterFolders;
     this.#version++;
   }
 
-  /** Returns the entry that is replaced. @param isRead false if `kv` was read without its value. */
+  /**
+   * Adds or updates a key, and returns its previous entry.
+   * @param isRead false if `kv` was read without its value.
+   */
   put(kv: KeyValue, isRead = true): Entry | undefined {
     this.#version++;
     const key = bytesOf(kv.wireKey);

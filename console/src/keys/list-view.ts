@@ -100,7 +100,9 @@ function schemaTag({ keys: { address, feed } }: Console): TemplateResult | typeo
     title="Values must match the schema for ${keyText(folder)}">schema</a>`;
 }
 
-/** A menu, so that the actions of the folder do not look like those of the open key. */
+/**
+ * Renders the folder's actions in a menu, so that they aren't mistaken for those of the open key.
+ */
 function folderMenu(console: Console, from: string, mayWrite: boolean): TemplateResult {
   const start = (kind: 'copy' | 'rename' | 'restore' | 'delete') => () =>
     startTransfer(console, { kind, from });

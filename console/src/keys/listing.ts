@@ -1,4 +1,4 @@
-/** The rows of a folder and of a search. */
+/** Computes the key table's rows for a folder or a search. */
 import type { KeyValue } from '@lockstep/client';
 import type { ByteString } from '@lockstep/client/protocol';
 import { parentOf } from '../page/address.ts';
@@ -7,7 +7,7 @@ import { maskedText } from '../values/secrets.ts';
 import type { Entry, KeyIndex } from './key-index.ts';
 
 export interface Folder {
-  /** Ends with "/". */
+  /** The folder's full path, ending with "/". */
   readonly key: ByteString;
   /** The number of keys at any depth. */
   count: number;
@@ -17,7 +17,7 @@ export interface Folder {
 export type Row = Folder | Entry;
 
 export interface Listing {
-  /** Folders first. */
+  /** The subfolders, followed by the keys. */
   readonly rows: readonly Row[];
   /** The number of keys in the rows, at any depth. */
   readonly count: number;
@@ -29,7 +29,10 @@ export function isFolder(row: Row): row is Folder {
   return 'count' in row;
 }
 
-/** A key may end with "/", like its folder. */
+/**
+ * Returns a unique row ID. It includes the kind of row, because a key that ends with "/" has the
+ * same name as its folder.
+ */
 export function idOf(row: Row): string {
   return `${isFolder(row) ? 'folder' : 'key'} ${row.key}`;
 }
@@ -96,7 +99,7 @@ export class Search {
       .filter((word) => word !== '')
       .map((word) => word.replace(/[.+?^${}()|[\]\\]/g, '\\$&'));
     this.#words = words.map((word) => new RegExp(word, 'i'));
-    // A single letter would be marked all over the page.
+    // Don't highlight single letters, which would match all over the page.
     const longestFirst = words
       .filter(({ length }) => length > 1)
       .sort((a, b) => b.length - a.length);
@@ -107,7 +110,7 @@ export class Search {
     return this.#words.length === 0;
   }
 
-  /** Lists the keys that have all words in their name first. */
+  /** Returns the matching keys, starting with those whose name alone contains all of the words. */
   find(index: KeyIndex, withInternal: boolean, withSecrets = false): Listing {
     const byName: Entry[] = [];
     const byValue: Entry[] = [];
@@ -122,12 +125,12 @@ export class Search {
     return { rows: byName.concat(byValue), count: byName.length + byValue.length, internal };
   }
 
-  /** Splits a text. The parts at odd positions are the words to mark. */
+  /** Splits text around the search words. The parts at odd indexes are the matches to highlight. */
   split(text: string): string[] {
     return text.split(this.#any);
   }
 
-  /** Returns the position of the first word in a text, or -1. */
+  /** Returns the index of the first match in the text, or -1. */
   positionIn(text: string): number {
     return text.search(this.#any);
   }

@@ -19,7 +19,7 @@ const overscanRows = 3;
 /** Characters of a value to show before the word that a search has found. */
 const contextChars = 12;
 
-/** In pixels. */
+/** Returns the height of a table row in pixels. */
 function rowHeight(): number {
   return isNarrow() ? 60 : 40;
 }

@@ -11,7 +11,8 @@ import { type Folder, folderName, isFolder, type Row } from './listing.ts';
 const foldersMax = 100;
 
 /**
- * A shortcut for mouse users. The table reaches the same folders, so the tree is a single tab stop.
+ * Renders the folder tree, a shortcut for mouse users. The table reaches the same folders, so the
+ * tree is a single tab stop.
  */
 export function treePanel(console: Console): TemplateResult {
   const { keys } = console;

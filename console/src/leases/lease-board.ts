@@ -17,9 +17,9 @@ export interface ShownLease {
   /** The display name: its lock and the client's identity, or its first key. */
   readonly name: string;
   readonly grantedSeconds: number;
-  /** Undefined if the user may not read all of the keys. */
+  /** The keys attached to the lease. Undefined if the user may not read all of them. */
   readonly keys: readonly ByteString[] | undefined;
-  /** When the lease expires, as a time of `performance.now()`. */
+  /** When the lease expires, as a `performance.now()` timestamp. */
   readonly endsAt: number;
 }
 
@@ -28,7 +28,7 @@ export class LeaseBoard {
   readonly #changed: () => void;
   #leases: readonly ShownLease[] | undefined;
   #total = 0;
-  /** By the first key of a lease. */
+  /** Cached display names, by each lease's first key. */
   #names: ReadonlyMap<ByteString | undefined, string> = new Map();
   #fault: string | undefined;
   #toRevoke: LeaseId | undefined;
@@ -39,7 +39,10 @@ export class LeaseBoard {
     this.#changed = changed;
   }
 
-  /** Sorted by name at first. Later leases are added at the end, so that no row moves. Undefined before the first refresh. */
+  /**
+   * The leases to show; undefined before the first refresh. They start out sorted by name, and new
+   * ones are appended so that no row moves.
+   */
   get leases(): readonly ShownLease[] | undefined {
     return this.#leases;
   }
@@ -67,7 +70,10 @@ export class LeaseBoard {
     this.#changed();
   }
 
-  /** Never rejects. @param chosen a lease that is read even if there are too many. */
+  /**
+   * Reloads the leases. Never rejects.
+   * @param chosen a lease to read even if it is beyond the `leasesShown` limit.
+   */
   async refresh(chosen?: LeaseId): Promise<void> {
     try {
       const ids = await this.#client.leases.list();
@@ -86,7 +92,10 @@ export class LeaseBoard {
     this.#changed();
   }
 
-  /** Names the leases of locks by their clients. Reads each lock at most once, and only for a new key. */
+  /**
+   * Names each lock's lease after the lock and the client that owns the lease. Reads a lock at most
+   * once, and only if the name isn't cached.
+   */
   async #withNames(leases: readonly (ShownLease | undefined)[]): Promise<ShownLease[]> {
     const locks = new Map<string, Promise<LockState>>();
     const clientName = async ({ id, name, keys: [key] = [] }: ShownLease): Promise<string> => {
@@ -118,7 +127,7 @@ export class LeaseBoard {
     return named;
   }
 
-  /** Includes the keys if the user may read all of them. */
+  /** Reads a lease, including its keys if the user may read all of them. */
   async #read(id: LeaseId): Promise<ShownLease | undefined> {
     const { leases } = this.#client;
     try {
@@ -153,7 +162,10 @@ function shown({ id, ttl, grantedTtl, keys }: LeaseInfo, areKnown: boolean): Sho
   return { id, name, grantedSeconds: grantedTtl, keys: sorted, endsAt };
 }
 
-/** Returns a key of a lease as text. The key of a lock ends with the id of the lease, which is left out. */
+/**
+ * Returns a leased key's display name. For a lock's queue entry, drops the last segment, which has
+ * the lease ID.
+ */
 export function nameOfKey(key: ByteString, lease: LeaseId): string {
   const end = key.lastIndexOf('/');
   return keyText(

@@ -6,7 +6,7 @@ import { countOf, secondsText } from '../page/format.ts';
 import type { ShownLock } from './lock-board.ts';
 import { clientText, type LockClient, recipes } from './lock-state.ts';
 
-/** A longer wait for a lock needs attention. */
+/** A lock is reported as needing attention once a client has waited this long. */
 const longWaitMs = 5 * 60_000;
 
 const outcomes: Readonly<Record<FreeOutcome, string>> = {
@@ -15,12 +15,15 @@ const outcomes: Readonly<Record<FreeOutcome, string>> = {
   removed: 'no longer holds the lock but may still be running. Stop that process.',
 };
 
-/** A leader can't be released, because it would immediately campaign again. */
+/**
+ * Tells lock clients from election candidates. A leader can't be forced to release, because it
+ * would immediately campaign again.
+ */
 export function isHolder(client: LockClient): client is LockHolder {
   return !('inOffice' in client);
 }
 
-/** Does what `lockstep unlock` does. */
+/** Returns the action that forces a holder to release its lock, like `lockstep unlock`. */
 export function release(name: string, holder: LockHolder): Action {
   const who = clientText(holder);
   return {

@@ -14,19 +14,20 @@ const retryMs = 1_000;
 /** Minimum pause between two reads, so that a busy lock does not keep the page busy. */
 const pauseMs = 200;
 /**
- * The pause while no view shows the locks, when they are read only to count what needs attention.
+ * The minimum time between reads while no view shows the locks, and only the header's problem count
+ * needs them.
  */
 const hiddenPauseMs = 10_000;
 
 export interface ShownLock extends QueueId {
-  /** Undefined before the first read and after a failed one. */
+  /** The lock's holders and waiters. Undefined before the first read and after a failed one. */
   readonly state: LockState | undefined;
   readonly fault: string | undefined;
 }
 
 export interface LeaseEnd {
   readonly grantedSeconds: number;
-  /** When the lease expires, as a time of `performance.now()`. */
+  /** When the lease expires, as a `performance.now()` timestamp. */
   readonly endsAt: number;
 }
 
@@ -34,11 +35,14 @@ export interface LockBoardOptions {
   readonly client: Client;
   readonly user: CurrentUser;
   readonly changed: () => void;
-  /** While false, changed locks are reread less often. */
+  /** Returns whether the locks are on screen. If not, changed locks are reread less often. */
   readonly isVisible: () => boolean;
 }
 
-/** The locks, semaphores, elections and jobs. When it is first opened, it starts to watch the keys of their clients. */
+/**
+ * Tracks all locks, semaphores, elections and jobs. Starts watching their keys when it is first
+ * opened.
+ */
 export class LockBoard {
   readonly #client: Client;
   readonly #user: CurrentUser;
@@ -64,12 +68,16 @@ export class LockBoard {
     this.#isVisible = isVisible;
   }
 
-  /** Sorted by name; undefined before all keys have been read. */
+  /**
+   * The locks, semaphores and elections, sorted by name. Undefined until all keys have been read.
+   */
   get locks(): readonly ShownLock[] | undefined {
     return this.#locks && this.#all.filter(({ kind }) => kind !== 'job');
   }
 
-  /** Like {@link locks}. Leaves out the keys of other programs that only look like the record of a job. */
+  /**
+   * Like {@link locks}, but for jobs. Excludes unrelated keys that merely look like job records.
+   */
   get jobs(): readonly ShownLock[] | undefined {
     const exists = ({ kind, state }: ShownLock): boolean =>
       kind === 'job' && (state?.job === undefined || recipes.now?.jobExists(state.job) === true);
@@ -96,7 +104,10 @@ export class LockBoard {
     return this.#leases.get(id);
   }
 
-  /** Starts the watch when called for the first time. @param chosen a lock that is read even if there are too many. */
+  /**
+   * Starts the watch on the first call.
+   * @param chosen a lock to read even if it is beyond the `locksShown` limit.
+   */
   open(chosen: string | undefined): void {
     this.#isDue ||= chosen !== this.#chosen;
     this.#chosen = chosen;
@@ -159,7 +170,7 @@ export class LockBoard {
     }
   }
 
-  /** Reads the keys that the user may read, and keeps only those of queues. */
+  /** Scans all keys that the user may read to find the queues of locks, elections and jobs. */
   async #readKeys(signal: AbortSignal): ReturnType<KeySource> {
     await this.#user.refresh();
     const ranges = this.#user.rangesIn(emptyBytes).map(selectorOf);

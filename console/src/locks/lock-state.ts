@@ -7,14 +7,14 @@ import { OnDemand } from '../page/on-demand.ts';
 
 export const recipes = new OnDemand(() => import('./recipes.ts'));
 
-/** A client that holds or waits. */
+/** A holder or waiter of a lock, semaphore or election. */
 export type LockClient = LockHolder | PermitHolder | RwLockHolder | ElectionCandidate;
 
 export interface LockState {
-  /** What it is, and how much of it is in use. */
+  /** The kind of lock and its usage, such as `semaphore, 2 of 5 in use`. */
   readonly title: string;
   readonly holders: readonly LockClient[];
-  /** In the order of the queue. */
+  /** The waiters, in queue order. */
   readonly waiting: readonly LockClient[];
   readonly job?: JobStatus | undefined;
 }
@@ -27,7 +27,7 @@ export function clientText({
   return identity || process || `unnamed client ${shortId(lease)}`;
 }
 
-/** @throws any error of a read. */
+/** Reads the holders and waiters of a lock, election or job. @throws any read error. */
 export async function lockStateOf(client: Client, { name, kind }: QueueId): Promise<LockState> {
   const { inspectElection, inspectMutex, inspectRwLock, inspectSemaphore, jobsNamed } =
     await recipes.load();
@@ -40,7 +40,7 @@ export async function lockStateOf(client: Client, { name, kind }: QueueId): Prom
     const mode = holders[0]?.mode === 'write' ? 'write' : 'read';
     return { title: `${mode} lock`, holders, waiting };
   }
-  // If two jobs share a name, this is the one that would be removed.
+  // If a Node job and a cron job share the name, show the one that Remove would delete.
   const [job] = kind === 'job' ? await jobsNamed(client, name) : [];
   if (job?.schedule?.kind === 'command') return { title: 'command', holders: [], waiting: [], job };
   if (kind === 'election' || kind === 'job') {

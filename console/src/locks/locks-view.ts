@@ -81,7 +81,8 @@ function lockRows(console: Console, lock: ShownLock): TemplateResult {
 
 function holderCells(console: Console, name: string, one: LockClient): TemplateResult {
   const lease = console.locks.leaseOf(one.lease);
-  // A lock's record has only the request time, and the holder may have waited after that.
+  // Whether `since` is the time of acquisition. A lock records only when it was requested, and the
+  // holder may have waited after that.
   const isExact = !isHolder(one) || 'weight' in one;
   return html`
     <td>${clientLink(one)}</td>
@@ -102,7 +103,7 @@ function waiterCells(
     <td colspan="3"><span class="tag ${isLong ? 'warn' : ''}">waiting</span> ${since(console, one, 'for')}</td>`;
 }
 
-/** Links to the key of the client. */
+/** Renders a holder's or waiter's name as a link to its queue entry. */
 export function clientLink(one: LockClient): TemplateResult {
   const bytes = bytesFromText(one.key);
   return html`<a class="name" href=${bytes ? fragmentOf(keyAddress(bytes, true)) : nothing} title=${nameText(one.process ?? `Lease ${one.lease}`)}>${nameText(clientText(one))}</a>`;

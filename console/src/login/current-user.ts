@@ -7,14 +7,20 @@ import { bytesOf } from '../page/format.ts';
 
 /** The current user and its permissions. Must be refreshed regularly, because permissions can change. */
 export class CurrentUser {
-  /** Undefined before a login and for a user of a client certificate. */
+  /** The username. Undefined before login, and when authenticated by a client certificate. */
   readonly name: string | undefined;
   readonly #auth: Auth;
   #requiresLogin = false;
   #isKnown = true;
-  /** Empty if the user may read all keys, or if the permissions are not known. */
+  /**
+   * The ranges that the user may read. Empty if all keys are readable or the permissions are
+   * unknown.
+   */
   #readable: readonly KeyRange[] = [];
-  /** Undefined if the user may write all keys, or if the permissions are not known. */
+  /**
+   * The ranges that the user may write. Undefined if all keys are writable or the permissions are
+   * unknown.
+   */
   #writable: readonly KeyRange[] | undefined;
 
   constructor(client: Client, name: string | undefined) {
@@ -31,7 +37,7 @@ export class CurrentUser {
     return this.#requiresLogin && !this.#isKnown;
   }
 
-  /** False if the user may read all keys. */
+  /** True if the user may read only some of the keys. */
   get isLimited(): boolean {
     return this.isLimitedIn(emptyBytes);
   }
@@ -43,8 +49,8 @@ export class CurrentUser {
   }
 
   /**
-   * Returns the keys with a prefix that the user may read. If there are none, it returns all, so that the store says why
-   * they cannot be read.
+   * Returns the readable ranges under a prefix. If there are none, returns the whole prefix, so
+   * that reading it produces the store's permission error.
    */
   rangesIn(prefix: ByteString): readonly KeyRange[] {
     const parts = partsIn(this.#readable, rangeOf(prefix));
@@ -77,7 +83,9 @@ export class CurrentUser {
     return this.#writable === undefined || partsIn(this.#writable, range).length > 0;
   }
 
-  /** Never rejects; after an error, the last state is kept. */
+  /**
+   * Reloads the auth status and permissions. Never rejects; after an error, the last state is kept.
+   */
   async refresh(): Promise<void> {
     try {
       this.#requiresLogin = (await this.#auth.status()).enabled;
@@ -106,7 +114,8 @@ function rangesOf(
   permissions: readonly Permission[],
   right: 'read' | 'write',
 ): readonly KeyRange[] {
-  // A gateway keeps its receipts from the byte 0xFF on, and refuses to read them for a client.
+  // Skip ranges that start with the byte 0xFF, where a gateway keeps write receipts that clients
+  // may not read.
   return permissions
     .filter(({ permission, key }) => permission.includes(right) && bytesOf(key) < '\xff')
     .map(({ key, rangeEnd }) => ({

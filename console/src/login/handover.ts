@@ -14,7 +14,7 @@ export interface Credentials {
 
 const storageKey = `lockstep-login ${pageBase}`;
 const padSeconds = 60;
-/** Hides the length of the password. */
+/** The credentials are padded to a multiple of this size, to hide the password's length. */
 const blockBytes = 256;
 
 export function handOver({ name, password }: Credentials): void {
@@ -32,7 +32,7 @@ export function handOver({ name, password }: Credentials): void {
   }
 }
 
-/** Returns what the last page of this tab has handed over, and deletes it. */
+/** Returns the credentials that this tab saved before reloading, and deletes them from storage. */
 export function takeOver(): Credentials | undefined {
   try {
     const [cookie = '', secret] = sessionStorage.getItem(storageKey)?.split(' ') ?? [];

@@ -26,7 +26,10 @@ export class MemberClock {
     return this.#offset === undefined ? undefined : Math.round(this.#elapsed() + this.#offset);
   }
 
-  /** Calls a method whose result contains the member's time. @throws the error of the call. */
+  /**
+   * Makes a call, and syncs this clock to the member's time in the response.
+   * @throws the call's error.
+   */
   async ask<Of extends { readonly timeMs: number }>(call: () => Promise<Of>): Promise<Of> {
     const asked = this.#elapsed();
     const answer = await call();
@@ -70,7 +73,7 @@ export class ClusterBoard {
     return this.#fault;
   }
 
-  /** Never rejects. */
+  /** Reloads the status and the member list. Never rejects. */
   async refresh(): Promise<void> {
     // If there is no leader, the member list fails, but the status is still available.
     const [status, members] = await Promise.allSettled([

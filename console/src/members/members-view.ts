@@ -62,7 +62,7 @@ function outage(
   now: number,
 ): TemplateResult {
   if (state === 'unhealthy') return html`<p class="fault">${failureText(reason)}</p>`;
-  // The time is calculated at each poll, so its seconds would jump.
+  // Omit the seconds, which would jitter because the time is recalculated on each poll.
   const when =
     since === undefined
       ? nothing
@@ -112,7 +112,9 @@ function storageDetails(status: StatusResult): TemplateResult {
 }
 
 const shownMs = 600_000;
-/** Two missing samples. */
+/**
+ * A chart's line breaks where samples are further apart than this, meaning that two are missing.
+ */
 const gapMs = 12_000;
 const [width, height] = [300, 40];
 
@@ -121,7 +123,10 @@ interface Line {
   readonly points: readonly ChartPoint[];
 }
 
-/** Shows the rate and the durations of requests as charts. The texts contain the current values, also for screen readers. */
+/**
+ * Charts the request rate and latency. The captions give the current values, which screen readers
+ * can read too.
+ */
 function rateCharts(samples: readonly RequestSample[]): TemplateResult {
   const last = samples.at(-1);
   const now = last?.cluster;

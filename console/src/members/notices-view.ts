@@ -72,7 +72,10 @@ function clusterNotices(console: Console): readonly TemplateResult[] {
   return lines;
 }
 
-/** Offers the address of the connected member, because a reload would ask the member that is gone. */
+/**
+ * After a failover, links to the connected member's console, because reloading this page would go
+ * to the member that is down.
+ */
 function failoverNotice({ base, cluster, address }: Console): TemplateResult | typeof nothing {
   if (base === pageBase) return nothing;
   return html`The console has switched to <a href=${base + fragmentOf(address)} rel="noreferrer">${cluster.status?.name}</a>.`;

@@ -5,7 +5,7 @@ export interface DownMember {
   readonly member: MemberInfo;
   /** An unhealthy member is running, but cannot do its job. */
   readonly state: 'down' | 'unhealthy';
-  /** Milliseconds since the Unix epoch; undefined if unknown. */
+  /** When the member became unreachable, in Unix milliseconds; undefined if unknown. */
   readonly since: number | undefined;
   readonly reason: string | undefined;
 }
@@ -15,10 +15,12 @@ export function downMembers(status: StatusResult, members: readonly MemberInfo[]
   return members.flatMap((member): DownMember[] => {
     const link = status.unreachable?.find(({ memberId }) => memberId === member.memberId);
     if (link === undefined) {
-      // Without a leader, every member is unhealthy, and naming them would hide those that are down.
+      // Without a leader, skip reachable members. They are all unhealthy, and listing them would
+      // hide those that are down.
       if (status.leaderId === null && member.clientAddress !== '') return [];
       const reason = member.health?.fault;
-      // A gateway hides the addresses, and has no applied index for a member that does not respond.
+      // A gateway hides member addresses, so there an applied index is the sign that a member is
+      // responding.
       const isRunning = member.clientAddress !== '' || member.health?.appliedIndex !== undefined;
       const state = isRunning ? 'unhealthy' : 'down';
       return reason === undefined ? [] : [{ member, state, since: undefined, reason }];

@@ -17,7 +17,7 @@ export class RateBoard {
     this.#changed = changed;
   }
 
-  /** Oldest first. */
+  /** The request rate samples, oldest first. */
   get samples(): readonly RequestSample[] {
     return this.#samples;
   }
@@ -26,7 +26,7 @@ export class RateBoard {
     return this.#fault;
   }
 
-  /** Does nothing if there can be no new sample. Never rejects. */
+  /** Reloads the samples, at most once per sampling interval. Never rejects. */
   async refresh(): Promise<void> {
     if (performance.now() < this.#nextAt) return;
     try {

@@ -18,7 +18,10 @@ export function concernsOf({ cluster, fleet, locks, now }: Console): Concern[] {
   ].sort((a, b) => Number(b.level === 'bad') - Number(a.level === 'bad'));
 }
 
-/** The console has no actions for members, so each concern says what to do. */
+/**
+ * Returns the cluster's problems. The console has no actions for members, so the text says what to
+ * do.
+ */
 function memberConcerns({ status, members, down }: ClusterBoard): Concern[] {
   const concern = (title: string, detail: string, since?: number): Concern => ({
     level: 'bad',

@@ -17,12 +17,15 @@ export const views = [
 ] as const;
 export type View = (typeof views)[number];
 
-/** What the page shows. It is the fragment of the URL, so that links, Back and a reload work. */
+/**
+ * A location within the console. It is stored in the URL fragment, so that links, Back and
+ * reloading work.
+ */
 export interface Address {
   readonly view: View;
   /** The chosen lease, lock, job or host. */
   readonly name: string | undefined;
-  /** Empty, or ends with "/". */
+  /** The current folder, ending with "/", or empty for the root. */
   readonly folder: ByteString;
   readonly key: ByteString | undefined;
   readonly search: string;
@@ -44,7 +47,7 @@ export function viewAddress(view: View, name?: string): Address {
   };
 }
 
-/** Returns the address of a key in its folder. */
+/** Returns the page address that opens a key and lists its folder. */
 export function keyAddress(key: ByteString, internal = false): Address {
   return { ...viewAddress('keys'), folder: folderOf(key), key, internal };
 }
@@ -75,7 +78,7 @@ export function fragmentOf({ view, name, folder, key, search, prefix, internal }
   return `#${view}${path === '' ? '' : `/${path}`}${query.length === 0 ? '' : `?${query.join('&')}`}`;
 }
 
-/** Returns the overview for an unknown fragment. */
+/** Parses a URL fragment. An unknown fragment leads to the overview. */
 export function addressOf(fragment: string): Address {
   const [, first, path = '', query = ''] =
     /^#(\w+)(?:\/([^?]*))?(?:\?(.*))?$/s.exec(fragment) ?? [];
@@ -99,7 +102,7 @@ export function addressOf(fragment: string): Address {
 function encoded(bytes: ByteString): string {
   const percent = (byte: string): string =>
     `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
-  // Chat apps treat a trailing period or colon as punctuation.
+  // Also escape a trailing period or colon, which chat apps would leave out of the link.
   return bytes.replace(/[^\w./:@~-]|[.:]$/g, percent);
 }
 

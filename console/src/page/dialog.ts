@@ -4,7 +4,7 @@ import type { TemplateResult } from 'lit-html';
 export interface Dialog {
   readonly size: 'small' | 'large';
   content(): TemplateResult;
-  /** Returns true while Escape would lose something. */
+  /** Returns true if Escape must not close the dialog, because input or work would be lost. */
   staysOpen?(): boolean;
   close?(): void;
 }

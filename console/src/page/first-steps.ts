@@ -17,7 +17,8 @@ const firstSteps = {
     use: 'Reboot a fleet',
     gives: 'Hosts take turns rebooting for updates while the rest keep serving traffic.',
     shows: 'This page shows each host and what it is waiting for.',
-    // Anyone who sees the console already has a store, so `init` must not try to create one.
+    // Pass --endpoints so that `init` doesn't create a store: anyone who sees the console already
+    // has one.
     command: 'lockstep reboot init --endpoints HOST:PORT --notify WEBHOOK_URL',
     where:
       'Run this once as root, with an address at which your hosts can reach this cluster. Add --cacert and --user if the cluster uses TLS and authentication, and use --no-notify if you have no webhook. It prints the join command to run on each host.',

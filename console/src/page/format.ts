@@ -8,7 +8,9 @@ import {
   type WireBytes,
 } from '@lockstep/client/protocol';
 
-/** Converts a field from the client, which is always valid. */
+/**
+ * Decodes a key or value from its wire format. Those that come from the client are always valid.
+ */
 export function bytesOf(wire: WireBytes): ByteString {
   return bytesFromWire(wire) ?? emptyBytes;
 }
@@ -25,7 +27,8 @@ export function keyText(key: ByteString): string {
 }
 
 export function preview(value: ByteString, charactersMax = 120): string {
-  // The cut may be inside a character, so keep more bytes than are needed.
+  // Keep four bytes per character, more than is usually needed, because truncation may split a
+  // UTF-8 sequence.
   const isCut = value.length > charactersMax * 4;
   const begin = (isCut ? value.slice(0, charactersMax * 4) : value) as ByteString;
   const text = textFromBytes(begin) ?? (isCut ? decodeTruncated(begin) : undefined);
@@ -53,7 +56,7 @@ export function nameText(name: string): string {
   return escapeInvisible(name);
 }
 
-/** At the start or the end of a key, or of a folder in it. */
+/** Matches spaces at the start or end of any path segment of a key. */
 const outerSpaces = /(?<=^|\/) +|(?<! ) +(?=\/|$)/g;
 
 function shownSpaces(spaces: string): string {
@@ -113,7 +116,7 @@ export function clockText(time: Date): string {
   return time.toLocaleTimeString('en-GB');
 }
 
-/** Rounds down, as people do when they say how long ago something was. */
+/** Formats an age such as "5 min ago", rounding down as people usually do. */
 export function agoText(ms: number): string {
   const minutes = Math.floor(ms / 60_000);
   if (minutes < 1) return 'just now';
@@ -133,13 +136,13 @@ const moment = {
 const inThisYear = new Intl.DateTimeFormat('en-GB', { weekday: 'short', ...moment });
 const inOtherYear = new Intl.DateTimeFormat('en-GB', { year: 'numeric', ...moment });
 
-/** Uses the time zone of the browser. @param time milliseconds since the Unix epoch. */
+/** Formats a date and time in the browser's time zone. @param time Unix milliseconds. */
 export function momentText(time: number, now = Date.now()): string {
   const isThisYear = new Date(time).getFullYear() === new Date(now).getFullYear();
   return (isThisYear ? inThisYear : inOtherYear).format(time);
 }
 
-/** Returns the end of an id of 19 digits, which is enough to tell ids apart. */
+/** Shortens a 19-digit ID to its last four digits, which are enough to tell IDs apart. */
 export function shortId(id: string): string {
   return id.length > 6 ? `…${id.slice(-4)}` : id;
 }
@@ -156,7 +159,7 @@ export function failureText(error: unknown, action?: string): string {
     return `You are not allowed to ${action}: ${why.replace('the user lacks', 'you need')}.`;
   }
   const text = messageOf(error);
-  // A key at the start keeps its case.
+  // Capitalize the first word, unless it looks like a key name.
   const sentence = text.replace(/^[a-z](?=[a-z]*(?:[ ,]|$))/, (first) => first.toUpperCase());
   return /[.!?]$/.test(sentence) ? sentence : `${sentence}.`;
 }

@@ -1,6 +1,6 @@
 import { html, type TemplateResult } from 'lit-html';
 
-/** Outlines on a grid of 16 by 16. */
+/** Each icon's SVG path, on a 16 by 16 grid. */
 const paths = {
   back: 'M10 3 5 8l5 5',
   alert: 'M8 2 14.5 13.5h-13zM8 6.5v3M8 11.5v.01',

@@ -15,13 +15,19 @@ export class OnDemand<Module> {
     return this.#fault;
   }
 
-  /** Returns the module, or starts to load it. The page is drawn again when it has arrived. */
+  /**
+   * Returns the module if it is loaded. If not, starts loading it, and redraws the page when it
+   * arrives.
+   */
   get now(): Module | undefined {
     if (this.#loading === undefined) this.load().catch(redraw);
     return this.#module;
   }
 
-  /** @throws Error if the member that served the page does not respond, or has another version by now. */
+  /**
+   * Loads the module once.
+   * @throws Error if the member that served the page doesn't respond, or now runs another version.
+   */
   load(): Promise<Module> {
     this.#loading ??= this.#import().then(
       (module) => {

@@ -34,7 +34,7 @@ const titles: Readonly<Record<View, string>> = {
   members: 'Members',
 };
 
-/** The views that have no tab, with the tab that leads to them. */
+/** Maps each view that has no tab of its own to the tab that is highlighted for it. */
 const tabOf: Readonly<Partial<Record<View, View>>> = { events: 'keys', leases: 'locks' };
 
 const panels: Readonly<Record<View, (console: Console) => TemplateResult>> = {
@@ -61,7 +61,7 @@ export function page(console: Console): TemplateResult {
     ${toast(console)}`;
 }
 
-/** Names the address, for bookmarks and the browser's history. */
+/** Returns the document title, which appears in bookmarks and the browser's history. */
 export function titleOf({ address: { view, name, key, folder } }: Console): string {
   return `${name ?? (keyText(key ?? folder) || titles[view])} · ${clusterLabel?.name ?? 'Lockstep'}`;
 }
@@ -77,7 +77,7 @@ export function afterDrawing(): void {
   revealed = chosen;
   for (const box of document.querySelectorAll<HTMLElement>('[data-scroll-top]')) {
     const top = Number(box.dataset.scrollTop);
-    // Reading `scrollTop` makes the browser lay out the page.
+    // Check the cached position first, because reading `scrollTop` forces a layout.
     if ((scrolledTo.get(box) ?? 0) !== top && box.scrollTop !== top) box.scrollTop = top;
     scrolledTo.set(box, top);
   }
@@ -123,7 +123,7 @@ function header(console: Console): TemplateResult {
   const { showsSecrets } = console.keys;
   const link = (view: View) => {
     const isCurrent = console.view === view;
-    // From another view, the link returns to the place that the user has left.
+    // From another view, the Keys tab returns to the folder and key that were last open.
     const address = view === 'keys' && !isCurrent ? console.keys.address : viewAddress(view);
     const isMarked = isCurrent || tabOf[console.view] === view;
     return html`<a href=${fragmentOf(address)} aria-current=${isMarked ? 'page' : 'false'}>${titles[view]}${view === 'overview' && concerns.length > 0 ? count : nothing}</a>`;

@@ -22,7 +22,9 @@ export function focus(id: string): void {
   document.getElementById(id)?.focus();
 }
 
-/** Must match the style sheets. */
+/**
+ * Returns whether the narrow-screen layout is active. The breakpoint must match the style sheets.
+ */
 export function isNarrow(): boolean {
   return matchMedia('(max-width: 799px)').matches;
 }

@@ -1,14 +1,20 @@
-/** Where the page is, and which cluster it belongs to. */
+/** The console's base URL, and the cluster that served it. */
 
 /** The address of the member that has served the page, with a slash at its end. */
 export const pageBase = new URL('.', location.href).href;
 
-/** A page under a subpath is behind a proxy, so it never connects to the members' own addresses. */
+/**
+ * Whether the page is served under a subpath. That implies a proxy, so the page never connects to
+ * members directly.
+ */
 export const isBelowPath = pageBase !== `${location.origin}/`;
 
 const [name = '', color = 'blue'] = (document.documentElement.dataset.label ?? '').split(':');
 
-/** From `--console-label`. It came with the page, so it is undefined once another cluster has answered. */
+/**
+ * The cluster's name and color from `--console-label`. They came with the page, so they are cleared
+ * if a different cluster responds.
+ */
 export let clusterLabel = name === '' ? undefined : { name, color };
 
 let firstClusterId: string | undefined;

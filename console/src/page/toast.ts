@@ -6,7 +6,10 @@ export interface Message {
   readonly undo?: (() => void) | undefined;
 }
 
-/** The result of the user's last action. A fault stays until it is dismissed. */
+/**
+ * A temporary message with the result of the user's last action. Errors stay until they are
+ * dismissed.
+ */
 export class Toast {
   readonly #changed: () => void;
   #message: Message | undefined;

@@ -56,7 +56,7 @@ export function writeButton(
         >${icon(name)}<span class="label">${label}</span></button>`;
 }
 
-/** Names the cluster wherever the user is about to change it. */
+/** Renders the cluster's label, so that users can see which cluster they are about to change. */
 export function clusterTag(): TemplateResult | typeof nothing {
   return clusterLabel === undefined
     ? nothing
@@ -102,7 +102,10 @@ export interface WriteInfo {
   readonly modRevision: number;
 }
 
-/** Shows when and by whom a version was written. An etcd knows only the revision. */
+/**
+ * Shows when and by whom a version was written. For etcd, which records neither, shows the
+ * revision.
+ */
 export function writeInfo(
   { writtenAt, author, modRevision }: WriteInfo,
   now: number,

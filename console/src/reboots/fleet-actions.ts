@@ -21,7 +21,10 @@ function operatorRequest(
   };
 }
 
-/** @param actionsIn returns the same actions from a later status. */
+/**
+ * Makes the actions check against a fresh fleet status before they run.
+ * @param actionsIn returns the same actions from a later status.
+ */
 function withStatusRecheck(
   actions: readonly Action[],
   actionsIn: (status: FleetStatus) => readonly Action[],
@@ -225,7 +228,10 @@ function release(host: HostStatus): Action {
   };
 }
 
-/** A host whose agent is gone counts against the limit until it is removed. */
+/**
+ * Returns the action that decommissions a host. One whose agent is gone counts against the limit
+ * until then.
+ */
 function remove(host: HostStatus): Action {
   const [{ id, group }, name] = [host, hostName(host)];
   return {

@@ -18,7 +18,7 @@ import { type Reboot, rolloutsIn } from './timeline.ts';
 
 /** Minimum interval between two updates of the fleet view. */
 const updateMsMin = 100;
-/** The interval while the page shows only the number of concerns. */
+/** The minimum update interval while the page shows only how many fleet problems need attention. */
 const countMsMin = 5_000;
 const historyMax = 1_000;
 /** Minimum pause after an update, as a multiple of its duration. Keeps the page responsive for large fleets. */
@@ -66,7 +66,7 @@ export class FleetBoard {
     return this.#concerns;
   }
 
-  /** The last entries, oldest first. */
+  /** The most recent history entries, oldest first. */
   get history(): readonly HistoryEntry[] {
     return this.#history;
   }
@@ -80,7 +80,7 @@ export class FleetBoard {
     return this.#rollouts.get(group) ?? [];
   }
 
-  /** Undefined until all records and the member's time have been read. */
+  /** The fleet's view model; undefined until all records and the member's time have been read. */
   get picture(): FleetViewModel | undefined {
     return this.#picture;
   }
@@ -90,7 +90,7 @@ export class FleetBoard {
     return this.#fault;
   }
 
-  /** The id of the host that the address names by its id or its name. */
+  /** The ID of the selected host, which the page's URL identifies by ID or by name. */
   get chosen(): string | undefined {
     const given = this.#chosen;
     if (given === undefined || this.#picture?.hosts.has(given) !== false) return given;
@@ -106,7 +106,10 @@ export class FleetBoard {
     return this.#only;
   }
 
-  /** @param id the chosen host, if the hosts are shown. */
+  /**
+   * Sets how much of the fleet the page shows.
+   * @param id the selected host, if the hosts are shown.
+   */
   show(shown: DetailLevel, id: string | undefined): void {
     if (shown !== this.#shown) this.#cellsMax = cellsPerFrame;
     this.#shown = shown;
@@ -166,7 +169,10 @@ export class FleetBoard {
     this.#changed();
   }
 
-  /** After an error, the history is read again when the user next opens the view or a host. */
+  /**
+   * Keeps the fleet's history up to date. After an error, it restarts when the user next opens the
+   * view or a host.
+   */
   async #followHistory(): Promise<void> {
     this.#followsHistory = true;
     try {
@@ -186,7 +192,10 @@ export class FleetBoard {
     this.#followsHistory = false;
   }
 
-  /** After an error, the old view remains until all records were read again. */
+  /**
+   * Watches the fleet's records. After an error, the old view remains until they have all been read
+   * again.
+   */
   #run(signal: AbortSignal): Promise<void> {
     const feed = new FleetFeed(this.#client, this.#keys);
     const changed = (): void => {

@@ -47,7 +47,9 @@ function ofFleet(title: string, detail: string, actions: readonly Action[] = [])
   return { level: 'bad', title, address, detail: failureText(detail), since: undefined, actions };
 }
 
-/** The card is about the next thing to do, and moves on to the next problem once that is done. */
+/**
+ * Returns an incident's card, which shows the first problem to fix, followed by its consequences.
+ */
 function incidentConcern(incident: Incident, picture: FleetViewModel): Concern {
   const concern = symptomConcern(incident.problems[0], picture);
   return {
@@ -128,12 +130,15 @@ function symptomConcern(symptom: Symptom, { status, hosts }: FleetViewModel): Co
   };
 }
 
-/** Hides the host's other severe problems, which have their own cards. */
+/**
+ * Returns the host's problems with `first` at the front, and without the other severe ones, which
+ * have their own cards.
+ */
 function withMainProblem(first: HostProblem, { problems = [] }: HostStatus): HostProblem[] {
   return [first, ...problems.filter(({ kind }) => !severeKinds.includes(kind))];
 }
 
-/** These problems give a host a line of its own. */
+/** The host problems that are shown as errors, and never merged into a summary card. */
 const severeKinds: readonly HostProblem['kind'][] = [
   'failed',
   'overdue',
@@ -150,7 +155,8 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
     level: 'bad',
     title: `Host ${hostName(host)} ${what}`,
     address: viewAddress('fleet', id),
-    // A careful operator first looks at the host, whose page has the actions.
+    // Link to the host's page instead of offering actions here, so that the operator looks at the
+    // host first.
     link: `Show ${hostName(host)}`,
     detail: failureText(detail),
     since,
@@ -165,7 +171,10 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
   return concern('is overdue', detail);
 }
 
-/** Why a host that hasn't failed isn't rebooting. Each text follows "Host web-1" or "4 hosts". */
+/**
+ * The card titles for minor host problems, in singular and plural. Each follows "Host web-1" or "4
+ * hosts".
+ */
 const warnings: Partial<Record<HostProblem['kind'], readonly [one: string, several: string]>> = {
   absent: ['is not connected', 'are not connected'],
   red: ['is down', 'are down'],
@@ -181,7 +190,10 @@ const warnings: Partial<Record<HostProblem['kind'], readonly [one: string, sever
   silent: ['has gone silent', 'have gone silent'],
 };
 
-/** More incidents of the same minor kind share a card. */
+/**
+ * The maximum number of cards for minor incidents of one kind. Beyond it, they are merged into one
+ * card.
+ */
 const cardsMax = 3;
 
 function summarize(

@@ -12,7 +12,10 @@ import type {
 } from '@lockstep/reboot-coordinator/policy';
 import { countOf, countText } from '../page/format.ts';
 
-/** An outline for each sign, on a grid of 16 by 16, because colors alone are not accessible. */
+/**
+ * The SVG icon path for each host state and badge, on a 16 by 16 grid. Colors alone are not
+ * accessible.
+ */
 export const symbols: Readonly<Record<HostSign, string>> = {
   idle: 'M8 4.5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7',
   waiting: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M8 5v3.2l2 1.3',
@@ -40,7 +43,7 @@ export interface FleetViewModel {
   readonly status: FleetStatus;
   readonly groups: readonly GroupViewModel[];
   readonly counts: ReadonlyMap<HostSign, number>;
-  /** By id. */
+  /** All hosts, by ID. */
   readonly hosts: ReadonlyMap<string, HostStatus>;
 }
 
@@ -62,7 +65,10 @@ export function viewModelOf(status: FleetStatus): FleetViewModel {
 
 const rebooting: ReadonlySet<HostSign> = new Set(['granted', 'draining', 'rebooting', 'verifying']);
 
-/** A host that is down uses up a slot that it was never granted, so more slots can be taken than there are. */
+/**
+ * Describes a group's slot usage. Hosts that are down count as using slots, so `taken` can exceed
+ * the limit.
+ */
 function slotsText({ taken, slots }: GroupStatus, hosts: readonly HostStatus[]): string {
   const others = hosts.filter(({ state }) => !rebooting.has(state));
   const granted = hosts.length - others.length;

@@ -152,7 +152,7 @@ function board(console: Console, fleet: FleetBoard, picture: FleetViewModel): Te
     </div>`;
 }
 
-/** Shows the number of hosts per sign. Each button filters the hosts by its sign. */
+/** Shows the number of hosts with each state or badge, as buttons that filter the grid. */
 function legend(fleet: FleetBoard, { counts }: FleetViewModel): TemplateResult {
   const button = (sign: HostSign) => html`
       <button class="sign-of ${sign}" aria-pressed=${fleet.only === sign}
@@ -172,7 +172,10 @@ interface GridContext {
   readonly tabbed: string | undefined;
 }
 
-/** @param drawn the hosts that get a cell. */
+/**
+ * Renders a group's header, progress bar, host grid and timeline.
+ * @param drawn the hosts that get a cell.
+ */
 function groupSection(
   { status, hosts, slots }: GroupViewModel,
   drawn: readonly HostStatus[],
@@ -204,7 +207,8 @@ function groupSection(
 
 function sentencesOf({ blocks, heldBack, standstill }: GroupStatus): string[] {
   const texts = blocks.filter(isWorthASentence).map(withoutCure);
-  // A blocked version is named above the groups.
+  // Add why the group is stalled, unless that is already listed or is a blocked version, which
+  // appears above the groups.
   if (
     standstill &&
     !isWorthASentence(standstill.block) &&
@@ -231,7 +235,7 @@ function groupTags({ blocks, isBreakerOpen, paused }: GroupStatus): TemplateResu
     ${window === undefined ? nothing : tag('warn', window.until === undefined ? 'window never opens' : `window closed until ${momentText(window.until)}`, window.message)}`;
 }
 
-/** Redraws only changed cells, because a fleet may have thousands. */
+/** Renders a host's grid cell, but only if it has changed, because a fleet may have thousands. */
 function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridContext): unknown {
   const now = picture.status.at;
   const { id, state, version, since, isAlive, paused, isQuarantined } = host;

@@ -41,8 +41,8 @@ function hostLink(host: HostStatus): TemplateResult {
 /** Returns a reason with a link for each host that it names. Names in quotes are those of groups and zones. */
 export function withHostLinks(message: string, { hosts }: FleetViewModel): unknown[] {
   const words = message.split(/("[^"]*"|[\w-]+(?:\.[\w-]+)*)/);
-  // A host's name may equal an ordinary word in the sentence, but hardly if it has a digit, dash or
-  // dot.
+  // Treat a word as a host name only if it has a digit, dash or dot, or follows a colon or comma. A
+  // host may be named like an ordinary word.
   const isName = (word: string, at: number): boolean =>
     at % 2 === 1 && (/[\d.-]/.test(word) || /[:,] $/.test(words[at - 1] ?? ''));
   return words.map((word, at) => {
@@ -100,7 +100,7 @@ function problemSection(
     unknownNeedText(host);
   const text = concern?.detail ?? (delay && failureText(delay));
   if (!text) return nothing;
-  // For a host whose agent is gone, the advice is the command for the first button.
+  // Omit the remedy if the host's agent is gone, because the Remove button already covers it.
   const remedy =
     isDown(host) && host.isAlive && host.via === 'agent' ? failureText(cureText(host)) : undefined;
   return html`

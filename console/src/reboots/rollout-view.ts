@@ -8,7 +8,10 @@ import type { Reboot, Step } from './timeline.ts';
 
 const rebootsShown = 10;
 
-/** The parts of the bar, each with the sign whose color it has. */
+/**
+ * The segments of the progress bar: the host state or badge that gives each its color, and its
+ * label.
+ */
 const parts = [
   ['done', 'up to date'],
   ['rebooting', 'in progress'],

@@ -9,7 +9,7 @@ const endKinds: readonly HistoryKind[] = ['done', 'given back', 'released', 'dec
 export interface Step {
   readonly kind: (typeof stepKinds)[number];
   readonly from: number;
-  /** Undefined while it lasts. */
+  /** When the step ended; undefined while it is in progress. */
   to: number | undefined;
 }
 
@@ -18,7 +18,7 @@ export interface Reboot {
   readonly name: string;
   readonly from: number;
   readonly steps: Step[];
-  /** What has ended it. A reboot whose end is not in the history ends with its last step. */
+  /** The history entry that ended the reboot. If there is none, `asFinished` uses the last step. */
   end?: Pick<HistoryEntry, 'kind' | 'at'>;
 }
 

@@ -7,8 +7,8 @@ import { folderOf, parentOf } from '../page/address.ts';
 import { bytesOf } from '../page/format.ts';
 
 /**
- * Returns the key, or else the folder, that has all keys of a revision. The page may list only some of them, such as one half of
- * a rename.
+ * Returns the single key that a revision changed, or the innermost folder that contains all of its
+ * keys. The page may list only some of them, such as one half of a rename.
  * @param readable the keys that the user may read.
  */
 export async function scopeOfChange(
@@ -21,13 +21,15 @@ export async function scopeOfChange(
     const written = bytesOf(kv.wireKey);
     if (written.startsWith(schemaKeyStart))
       keys.add(written.slice(schemaKeyStart.length) as ByteString);
-    // The change of a shape may give any key of its folder another type. Some users may read the shape, but not its folder.
+    // Skip internal keys, except for type metadata, which can change the type of any key in its
+    // folder. Skip that too if the user may read only the metadata key and not its folder.
     else if (describedFolder(written) === undefined ? !isInternal(kv) : to !== after(from))
       keys.add(written);
   };
   for (const range of readable) {
     const kv = { key: '', value: '', createRevision: 0, modRevision, version: 0 };
-    // No key is empty, so reading back from this event includes the whole revision.
+    // A synthetic cursor with an empty key, which no real event has, so that reading back from it
+    // includes the whole revision.
     let before: WatchEvent | undefined = new WatchEvent({ type: 'delete', kv });
     while (before?.revision === modRevision) {
       const options = { before, keysOnly: true, limit: 1_000 } as const;

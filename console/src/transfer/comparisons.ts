@@ -1,4 +1,7 @@
-/** What each bulk operation compares. The CLI uses the same comparisons. */
+/**
+ * Builds the comparison of current and desired keys for each bulk operation. The CLI uses the same
+ * comparisons.
+ */
 
 import type { Client } from '@lockstep/client';
 import { isReserved } from '@lockstep/client/internal';
@@ -23,7 +26,10 @@ import { keyText } from '../page/format.ts';
 export type BulkOperation =
   | {
       readonly kind: 'copy' | 'rename' | 'import' | 'delete' | 'restore' | 'revert';
-      /** A folder, or a key if `exact` is set. For an import, the folder that is proposed. */
+      /**
+       * The source folder, or a key if `exact` is set. For an import, the default destination
+       * folder.
+       */
       readonly from: string;
       readonly exact?: boolean;
       /** For `revert`: the change to undo. For the `restore` of a key: the version to return to. */
@@ -40,7 +46,7 @@ export interface TransferChoices {
   readonly format: DocumentFormat;
   /** For `restore`: the time to return to, in milliseconds since the Unix epoch. */
   readonly time: number | undefined;
-  /** Replaces the time if the store has no timestamps. */
+  /** The revision to restore, used instead of `time` if the store has no timestamps. */
   readonly revision?: number | undefined;
   /** Whether to restore the keys that still have history, if others don't. */
   readonly isPartial: boolean;
@@ -53,7 +59,7 @@ export function targetOf(job: BulkOperation, { to }: TransferChoices): string {
 }
 
 /**
- * Returns undefined while the user has not entered enough.
+ * Returns the comparison for an operation, or undefined while the user's input is incomplete.
  * @param note called with each remark about what is not written.
  * @throws Error for invalid choices.
  */
@@ -113,7 +119,9 @@ async function reversalComparison(
   return { ...comparison, includes: (one) => !isOfSchema(one) && comparison.includes(one) };
 }
 
-/** Returns false if a restore certainly changes only values, and not the types that their document has for them. */
+/**
+ * Returns whether a restore might change type metadata as well as values. Returns true if unsure.
+ */
 export async function mayChangeTypes(
   client: Client,
   job: Exclude<BulkOperation, { kind: 'undo' }>,
@@ -145,7 +153,10 @@ function deleteComparison(prefix: string, leftOut: (key: Uint8Array) => void): C
   };
 }
 
-/** Compares the keys that were written with what they were before these revisions. Other keys stay as they are. */
+/**
+ * Returns the comparison that undoes a bulk operation, by returning the written keys to their state
+ * before `revisions`. Other keys are left alone.
+ */
 export function undoComparison(
   client: Client,
   { selectors }: Comparison,
@@ -164,13 +175,14 @@ export function undoComparison(
         for (const part of parts)
           for await (const pair of part.pairs()) if (keys.has(bytesFromArray(pair.key))) yield pair;
       },
-      // Any part can read any key at the revision.
+      // Any of the readers can look up any key at that revision, so use the first.
       values: async (wanted) => (await parts[0]?.values(wanted)) ?? [],
     },
     includes: (one) => {
       const key = keyIn(one);
       if (!keys.has(bytesFromArray(key))) return false;
-      // The dialog does not list shapes, and the old shape lacks the types of later values.
+      // Reject the undo if the type metadata has changed since. Restoring it would drop the types
+      // of newer values, and the dialog wouldn't show that.
       if (isShapeChange({ key }) && one.current && !revisions.includes(one.current.modRevision))
         throw new Error(
           'this document has been modified since your change; undo it from Recent changes instead',

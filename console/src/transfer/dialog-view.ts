@@ -44,7 +44,7 @@ export function showTransfer(console: Console, job: BulkOperation): void {
   const transfer = new Transfer(console.client, job, console.changed);
   let moments: readonly RestorePoint[] = [];
   if (job.kind === 'restore' && !job.exact) {
-    // Without them, the user can still enter a time.
+    // Load suggested restore points. Ignore errors, because the user can still enter a time.
     lastRestorePoints(console.client, job.from).then(
       (found) => {
         moments = found;
@@ -173,7 +173,8 @@ function timeFields(
       revision: undefined,
     });
   const option = ({ time: changedAt, revision: first, what }: RestorePoint) => {
-    // Write timestamps have one-second resolution, if the store has them at all.
+    // Select the point just before the change: one second earlier, which is the resolution of
+    // timestamps, or the previous revision if the store has none.
     const before =
       changedAt === undefined
         ? { time: undefined, revision: first - 1 }

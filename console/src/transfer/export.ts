@@ -13,7 +13,7 @@ export interface ExportedFile {
   readonly text: string;
   /** A sentence for each key that the format cannot hold. */
   readonly problems: readonly string[];
-  /** A warning if the user may not read the types. */
+  /** A warning if the user may not read the folder's type metadata. */
   readonly warning: string | undefined;
 }
 
@@ -54,7 +54,7 @@ export class Export {
     return this.#fault;
   }
 
-  /** Writes the file again, after a change of the options. */
+  /** Regenerates the file after the options change. */
   update(): void {
     this.#render()
       .catch((error: unknown) => {

@@ -25,7 +25,7 @@ export function startRestore(console: Console, open: OpenKey, version: KeyValue)
   const from = textFromBytes(open.key);
   open.showVersion(undefined);
   console.attempt(async () => {
-    // Other keys are not part of a document, and so have no type.
+    // Binary and leased keys aren't part of a document, so they have no type to check.
     if (from !== undefined && (seen ?? version).lease === noLease) {
       const dialogs = await transferDialogs.load();
       const job = { kind: 'restore', from, exact: true, revision: version.modRevision } as const;

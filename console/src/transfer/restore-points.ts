@@ -8,11 +8,11 @@ const pointsMax = 4;
 
 /** A second in which a folder's keys changed, or a revision if the store has no timestamps. */
 export interface RestorePoint {
-  /** Milliseconds since the Unix epoch. */
+  /** When the keys changed, in Unix milliseconds. */
   readonly time: number | undefined;
   /** The revision of the first change. */
   readonly revision: number;
-  /** `14 keys deleted by ada` */
+  /** A summary of the changes, such as `14 keys deleted by ada`. */
   readonly what: string;
 }
 

@@ -75,7 +75,10 @@ export class Transfer {
     return targetOf(this.job, this.#choices);
   }
 
-  /** While the state is `comparing`, this is the plan of earlier choices. */
+  /**
+   * The changes to write. While the state is `comparing`, they still reflect the user's previous
+   * input.
+   */
   get plan(): Plan | undefined {
     return this.#plan;
   }
@@ -92,12 +95,15 @@ export class Transfer {
     return this.#fault;
   }
 
-  /** True if some keys had no history left for a chosen time. */
+  /** True if the history of some keys no longer reaches back to a selected restore time. */
   get hasForgotten(): boolean {
     return this.#hasForgotten;
   }
 
-  /** True if the chosen file has secrets, until the user asks to see it. */
+  /**
+   * Whether the imported file's text is hidden, because it has secrets that the user hasn't
+   * revealed.
+   */
   get hidesText(): boolean {
     return this.#hidesText;
   }
@@ -130,7 +136,7 @@ export class Transfer {
     }
   }
 
-  /** Compares again. @param fault an error that stays on display. */
+  /** Recomputes the plan after a delay. @param fault an error to keep showing. */
   compare(afterMs = 0, fault?: string): void {
     this.#stop.abort();
     this.#stop = new AbortController();
@@ -150,7 +156,9 @@ export class Transfer {
       );
   }
 
-  /** Writes the plan. After a failure, it returns undefined and shows what is left. Never rejects. */
+  /**
+   * Writes the plan. On failure, returns undefined and shows the remaining changes. Never rejects.
+   */
   async write(): Promise<TransferResult | undefined> {
     if (this.#plan === undefined || !this.canWrite) return undefined;
     const { changes, comparison } = this.#plan;
@@ -206,7 +214,7 @@ export class Transfer {
       for (const list of [first, byType[difference.type]])
         if (list.length < shownMax) list.push(difference);
     });
-    // If not all can be shown, additions matter least, because they lose no value.
+    // If there are too many differences to show, list additions last, because they destroy no data.
     const shown = count <= shownMax ? first : Object.values(byType).flat().slice(0, shownMax);
     return { ...plan, shown, notes: [...notes] };
   }

@@ -6,7 +6,10 @@ import { bestForm, show } from './value-form.ts';
 
 /** Unchanged lines to show around a change. */
 const context = 1;
-/** Bounds the time of a comparison. Values that differ more are shown as replaced. */
+/**
+ * The maximum edit distance, which limits the time a diff takes. Values that differ more are shown
+ * as fully replaced.
+ */
 const editsMax = 400;
 /** Unchanged characters to keep before the change in a long line. */
 const leadMax = 60;
@@ -19,7 +22,10 @@ export interface Line {
   readonly parts: readonly [string, string, string];
 }
 
-/** Compares values as they are displayed, so that compact JSON differs in single lines. A missing value is undefined. */
+/**
+ * Returns a line diff of two values as they are displayed, so compact JSON is indented first.
+ * `before` or `after` is undefined if the key doesn't exist.
+ */
 export function changedLines(
   before: ByteString | undefined,
   after: ByteString | undefined,

@@ -2,10 +2,13 @@ import { diffArrays } from 'diff';
 
 export const lineBreak = /\r\n|\r|\n/g;
 
-/** Bounds the time of a comparison. If more lines differ, all get the most frequent line break. */
+/**
+ * The maximum edit distance, which limits the time a diff takes. If more lines differ, all get the
+ * most frequent line break.
+ */
 const editsMax = 2_000;
 
-/** Returns a text as a text field returns it: with "\n" for every line break. */
+/** Converts every line break to LF, as a text field does. */
 export function normalizeLineBreaks(text: string): string {
   return text.replace(lineBreak, '\n');
 }
@@ -35,7 +38,8 @@ export function withLineBreaks(typed: string, old: string): string {
   const last = lines.length - 1;
   const endOf = (line: number): string => {
     const end = kept[line] ?? usual;
-    // "\r", an empty line and "\n" would be read as one line break.
+    // A CR followed by an empty line that ends in LF would read as a single CRLF, so use LF
+    // instead.
     const joins =
       end === '\r' &&
       lines[line + 1] === '' &&

@@ -1,15 +1,18 @@
 import { diffArrays } from 'diff';
 
-/** Bounds the time of a comparison. A text that differs more counts as one change. */
+/**
+ * The maximum edit distance, which limits the time a diff takes. A text that differs more counts as
+ * one edit.
+ */
 const editsMax = 2_000;
 
 export interface Merged {
   readonly text: string;
-  /** The lines of the other text that are left out, because both texts have changed the same place. */
+  /** The lines from `theirs` that were dropped because they conflict with `mine`. */
   readonly lost: readonly string[];
-  /** The number of those places. */
+  /** The number of edits in `theirs` that conflict with `mine`. */
   readonly collisions: number;
-  /** The number of the other text's changes that the result has. */
+  /** The number of edits in `theirs` that the result includes. */
   readonly taken: number;
 }
 
@@ -56,7 +59,8 @@ function editsOf(base: string[], changed: string[]): Edit[] {
     }
     at = to;
   }
-  // Adjacent settings that were replaced line for line count as separate changes.
+  // Split line-for-line replacements into one edit per line, so that adjacent settings merge
+  // independently.
   return edits.flatMap((edit) =>
     edit.lines.length === edit.to - edit.from
       ? edit.lines.map((line, n) => ({ from: edit.from + n, to: edit.from + n + 1, lines: [line] }))
@@ -68,12 +72,18 @@ function isSame(a: Edit, b: Edit): boolean {
   return a.from === b.from && a.to === b.to && a.lines.join('\n') === b.lines.join('\n');
 }
 
-/** Two insertions at one place collide, because their order is unknown. */
+/**
+ * Returns whether two edits overlap. Two insertions at the same position count, because their order
+ * is unknown.
+ */
 function collide(a: Edit, b: Edit): boolean {
   return (a.from < b.to && b.from < a.to) || (a.from === b.from && a.to === b.to);
 }
 
-/** Two edits also collide in different places if both add the same setting, as in `"timeout": 5` or `TIMEOUT=5`. */
+/**
+ * Returns whether both edits add the same setting, as in `"timeout": 5` or `TIMEOUT=5`. Such edits
+ * conflict even if they don't overlap.
+ */
 function addSameName(base: readonly string[], a: Edit, b: Edit): boolean {
   const [one = [], other = []] = [a, b].map(({ from, to, lines }) => {
     const replaced = new Set(namesIn(base.slice(from, to)));
@@ -83,7 +93,7 @@ function addSameName(base: readonly string[], a: Edit, b: Edit): boolean {
   return other.some((name) => names.has(name));
 }
 
-/** The indentation is part of a name. */
+/** Returns the names of the settings in these lines, each including its indentation. */
 function namesIn(lines: readonly string[]): string[] {
   return lines.flatMap((line) => /^\s*"?[\w. -]{1,200}"?(?=[:=])/.exec(line)?.[0] ?? []);
 }

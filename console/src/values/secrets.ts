@@ -1,11 +1,17 @@
-/** Finds what looks like a secret. This keeps secrets off a shared screen; it is no protection against the user. */
+/**
+ * Masks text that looks like a secret. This keeps secrets off a shared screen, but is not access
+ * control.
+ */
 import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
 
-/** Has the same length for every secret. */
+/** Shown in place of every secret, regardless of its length. */
 export const dots = '••••••••';
 
 const word = `(?:pass(?:w(?:or)?d|phrase)|(?<!by|com|sur|over|under|multi)pass|(?<![a-z])pwd?|secret|token|credential|(?:api|access|private|secret|signing|encryption|license|master)[-_. ]?key)s?`;
-/** `token` is a secret, and `token-ttl` is not. All keys of a folder `secrets` are. */
+/**
+ * Matches keys whose values are secret, such as `token` (but not `token-ttl`) and any key in a
+ * `secrets` folder.
+ */
 const secretName = new RegExp(
   String.raw`${word}(?:[-_.]?(?:\d+|hash|base64|base|value|copy|old|new|bak|backup)){0,3}$|(?:^|/)(?:secrets?|credentials|passwords|tokens)/|\.key$`,
   'i',
@@ -20,25 +26,28 @@ function nested(levels: number): string {
   return String.raw`[[{](?:${string}|[^"[\]{}]${inner})*[\]}]`;
 }
 
-/** The first group of each pattern stays visible. */
+/**
+ * Patterns for secrets inside a value. Each one's first capture group stays visible, and the rest
+ * of the match is masked.
+ */
 const patterns = [
   /(-----BEGIN [A-Z ]{0,20}PRIVATE KEY[A-Z ]{0,10}-----)[\s\S]+?(?=-----END|$)/g,
   // The password in a URL.
   /(:\/\/[^\s:/@"]{0,200}:)(?!\d+\/)[^\s"]{1,500}(?=@)/g,
-  // A field of JSON.
+  // A JSON field.
   new RegExp(String.raw`(${word}"\s{0,9}:\s{0,9}")(?:[^"\\]|\\.)+`, 'gi'),
   new RegExp(String.raw`(${word}"\s{0,9}:\s{0,9})(?:\d+|${nested(5)})`, 'gi'),
-  // A field of JSON inside a string of JSON.
+  // A field in JSON that is itself embedded in a JSON string.
   new RegExp(String.raw`(${word}\\"\s{0,9}:\s{0,9}\\")(?:[^"\\]|\\[^"])+`, 'gi'),
   // A value that follows its name, as in Kubernetes environment variables.
   new RegExp(String.raw`(${word}",\s{0,40}"value"\s{0,9}:\s{0,9}")(?:[^"\\]|\\.)+`, 'gi'),
   new RegExp(String.raw`(name: ["']?[\w.-]{0,80}${word}["']?\r?\n {0,40}value: )\S.*`, 'gi'),
-  // A section or a list of YAML.
+  // A nested YAML mapping or list.
   new RegExp(
     String.raw`^(( {0,40})[\w.-]{0,80}${word}:(?: {1,40}#.*)?)(?:(?:\r?\n){1,9}(?:\2[ -]| {0,40}#).*)+`,
     'gim',
   ),
-  // A block or a line of YAML, a line of .env, or a part of a connection string.
+  // A YAML block scalar, a YAML or .env line, or part of a connection string.
   new RegExp(
     String.raw`^(( {0,40})[\w.-]{0,80}${word}: [|>][-+]?)(?: {1,40}#.*)?(?:(?:\r?\n){1,9}\2 .*)+`,
     'gim',
@@ -48,7 +57,7 @@ const patterns = [
     'gim',
   ),
   new RegExp(String.raw`(${word}=)[^\s;&"]+`, 'gi'),
-  // A field of YAML between braces, and an element of XML.
+  // A field in a YAML flow mapping, or an XML element.
   new RegExp(String.raw`([{,] ?[\w.-]{0,80}${word}: )(?:${string}|'[^']*'|[^,}\n]+)`, 'gi'),
   new RegExp(String.raw`(<[\w.-]{0,80}${word}>)[^<]+(?=</)`, 'gi'),
   // Tokens with a recognizable prefix.
@@ -62,7 +71,7 @@ export function isSecretName(key: string): boolean {
 
 export interface Masked {
   readonly text: string;
-  /** What the dots stand for. */
+  /** The original text of each masked secret. */
   readonly secrets: readonly string[];
 }
 

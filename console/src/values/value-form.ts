@@ -43,6 +43,7 @@ export function show(bytes: ByteString, form: ValueForm): FormatResult {
 }
 
 /**
+ * Parses the user's input in the selected format.
  * @param model the original value. The result keeps its line breaks, and single-line JSON stays on
  * one line.
  */

@@ -19,14 +19,17 @@ import {
 
 const retryMs = 1_000;
 const pollMs = 2_000;
-/** Beyond this number, the folders of earlier pages are forgotten. */
+/** The cache is cleared once it holds more folders than this. */
 const foldersMax = 500;
 
-/** The types that documents give to values. It follows the shapes of the folders that the page has asked about. */
+/**
+ * Looks up the type that each value has in its document. Watches the type metadata (`Shape`) of
+ * every folder that has been looked up.
+ */
 export class ValueTypes {
   readonly #client: Client;
   readonly #changed: () => void;
-  /** The folders whose shapes the next reading includes. */
+  /** The folders whose type metadata the next watch will cover. */
   readonly #wanted = new Set<string>();
   #reading: AbortController | undefined;
   /** Has each folder that was read; undefined if it has no shape that the user may read. */
@@ -85,7 +88,7 @@ export class ValueTypes {
     this.#reading?.abort();
     const reading = new AbortController();
     this.#reading = reading;
-    // A single read serves all rows that are rendered together.
+    // Defer the read, so that a single one covers all rows in this render.
     queueMicrotask(() => {
       if (!reading.signal.aborted) this.#follow(reading.signal).catch(() => {});
     });

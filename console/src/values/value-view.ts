@@ -9,7 +9,7 @@ import { changedLines, type Line } from './difference.ts';
 import { maskedValue } from './secrets.ts';
 import { formLabels, show, type ValueForm } from './value-form.ts';
 
-/** Longer text would make the page slow. */
+/** Displayed values are truncated to this length, to keep the page fast. */
 const shownCharactersMax = 200_000;
 const coloredCharactersMax = 20_000;
 
@@ -50,7 +50,10 @@ export function isAmbiguousString({ wireValue }: KeyValue, type: string | undefi
   return type === 'text' && typeof wireValue === 'string' && typeOf(valueIn(wireValue)) !== 'text';
 }
 
-/** The string "false" gets no toggle, because a program would treat it as truthy. */
+/**
+ * Returns whether to show a value as a toggle. The string "false" gets none, because a program
+ * would treat it as truthy.
+ */
 export function hasSwitch(kv: KeyValue, type: string | undefined): boolean {
   return flagOf(kv) !== undefined && !isAmbiguousString(kv, type);
 }
@@ -78,12 +81,12 @@ export function flagSwitch(
 }
 
 export interface DifferenceOptions {
-  /** The key of the values, if its secrets are to be hidden. */
+  /** To mask secrets, the key that the values belong to. Undefined shows them unmasked. */
   readonly hiddenKey: ByteString | undefined;
   readonly linesMax?: number;
 }
 
-/** Shows the lines in which two values differ. A missing value is undefined. */
+/** Renders a line diff of two values. `before` or `after` is undefined if the key doesn't exist. */
 export function differenceBox(
   before: ByteString | undefined,
   after: ByteString | undefined,
@@ -107,7 +110,7 @@ function linesBox(
   if (lines.length === 0) {
     return html`<p class="quiet">${before === after ? 'The value is unchanged.' : 'Only formatting or line endings differ.'}</p>`;
   }
-  // A long block of removed lines must not hide the added ones.
+  // If removed lines alone would fill the box, split the space between removed and added lines.
   const [removed, added] = ['removed', 'added'].map((kind) =>
     lines.filter((line) => line.kind === kind),
   );

@@ -56,7 +56,7 @@ export class AppHost implements Host {
     const { agentCheck, app } = this.#options;
     agentCheck.setDrained(true);
     const end = performance.now() + drainMsMax;
-    // The second poll happens after the proxy has read the response.
+    // Require two idle polls in a row, so that the proxy has had time to read the agent's response.
     for (let idlePolls = 0; idlePolls < 2; await sleep(healthEveryMs / 2)) {
       if (signal.aborted || performance.now() > end)
         return { isDone: false, why: 'the proxy is still sending requests' };

@@ -20,7 +20,7 @@ import { Store } from './store.ts';
 export interface DemoOptions {
   readonly directory: string;
   readonly pace: Pace;
-  /** False: all hosts of a group may go down at the same time. */
+  /** Whether the limits apply. If false, all hosts of a group may go down at the same time. */
   readonly limited: boolean;
   readonly signal: AbortSignal;
 }
@@ -45,7 +45,10 @@ export class Demo {
   readonly #client: Client;
   readonly #operator: Operator;
   readonly #loads: Load[] = [];
-  /** The version that breaks the app, and the number of the boot into this version at which that happens. */
+  /**
+   * The version that breaks the app, and which boot into it, counted across the fleet, is the
+   * broken one.
+   */
   #bad: { readonly version: string; readonly at: number } | undefined;
   #badBoots = 0;
 
@@ -192,7 +195,10 @@ export class Demo {
   }
 }
 
-/** The proxy counts a request as failed when the client disconnects. */
+/**
+ * The load generator's request timeout. The proxy counts a request as failed when the client
+ * disconnects.
+ */
 const timeoutMs = 10_000;
 
 /** Sends requests at a constant rate, without waiting for responses. */

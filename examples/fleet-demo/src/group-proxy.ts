@@ -8,9 +8,9 @@ import { Outages } from './outages.ts';
 import { healthEveryMs, healthMsMax, passedChecksMin } from './plan.ts';
 
 interface Backend {
-  /** Undefined before the first start of the host. */
+  /** The host's ports; undefined until it first starts. */
   ports: Ports | undefined;
-  /** The last answer of the host's agent. */
+  /** Whether the host's agent last reported it as drained. */
   isDrained: boolean;
   goodAnswers: number;
   isInRotation: boolean;
@@ -142,7 +142,7 @@ export class GroupProxy {
   }
 }
 
-/** Returns undefined if the agent does not answer. */
+/** Asks the agent whether its host is drained. Returns undefined if it does not answer. */
 async function isDrained(port: number, signal: AbortSignal): Promise<boolean | undefined> {
   const socket = connect({ host: '127.0.0.1', port, timeout: healthMsMax });
   socket.once('timeout', () => socket.destroy());

@@ -20,7 +20,9 @@ export interface DemoGroup {
   readonly limit: number;
 }
 
-/** The demo configures these limits and verifies them at the end. */
+/**
+ * The demo's groups. It configures their limits, and verifies at the end that they were respected.
+ */
 export const groups: readonly DemoGroup[] = [
   { name: 'web', hosts: ['web-1', 'web-2', 'web-3'], limit: 1 },
   { name: 'api', hosts: ['api-1', 'api-2', 'api-3'], limit: 1 },
@@ -30,8 +32,8 @@ export const groups: readonly DemoGroup[] = [
 export const fleetLimit = 2;
 
 /**
- * The first failure halts the group's rollout. With {@link fleetPolicy}, it also blocks the version
- * in all groups.
+ * Returns a policy in which the first failure halts the group's rollout. With {@link fleetPolicy},
+ * it also blocks the version in all groups.
  */
 export function groupPolicy(
   { limit, hosts }: DemoGroup,

@@ -7,7 +7,10 @@ import { type Output, svgOf } from './recording.ts';
 
 const demo = fileURLToPath(new URL('main.js', import.meta.url));
 const picture = new URL('../../../docs/pictures/fleet-demo.svg', import.meta.url);
-/** The demo draws its live view only on a terminal. */
+/**
+ * A preload script that makes stdout look like a terminal, because the demo draws its live view
+ * only there.
+ */
 const asTerminal = 'data:text/javascript,Object.assign(process.stdout,{isTTY:true,columns:100})';
 
 const child = spawn(process.execPath, ['--import', asTerminal, demo, '--quick'], {

@@ -18,7 +18,7 @@ const frameMs = 500;
 /** How long the last screen stays before the recording starts again. */
 const endMs = 8_000;
 const control = '\u001b\\[';
-/** The two sequences that `Terminal` writes. */
+/** Patterns for the two ANSI sequences that `Terminal` writes: erasing lines, and coloring text. */
 const erase = new RegExp(`${control}(\\d+)A${control}J`);
 const painted = new RegExp(`${control}(\\d+)m(.*?)${control}0m`, 'g');
 const style = `text { font: 14px ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', monospace; white-space: pre; fill: #e6edf3 }
@@ -35,7 +35,10 @@ function screenAfter(text: string): string[] {
   return lines.flatMap(wrapLine).slice(-rows);
 }
 
-/** Lines with colors belong to the live view, which is narrower than the screen. */
+/**
+ * Wraps a long line at a space. Colored lines are left alone, because they belong to the live view,
+ * which fits the screen.
+ */
 function wrapLine(line: string): string[] {
   if (line.length <= columns || line.includes('\u001b')) return [line];
   const end = line.lastIndexOf(' ', columns) + 1 || columns;

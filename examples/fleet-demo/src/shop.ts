@@ -7,10 +7,13 @@ const replicas = ['shop-1', 'shop-2', 'shop-3'];
 const folder = 'shop/';
 const reportEveryMs = 5_000;
 const reportMs = 1_500;
-/** Long enough for a visitor to take the lock from its holder in the console. */
+/** How long a replica holds the lock: long enough for someone to take it away in the console. */
 const invoiceMs = 60_000;
 
-/** The earlier values give the console a history to show, and to undo. */
+/**
+ * The settings to write at startup. Some are overwritten, so that the console has a history to show
+ * and undo.
+ */
 const changes = [
   ['banner', 'Welcome'],
   ['checkout/enabled', 'true'],
@@ -47,7 +50,7 @@ export class Shop {
       const identity = replicas[at];
       const task = ({ signal }: { readonly signal: AbortSignal }): Promise<void> =>
         sleep(reportMs, undefined, { signal });
-      // The console shows a failed run.
+      // Ignore errors, because the console shows failed runs.
       void new PeriodicJob(client, 'sales-report', { everyMs: reportEveryMs, identity, task }).run({
         onError: () => {},
       });
@@ -63,7 +66,7 @@ export class Shop {
 async function writeInvoices(client: Client, identity: string | undefined): Promise<void> {
   const mutex = new Mutex(client, 'invoices', { identity });
   while (!client.closing.aborted) {
-    // A visitor may take the lock from its holder, which then waits for its next turn.
+    // Queue again after an error, because someone may have taken the lock away in the console.
     await mutex
       .run(({ signal }) => sleep(invoiceMs, undefined, { signal }))
       .catch(() => sleep(100));

@@ -8,7 +8,10 @@ const command = fileURLToPath(import.meta.resolve('@lockstep/cli/bin/lockstep.js
 const names = ['a', 'b', 'c'];
 const stopMsMax = 10_000;
 const restartMs = 2_000;
-/** Below the ephemeral port range, so that an outgoing connection cannot take the port of a stopped member. */
+/**
+ * The range for the members' ports. It is below the ephemeral range, so that an outgoing connection
+ * cannot take a stopped member's port.
+ */
 const ports = { from: 20_000, to: 30_000 };
 
 interface Member {

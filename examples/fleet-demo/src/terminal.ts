@@ -1,11 +1,14 @@
 const codes = { red: 31, green: 32, yellow: 33, blue: 34, dim: 2, bold: 1 } as const;
-/** In a narrower terminal, lines would wrap and could not be erased completely. */
+/**
+ * The minimum width for the live view. In a narrower terminal, lines would wrap and could not be
+ * erased completely.
+ */
 const columnsMin = 64;
 export type Paint = keyof typeof codes;
 
 /** Writes lines to the output. On a terminal, also redraws a live view below them. */
 export class Terminal {
-  /** False if the output is not a terminal or is too narrow. Then only lines are written. */
+  /** Whether the live view is drawn, which requires a terminal that is wide enough. */
   readonly isLive: boolean;
   readonly #out: NodeJS.WriteStream;
   #view: readonly string[] = [];

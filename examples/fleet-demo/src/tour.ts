@@ -25,7 +25,9 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** Stops all processes and removes all files, even after an error. */
+/**
+ * Runs the demo until Ctrl-C, then stops all processes and removes all files, even after an error.
+ */
 async function main(signal: AbortSignal): Promise<number> {
   const directory = await mkdtemp(join(tmpdir(), 'lockstep-demo-'));
   const demo = await Demo.plan({ directory, pace: usualPace, limited: true, signal });
@@ -97,7 +99,10 @@ function killLeader({ store }: Demo): void {
   );
 }
 
-/** Has no deadline, because the visitor may pause the rollout. */
+/**
+ * Publishes an update and waits for its rollout to end. There is no deadline, because the user may
+ * pause it.
+ */
 async function rollOut(update: Update, demo: Demo, signal: AbortSignal): Promise<void> {
   const { version, isBad } = update;
   await sleep(breakMs, undefined, { signal });

@@ -27,7 +27,10 @@ export interface Proposal
 }
 
 interface Waiting extends TurnOptions {
-  /** Called with each entry of the candidate. After an error, the caller deletes the last one. */
+  /**
+   * Called with each queue entry created for this candidate. After an error, the caller deletes the
+   * last one.
+   */
   entered(entry: QueueEntry): void;
 }
 

@@ -16,7 +16,10 @@ export interface CandidateQueue {
   readonly successor: string | undefined;
 }
 
-/** @param also other keys to read at the same revision. */
+/**
+ * Reads an election's candidates and chosen successor. @param also other keys to read at the same
+ * revision.
+ */
 export async function readCandidates(
   client: Client,
   keys: ElectionKeys,

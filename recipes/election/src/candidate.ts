@@ -1,7 +1,7 @@
 import type { KeyValue } from '@lockstep/client';
 import { holderOf, objectIn } from '@lockstep/locks/internal';
 
-/** The record of a candidate, in a separate key. */
+/** A candidate's details, stored in a separate key from its queue entry. */
 export interface CandidateRecord {
   readonly identity: string;
   readonly metadata: Readonly<Record<string, string>>;
@@ -50,12 +50,12 @@ export interface ElectionCandidate {
   readonly since: Date | undefined;
 }
 
-/** The stored name of `firstToken` is `came`. */
+/** Serializes a record as JSON. `firstToken` is stored under the name `came`. */
 export function encodeRecord({ firstToken, ...record }: CandidateRecord): string {
   return JSON.stringify({ ...record, came: firstToken });
 }
 
-/** Other versions may have written records with more or fewer fields. */
+/** Parses a record leniently, because other versions may write more or fewer fields. */
 export function recordIn(kv: KeyValue): CandidateRecord {
   const { identity, metadata, process } = holderOf(kv);
   const { priority, inOffice, since, came } = objectIn(kv);

@@ -176,7 +176,7 @@ export class Election<Value = string> {
     if (given.replaceOwn === true && !given.identity)
       throw invalid('replaceOwn requires an identity');
     this.#options = given;
-    // The type CodecOption requires a codec for values that are not text.
+    // The cast is safe, because CodecOption requires a codec for values that are not strings.
     this.#codec = given.codec ?? (codecs.text as unknown as Codec<Value>);
     this.#space = new Space(client, this.#keys.candidates, this.#codec);
   }
@@ -293,7 +293,7 @@ export class Election<Value = string> {
     try {
       const work = typeof task === 'function' ? task : taskOf(task);
       const campaign = (call: CampaignOptions): Promise<Term<Value>> => this.#campaign(call, {});
-      // A job names and traces its runs instead of its terms.
+      // Label and trace the term only for plain elections. A job does that for each run instead.
       const isJob = this.#keys.kind === 'job';
       const workName = isJob ? undefined : workUnder([this.name]);
       const lead = isJob ? work : tracedWork(this.name, work);
@@ -330,7 +330,7 @@ export class Election<Value = string> {
       more,
     } = await this.#client.range({ prefix: this.#keys.candidates }, { ...byAge, limit: 1 });
     const first = oldest && candidateIn(this.#keys, oldest, () => undefined);
-    // Usually the oldest key is a candidate.
+    // The oldest key is usually a candidate. If it isn't, fall back to reading the whole queue.
     if (first !== undefined || !more) return first;
     return (await readCandidates(this.#client, this.#keys, call)).candidates[0];
   }
@@ -392,7 +392,7 @@ export class Election<Value = string> {
       const what = `cannot encode the value for the election ${JSON.stringify(this.name)}`;
       return new DecodeError(`${what}: ${why}`, { key, cause });
     };
-    // Callers without type checks can pass any value or codec.
+    // Validate the result, because JavaScript callers can pass any value or codec.
     let encoded: unknown;
     try {
       encoded = this.#codec.encode(value);

@@ -87,14 +87,20 @@ const backoffMsBase = 200;
 const backoffMsMax = 10_000;
 /** Maximum random delay after a loss, so that not all clients campaign at the same time after an outage. */
 const jitterMs = 500;
-/** A task that ends sooner has probably started something and returned. */
+/**
+ * Terms shorter than this are suspicious: the task has probably started background work and
+ * returned.
+ */
 const shortTermMs = 1_000;
 /** Losing this many short terms in a row indicates that something is wrong. */
 const shortLossesMax = 10;
 
 interface Candidacy<Value> {
   campaign(call: { readonly signal: AbortSignal; onQueued(): void }): Promise<Term<Value>>;
-  /** Names the task if it is cut off. A job names its runs instead. */
+  /**
+   * The task's label in the warning if a shutdown interrupts it. Undefined for jobs, which label
+   * each run instead.
+   */
   readonly workName: string | undefined;
 }
 
@@ -117,8 +123,8 @@ export async function runTerms<Value>(
   let shortLosses = 0;
   const permissions = new RightsGap(clock);
   while (!isStopped()) {
-    // Don't return yet: the code after `run` may close resources that the shutdown's first step
-    // still needs.
+    // During a graceful shutdown, stop campaigning but don't return until the client closes. The
+    // code after `run` may close resources that the `before` hook still needs.
     if (stopping.aborted) return untilAborted(new LinkedController(signal, closing).signal);
     let term: Term<Value>;
     try {
@@ -173,7 +179,7 @@ function untilAborted(signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Returns a task that lasts until the leader must stop. */
+/** Adapts `{ onElected, onEnded }` to a task that lasts until the leader must stop. */
 export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Value> {
   return async (term, stop) => {
     let isStarting = true;
@@ -188,8 +194,8 @@ export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Val
     try {
       await Promise.race([starting, stopped]);
       await stopped;
-      // The `onElected` promise may stay pending until `onEnded` is called, or may start its work
-      // only afterward.
+      // If `onElected` is still pending, call `onEnded` now and again once it settles. It may be
+      // waiting for `onEnded`, or may start its work only afterward.
       if (isStarting) await callbacks.onEnded(stop.reason);
       await starting;
     } finally {

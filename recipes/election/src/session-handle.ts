@@ -21,7 +21,10 @@ export const ownSession: AcquireSession = async (client, lease, call) => {
   return { session, end: () => session.close() };
 };
 
-/** A client's candidates share a session if they have the same options. The last one closes it. */
+/**
+ * Joins the session shared by a client's jobs that have the same lease options. The last one to
+ * leave closes it.
+ */
 export const sharedSession: AcquireSession = async (client, lease, { signal }) => {
   const shared = SharedSession.of(client, 'jobs', lease);
   shared.users++;

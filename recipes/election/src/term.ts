@@ -28,7 +28,8 @@ export class Term<Value = string> extends Lock {
     super({ session: sessionHandle.session, places: [entry], guards: [entry.condition] });
     this.#parts = parts;
     const isOver = (): void => {
-      // Otherwise, `resign` or `transferTo` releases the session.
+      // Release the session if the term was lost. In all other cases, `resign` or `transferTo`
+      // releases it.
       if (this.#endReason === undefined && !this.isGivenUp)
         sessionHandle.end(entry).catch(() => {});
     };
@@ -103,7 +104,8 @@ export class Term<Value = string> extends Lock {
     try {
       const { succeeded } = await this.txn()
         .if(compare.createRevision(kv.keyBytes, '=', kv.createRevision))
-        // With the lease of the successor, the key is deleted if the successor fails.
+        // Attach the successor key to the successor's lease, so that it is deleted if that
+        // candidate fails.
         .do(...entry.removal, op.put(keys.successor, id, { lease: kv.lease }))
         .commit();
       if (succeeded) return;

@@ -66,7 +66,8 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
       return lock;
     } catch (error) {
       if (error === shedError) continue;
-      // A first attempt without a time limit does not wait through an outage, because its endpoints may be wrong.
+      // Retry through an outage while time remains. A first attempt without a timeout fails
+      // instead, because the endpoints may be wrong.
       const hasTime = timeoutMs === undefined ? !isFirst : client.clock.now() - beganAt < timeoutMs;
       const outlastsOutage = hasTime && signal?.aborted !== true;
       if (!shouldRetry(error, source, outlastsOutage))
@@ -79,7 +80,10 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
   }
 }
 
-/** A waiter that was shed still fails only when its time is up or its signal aborts. */
+/**
+ * Parks a waiter that left the queue because of load shedding until `rejoinAt`. It still fails only
+ * when it times out or its signal aborts.
+ */
 async function waitOutsideQueue(client: Client, ends: WaitEnds, rejoinAt: number): Promise<void> {
   const deadline = new WaitDeadline({ client }, ends);
   deadline.queued();
@@ -94,7 +98,10 @@ async function waitOutsideQueue(client: Client, ends: WaitEnds, rejoinAt: number
   }
 }
 
-/** A timeout is created in a timer, so its own stack doesn't show who was waiting. */
+/**
+ * Gives a timeout error the caller's stack. It was created in a timer, so its own stack doesn't
+ * show who was waiting.
+ */
 function withCallerStack(error: unknown, signal: AbortSignal | undefined): unknown {
   if (error instanceof DeadlineError && error !== signal?.reason)
     Error.captureStackTrace?.(error, withCallerStack);
@@ -130,12 +137,12 @@ export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | 
  */
 function shouldRetry(error: unknown, source: SessionSource, outlastsOutage: boolean): boolean {
   if (source.outlastsLoss !== true) return false;
-  // An AmbiguousError comes from a lease grant, and any such lease just expires. An early
-  // DeadlineError comes from a single call.
+  // Outage errors are safe to retry. An AmbiguousError comes from a lease grant, and any such lease
+  // just expires. An early DeadlineError comes from a single call.
   return error instanceof LeaseLostError || (outlastsOutage && isOutage(error));
 }
 
-/** Enters the queues, and resolves when all entries have their turn. */
+/** Joins the queues, and resolves when none of the entries is blocked. */
 async function enqueueAndWait(
   { client, specs, onQueued }: LockRequest<unknown>,
   session: Session,
@@ -185,7 +192,8 @@ async function takeIfFree(
 ): Promise<readonly QueueEntry[] | undefined> {
   const conditions = await conditionsOf(specs, { signal }, false);
   if (conditions === undefined) return undefined;
-  // Any new key below the name fails the conditions, so a retry might never succeed. The queue decides instead.
+  // If the conditions fail, join the queue and check the position instead of retrying. Any new key
+  // below the name fails them, so a retry might never succeed.
   const entries = await QueueEntry.takeOrQueue(session, specs, conditions, { signal });
   if (entries.every(({ hasTurn }) => hasTurn)) return entries;
   try {
@@ -219,7 +227,8 @@ function ownershipOf(
   try {
     session.assertValid();
   } catch (error) {
-    // No retries: the keys are deleted with the lease anyway. This only avoids a hand-over delay.
+    // Try once to delete the entries, which only saves the handover delay. They expire with the
+    // lease anyway.
     leave(entries).catch(() => {});
     throw error;
   }

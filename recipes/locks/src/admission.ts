@@ -10,7 +10,10 @@ import { runsOf } from './reentry.ts';
  */
 export const queuedWaitsMax = 100;
 
-/** With this increase, about one queued wait in five gives up while a client is shedding load. */
+/**
+ * How much each granted lock raises the limit while shedding load. Each failed wait lowers it by 1,
+ * so about one queued wait in five gives up.
+ */
 const limitIncrease = 0.25;
 
 interface LocalQueue {
@@ -23,7 +26,10 @@ interface LocalQueue {
 
 const byClient = new WeakMap<Client, TransientMap<string, LocalQueue>>();
 
-/** A waiter's place among its client's waiters for the same lock. */
+/**
+ * A waiter's ticket in its client's local queue, which limits how many waiters join the lock's
+ * queue in the store.
+ */
 export interface Admission {
   /** Resolves when the wait may enter the queue. Undefined if it may now. */
   readonly turn: Promise<void> | undefined;
@@ -33,8 +39,8 @@ export interface Admission {
 
 export function admit(client: Client, name: string, specs: readonly LockSpec[]): Admission {
   const runs = runsOf(client);
-  // Deadlock detection only sees queued waiters, so those that already hold a lock must not be held
-  // back behind the rest.
+  // Use separate local queues for callers that already hold a lock. Deadlock detection sees only
+  // waiters in the store, so these must not be held back behind the rest.
   const isOwn = runs.some((run) => specs.some((spec) => run.isUnder(spec)));
   const id = `${isOwn ? 'own' : runs.length > 0 ? 'nested' : 'plain'} ${name}`;
   const queues = queuesOf(client);
@@ -52,7 +58,8 @@ export function admit(client: Client, name: string, specs: readonly LockSpec[]):
   const leave = (wasGranted: boolean): void => {
     const wasQueued = queue.held?.delete(enter) !== true;
     if (wasQueued) queue.queued--;
-    // Waits that are held back can be overtaken, so hold none back if they all fit.
+    // Throttle only while shedding load with more than `queuedWaitsMax` waiters, because other
+    // processes can overtake held-back waiters.
     const isOverflowing = queue.queued + (queue.held?.size ?? 0) > queuedWaitsMax;
     if (!isOverflowing || !Contention.of(client).activeShedding(specs))
       queue.limit = queuedWaitsMax;

@@ -3,7 +3,10 @@ import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { type AcquireOptions, Lockable } from './lockable.ts';
 
-/** The maximum number of ranges of a watch. One watch covers all keys. */
+/**
+ * The most locks that can be acquired together. One watch covers all their keys, and this is its
+ * limit on ranges.
+ */
 const locksMax = 64;
 
 /**

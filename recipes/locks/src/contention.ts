@@ -4,7 +4,10 @@ import type { LockSpec } from './lock-spec.ts';
 import { Shedding } from './shedding.ts';
 
 const locksMax = 1_000;
-/** Lookups and timeouts share a budget of ten per second, so there are no lookups under overload. */
+/**
+ * Holder lookups and timeouts share a rate limit of ten per second, so there are no lookups under
+ * overload.
+ */
 const lookupCostMs = 100;
 const lookupBudgetMs = 1_000;
 
@@ -19,7 +22,7 @@ export interface LockContention {
 export class Contention {
   static readonly #byClient = new WeakMap<Client, Contention>();
   readonly #clock: Clock;
-  /** Least recently used first. */
+  /** Contention state by `LockSpec.lock`, least recently used first. */
   readonly #locks = new Map<string, LockContention>();
   #spentUntil = -Infinity;
 

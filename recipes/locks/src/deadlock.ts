@@ -10,7 +10,8 @@ import { awaitingRuns, keysOf, type Run, runsOfCaller } from './reentry.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
 
 /**
- * Shorter waits trigger no requests. This also gives a task a few seconds to time out on its own.
+ * How long a wait lasts before the deadlock search begins. Shorter waits cost no requests, and a
+ * task has a few seconds to time out on its own.
  */
 const searchAfterMs = 8_000;
 /**
@@ -78,7 +79,7 @@ export async function untilTurnOrDeadlock(turns: Promise<unknown>, wait: Wait): 
 interface ClientChecks {
   /** Resolves when all checks started so far have finished. They run one at a time. */
   last: Promise<void>;
-  /** The number of long waits per lock that the client has warned about. */
+  /** Maps a lock's name to the number of ongoing long waits that share its warning. */
   readonly warned: Map<string, number>;
 }
 
@@ -89,7 +90,10 @@ class DeadlockDetector {
   readonly #clientChecks: ClientChecks;
   readonly #over = new AbortController();
   #callsLeft = callsMax;
-  /** The keys that each store-querying check last ran with. */
+  /**
+   * The held keys that the cycle and reentry checks last ran with, so that neither is repeated for
+   * the same keys.
+   */
   readonly #checkedKeys = { circle: '', reentry: '' };
   #warnedOf: string | undefined;
 
@@ -203,7 +207,8 @@ class DeadlockDetector {
     const revision = await this.#publish(entries, held);
     const wanted = new Set(entries.map(({ rules }) => rules.prefix));
     const seen = new Set(held);
-    // A task that waits for its own lock gets a ReentryError.
+    // Start from the held mutexes, except any that the task is also waiting for. That case gets a
+    // ReentryError instead.
     let steps = held.filter((key) => !wanted.has(prefixOf(key))).map((key) => ({ key, from: key }));
     while (steps.length > 0) {
       const closing = steps.filter(({ key }) => wanted.has(prefixOf(key)));
@@ -268,7 +273,10 @@ function awaitedIn(kv: KeyValue): readonly string[] {
     : [];
 }
 
-/** The holder of another kind of lock does not block all entries behind it. */
+/**
+ * Only mutexes take part in the search, because other kinds of holder don't block every entry
+ * behind them.
+ */
 function isMutexKey(key: string): boolean {
   return kindInQueueKey(key.slice(prefixOf(key).length)) === 'mutex';
 }

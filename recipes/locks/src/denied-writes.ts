@@ -16,8 +16,8 @@ export class Refusals {
   }
 
   /**
-   * When etcd is out of space, even deletes through a gateway fail, because the gateway writes a
-   * receipt.
+   * Warns once that a lock can't be released. When etcd is out of space, even deletes through a
+   * gateway fail, because the gateway writes a receipt.
    */
   reportNoSpace({ message }: Error): void {
     if (!this.#hasReported)

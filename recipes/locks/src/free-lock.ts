@@ -77,7 +77,8 @@ export async function freeLock(
     const waitMs = grantedTtl * 1_000;
     onTold?.(waitMs);
     await untilDeleted(client, { key, revision, waitMs, signal });
-    // The key of a frozen holder is deleted too, when its lease expires.
+    // The key's deletion doesn't prove that the holder stopped: it may be frozen, and its lease may
+    // have expired.
     const mayHaveExpired =
       grantedTtl > 0 &&
       client.clock.now() - toldAtMs >= ttl * 1_000 &&

@@ -21,25 +21,34 @@ export interface HeldLock {
   readonly keys: readonly string[];
   readonly token: number;
   readonly entries: readonly QueueEntry[];
-  /** Returns false for a lock from `acquire`, `tryAcquire` or `campaign`. */
+  /**
+   * Returns whether a task runs under the lock. False for a lock from `acquire`, `tryAcquire` or
+   * `campaign`.
+   */
   hasTask(): boolean;
   /** Called when the lock is lost. */
   lost(reason: LockLostError): void;
 }
 
 interface HoldState {
-  /** By the monotonic clock. */
+  /** When the lock was acquired, on the monotonic clock. */
   readonly since: number;
-  /** For each key, if the lease renewer of the session follows it. */
+  /**
+   * For each key, a function that unsubscribes from the lease renewer's reads, or undefined if the
+   * renewer doesn't track it.
+   */
   readonly unfollow: readonly ((() => void) | undefined)[];
-  /** Called at the end: leaves the watch, and lets a closing client continue. */
+  /**
+   * Cleanup for when the lock ends: `leave` removes it from its watch, and `finish` lets a closing
+   * client continue.
+   */
   leave?: () => void;
   finish?: () => void;
 }
 
 /**
- * Most locks are released sooner and never need a watch. The watch starts at the lock's token, so
- * it misses no events.
+ * How long to wait before watching a held lock's key. Most locks are released sooner, and the watch
+ * starts at the lock's token, so it misses no events.
  */
 const watchAfterMs = 100;
 const keysPerWatch = 64;
@@ -185,7 +194,8 @@ export class HeldLocks {
       if (known === undefined) continue;
       known.leave = () => {
         left.delete(lock);
-        // Deferred, so that it doesn't delay the release that the next holder is waiting for.
+        // Close the watch after its last lock, but in a timer, so as not to delay the release that
+        // the next holder is waiting for.
         if (left.size === 0)
           inBackground(() => this.#session.client.clock.after(0, () => stop.abort()));
       };
@@ -209,14 +219,15 @@ export class HeldLocks {
       known = undefined;
       return { ranges: keys, revision };
     };
-    // For example, a revoked permission may be granted again. The locks are still held.
+    // Retry after any error, because the locks are still held. A revoked permission, for example,
+    // may be granted again.
     for await (const { events } of follow(client, source, { signal, retryAfter: () => retryMs }))
       for (const { type, key, kv } of events)
         check(byKey.get(key), key, type === 'put' ? kv : undefined);
   }
 }
 
-/** Returns undefined for an election's entry, which has no lock spec. */
+/** Returns the lock's name, or undefined for an election's entry, which has no lock spec. */
 function nameOf({ rules }: QueueEntry): string | undefined {
   return (rules as Partial<LockSpec>).name;
 }

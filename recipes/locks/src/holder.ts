@@ -93,7 +93,10 @@ export function holderOf(kv: KeyValue): LockHolder {
   };
 }
 
-/** The value may be from another program. Missing and invalid fields are returned empty. */
+/**
+ * Reads an entry's identity and metadata. Another program may have written it, so missing or
+ * invalid fields are returned empty.
+ */
 function descriptionIn(kv: KeyValue): Description {
   const { identity, metadata } = objectIn(kv);
   const isPlain = typeof metadata === 'object' && metadata !== null && !Array.isArray(metadata);

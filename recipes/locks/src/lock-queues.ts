@@ -12,7 +12,7 @@ type Named = readonly [name: string, entries: ReadonlyMap<WireBytes, string | un
  */
 export class LockQueues {
   readonly #names = new Map<WireBytes, string>();
-  /** By name: the keys of the entries, with the kind of each. */
+  /** Maps each lock, election or job name to its entries' keys, and each key to its kind. */
   readonly #entries = new Map<string, Map<WireBytes, string | undefined>>();
 
   add(kv: KeyValue): string | undefined {
@@ -42,7 +42,7 @@ export class LockQueues {
     return this.#entries.has(name) ? name : undefined;
   }
 
-  /** The number of names, without the jobs. */
+  /** The number of locks and elections, excluding jobs. */
   get count(): number {
     return this.#entries.size - this.jobCount;
   }
@@ -62,7 +62,8 @@ export class LockQueues {
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .flatMap(([name, entries]) => {
         const kinds = new Set(entries.values());
-        // Candidates from early 0.1 (f5000ef) have no kind, but their records do.
+        // Avoid listing an election twice. Candidates from early 0.1 (f5000ef) have no kind, but
+        // their records do.
         if (kinds.has('election') || kinds.has('job')) kinds.delete(undefined);
         if (kinds.has('job')) kinds.delete('election');
         return [...kinds].map((kind) => ({ name, kind }));
@@ -70,7 +71,10 @@ export class LockQueues {
   }
 }
 
-/** A claim is the key of a former leader whose task still blocks the job. */
+/**
+ * Returns the job's name if the key is a claim, which marks a former leader's task as still
+ * running.
+ */
 function jobOfClaim({ wireKey }: KeyValue): string | undefined {
   return typeof wireKey === 'string'
     ? /^(.+)\.candidates\/claims\/\d+$/s.exec(wireKey)?.[1]

@@ -6,7 +6,10 @@ import type { StaleEntries } from './stale-entry.ts';
 /** The rules for acquiring one lock: its queue, and conditions besides the position in the queue. */
 export interface LockSpec extends QueueRules {
   readonly name: string;
-  /** Unique across all kinds of locks, but shared by an `RwLock`'s read and write locks. */
+  /**
+   * The lock's ID. Unique across all kinds of locks, but shared by an `RwLock`'s read and write
+   * locks.
+   */
   readonly lock: string;
   /** Entries to remove before entering the queue. */
   readonly stale?: StaleEntries | undefined;

@@ -47,7 +47,10 @@ export class Lock implements AsyncDisposable {
   readonly token: number;
   readonly #ownership: Ownership;
   readonly #held: HeldLock;
-  /** Created at the first access, because most callers do not use the signal. */
+  /**
+   * The controller behind `lost`. Created on first access, because most callers don't use the
+   * signal.
+   */
   #lost: AbortController | undefined;
   #lostReason: LockLostError | string | undefined;
   #endedBy: LockEnd | undefined;
@@ -145,7 +148,7 @@ export class Lock implements AsyncDisposable {
 
   /** Returns how many milliseconds the lock remains valid without a renewal, or 0 if it is lost. */
   remainingMs(): number {
-    // The session may report a loss first.
+    // Ask the session first, because doing so may detect that the lock is lost.
     const ms = this.#ownership.session.remainingMs();
     return this.#isLost ? 0 : ms;
   }
@@ -262,7 +265,10 @@ export class Lock implements AsyncDisposable {
     return this.#lostReason !== undefined;
   }
 
-  /** Created at the first access, because stack traces are expensive. */
+  /**
+   * The error that says why the lock ended. Created on first access, because stack traces are
+   * expensive.
+   */
   get #reason(): LockLostError {
     const reason = this.#lostReason ?? '';
     if (typeof reason !== 'string') return reason;

@@ -158,8 +158,8 @@ export abstract class Lockable<
   }
 
   /**
-   * A task may request a lock without awaiting it, for example to send an email. A closing client
-   * lets that finish too.
+   * Makes a closing client wait for a lock request made inside a task. The task may not await it,
+   * for example when sending an email.
    */
   #keepOpen(): (() => void) | undefined {
     const { client } = this.session;

@@ -1,13 +1,13 @@
 /**
- * Also a separate entry point, so that the console can recognize queues without loading the lock
- * code.
+ * Builds and parses the keys of lock and election queue entries. This is also a separate entry
+ * point, so that the console can recognize queues without loading the lock code.
  */
 import type { KeyValue, LeaseId } from '@lockstep/client';
 import { invalid, isQueueKeyOf, kindInQueueKey, leaseInHex } from '@lockstep/client/internal';
 import { nanoid } from 'nanoid';
 
 export const noLease = '0';
-/** In UTF-16 code units; far below the limit for keys. */
+/** The maximum name length in UTF-16 code units, far below the limit for keys. */
 const nameMax = 1_024;
 
 /** @throws InvalidError if the name of a lock is invalid. */
@@ -35,8 +35,8 @@ export function checkedName(name: string): string {
 export type QueueKind = 'mutex' | 'rwlock' | 'semaphore' | 'election' | 'job';
 
 /**
- * Created lazily, because Cloudflare Workers don't allow generating random bytes during module
- * loading.
+ * The random prefix of this process's entry IDs. Created lazily, because Cloudflare Workers can't
+ * generate random bytes during module loading.
  */
 let idStart: string | undefined;
 let entries = 0;
@@ -58,7 +58,7 @@ export function newEntryId(lease: LeaseId, kind: QueueKind | undefined): string 
  */
 export function isQueueEntry(kv: KeyValue, prefix: string, kind?: QueueKind): boolean {
   const { wireKey, lease, version } = kv;
-  // A delete event has no lease.
+  // Skip the lease checks for a delete event (version 0), which carries no lease.
   const isDeleted = version === 0;
   if (typeof wireKey !== 'string' || !wireKey.startsWith(prefix)) return false;
   if (wireKey.includes('/', prefix.length) || (lease === noLease && !isDeleted)) return false;

@@ -1,6 +1,9 @@
 import type { Clock } from '@lockstep/client';
 
-/** Long enough for an operator to revoke a role and grant it again. */
+/**
+ * How long to keep retrying after a denial: long enough for an operator to revoke a role and grant
+ * it again.
+ */
 const gapMsMax = 30_000;
 
 /** Tells a waiter whether to try again after a DeniedError. */
@@ -16,7 +19,10 @@ export class RightsGap {
     this.#state = 'permitted';
   }
 
-  /** Notes a denial. Returns false for a permission that was missing from the start, or for too long. */
+  /**
+   * Records a denial and returns whether to retry: false if the permission was missing from the
+   * start, or has been for too long.
+   */
   mayReturn(): boolean {
     if (this.#state === 'never permitted') return false;
     if (this.#state === 'permitted') this.#state = { deniedSince: this.#clock.now() };

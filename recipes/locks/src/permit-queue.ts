@@ -18,7 +18,7 @@ export function permitIn(kv: KeyValue): Permit {
  */
 export class PermitQueue {
   #limit = 0;
-  // Both maps are in queue order.
+  // The entries that fit within the limit, and those that don't. Both are by key, in queue order.
   readonly #fitting = new Map<string, Permit>();
   #blocked = new Map<string, Permit>();
   #fittingWeight = 0;

@@ -27,7 +27,10 @@ export async function waitUntilFits(
   }
 }
 
-/** Holders are not counted, so the first waiter has no entry ahead of it, and has position 1. */
+/**
+ * Reports the waiter's position as it advances. Holders are not counted, so the first waiter has
+ * position 1.
+ */
 async function reportPositions(
   entry: QueueEntry,
   signal: AbortSignal,

@@ -43,7 +43,10 @@ export class PermitWatch {
   readonly #waiters = new TransientMap<string, Waiter>();
   #users = 0;
   #following: AbortController | undefined;
-  /** Entries with a larger token are not followed. */
+  /**
+   * The newest entry to track, by token: the only waiter's, Infinity for the whole queue, or 0
+   * while not watching.
+   */
   #tokenMax = 0;
   #queue = new PermitQueue();
   #limit: StoredLimit | undefined;
@@ -80,7 +83,7 @@ export class PermitWatch {
     inBackground(() => this.#client.clock.after(0, closeIfUnused));
   }
 
-  /** May be stale. */
+  /** The semaphore's limit as last seen by the watch. May be stale. */
   get limit(): StoredLimit | undefined {
     return this.#limit;
   }
@@ -124,7 +127,7 @@ export class PermitWatch {
       const read = await (only ? this.#readWhenNear(only, signal) : this.#read({ signal }));
       signal.throwIfAborted();
       this.#load(read);
-      // Only a restore can take the store back to before an existing entry.
+      // Treat entries newer than the store's revision as gone. Only a restore can cause that.
       for (const { entry, resolve } of waiters) if (entry.token > read.revision) resolve(undefined);
       return { ranges: [{ prefix: this.#prefix }, limitKey(this.#name)], revision: read.revision };
     };
@@ -153,14 +156,16 @@ export class PermitWatch {
     for (;;) {
       const read = await this.#read({ signal, maxCreateRevision: token, isEnough });
       const limit = validLimitIn(read.also[0]);
-      // The waiter can't be admitted in these cases, so a partial queue does no harm.
+      // Return early if the limit is unusable or the entry is gone. The waiter can't be admitted
+      // then, so a partial queue does no harm.
       if (limit === undefined || !allowsWeight(limit.limit, waiter.weight)) return read;
       if (!read.kvs.some((kv) => kv.wireKey === key)) return read;
       const distance = Math.min(limit.limit + nearMargin, newestMax - 1);
       const ahead = read.kvs.filter((kv) => kv.wireKey !== key).slice(-distance);
       if (ahead.length < distance || !ahead.every(isWaiting)) return read;
       waiter.onBlocked();
-      // The farthest entry gives advance notice. The nearest is a fallback if its process has died.
+      // Watch two of the waiters ahead. The farthest gives advance notice, and the nearest is a
+      // fallback in case the farthest has died.
       const watched = [...ahead.slice(0, 1), ...ahead.slice(-1)].map((kv) => kv.key);
       const ranges = [...watched, key, limitKey(this.#name)];
       const watching = { ranges, startRevision: read.revision + 1, keysOnly: true, signal };

@@ -79,7 +79,7 @@ export class QueueEntry {
     return keysOf(this.rules, this.id).map((key) => op.delete(key).map(() => []));
   }
 
-  /** True while this entry exists. */
+  /** A transaction condition that holds while this entry exists. */
   get condition(): Compare {
     return compare.createRevision(this.key, '=', this.token);
   }
@@ -180,7 +180,8 @@ export class QueueEntry {
   }
 
   /**
-   * Adds entries that have their turn if the conditions are true. Otherwise, and without conditions, they have to wait.
+   * Adds entries that hold the lock immediately if the conditions are true. If they are false or
+   * undefined, the entries join the queue as waiters.
    */
   static takeOrQueue(
     session: Session,
@@ -336,7 +337,7 @@ async function withNewIds<Result>(
 /** Throws the error for the caller. If the keys may have been written, deletes them in the background. */
 function failedToEnter(session: Session, keys: readonly string[], error: unknown): never {
   if (error instanceof LeaseNotFoundError) {
-    // The next acquisition uses a new session.
+    // Mark the session as lost, so that the next acquisition opens a new one.
     session.leaseGone();
     throw new LeaseLostError('the session was lost: its lease expired or was revoked', error);
   }
@@ -417,7 +418,7 @@ function runLater(
     });
   };
   let cancel = (): void => {};
-  // A pending timer would keep the process alive.
+  // Cancel the timer when the session ends, or it would keep the process alive.
   const forget = whenAborted(session.lost, () => cancel());
   if (ms === 0) attempt();
   else cancel = inBackground(() => session.client.clock.after(ms, attempt));

@@ -8,14 +8,18 @@ import type { QueueEntry } from './queue-entry.ts';
 
 export type KeyRead = Operation<readonly KeyValue[]>;
 
-/** Reads a few keys, because other keys may be stored below a lock's name. */
+/**
+ * Returns a read of the keys older than an entry. It fetches a few, because unrelated keys may be
+ * stored below a lock's name.
+ */
 function olderKeys(prefix: string, { token }: QueueEntry, order: RangeOptions): KeyRead {
   const older = { maxCreateRevision: token - 1, sortTarget: 'create', limit: 4 } as const;
   return op.range({ prefix }, { ...older, ...order }).map(({ kvs }) => kvs);
 }
 
 export function oldestKeys({ kind, name, scope }: LockSpec, entry: QueueEntry): KeyRead {
-  // A reader waits only for writers, but they may in turn be waiting for a reader.
+  // Search both queues of a read-write lock. A reader waits only for writers, but they may be
+  // waiting for another reader.
   return olderKeys(kind === 'rwlock' ? `${name}/` : scope, entry, { sortOrder: 'ascend' });
 }
 

@@ -19,8 +19,8 @@ export interface QueueRules {
   /** The prefixes of the queues in the scope. Without them, all keys of the scope are read. */
   readonly queues?: readonly string[] | undefined;
   /**
-   * The declarative equivalent of `judge`, which lets a member notify the entry of its turn.
-   * Without it, the client watches the queue.
+   * The declarative equivalent of `judge`, which lets a member notify the entry when it is
+   * unblocked. Without it, the client watches the queue.
    */
   readonly turn?: { readonly rule: TurnRule; readonly json: string } | undefined;
   /** Returns the value of an entry. @param hasTurn true if the entry does not have to wait any more. */

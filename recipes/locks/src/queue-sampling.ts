@@ -11,7 +11,10 @@ export interface Blocker {
   readonly entry: QueueEntry;
 }
 
-/** Every member has to sort the queue for a sample, so most removals under overload take none. */
+/**
+ * The minimum time between samples of one queue. Every member has to sort the queue for a sample,
+ * so most removals under overload skip it.
+ */
 const sampleIntervalMs = 40;
 const holderFreshMs = 1_000;
 

@@ -1,4 +1,7 @@
-/** What a queue entry knows about the entries ahead, and how it learns of its turn. */
+/**
+ * Finds the entry directly ahead of a waiter in a lock's queue, and waits until it no longer
+ * blocks.
+ */
 import {
   CompactedError,
   type KeyValue,
@@ -26,7 +29,11 @@ interface Entry {
 export interface QueueView {
   /** The key of the entry directly ahead; undefined if no entry blocks. */
   readonly ahead: string | undefined;
-  /** Resolves with true when the entry has its turn, and with false if it has to look again. @throws the signal's reason. */
+  /**
+   * Resolves with true once nothing blocks the entry, or false if its predecessor must be looked up
+   * again.
+   * @throws the signal's reason.
+   */
   untilChange(entry: Entry, signal: AbortSignal): Promise<boolean>;
 }
 
@@ -45,7 +52,7 @@ export async function lookAhead(entry: Entry, signal: AbortSignal): Promise<Queu
       return view;
     } catch (error) {
       if (signal.aborted || !(error instanceof LockstepError)) throw error;
-      // After a reconnect, the call may reach a 1.0 member.
+      // Fall back to reading the queue, because after a reconnect the call may reach a 1.0 member.
       if (error.code === 'unknown_method') break;
       if (!error.retryable && !(error instanceof CompactedError)) throw error;
       if (client.isConnected) await pause(client.clock, backoffMs(failures, 20, 1_000), signal);
@@ -54,7 +61,10 @@ export async function lookAhead(entry: Entry, signal: AbortSignal): Promise<Queu
   return readView(entry, signal);
 }
 
-/** Returns undefined unless the member has found the entry. */
+/**
+ * Builds a view from the member's response. Returns undefined if the entry is gone or the member
+ * didn't report its state.
+ */
 export function viewFromTurn(turn: Turn): QueueView | undefined {
   if (turn.state === 'now') return atTheHead;
   if (turn.state !== 'later') return undefined;
@@ -82,7 +92,10 @@ export function firstView(
   return watchedView(newest, more.length === 0, token);
 }
 
-/** The fallback for 1.0 members, which don't send turn notifications. */
+/**
+ * Finds the predecessor by reading the queue. This is the fallback for 1.0 members, which don't
+ * send `watch.turn` notifications.
+ */
 async function readView(entry: Entry, signal: AbortSignal): Promise<QueueView> {
   const { rules } = entry;
   const first = await entry.older({ signal, limit: 2 });
@@ -94,7 +107,10 @@ async function readView(entry: Entry, signal: AbortSignal): Promise<QueueView> {
   return watchedView(deciding, kvs.length === 1, revision);
 }
 
-/** @param isOnly true if `ahead` is the only older key. After its deletion nothing blocks, because new keys are never older. */
+/**
+ * Returns a view that waits by watching the predecessor's key.
+ * @param isOnly true if `ahead` is the only older key, so that nothing blocks once it is deleted.
+ */
 function watchedView(ahead: KeyValue, isOnly: boolean, revision: number): QueueView {
   const untilChange: QueueView['untilChange'] = async ({ session, rules, key: own }, signal) => {
     const watching = { ranges: [ahead.key, own], startRevision: revision + 1, signal };

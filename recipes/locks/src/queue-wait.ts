@@ -12,12 +12,13 @@ interface QueueWait extends Wait {
   readonly timed: TimedWait | undefined;
 }
 
-/** Resolves when all entries have their turn. On an error, leaves the queues. */
+/** Resolves when every entry holds its lock. On an error, leaves the queues. */
 export async function waitInQueues(wait: QueueWait): Promise<void> {
   const { specs, entries, deadline, wasFree, timed } = wait;
   timed?.queued(deadline, entries);
   try {
-    // There is probably still capacity, and counting the queue is cheaper than watching it.
+    // Try for the permit before waiting. There is probably still capacity, and counting the queue
+    // is cheaper than watching it.
     if (wasFree && (await tryAdmitSingle(specs, entries, deadline.signal))) return;
     deadline.queued();
     await untilTurnOrDeadlock(waitForTurns(wait), wait);

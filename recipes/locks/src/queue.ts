@@ -33,7 +33,9 @@ export interface Queues {
   readonly revision: number;
 }
 
-/** More keys are read with a scan. */
+/**
+ * How many of a queue's newest keys the first request reads. Longer queues are read with a scan.
+ */
 export const newestMax = 64;
 
 /** Reads queues at one revision, with a few calls, whatever else is stored below their prefixes. */
@@ -94,7 +96,7 @@ async function scanQueue(
     for await (const kv of client.scan({ prefix }, options)) if (kv.lease !== noLease) kvs.push(kv);
     return kvs;
   } catch (error) {
-    // A member of version 1.0 does not know the parameter.
+    // Retry without `queueOnly`, which 1.0 members reject.
     if (!(error instanceof InvalidError) || options.queueOnly !== true) throw error;
     return scanQueue(client, prefix, { ...options, queueOnly: false });
   }
@@ -146,7 +148,8 @@ export async function firstFound<Found>(
   const watch = client.watch(request);
   const items = watch.items();
   try {
-    // Leaving a `for await` would close the watch before the caller has its lock.
+    // Iterate manually and close the watch later. Leaving a `for await` would close it first,
+    // delaying the caller's lock.
     for (let next = await items.next(); next.done !== true; next = await items.next()) {
       const found = next.value.type === 'events' ? find(next.value.events) : undefined;
       if (found !== undefined) return found;

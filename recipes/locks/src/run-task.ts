@@ -67,7 +67,7 @@ export async function runTask<Held extends Lock, Result>(
       current: () => lock.current,
       release: (held) => {
         const released = held.release();
-        // This must happen before the client's next task can get the lock.
+        // Unregister the task now, before the client's next task can get the lock.
         finish();
         return released;
       },
@@ -90,7 +90,7 @@ function taskTimeoutError(maxMs: number): DeadlineError {
 }
 
 interface ReleaseOptions<Held> {
-  /** Returns the lock to release. A task can downgrade its lock. */
+  /** Returns the lock to release, which differs from the original if the task has downgraded it. */
   current(): Held;
   release(lock: Held): Promise<unknown>;
   /** What was going on when the lock was lost, for the message: `the task was running`. */

@@ -102,7 +102,7 @@ export class ReadLocks extends Lockable {
       stale: staleEntriesOf(options, kind, reads, writes),
       prefix: reads,
       scope: writes,
-      // A downgraded writer held the lock, so there are no older writers.
+      // A downgraded writer unblocks readers. It held the lock, so there are no older writers.
       ...waitsBehind({ queues: [writes], kind, clearedBy: downgradedMark }),
       value: () => JSON.stringify(holderRecord(options, client)),
       free: (call) => conditionsIfFree(client, [writes], blocks, call),
@@ -141,7 +141,7 @@ export class WriteLocks extends Lockable<WriteLock> {
       ...waitsBehind({ queues: [reads, writes], kind }),
       value: () => JSON.stringify(holderRecord(options, client)),
       free: (call) => conditionsIfFree(client, [reads, writes], isOfThisLock, call),
-      // `downgrade` writes the key a second time.
+      // Compare the modRevision, so that the condition fails once `downgrade` rewrites the key.
       guard: ({ key, token }) => compare.modRevision(key, '=', token),
     };
   }
@@ -176,7 +176,8 @@ export class WriteLock extends Lock {
    */
   downgrade(): Promise<Lock> {
     const downgrading = this.#downgrade();
-    // During the downgrade, no held lock would stop a closing client from revoking the lease.
+    // Make a closing client wait. Neither lock counts as held during the downgrade, so it would
+    // otherwise revoke the lease.
     this.session.waitUntil(downgrading);
     return downgrading;
   }

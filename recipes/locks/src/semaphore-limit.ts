@@ -6,7 +6,10 @@ import { objectIn } from './holder.ts';
 const earlierLimitsMax = 20;
 export const limitRules = { limit: rule.wholeFrom(0) };
 
-/** Returns false if the permit would block the queue forever. A limit of 0 is temporary. */
+/**
+ * Returns false if a permit of this weight could never fit, and would block the queue forever. A
+ * limit of 0 is only a pause, so it allows any weight.
+ */
 export function allowsWeight(limit: number, weight: number): boolean {
   return limit === 0 || weight <= limit;
 }

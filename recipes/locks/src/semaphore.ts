@@ -147,7 +147,8 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
         admit: (entry, waiting, onFit) => this.#admit(entry, weight, waiting, onFit),
         idleShare: () => PermitWatch.find(this.session.client, this.name)?.idleShare() ?? 0,
         tryAdmit: (entry, signal) => this.#tryAdmit(entry, weight, signal),
-        // Other holders may return their permits first.
+        // The entry depends on `others` only if it can't fit alongside them even after all other
+        // holders release.
         needs: async (_entry, others, call) => {
           const also = [limitKey(this.name), ...others.filter((key) => key.startsWith(permits))];
           const [kv, ...theirs] = (await readQueues(this.session.client, [], { ...call, also }))
@@ -268,7 +269,10 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
     }
   }
 
-  /** Older entries can only leave, so an entry that fits continues to until the limit changes. */
+  /**
+   * Marks the entry as holding its permit, unless it is gone or the limit has changed. Older
+   * entries can only leave, so they need no recheck.
+   */
   async #markHeld(entry: QueueEntry, stored: StoredLimit, signal: AbortSignal): Promise<boolean> {
     const { client, leaseId: lease } = entry.session;
     const { succeeded } = await client

@@ -16,7 +16,9 @@ const idleShareMax = 0.25;
 const memoryMs = 5_000;
 /** The length of the shedding window, in write latencies. */
 const windowWrites = 10;
-/** About one waiter in 20 (e^3) stays until the end of the window. */
+/**
+ * The rate at which waiters are shed across the window. About one in 20 (e^3) stays until the end.
+ */
 const decay = 3;
 const abortsCompared = 4;
 
@@ -55,7 +57,7 @@ export class Shedding {
    * same time, the next one probably will be too. Returns that time, or Infinity.
    */
   predictAbortMs(signal: AbortSignal): number {
-    // A signal that outlives a request is not its timeout.
+    // Predict nothing for a reused signal, which can't be a per-request timeout.
     if (this.#signals.has(signal)) return Infinity;
     this.#signals.add(signal);
     const waits = this.#aborts.filter(({ at }) => this.#isRecent(at)).map(({ afterMs }) => afterMs);
@@ -71,7 +73,7 @@ export class Shedding {
   /** Returns how early a queued waiter with `leftMs` to go should leave, or 0 if it should stay. */
   pickLeadMs(windowMs: number, leftMs: number): number {
     const leadMs = windowMs * (1 + Math.log(this.#clock.random()) / decay);
-    // A window truncated by a short timeout is too small for rounding.
+    // Skip the rounding below if a short timeout has truncated the window.
     if (windowMs < this.windowMs) return Math.max(0, leadMs);
     // Leaving on common ticks of the wall clock lets members batch the removals of all clients.
     const tickMs = 2 ** Math.floor(Math.log2(Math.max(1, windowMs / 2)));

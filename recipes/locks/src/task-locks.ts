@@ -9,7 +9,7 @@ import { holderOfCaller } from './reentry.ts';
 import type { SessionSource } from './session-source.ts';
 
 interface JobTask {
-  /** The job's session, which the job already holds. */
+  /** The job's own session, whose lease the thread is already renewing. */
   readonly session: Session;
   /** How long the thread renews the task's locks. May be infinite, and is 0 for a job without the thread. */
   readonly maxMs: number;
@@ -21,7 +21,10 @@ interface JobTask {
 
 const lockContext = new AsyncLocalStorage<TaskLocks>();
 
-/** Holds the lease of each session on which one call of a job's task requests a lock. */
+/**
+ * Has the renewal thread keep alive every session on which one call of a job's task requests a
+ * lock.
+ */
 export class TaskLocks {
   readonly #task: JobTask;
   readonly #beganAt: number;
@@ -97,12 +100,13 @@ export class TaskLocks {
     return {
       client: source.client,
       outlastsLoss: source.outlastsLoss,
-      // Makes the request call `current`, so that the hold exists before the lock does.
+      // Returning 0 makes the request call `current`, so that the thread renews the lease before
+      // the lock is acquired.
       remainingMs: () => 0,
       current: async () => {
         const session = await source.current();
-        // The hold ends if the session is lost. Otherwise, the task's next request would wait
-        // behind its own stale entry.
+        // Stop renewing if the session is lost, or the task's next request would wait behind its
+        // own stale entry.
         if (!this.#holds.has(session))
           this.#holds.set(session, this.#hold(session, undefined, session.lost));
         await this.#holds.get(session);

@@ -38,7 +38,7 @@ export class TimedWait {
   #deadline: WaitDeadline | undefined;
   #admittedAfterMs = 0;
   #entries: readonly QueueEntry[] = [];
-  /** The entries whose turn has come, in that order. */
+  /** The entries that are no longer blocked, in the order they were unblocked. */
   #unblocked: QueueEntry[] = [];
 
   constructor({ client, specs, signal, timeoutMs = Infinity }: TimedRequest, beganAt: number) {
@@ -60,7 +60,10 @@ export class TimedWait {
     this.#admittedAfterMs = this.#client.clock.now() - this.#beganAt;
   }
 
-  /** @param entries one for each lock. */
+  /**
+   * Notes that the request is waiting, and schedules the holder lookup and load shedding.
+   * @param entries one for each lock.
+   */
   queued(deadline: WaitDeadline, entries: readonly QueueEntry[]): void {
     this.#entries = entries;
     this.#unblocked = [];
@@ -122,7 +125,8 @@ export class TimedWait {
     };
     this.#at(limitMs - windowMs, () => {
       if (this.#admittedAfterMs === Infinity) return leave();
-      // Waiters that were held back this long have already been thinned out.
+      // Don't shed a waiter that was held back in the local queue for this long. Those have already
+      // been thinned out.
       if (this.#admittedAfterMs > Math.max(0, limitMs - 2 * windowMs)) return;
       const leadMs = shedding.pickLeadMs(windowMs, endsAt - this.#client.clock.now());
       if (leadMs > 0) this.#at(limitMs - leadMs, leave);

@@ -24,7 +24,10 @@ export function traceTask<Result>(
   return hasSubscribers(taskChannels) ? trace(describe(), task) : task();
 }
 
-/** Only awaits the task, because a second handler on its promise would hide it from deadlock detection. */
+/**
+ * Runs and traces the task. It only awaits the task's promise, because a second handler would hide
+ * it from deadlock detection.
+ */
 async function trace<Result>(
   { lock, signal, maxMs = Infinity, ...names }: TaskDetails,
   task: () => Promise<Result> | Result,

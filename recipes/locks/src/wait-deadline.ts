@@ -27,9 +27,9 @@ export interface WaitEnds {
   readonly timeoutMs: number | undefined;
   /** When the timeout started, on the client's monotonic clock. Default: now. */
   readonly beganAt?: number | undefined;
-  /** The subject of the error message after the timeout. */
+  /** What is being waited for, as named in the timeout error. */
   readonly what: string;
-  /** Describes the holder for that message, if it is known. */
+  /** Describes the lock's holder for the timeout error, if it is known. */
   readonly holder?: (() => string | undefined) | undefined;
   /**
    * Whether to keep waiting while the client closes, until its sessions end. Running tasks may need
@@ -103,7 +103,7 @@ export class WaitDeadline {
    */
   openSession(source: SessionSource): Session | undefined {
     const session = source.latest ?? source;
-    // Only an open session has time remaining.
+    // Only an open session has time remaining, which makes the casts below safe.
     if (session.remainingMs() <= 0 || this.isTooLate) return undefined;
     this.#endOn((session as Session).lost);
     return session as Session;
@@ -126,7 +126,10 @@ export class WaitDeadline {
     this.#ended.abort(reason);
   }
 
-  /** @param isUnused true if nothing uses the signal anymore, so that another wait can reuse it. */
+  /**
+   * Removes the listeners and the timer.
+   * @param isUnused true if nothing uses the signal anymore, so that another wait can reuse it.
+   */
   stop(isUnused = false): void {
     for (const undo of this.#cleanups) undo();
     if (isUnused && !this.signal.aborted && controllerPool.length < poolSizeMax)

@@ -29,12 +29,12 @@ export interface FencedSetOptions {
 }
 
 const commandsMax = 128;
-/** Limited by the stack size of Lua in Redis. */
+/** The maximum number of arguments per command, limited by Lua's stack size in Redis. */
 const argumentsMax = 1_000;
 
 /**
- * Compares tokens as decimal strings, because Lua formats large numbers with an exponent. Redis runs scripts
- * atomically.
+ * The Lua script that atomically checks and stores the token, then runs the commands. It compares
+ * tokens as decimal strings, because Lua formats large numbers with an exponent.
  */
 const script = `
 local last = redis.call('get', KEYS[1])
@@ -103,7 +103,8 @@ export class Fence {
     const checked = checkedCommands(commands, this.fenceKey);
     holder.assertHeld();
     const keys = checked.map(([, key]) => key);
-    // The client adds its prefix only to the script's keys, but all arguments of these two commands are keys.
+    // Prefix the extra keys of DEL and UNLINK here, because the Redis client prefixes only the
+    // script's declared keys.
     const prefix = this.#redis.options?.keyPrefix ?? '';
     const rest = checked.flatMap(([name, , ...more]) => [
       more.length + 1,

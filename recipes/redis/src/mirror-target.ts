@@ -1,7 +1,7 @@
 import type { Clock } from '@lockstep/client';
 import type { OriginRedis, RedisArgument, RedisConnection } from './redis.ts';
 
-/** The source and the progress of a mirror, stored in Redis next to the mirrored keys. */
+/** A mirror's source and progress, stored in Redis under `markKey`. */
 export interface Mark {
   readonly cluster: string;
   readonly prefix: string;
@@ -25,12 +25,12 @@ export interface TargetOptions {
 
 const keysPerScan = 1_000;
 const keysPerCommand = 500;
-/** Maximum retries per operation when a client other than a mirror changes the mark. */
+/** Maximum retries per operation when a client other than a mirror changes the checkpoint. */
 const conflictsMax = 100;
 
 /**
- * Writes mirrored keys to Redis. Never reconnects, because the WATCH on the mark would be lost: after an error, the
- * mirror creates a new target.
+ * Writes mirrored keys to Redis. Never reconnects, because the WATCH on the checkpoint would be
+ * lost: after an error, the mirror creates a new target.
  */
 export class MirrorTarget {
   readonly #connection: RedisConnection;
@@ -71,7 +71,10 @@ export class MirrorTarget {
     this.#connection.disconnect();
   }
 
-  /** Reads the mark and watches it (WATCH), so that the next write fails if another client changes the mark first. */
+  /**
+   * Reads the checkpoint and watches it (WATCH), so that the next write fails if another client
+   * changes it first.
+   */
   async readMark(): Promise<Mark | undefined> {
     const { markKey } = this.#options;
     const connection = this.#connection;
@@ -81,7 +84,7 @@ export class MirrorTarget {
     return mark;
   }
 
-  /** Reads the mark without changing the WATCH of a concurrent write. */
+  /** Reads the checkpoint without disturbing a concurrent write's WATCH. */
   peek(): Promise<Mark | undefined> {
     return this.#withTimeout(this.#mark());
   }
@@ -108,7 +111,7 @@ export class MirrorTarget {
       if (await this.#execute(commands, mark)) return mark.revision;
       const { revision = 0 } = (await this.readMark()) ?? {};
       if (revision >= mark.revision) return revision;
-      // A mirror that is catching up changes the mark with each revision.
+      // Don't count a conflict if the checkpoint advanced. That is just another mirror catching up.
       if (revision > highest) highest = revision;
       else conflicts++;
     }
@@ -156,7 +159,7 @@ export class MirrorTarget {
   }
 
   /**
-   * Writes the changes of one revision and the mark atomically, unless Redis already has them.
+   * Writes one revision's changes and the checkpoint atomically, unless Redis already has them.
    * @throws Error if Redis has lost writes: its revision is lower than `step.after`.
    */
   async apply(step: Step, of: Omit<Mark, 'revision'>): Promise<void> {
@@ -176,7 +179,7 @@ export class MirrorTarget {
     );
   }
 
-  /** Runs the commands in a MULTI. @returns false if another client has changed the mark. */
+  /** Runs the commands in a MULTI. @returns false if another client has changed the checkpoint. */
   async #execute(commands: readonly RedisArgument[][], mark: Mark): Promise<boolean> {
     const { markKey } = this.#options;
     const { cluster, prefix, revision } = mark;

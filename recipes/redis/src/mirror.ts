@@ -216,7 +216,8 @@ export class Mirror implements AsyncDisposable {
   }
 
   #warn(what: string, error: unknown): void {
-    // The advice in that error is for the owner of a watch.
+    // Replace a compaction error's message, whose advice about watches doesn't apply to a mirror's
+    // user.
     const why = error instanceof WatchCompactedError ? 'it missed some changes' : messageOf(error);
     warn(`the mirror to ${JSON.stringify(this.#keyPrefix)} ${what}: ${why}`);
   }
@@ -261,7 +262,8 @@ export class Mirror implements AsyncDisposable {
         if (item.type === 'events' && item.isListed) {
           for (const event of item.events) list.take(this.#redisKey(event.kv), event);
         } else if (item.type === 'relisted') {
-          // Compares the store with the mark in Redis again.
+          // The store was replaced. Restart, so that it is compared with the checkpoint in Redis
+          // again.
           throw new WatchCompactedError(0, 1, 'the store was replaced');
         } else if (item.type === 'synced') {
           this.#throwIfRestored(of.found, item.revision);
@@ -294,7 +296,10 @@ export class Mirror implements AsyncDisposable {
     }
   }
 
-  /** Reads the mark and compares it with the source. @throws MirrorMismatchError. */
+  /**
+   * Checks that the checkpoint in Redis is from this cluster and prefix. @throws
+   * MirrorMismatchError.
+   */
   async #source(
     target: MirrorTarget,
     signal: AbortSignal,
@@ -318,7 +323,10 @@ export class Mirror implements AsyncDisposable {
     return { cluster, prefix, found };
   }
 
-  /** The mark was read before the keys, so a later revision in the mark means that the store was restored. */
+  /**
+   * The checkpoint was read before the keys, so a later revision in it means that the store was
+   * restored.
+   */
   #throwIfRestored(found: Mark | undefined, revision: number): void {
     if (found === undefined || found.revision <= revision) return;
     throw new MirrorMismatchError(

@@ -105,8 +105,8 @@ export class RedlockLock implements AsyncDisposable {
     try {
       this.assertHeld();
       if (this.#expiresAt !== undefined) this.#setExpiry(durationMs);
-      // The answer to a renewal can wait for the member's next tick, so a read follows the renewal.
-      // The read shows that the member has a quorum, and that the locks are still held.
+      // Don't await the renewal, whose response can wait for the member's next tick. A read
+      // confirms instead that the member has a quorum and the locks are still held.
       client.leases.keepAlive(leaseId, { signal: this.lost }).catch(() => {});
       await this.txn().commit({ signal: this.lost });
       this.assertHeld();
@@ -176,7 +176,10 @@ export class RedlockLock implements AsyncDisposable {
     this.giveUp().catch(() => {});
   }
 
-  /** Does not release the locks, because the code that they protect may still be running. */
+  /**
+   * Aborts `lost` without releasing the locks, because the code that they protect may still be
+   * running.
+   */
   #lose(reason: unknown): void {
     if (!this.lost.aborted) this.#lost.abort(reason);
   }

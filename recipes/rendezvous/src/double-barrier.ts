@@ -89,7 +89,10 @@ export class DoubleBarrier {
     throw new Error('the watch ended without an error');
   }
 
-  /** Replaces an entry of the same participant from before a restart. */
+  /**
+   * Writes this participant's entry, replacing any from before a restart, and reads the barrier's
+   * state.
+   */
   async #writeEntry(
     { client, leaseId: lease }: Session,
     signal: AbortSignal,
@@ -110,8 +113,8 @@ export class DoubleBarrier {
   }
 
   /**
-   * Starts the round if it is complete and this participant is the first. @returns the visit once the round has
-   * started.
+   * Starts the round if enough participants have entered and this one is the first.
+   * @returns the handle for leaving, once the round has started.
    */
   async #checkRound(
     snapshot: Snapshot,
@@ -147,7 +150,7 @@ export class DoubleBarrier {
     signal: AbortSignal,
   ): Promise<void> {
     const value = JSON.stringify(entrants.map(({ id, at }) => ({ id, at })));
-    // If a condition is false, the next snapshot shows the reason.
+    // Ignore the result. If a condition fails, the next snapshot shows why.
     await this.#session.client
       .txn()
       .if(

@@ -226,13 +226,14 @@ export class Membership<Value> implements AsyncDisposable {
     });
     try {
       for await (const { type, kv } of watch) {
-        // Another program has written the entry without a lease, so it would never expire.
+        // Also treat the entry as gone if another program rewrote it without a lease, since it
+        // would never expire.
         if (type === 'delete' || kv.lease === noLease) return 'gone';
         throw this.#replacedError();
       }
     } catch (error) {
       if (wake.signal.aborted || error instanceof WatchCompactedError) return 'outdated';
-      // The membership opens a new session.
+      // Treat a lost session as a deleted entry, so that the next write opens a new session.
       if (error instanceof LeaseLostError && session.lost.aborted) return 'gone';
       throw error;
     } finally {

@@ -5,7 +5,8 @@ import { type Snapshot, snapshotOf, snapshotReads, snapshots } from './snapshot.
 import { type WaitOptions, withTimeout } from './wait.ts';
 
 /**
- * A participant's stay in a double barrier, from {@link DoubleBarrier.enter} until {@link leave}.
+ * A participant's handle on one round of a double barrier, from {@link DoubleBarrier.enter} until
+ * {@link leave}.
  */
 export class Visit {
   /** The IDs of all participants in the round, in the order they entered. */

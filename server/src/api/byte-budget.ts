@@ -7,7 +7,7 @@ export class ByteBudget {
     this.bytesMax = bytesMax;
   }
 
-  /** Returns false, without adding the bytes, if the limit would be exceeded. */
+  /** Reserves bytes. Returns false and reserves nothing if that would exceed the limit. */
   hold(bytes: number): boolean {
     if (this.bytes + bytes > this.bytesMax) return false;
     this.add(bytes);

@@ -1,9 +1,17 @@
-/** With 10,000 receivers, a group has 250, whose heartbeats take about 10 ms. */
+/**
+ * Receivers are split into this many groups, each with its own time step in the interval. With
+ * 10,000 receivers, a group has 250, whose heartbeats take about 10 ms.
+ */
 const groupCount = 40;
-/** A group gets this many receivers before another is used, since each group wakes the process. */
+/**
+ * Fill a group to this size before starting another, since each group in use costs a timer wakeup.
+ */
 const groupSizeMin = 25;
 
-/** Calls each receiver once per interval. The calls are spread over the interval, so that no step takes long. */
+/**
+ * Sends each receiver one heartbeat per interval, staggered so that the event loop is never blocked
+ * for long.
+ */
 export class Heartbeats<Receiver> {
   readonly #groups = Array.from({ length: groupCount }, () => new Set<Receiver>());
   readonly #stepMs: number;
@@ -23,7 +31,7 @@ export class Heartbeats<Receiver> {
     this.#lastStep = this.#step;
   }
 
-  /** Returns a function that removes the receiver. */
+  /** Adds a receiver, and returns a function that removes it. */
   add(receiver: Receiver): () => void {
     const group =
       this.#groups.find(({ size }) => size < groupSizeMin) ??
@@ -55,8 +63,8 @@ export class Heartbeats<Receiver> {
   }
 
   /**
-   * Goes by the clock, because timers fire late in a busy process and clients abandon a silent
-   * member.
+   * Sends heartbeats to every group that is due by now. Several may be, since timers fire late in a
+   * busy process, and clients abandon a silent member.
    */
   #sendDue(): void {
     const now = this.#step;

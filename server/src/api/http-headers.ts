@@ -1,7 +1,10 @@
 /** The HTTP headers that all APIs read or write in the same way. */
 import type { ServerResponse } from 'node:http';
 
-/** Limit on discarded body data. Many clients read the response only after they have sent the whole body. */
+/**
+ * How much of an unwanted request body we read and discard. Many clients read the response only
+ * after they have sent the whole body.
+ */
 export const droppedBytesMax = 16 * 1024 * 1024;
 
 /** Closes an HTTP/1.1 connection after this response. An HTTP/2 connection stays open for its other requests. */
@@ -11,7 +14,10 @@ export function closeAfterwards(response: ServerResponse): void {
   if (isHttp1 && !response.headersSent) response.setHeader('connection', 'close');
 }
 
-/** Compares entity tags weakly (RFC 9110, 13.1.2), because proxies that compress make them weak. */
+/**
+ * Whether an If-Match or If-None-Match header matches the ETag. Compares weakly (RFC 9110, 13.1.2),
+ * because compressing proxies weaken ETags.
+ */
 export function matchesTag(header: string | undefined, etag: string): boolean {
   if (header === undefined) return false;
   const tags = header.split(',').map((tag) => tag.trim().replace(/^W\//, ''));
@@ -20,7 +26,7 @@ export function matchesTag(header: string | undefined, etag: string): boolean {
 
 /** Headers for streamed responses, which tell proxies to forward each chunk immediately. */
 export const streamHeaders = {
-  // Some proxies buffer data to compress it.
+  // `no-transform` stops proxies from buffering the stream to compress it.
   'cache-control': 'no-store, no-transform',
   // For nginx, which otherwise buffers 4 KiB.
   'x-accel-buffering': 'no',

@@ -3,17 +3,20 @@ import { applyMask } from '@lockstep/client/protocol';
 import type { WebSocket } from 'ws';
 import type { ReceivedBytes } from './received-bytes.ts';
 
-/** RFC 6455, 5.2. */
+/** The FIN bit of a WebSocket frame header (RFC 6455, 5.2). */
 const finalBit = 0x80;
 const firstControlOpcode = 0x8;
 const maskBytes = 4;
-/** `ws` unmasks byte by byte, which is fast enough for a smaller payload. */
+/**
+ * We unmask payloads of at least this size ourselves. For smaller ones, the byte-by-byte loop in
+ * `ws` is fast enough.
+ */
 const unmaskedBytesMin = 128;
 /** The registered close code "Try Again Later". */
 const tryAgainLater = 1013;
 
 export interface IncompleteMessageLimits {
-  /** The bytes of incomplete requests, over all connections. */
+  /** The budget for partially received requests, shared by all connections. */
   readonly unfinished: ReceivedBytes;
   /** Time limit for receiving a message, in milliseconds. */
   readonly requestMs: number;
@@ -33,7 +36,7 @@ export function limitIncompleteMessages(
   let timer: NodeJS.Timeout | undefined;
   const refuse = (reason: string): void => {
     webSocket.close(tryAgainLater, reason);
-    // Otherwise the client could keep sending until it answers the close frame.
+    // Don't wait for the closing handshake, during which the client could keep sending.
     webSocket.terminate();
   };
   const reading = {
@@ -57,8 +60,8 @@ export function limitIncompleteMessages(
     if (bytes === 0) return;
     timer = setTimeout(refuse, requestMs, 'timed out waiting for the rest of the message');
   });
-  // Drops the unread bytes of a closed socket, which `ws` would read without a `data` event: they may continue a frame
-  // whose mask is gone.
+  // Discard a closed socket's buffered bytes. `ws` would read them without a `data` event,
+  // bypassing the scanner, and they may continue a frame whose mask we have already zeroed.
   socket.prependListener('close', () => socket.read(socket.readableLength));
   webSocket.on('close', () => {
     clearTimeout(timer);
@@ -84,7 +87,10 @@ export class FrameScanner {
   /** The mask for the next payload bytes; 0 if the frame is left as it is. */
   #mask = 0;
 
-  /** Returns the number of bytes so far, with headers and control frames; 0 between messages. */
+  /**
+   * Scans a chunk. Returns the bytes received so far for the incomplete message, including headers
+   * and control frames; 0 between messages.
+   */
   receive(chunk: Buffer): number {
     const all = this.#header.length === 0 ? chunk : Buffer.concat([this.#header, chunk]);
     this.#bytes += chunk.length;
@@ -100,7 +106,8 @@ export class FrameScanner {
         }
         this.#startFrame(all, at);
         at += size;
-        // After a split header, `all` is only a copy of what `ws` reads.
+        // Unmask large frames in place, unless a header spanned two chunks: `all` is then a copy
+        // that `ws` never sees.
         const unmasks = this.#remaining >= unmaskedBytesMin && all === chunk;
         this.#mask = unmasks ? takeMask(all, at - maskBytes) : 0;
       }
@@ -124,7 +131,10 @@ export class FrameScanner {
   }
 }
 
-/** Returns the size of a client's frame header; 14 if the bytes end before its length. */
+/**
+ * Returns the size of a client's frame header, or the maximum (14) if its length byte hasn't
+ * arrived.
+ */
 function headerBytes(bytes: Buffer, at: number): number {
   const length = (bytes[at + 1] ?? 127) & 0x7f;
   if (length < 126) return 2 + maskBytes;

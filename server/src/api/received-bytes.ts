@@ -1,6 +1,6 @@
 import { ByteBudget } from './byte-budget.ts';
 
-/** Receiving this many bytes takes a few milliseconds. */
+/** Bytes to read per event loop iteration before pausing streams: a few milliseconds of work. */
 const iterationBytesMax = 1024 * 1024;
 /** Paused streams to resume per event loop iteration. Each reads at least one 64 KiB chunk. */
 const resumedMax = 16;
@@ -10,7 +10,7 @@ export interface PausableStream {
   resume(): unknown;
 }
 
-/** The received bytes of incomplete requests. */
+/** Limits the memory used by partially received requests, and how fast they are read. */
 export class ReceivedBytes extends ByteBudget {
   readonly #paused = new Set<PausableStream>();
   #iterationBytes = 0;

@@ -1,13 +1,19 @@
-/** Collects the parts of a revision for watches whose clients receive each revision in one message. */
+/**
+ * Reassembles a revision whose events arrive in several batches, for watches whose clients expect
+ * each revision in one message.
+ */
 export class RevisionParts<Part> {
   readonly #byWatch = new Map<number, Part[]>();
 
-  /** Returns true if one of the watches has received a part of a revision. */
+  /** Whether any of these watches has an incomplete revision buffered. */
   has(watchIds: readonly number[]): boolean {
     return this.#byWatch.size > 0 && watchIds.some((watchId) => this.#byWatch.has(watchId));
   }
 
-  /** Returns all parts of the revision after the last one, else undefined. */
+  /**
+   * Buffers a part. Returns all of the revision's parts if this is the last, and undefined
+   * otherwise.
+   */
   add(watchId: number, part: Part, more: boolean): readonly Part[] | undefined {
     const parts = this.#byWatch.get(watchId) ?? [];
     parts.push(part);

@@ -1,6 +1,9 @@
 import { ByteBudget } from './byte-budget.ts';
 
-/** It takes less than a millisecond to encode a smaller response. */
+/**
+ * Responses of at least this size count as large, and are paced. Smaller ones encode in under a
+ * millisecond.
+ */
 export const largeBytes = 64 * 1024;
 /** Bytes to send per event loop iteration, which takes a few milliseconds. The rest waits. */
 const iterationBytesMax = 1024 * 1024;
@@ -8,8 +11,8 @@ const iterationBytesMax = 1024 * 1024;
 const resumedMax = 64;
 
 /**
- * The responses and events that clients have not read yet. Watches and large responses wait while there are too many, and
- * let other requests run after each megabyte.
+ * Limits the memory used by responses and events that clients haven't read yet. Watches and large
+ * responses wait while the budget is exhausted, and yield to other requests after each megabyte.
  */
 export class UnreadBytes extends ByteBudget {
   readonly #waiting = new Set<() => void>();
@@ -49,7 +52,7 @@ export class UnreadBytes extends ByteBudget {
   /**
    * Waits for capacity, allowing one large response per event loop iteration. Returns undefined if
    * a response of about `bytes` can be built immediately.
-   * @param isGone if it returns true once there is capacity, the promise stays pending.
+   * @param isGone whether the client has disconnected, in which case the promise never settles.
    */
   capacity(bytes: number, isGone = () => false): Promise<void> | undefined {
     if (bytes < largeBytes) return undefined;
@@ -80,7 +83,8 @@ export class UnreadBytes extends ByteBudget {
   }
 
   readonly #endIteration = (): void => {
-    // Small requests need several iterations, so pause for as long as the sending took.
+    // After a full iteration, pause for as long as the sending took, since small requests need
+    // several iterations to complete.
     const pauseMs =
       this.#iterationBytes < iterationBytesMax ? 0 : performance.now() - this.#begunAt;
     if (pauseMs > 0 && this.#waiting.size > 0) setTimeout(this.#startIteration, pauseMs);
@@ -110,7 +114,9 @@ export class UnreadShare {
     this.#all = all;
   }
 
-  /** Counts bytes until the returned function is called, which is the callback of the write. */
+  /**
+   * Counts bytes as unread. Returns a function that releases them, for use as the write callback.
+   */
   add(bytes: number): () => void {
     if (this.#isClosed) return () => {};
     this.#bytes += bytes;
@@ -122,7 +128,10 @@ export class UnreadShare {
     };
   }
 
-  /** Call when the connection closes: the callbacks of pending writes may then never run. */
+  /**
+   * Releases all remaining bytes. Call this when the connection closes, since pending write
+   * callbacks may never run.
+   */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -1,6 +1,6 @@
 /** Internal backup exports for the CLI. They may change in any release. */
 
-// Chooses the fast decoder for Latin-1.
+// Imported for its side effect: it selects Node's fast Latin-1 decoder.
 import './index.ts';
 
 export { BackupDecoder } from '../storage/snapshots/backup-decoder.ts';

@@ -15,10 +15,16 @@ export interface Lineage {
   readonly history: History;
 }
 
-/** The history ID and recent terms are stored within the first few chunks. */
+/**
+ * How many chunks to read from the start of a backup, enough to include the history ID and recent
+ * terms.
+ */
 const firstChunks = 5;
 
-/** Returns undefined if the start of the file is damaged. */
+/**
+ * Reads a backup's cluster ID, revision and history. Returns undefined if the start of the file is
+ * damaged.
+ */
 export async function lineageOf(
   file: string,
   pieces: AsyncIterable<Uint8Array> = createReadStream(file),
@@ -35,7 +41,7 @@ export async function lineageOf(
       if (chunks >= firstChunks) break;
     }
   } catch {
-    // The start of the file may still be intact.
+    // Ignore the error, because the chunks decoded so far may be enough.
   }
   const [{ header }, { revision }] = [decoder, restorer];
   if (header === undefined || revision === undefined) return undefined;
@@ -52,7 +58,7 @@ export type Relation = 'continues' | 'distant' | 'setBack' | 'foreign';
 
 export function relationOf(newer: Lineage, older: Lineage): Relation {
   const { id, epochs } = older.history;
-  // A new cluster has no history ID at first.
+  // Compare history IDs only if the older backup has one. A new cluster starts without it.
   if (newer.clusterId !== older.clusterId || (id !== '' && id !== newer.history.id))
     return 'foreign';
   if (newer.revision < older.revision) return 'setBack';

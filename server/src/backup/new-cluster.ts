@@ -79,9 +79,12 @@ export function recordsOf(
 }
 
 export interface NewClusterOptions {
-  /** The old cluster. Its clients continue with the new one. */
+  /** The old cluster's ID. The new cluster records it so that existing clients can keep working. */
   readonly clusterId: string;
-  /** Only for a recovery, where the log continues: stored replies are ordered by log index. */
+  /**
+   * Whether to keep the replies stored for deduplicating retries. They are ordered by log index, so
+   * they are only valid after a recovery, which continues the old log.
+   */
   readonly keepsReplies: boolean;
   readonly build?: Build;
 }
@@ -96,12 +99,12 @@ export class NewClusterState {
     const { clusterId, keepsReplies, build = thisBuild } = options;
     this.#clusterId = clusterId;
     this.#restorer = new MachineRestorer(new Machine(members, build));
-    // Alarms and hashes belong to the old members.
+    // Skip the old member table, and the status section with those members' alarms and hashes.
     const { members: table, status, replies } = sections;
     this.#omitted = new Set(keepsReplies ? [table, status] : [table, status, replies]);
   }
 
-  /** @throws DecodeError, ClusterVersionError. */
+  /** Adds the next snapshot chunk. @throws DecodeError, ClusterVersionError. */
   push(chunk: Uint8Array): void {
     if (!this.#omitted.has(chunk[0] ?? 0)) this.#restorer.push(chunk);
   }
@@ -117,7 +120,7 @@ export class NewClusterState {
     // Older cluster versions cannot store former cluster IDs.
     machine.raiseClusterVersion(historyVersion);
     machine.history = restoredHistory(this.#clusterId, machine.history);
-    // The new cluster has a log of its own.
+    // Reset the index of the last erasure, which refers to the old cluster's log.
     machine.marks = { ...machine.marks, erasedIndex: 0 };
     if (bump === 0) return machine;
     const revisionBump = bump === 'clock' ? bumpToClock(machine.store.revision, wallMs) : bump;

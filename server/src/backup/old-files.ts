@@ -30,8 +30,8 @@ export function isBeingReplaced(dataDir: string): boolean {
 }
 
 /**
- * Returns the directory to which the member's files were moved, or undefined if there were none.
- * The files of earlier repairs move on to `old-1`, `old-2` and so on.
+ * Moves the member's files to `old` and returns its path, or undefined if there were no files. An
+ * `old` directory from an earlier repair is renamed to `old-1`, `old-2` and so on.
  */
 export function setAside(dataDir: string): string | undefined {
   const identity = fs.existsSync(join(dataDir, identityFile)) ? [identityFile] : [];
@@ -51,7 +51,7 @@ export function setAside(dataDir: string): string | undefined {
   return old;
 }
 
-/** Reverts {@link setAside} and removes the new files. */
+/** Reverts {@link moveToOldDirectory} and removes the new files. */
 export function putBack(dataDir: string): void {
   const old = oldDirectoryOf(dataDir);
   if (fs.existsSync(join(dataDir, identityFile))) {
@@ -65,7 +65,10 @@ export function putBack(dataDir: string): void {
   fs.rmdirSync(old);
 }
 
-/** An operator often restores or recovers as root, but the member runs as the owner of its directory. */
+/**
+ * Hands files created by root to the data directory's owner. Operators often restore or recover as
+ * root, but the member runs as that owner.
+ */
 export function restoreOwnership(dataDir: string): void {
   const { uid, gid } = fs.statSync(dataDir);
   if (process.getuid?.() !== 0 || uid === 0) return;
@@ -110,7 +113,8 @@ export function refuseUnfinished(disk: SystemDisk): void {
   try {
     checkFinished(disk);
   } catch (error) {
-    // The caller rereads a corrupt identity file, and may then find that the member was replaced.
+    // Leave a corrupt identity file to the caller, which rereads it and may find that the member
+    // was replaced.
     if (!(error instanceof IncompleteDataError)) directoryFailed(disk)(error);
   }
 }

@@ -26,7 +26,7 @@ export interface RecoverOptions {
   readonly confirmed: boolean;
   /** Bumps the revision, as in a restore. */
   readonly revisionBump?: RevisionBump | undefined;
-  /** Default: 64 MiB. */
+  /** The size of a WAL segment. Default: 64 MiB. */
   readonly segmentBytes?: number | undefined;
 }
 

@@ -33,7 +33,10 @@ import {
   syncDirectory,
 } from './old-files.ts';
 
-/** Large enough that no revision of the old cluster is reused, as etcd recommends. */
+/**
+ * The amount that a restore adds to the revision. As etcd recommends, it is large enough that none
+ * of the old cluster's revisions is reused.
+ */
 export const revisionBumpDefault = 1_000_000_000;
 export const segmentBytesDefault = 64 * 1024 * 1024;
 
@@ -45,7 +48,10 @@ export interface RestoreOptions {
   /** All members of the new cluster, including this member. */
   readonly initialCluster: readonly InitialMember[];
   readonly initialClusterToken: string;
-  /** Default: 1,000,000,000. Use 0 to preserve revisions and history. */
+  /**
+   * The amount to add to the revision. Default: 1,000,000,000. Use 0 to preserve revisions and
+   * history.
+   */
   readonly revisionBump?: RevisionBump | undefined;
   /**
    * Restores an existing member as the sole member of the new cluster. It can then start with its existing
@@ -84,7 +90,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
       if (isBeingReplaced(dataDir)) putBack(dataDir);
       keptAt = await replaceMember(disk, member);
     } else {
-      // Another restore may have finished in the meantime.
+      // Check again under the lock, because another restore may have finished in the meantime.
       refuseNonEmpty(dataDir);
       await makeMember(disk, member).catch(directoryFailed(disk));
     }
@@ -123,7 +129,8 @@ function restoredMember(options: RestoreOptions): NewMember {
       ? singleMemberIds(own, header.clusterId, directoryId)
       : restoredIds(members, options.initialClusterToken, { ...mark, revisionBump });
   const state = new NewClusterState(recordsOf(members, memberIds), {
-    // An etcd snapshot has no cluster ID, but the old members must be able to detect the restore.
+    // An etcd snapshot has no cluster ID. Fall back to the one in the data directory, so that the
+    // old members can detect the restore.
     clusterId: header.clusterId || (inPlace ? clusterIdIn(options.dataDir) : ''),
     keepsReplies: false,
   });
@@ -138,7 +145,7 @@ function restoredMember(options: RestoreOptions): NewMember {
   };
 }
 
-/** Returns '' if the directory is missing, empty or damaged. */
+/** Returns the data directory's cluster ID, or '' if the directory is missing, empty or damaged. */
 function clusterIdIn(dataDir: string): string {
   try {
     return readDataDirectory(new SystemDisk(dataDir, 'read'))?.identity.clusterId ?? '';
@@ -167,7 +174,8 @@ export async function replaceMember(
     try {
       if (isBeingReplaced(disk.location)) putBack(disk.location);
     } catch {
-      // The next recovery reverts the changes; until then, no member starts on the directory.
+      // Ignore a failed rollback. The next recovery retries it, and until then no member starts
+      // from this directory.
     }
     throw error;
   }
@@ -196,7 +204,10 @@ export async function makeMember(disk: Disk, what: NewMember): Promise<void> {
   });
 }
 
-/** Files left by a member that failed to start, or created by the file system. */
+/**
+ * Files that an "empty" data directory may contain: leftovers of a failed start, and those that the
+ * file system creates.
+ */
 const ignoredFiles =
   /^(lock\.(info|sock)|\.writable-\d+|identity\.json\.tmp|gave-way\.txt|lost\+found)$/;
 

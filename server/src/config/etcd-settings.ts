@@ -53,14 +53,17 @@ export interface EtcdFile {
   readonly given: EtcdGiven;
   /** The path of the file, for messages. */
   readonly where?: string | undefined;
-  /** `--config-file` or `ETCD_CONFIG_FILE`, if it names the file: in etcd, the file then replaces all other settings. */
+  /**
+   * `--config-file` or `ETCD_CONFIG_FILE`, if the file was specified that way. As in etcd, the file
+   * then replaces all other etcd settings.
+   */
   readonly namedBy?: string | undefined;
 }
 
 type Options = Readonly<Record<string, unknown>>;
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** The settings of one source and their names in messages. */
+/** The settings from one source, such as the flags, and how error messages refer to them. */
 interface Source {
   readonly raw: RawConfig;
   readonly nameOf: SettingWording;
@@ -105,7 +108,8 @@ export function mergeSources(
   };
   const givenFlags = etcdFromOptions(besideFile.options);
   const givenVariables = etcdFromEnvironment(besideFile.environment);
-  // The mode determines the unit of the retention, even if it comes from another source.
+  // Resolve the auto-compaction mode across all sources first, because it determines the
+  // retention's unit.
   const modeIn = (given: EtcdGiven): RawConfig => ({ autoCompactionMode: given[modeFlag] });
   const { autoCompactionMode: mode } = mergeRaw(
     ownFlags.raw,
@@ -206,7 +210,7 @@ function withoutNames<Value>(
   return Object.fromEntries(Object.entries(all).filter(([name]) => !names.has(name)));
 }
 
-/** @throws ConfigError */
+/** @throws ConfigError if a setting is specified under both its etcd and its Lockstep name. */
 function refuseDuplicates(
   given: EtcdGiven,
   own: RawConfig,
@@ -245,8 +249,8 @@ function unknownVariables(environment: Environment): string[] {
 }
 
 /**
- * Returns unknown environment variables that resemble a setting. Others with this prefix may belong
- * to CLI commands.
+ * Returns a warning for each unknown `LOCKSTEP_*` variable that resembles a setting. Variables that
+ * resemble none may belong to CLI commands.
  */
 function misspeltVariables(environment: Environment): string[] {
   const prefix = 'LOCKSTEP_';
@@ -403,7 +407,10 @@ function selfSignedOf(
   };
 }
 
-/** If both ports share a CA, only the list of allowed names keeps clients off the peer port. */
+/**
+ * Rejects an empty environment variable for the allowed peer certificate names if both ports share
+ * a CA, because only that list keeps clients off the peer port.
+ */
 function refuseEmptyMemberNames(raw: RawConfig, environment: Environment): void {
   const keys = ['peerCertAllowedCn', 'peerCertAllowedHostname'] as const;
   const hasOneCa = raw.trustedCaFile !== undefined && raw.trustedCaFile === raw.peerTrustedCaFile;

@@ -18,7 +18,10 @@ interface Translation {
   readonly problem?: string;
 }
 
-/** @param mode the auto-compaction mode, which determines the unit of the retention. */
+/**
+ * Translates the value of one etcd flag into settings.
+ * @param mode the auto-compaction mode, which determines the retention's unit.
+ */
 type FlagReader = (value: string, mode: unknown) => Translation;
 
 const sharedFlags: Readonly<Record<(typeof etcdSharedFlags)[number], SettingKey>> = {
@@ -56,7 +59,7 @@ const sharedFlags: Readonly<Record<(typeof etcdSharedFlags)[number], SettingKey>
 
 const settings: Readonly<Record<(typeof etcdSettingFlags)[number], FlagReader>> = {
   'listen-client-urls': clientUrls,
-  // `withHttpUrls` adds them to the client URLs.
+  // Nothing to set here: `withHttpUrls` merges these URLs into the client URLs.
   'listen-client-http-urls': () => ({}),
   'advertise-client-urls': oneUrl('advertise'),
   'listen-peer-urls': oneUrl('peerListen'),
@@ -72,7 +75,7 @@ const settings: Readonly<Record<(typeof etcdSettingFlags)[number], FlagReader>> 
   'experimental-corrupt-check-time': corruptCheck,
   cors: (value) => ({ set: { allowOrigins: value } }),
   debug: booleanFlag((isOn) => (isOn ? { set: { logLevel: 'debug' } } : {})),
-  // `self-signed.ts` reads these.
+  // The self-signed certificate flags are only validated here. `planSelfSigned` applies them.
   'auto-tls': booleanFlag(() => ({})),
   'peer-auto-tls': booleanFlag(() => ({})),
   'self-signed-cert-validity': (value) =>
@@ -182,7 +185,8 @@ function initialCluster(value: string): Translation {
   const urls = new Map<string, string[]>();
   for (const entry of urlsOf(value)) {
     const [, name = '', url = ''] = /^([^=]+)=(\w+:\/\/.*)$/.exec(entry) ?? [];
-    // A value without URLs was not written for etcd, so a duplicate name is a mistake.
+    // Pass a value without URLs through unchanged. It wasn't written for etcd, so a duplicate name
+    // is a mistake that validation should report.
     if (url === '') return { set: { initialCluster: value } };
     urls.set(name, [...(urls.get(name) ?? []), url]);
   }
@@ -215,7 +219,10 @@ function urlsOf(value: string): string[] {
   return [...new Set(parts)].filter((url) => url !== '');
 }
 
-/** Accepts both schemes: `address-schemes.ts` compares the scheme with the certificates. */
+/**
+ * Returns why the URL is invalid, if it is. Both http and https pass, because `address-schemes.ts`
+ * checks the scheme against the certificates.
+ */
 function urlProblem(url: string): string | undefined {
   if (url === '') return 'must contain a URL, for example http://127.0.0.1:2379';
   if (/^["']/.test(url)) return `is ${url}, including the quotation marks; remove them`;

@@ -82,9 +82,9 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
    */
   readonly quotaBytes: number;
   readonly autoCompactionMode: AutoCompactionMode;
-  /** Applies in `periodic` mode; 0 keeps all history. */
+  /** How long history is kept in `periodic` mode; 0 keeps all history. */
   readonly autoCompactionRetentionMs: number;
-  /** Applies in `revision` mode; 0 keeps all history. */
+  /** How many revisions are kept in `revision` mode; 0 keeps all history. */
   readonly autoCompactionRevisions: number;
   /** Size limit for the archive of compacted values; 0 disables the archive. */
   readonly archiveBytes: number;
@@ -105,7 +105,7 @@ type MemorySize = Exclude<keyof MemorySizes, 'quotaBytesMax'> | 'quotaBytes';
 
 const peerKeys = ['peerListen', 'peerAdvertise', 'initialCluster', 'join', 'discoverySrv'] as const;
 
-/** A few lost heartbeats must not cause an election. */
+/** The minimum election timeout in heartbeats, so that losing a few doesn't cause an election. */
 const heartbeatsPerElectionMin = 5;
 
 /**
@@ -204,8 +204,9 @@ export function openPeerPortWarning(address: string, nameOf: SettingWording = as
 }
 
 /**
- * Lockstep clients rely on the default. An out-of-range value is clamped rather than rejected,
- * because etcd configuration files may contain one.
+ * Clamps a request limit to its supported range, with a warning. The minimum is the default, which
+ * Lockstep clients rely on. Out-of-range values aren't rejected because etcd configuration files
+ * may contain them.
  */
 function clampLimit(
   key: 'maxRequestBytes' | 'maxTxnOps',
@@ -281,7 +282,10 @@ function keepsAllHistory(
   return kept === 0;
 }
 
-/** The members of a cluster find each other only at their peer addresses. */
+/**
+ * Reports wildcard advertise addresses. The peer address of a multi-member cluster is an error,
+ * since members couldn't reach each other. Any other is a warning.
+ */
 function checkWildcards(
   given: Parameters<typeof wildcardProblem>[1],
   own: { readonly advertise: string; readonly peerAdvertise: string },
@@ -333,9 +337,10 @@ interface MemorySizes {
 /** Returns the highest quota and the default sizes of the log for a heap limit. */
 function memorySizes(heapBytesMax: number): MemorySizes {
   const usableBytes = heapBytesMax - Math.min(youngGenerationBytes, heapBytesMax / 4);
-  // Deleting all keys at once takes almost as much memory as the keys, until the history is compacted.
+  // Give the state at most half of the heap, because deleting all keys takes almost as much memory
+  // again until the history is compacted.
   const stateBytes = Math.min(0.5 * usableBytes, 0.6 * (usableBytes - programBytes));
-  // The frames of the log are aligned to 8 bytes.
+  // Round down to a multiple of 8, because WAL frames are aligned to 8 bytes.
   const logBytes = Math.max(logBytesMin, 8 * Math.floor((usableBytes * logShare) / 8));
   return {
     quotaBytesMax: Math.max(mebibyte, Math.floor(stateBytes)),

@@ -11,7 +11,10 @@ export interface ClusterEntry {
 
 type UnitParser = (text: string) => number | undefined;
 
-/** @param withUnit parses a value that has a unit, such as `1h`. */
+/**
+ * Returns the schema for an integer setting from `least` to `most`.
+ * @param withUnit parses a value that has a unit, such as `1h`.
+ */
 export const wholeNumber = (least: number, most: number, withUnit: UnitParser = () => undefined) =>
   z.preprocess(
     (given) => {

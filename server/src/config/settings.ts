@@ -58,7 +58,7 @@ export const defaults = {
   heartbeatMs: 100,
   electionMs: 1_000,
   logEntriesKept: 5_000,
-  // `memory.ts` reduces these sizes for a small heap.
+  // `memorySizes` reduces these defaults if the heap is small.
   walSegmentBytes: 64 * mebibyte,
   snapshotBytesMin: 64 * mebibyte,
   logBytesKept: 64 * mebibyte,
@@ -184,7 +184,7 @@ export function parseSettings(raw: RawConfig, nameOf: SettingWording): z.infer<t
 function describeValue(given: unknown): string {
   if (given === undefined) return '';
   if (typeof given !== 'string') return ` (got ${JSON.stringify(given)})`;
-  // `docker --env-file`, for example, keeps the quotation marks of a value.
+  // Point out quotation marks that became part of the value, as happens with `docker --env-file`.
   return /^["']/.test(given)
     ? ` (got ${given}, including the quotation marks)`
     : ` (got "${given}")`;

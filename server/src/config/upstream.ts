@@ -119,7 +119,7 @@ export function resolveGatewayConfig(
 
 type ParsedSettings = ReturnType<typeof parseSettings>;
 
-/** @throws ConfigError that also lists the problems found before. */
+/** Parses the gateway's settings. @throws ConfigError, which includes earlier `problems`. */
 function parseOrThrow(own: RawConfig, { problems, nameOf }: Diagnostics): ParsedSettings {
   try {
     return parseSettings(own, nameOf);
@@ -158,7 +158,10 @@ function upstreamOf(
   return { upstream: urls, upstreamTls: isTls ? { certFile, keyFile, caFile } : undefined };
 }
 
-/** An etcd server on the same host often uses the gateway's default port. */
+/**
+ * Rejects an upstream endpoint that is the gateway's own address. This is an easy mistake, because
+ * etcd on the same host often uses the gateway's default port.
+ */
 function refuseSelfUpstream(
   listening: readonly string[],
   upstream: readonly string[],

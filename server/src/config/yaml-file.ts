@@ -54,8 +54,8 @@ export async function readYaml(source: string | Uint8Array, where: string): Prom
     if (key === undefined && !etcdReaders.has(name))
       problems.push(unknownSetting(name, own.keys()));
     else if (value === null || value === '') {
-      // An empty value, common in templated files, selects the default. The allowed-name settings
-      // have no safe default.
+      // An empty value, common in templated files, selects the default. The `*-cert-allowed-*`
+      // settings are the exception, because their default allows every certificate.
       if (key !== undefined && name.includes('-cert-allowed-')) raw[key] = '';
     } else if (key !== undefined && !(isText && etcdReaders.has(name))) raw[key] = value;
     else if (isText || Array.isArray(value)) etcd[name] = String(value);
@@ -70,7 +70,7 @@ async function parse(source: string, where: string): Promise<unknown> {
   // A bundle has only the default export of this CommonJS module.
   const { default: yaml } = await import('yaml');
   try {
-    // The library does not accept a single CR as the end of a line.
+    // Normalize line endings, because the YAML parser doesn't accept a lone CR.
     return yaml.parse(source.replace(/\r\n?/g, '\n'), {
       schema: 'failsafe',
       customTags: ['null'],

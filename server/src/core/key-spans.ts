@@ -12,7 +12,9 @@ export function spanOf({ key, rangeEnd }: KeyRange): KeySpan {
   return { start: key, end: rangeEnd === '\0' ? undefined : rangeEnd };
 }
 
-/** The next key in byte order has a zero byte appended. */
+/**
+ * Returns the span containing only `key`. It ends at the next possible key, `key` plus a zero byte.
+ */
 export function singleKeySpan(key: ByteString): KeySpan {
   return { start: key, end: `${key}\0` };
 }

@@ -26,14 +26,18 @@ import { pageMessage } from './mvcc/archive-page.ts';
 import type { StoreContent } from './mvcc/view.ts';
 
 /**
- * The format of an image depends on the cluster version, not on the build: members with different builds must compute
- * the same hash and read each other's snapshots. `first` is the format of cluster version 1. `versioned`, for all
- * later versions, begins with the cluster version.
+ * The formats of an image (the serialized state). The format depends on the cluster version, not on
+ * the build, because members with different builds must compute the same hash and read each other's
+ * snapshots. `first` is for cluster version 1. `versioned`, for all later versions, begins with the
+ * cluster version.
  */
 export const imageFormats = { first: 2, versioned: 3 } as const;
 /** A chunk ends when it reaches this size. A large value may make it longer. */
 const chunkBytes = 128 * 1024;
-/** The first byte of a chunk. Leases must precede the keys that are attached to them. */
+/**
+ * The section tags, stored in each chunk's first byte. Leases must be written before the keys
+ * attached to them.
+ */
 export const sections = {
   header: 1,
   members: 2,
@@ -87,7 +91,10 @@ export interface MachineTables {
   readonly marks: Marks;
 }
 
-/** A consistent view of the whole state, read in chunks while the machine continues. */
+/**
+ * A point-in-time view of the whole state, serialized in chunks while the state machine keeps
+ * applying entries.
+ */
 export class MachineImage {
   readonly #tables: MachineTables;
 
@@ -101,8 +108,8 @@ export class MachineImage {
   }
 
   /**
-   * Each chunk can be decoded separately, and may overwrite the previous one in memory. The image is released after the
-   * last chunk.
+   * Serializes the state, and releases the image when done. Each chunk can be decoded separately,
+   * and may reuse the previous chunk's buffer.
    */
   *chunks(): Generator<Uint8Array> {
     try {

@@ -31,7 +31,7 @@ export class MachineRestorer {
     this.#machine = machine;
   }
 
-  /** Undefined before the first chunk. */
+  /** The snapshot's store revision; undefined before the first chunk. */
   get revision(): number | undefined {
     return this.#header?.revision;
   }

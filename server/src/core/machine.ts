@@ -44,14 +44,17 @@ export interface Applied {
   readonly reply: Reply;
   /** The store revision after the command. */
   readonly revision: number;
-  /** In order. When several leases expire together, each has its own revision. */
+  /**
+   * The key versions that the command wrote, in order. When several leases expire together, each
+   * has its own revision.
+   */
   readonly events: readonly KeyValue[];
 }
 
 interface RunResult {
   readonly reply: Reply;
   readonly events: readonly KeyValue[];
-  /** Set if a recorded reply is returned: the revision of the first run. */
+  /** For a retry that gets its stored reply, the revision of the original run. */
   readonly revision?: number;
 }
 
@@ -74,7 +77,10 @@ export class Machine {
   readonly #schemas = new SchemaGuard(this.store);
   history = newHistory;
   marks: Marks = marksMessage.empty;
-  /** Replaced by the counts of the previous machine when a snapshot is installed. */
+  /**
+   * Operation counters for metrics. They are carried over to the new state machine when a snapshot
+   * is installed.
+   */
   counts = new MachineCounts();
   readonly build: Build;
   #clusterVersion: number;
@@ -105,7 +111,10 @@ export class Machine {
     this.#clusterVersion = version;
   }
 
-  /** Must be called before each entry is applied, with its term. */
+  /**
+   * Records the revision at which each term starts. Call it with an entry's term before applying
+   * the entry.
+   */
   reachTerm(term: number): void {
     if (this.#clusterVersion < epochsSince) return;
     this.history = withTerm(this.history, term, this.store.writtenRevision + 1);
@@ -122,15 +131,19 @@ export class Machine {
     return applied;
   }
 
-  /** Like {@link apply}, but the caller must publish the writes of the store. */
+  /**
+   * Like {@link apply}, but pausable. The caller must call `store.publish()` to make the writes
+   * visible.
+   */
   *applySteps(payload: Uint8Array, index: number, pace: Pace): Steps<Applied> {
     const envelope = decodeCommand(payload, this.build.versions.highest);
-    // Members never propose such a command. All members that support the command would refuse it.
+    // Reject a command that needs a higher cluster version. Members never propose one, but every
+    // member that can decode it would reject it alike.
     const tooOld = versionOf(payload) > this.#clusterVersion ? 'cluster_too_old' : undefined;
     const code = tooOld ?? staleRefusal(this.auth.state, envelope);
     const { origin } = envelope;
     if (code !== undefined) {
-      // Not recorded, so that the client can retry.
+      // This rejection isn't stored in the reply table, so the client can retry.
       const reply = { type: 'refused', code } as const;
       return { origin, reply, revision: this.store.revision, events: noEvents };
     }
@@ -175,7 +188,8 @@ export class Machine {
       return { reply: { type: 'refused', code, revision }, events: noEvents };
     }
     const ran = yield* this.#run(envelope, index, pace);
-    // The service validates the write and proposes it again with the same sequence number.
+    // Don't store this reply: the service revalidates the write and proposes it again with the same
+    // sequence number.
     if (ran === needsSchemaCheck) return ran;
     this.replies.record(once, ran.reply, this.store.writtenRevision, replyBytes(ran.reply));
     return ran;
@@ -219,7 +233,10 @@ export class Machine {
     }
   }
 
-  /** The proposer has moved the earlier versions from the store to the archive. */
+  /**
+   * Erases a range's past values from the archive and from stored replies. The proposer has already
+   * moved them from the store to the archive.
+   */
   *#erase(range: KeyRange, index: number, pace: Pace): Steps<void> {
     yield* this.archive.erase(range, pace);
     const spans = [spanOf(range)];
@@ -268,7 +285,10 @@ export class Machine {
     return refused === undefined ? { type: 'done' } : this.#refusal(refused);
   }
 
-  /** A compaction that does not archive leaves no earlier version, so it also frees memory and removes leaked secrets. */
+  /**
+   * Clears the archive after a successful manual compaction, so that compacting also frees memory
+   * and removes leaked secrets.
+   */
   #discardArchive(refused: RevisionRefusal | undefined, now: number): Reply {
     if (refused === undefined) {
       this.archive.clear(this.store, now);
@@ -427,7 +447,7 @@ export class Machine {
     if (this.hashCheck.hasAgreed(report.check, members)) this.counts.hashChecksPassed++;
   }
 
-  /** Only members that have started can report a hash. */
+  /** Returns the IDs of the members expected to report a state hash: those that have started. */
   reporters(): string[] {
     const started = this.members
       .list()
@@ -442,14 +462,14 @@ export class Machine {
     });
   }
 
-  /** Derives the id from the unique origin of the proposal, and skips ids that clients have chosen. */
+  /** Generates a lease ID from the proposal's unique origin, skipping IDs that are in use. */
   #freeLeaseId(origin: Origin): LeaseId {
     let id = BigInt(idOf(origin));
     while (id === 0n || this.leases.has(String(id))) id++;
     return String(id);
   }
 
-  /** The caller must release the image. */
+  /** Returns a point-in-time view of the state for serializing. The caller must release it. */
   image(): MachineImage {
     return new MachineImage(this.tables());
   }

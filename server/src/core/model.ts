@@ -29,7 +29,7 @@ export interface ChangesRequest extends KeyRange {
   readonly after: ByteString;
   /** At least 1. */
   readonly limit: number;
-  /** The change that reaches this size is still included. */
+  /** A soft limit on the reply's size: the change that crosses it is still included. */
   readonly bytesMax: number;
   readonly keysOnly: boolean;
 }
@@ -38,7 +38,7 @@ export interface ChangesReply {
   /** The latest first. */
   readonly events: readonly WatchEvent[];
   readonly more: boolean;
-  /** Keys that were deleted up to this revision may be missing. */
+  /** The history is complete after this revision. Keys deleted at or before it may be missing. */
   readonly completeRevision: number;
 }
 
@@ -100,7 +100,10 @@ export interface WatchEnd {
 export interface WatchSink {
   /** If true, watches wait for a new leader instead of ending with `no_leader`. */
   readonly staysWithoutLeader?: boolean;
-  /** If true, the client compares the ids of the store when it connects, and reads its keys again if they have changed. */
+  /**
+   * True if the client detects a restored or replaced store itself, by comparing store IDs when it
+   * connects, and then rereads its keys.
+   */
   readonly comparesHistory?: boolean;
   /**
    * Returns false while the connection cannot take more events, for instance because its socket buffer is full. Call
@@ -118,11 +121,12 @@ export interface WatchSink {
 }
 
 /**
- * Identifies the history of the store. A cluster whose members all lost their data keeps its cluster id, which depends
- * on the initial members only, but gets a new history id: its revisions start again.
+ * The store's lineage, used to detect that it was wiped, restored or rolled back. A cluster whose
+ * members all lost their data keeps its cluster ID, which depends only on the initial members, but
+ * gets a new history ID because its revisions start over.
  */
 export interface History {
-  /** Empty until the leader has begun the history, which needs cluster version 4. */
+  /** The history ID. Empty until the leader assigns it, which requires cluster version 4. */
   readonly id: string;
   /** The clusters whose state was restored into this one, the latest first. */
   readonly formerClusterIds: readonly string[];
@@ -138,7 +142,10 @@ export interface AuthPermissions {
   /** The user has all permissions, including administration. */
   readonly isRoot: boolean;
   permits(action: 'read' | 'write', range: KeyRange): boolean;
-  /** @param keyFrom returns the first key of a set that is not below `start`. */
+  /**
+   * Returns true if the user may write every key in a set.
+   * @param keyFrom returns the set's first key at or after `start`.
+   */
   mayWriteAll(keyFrom: (start: string) => string | undefined): boolean;
 }
 

@@ -19,7 +19,9 @@ export interface QueuePosition {
   readonly isOnly: boolean;
 }
 
-/** Accepts the keys of the queues in any order. */
+/**
+ * Finds the entry that blocks a given queue entry. The queue's keys may be fed to it in any order.
+ */
 export class PositionFinder {
   readonly #place: Place;
   #exists = false;
@@ -30,7 +32,7 @@ export class PositionFinder {
     this.#place = place;
   }
 
-  /** Returns true if no key older than this one can affect the result. */
+  /** Processes one of the queue's keys. Returns true if no older key can affect the result. */
   take(kv: KeyValue): boolean {
     const { key, createRevision } = this.#place;
     if (kv.createRevision >= createRevision) {
@@ -39,7 +41,8 @@ export class PositionFinder {
     }
     this.#older++;
     if (kv.createRevision < (this.#nearest?.createRevision ?? 0)) return true;
-    // Only the value of the nearest entry matters, and values may be large.
+    // Classify the key without its value, which may be large and only matters for the nearest
+    // entry.
     if (this.#place.relationTo(withoutValue(kv)) === 'unrelated') return false;
     this.#nearest = kv;
     return true;

@@ -10,10 +10,12 @@ import type { KeyRange, TxnOperation, TxnRequest } from './model.ts';
 export const schemaKeyStart: typeof protocolStart = '.lockstep-schema/';
 
 const shapeName: typeof protocolName = '.lockstep-document';
-/** Limits the number of folders above a prefix. */
+/**
+ * The longest prefix that can have a schema. This bounds the parent folders that validation reads.
+ */
 const prefixLengthMax = 1_024;
 
-/** @param prefix ends with "/". */
+/** Returns the range of all keys under `prefix`, which must end with "/". */
 export function folderRange(prefix: string): KeyRange {
   return { key: prefix as ByteString, rangeEnd: `${prefix.slice(0, -1)}0` as ByteString };
 }
@@ -32,8 +34,8 @@ export function canHaveSchema(prefix: string): boolean {
 }
 
 /**
- * Returns the ranges read when validating the prefix: its keys, and the document shapes of its
- * parent folders.
+ * Returns the ranges read when validating a prefix: its keys, and the document metadata key of each
+ * parent folder.
  */
 export function checkedRanges(prefix: string): KeyRange[] {
   const above = prefix
@@ -54,8 +56,9 @@ export function allOperations({ success, failure }: TxnRequest): TxnOperation[] 
 }
 
 /**
- * Returns the prefixes whose keys or shapes the operations write, or whose schema they put.
- * @param described the prefixes that have a schema.
+ * Returns the prefixes that need validation because the operations write their keys, document
+ * metadata or schema.
+ * @param schemaPrefixes the prefixes that have a schema.
  */
 export function prefixesToCheck(
   operations: readonly TxnOperation[],

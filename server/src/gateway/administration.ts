@@ -44,7 +44,7 @@ function handlerOf({ method, request = {}, response = {} }: EtcdCall) {
   };
 }
 
-/** Members, alarms, hashes and users of an etcd cluster. */
+/** Implements the membership, maintenance and user methods as etcd calls. */
 export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod | UserMethod> = {
   ...fromRows,
   ...userMethods,
@@ -71,7 +71,7 @@ export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod 
     const request = { action: Action.ACTIVATE, memberID: memberId, alarm: alarmTypes[alarm] };
     return alarmsOf(await etcd.call(Maintenance.method.alarm, request));
   },
-  /** etcd clears one alarm at a time. */
+  /** Lists the alarms and clears each match, since etcd clears only one per call. */
   'maintenance.disarm': async (etcd, selected) => {
     const raised = await alarms(etcd);
     const matching = raised.alarms.filter(
@@ -94,7 +94,7 @@ export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod 
   },
   'maintenance.hashKv': async (etcd, request, options) => {
     const reply = await fromRows['maintenance.hashKv'](etcd, request, options);
-    // etcd reports it since 3.6.
+    // Infer the hashed revision for etcd versions before 3.6, which don't report it.
     const hashRevision = reply.hashRevision || request.revision || reply.stamp.revision;
     return { ...reply, hashRevision };
   },
@@ -109,7 +109,7 @@ export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod 
     ),
 };
 
-/** Members keep addresses without a scheme, so the scheme is that of the other members. */
+/** Turns a host:port into a peer URL, using the same scheme as the existing members. */
 async function peerUrl(etcd: EtcdUser, address: string): Promise<string> {
   const { members } = await etcd.call(Cluster.method.memberList, {});
   const isTls = members.some(({ peerURLs }) => peerURLs.some((url) => url.startsWith('https:')));
@@ -128,8 +128,8 @@ function membershipReply(answer: {
 }
 
 /**
- * The client address is empty, because the clients of a gateway speak Lockstep's protocol, and use each address in the
- * member list as an endpoint.
+ * Converts an etcd member, leaving out its client address. A gateway's clients would use that as an
+ * endpoint, but they speak Lockstep's protocol.
  */
 function memberOf({ ID, name, peerURLs, isLearner }: Member): MemberInfo {
   const peerAddress = (peerURLs[0] ?? '').replace(/^\w+:\/\//, '').replace(/\/$/, '');

@@ -20,7 +20,7 @@ const unusedMsMax = simpleTokenMs / 2;
 const marginMs = 5_000;
 /** How many logins are cached for requests that carry a password. */
 const loginsMax = 1_000;
-/** Each login costs an etcd member a tenth of a second. */
+/** Maximum concurrent logins. Each costs an etcd member a tenth of a second. */
 const runningMax = 64;
 
 export interface UpstreamAuthenticationOptions {
@@ -38,8 +38,8 @@ interface CachedLogin {
 }
 
 /**
- * Identifies callers by the users of an etcd cluster, which verifies the token of each request. A client certificate
- * cannot be forwarded, so it identifies no caller.
+ * Identifies callers as users of the upstream cluster, which verifies each request's token. Client
+ * certificates can't be forwarded, so they don't identify a caller.
  */
 export class UpstreamAuthentication implements Authenticator {
   readonly #calls: UpstreamCalls;
@@ -47,7 +47,7 @@ export class UpstreamAuthentication implements Authenticator {
   readonly #wallMs: () => number;
   readonly #tokens = new GatewayTokens();
   readonly #fingerprintKey = randomBytes(32);
-  /** By the fingerprint of name and password, least recently used first. */
+  /** Cached logins, keyed by a fingerprint of the name and password, least recently used first. */
   readonly #logins = new Map<string, CachedLogin>();
   #running = 0;
 
@@ -93,7 +93,10 @@ export class UpstreamAuthentication implements Authenticator {
     }
   }
 
-  /** Concurrent requests with the same password share a login. */
+  /**
+   * Returns the cached login for these credentials, or logs in. Concurrent requests share one
+   * login.
+   */
   #cachedLogin(name: string, password: string): Promise<UpstreamUser> {
     const text = JSON.stringify([name, password]);
     const fingerprint = createHmac('sha256', this.#fingerprintKey).update(text).digest('base64');
@@ -151,7 +154,7 @@ export class UpstreamAuthentication implements Authenticator {
       const { token } = await this.#calls.call(Auth.method.authenticate, request, undefined);
       return { name, token };
     } catch (error) {
-      // etcd has a separate error for a user who logs in only with a certificate.
+      // Report etcd's special error for certificate-only users as an ordinary failed login.
       const isWithoutPassword = error instanceof Error && /no password user/.test(error.message);
       throw isWithoutPassword ? new TableError('auth_failed') : error;
     } finally {
@@ -183,8 +186,10 @@ export class UpstreamAuthentication implements Authenticator {
   }
 
   /**
-   * Asks the cluster for the roles of the user: each user may read its own, and only root those of others.
-   * @throws TableError (rejects) `invalid_auth_token` if the token is invalid or belongs to another user.
+   * Verifies a token and its claimed name by reading that user's roles, which only the user and
+   * root may do.
+   * @throws TableError (rejects) `invalid_auth_token` if the token is invalid or belongs to another
+   * user.
    */
   async #verify(user: UpstreamUser, claimedName: string | undefined): Promise<void> {
     try {
@@ -193,7 +198,7 @@ export class UpstreamAuthentication implements Authenticator {
       const code = error instanceof TableError ? error.code : undefined;
       const isOther = code === 'permission_denied' || code === 'user_not_found';
       if (!isOther) throw error;
-      // The cluster accepted a token without a name.
+      // The token itself is valid, so reject it only if it claimed a name, which must be wrong.
       if (claimedName !== undefined) throw new TableError('invalid_auth_token');
     }
   }
@@ -224,7 +229,10 @@ export class UpstreamAuthentication implements Authenticator {
   }
 }
 
-/** The revision distinguishes the identity from that of a certificate; the cluster checks the token itself. */
+/**
+ * Returns the caller for an upstream user. Revision 0 only marks the identity as coming from a
+ * token rather than a certificate; the cluster checks the token itself.
+ */
 function callerOf(user: UpstreamUser, expiresAtMs: number | undefined): Caller {
   const identity = { user: user.name, revision: 0, expiresAtMs };
   return { name: user.name, identity, permits: undefined, upstreamUser: user };

@@ -37,7 +37,7 @@ export interface UpstreamCalls {
 
 /** The upstream cluster, and what is known about it. */
 export interface Upstream extends UpstreamCalls {
-  /** The cluster of the first member that answered. */
+  /** The cluster ID reported by the first member that responded. */
   readonly clusterId: ClusterId | undefined;
   /** The latest revision and term in any response. */
   readonly stamp: Stamp;
@@ -52,7 +52,10 @@ export interface Upstream extends UpstreamCalls {
     message: Uint8Array,
     user: UpstreamUser | undefined,
   ): Promise<Buffer>;
-  /** Must be called with the stamp of each response to {@link callEncoded}. */
+  /**
+   * Records a response's revision and term. Must be called for each response to
+   * {@link callEncoded}.
+   */
   note(stamp: Stamp): void;
   /** Returns the current revision of the connected member. Concurrent callers share a request. */
   currentRevision(): Promise<number>;

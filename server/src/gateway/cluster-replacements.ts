@@ -18,13 +18,22 @@ export const noReplacements: ReplacementHistory = { replacements: 0, clusterIds:
 
 export interface AdvertisedIds {
   readonly clusterId: ClusterId;
-  /** Clients that know one of these ids read their keys again. */
+  /**
+   * IDs that the cluster had before it was replaced. Clients that know one of them reread their
+   * keys.
+   */
   readonly formerClusterIds: readonly ClusterId[];
-  /** True if `clusterId` may be an earlier id, because no user has logged in yet who can read the count. */
+  /**
+   * True if `clusterId` may be outdated, because no user who can read the replacement count has
+   * logged in yet.
+   */
   readonly mayBeReplaced: boolean;
 }
 
-/** The value is the number of replacements, in digits. The key is missing before the first one. */
+/**
+ * The key that stores the replacement count in decimal. It doesn't exist until the first
+ * replacement.
+ */
 const countKey = arrayOf(`${receiptPrefix}replacements` as ByteString);
 
 /** How many former ids are reported to clients. */
@@ -42,7 +51,10 @@ export class ClusterReplacements {
   #isCertain: boolean;
   #isOver = false;
 
-  /** @param replaced called once, with what the next gateway must know. */
+  /**
+   * @param replaced called once if the cluster is replaced, with the state for the restarted
+   * gateway.
+   */
   constructor(past: ReplacementHistory, replaced: (past: ReplacementHistory) => void) {
     this.#past = past;
     this.#onReplaced = replaced;
@@ -50,7 +62,7 @@ export class ClusterReplacements {
     this.#isCertain = past.replacements > 0;
   }
 
-  /** Call when the cluster has a different history but the same id. */
+  /** Records that the cluster was restored or emptied, but kept its ID. */
   recordRestore(): void {
     this.#end({ ...this.#past, replacements: this.#count + 1 });
   }
@@ -66,23 +78,32 @@ export class ClusterReplacements {
     this.#isOver = true;
   }
 
-  /** Reads the count before the ids are shown to the first client. With authentication, only a user can read it. */
+  /**
+   * Reads the stored replacement count at startup, before any client sees the cluster ID. With
+   * authentication, this fails until there is a user.
+   */
   async begin(calls: UpstreamCalls): Promise<void> {
     try {
       this.#count = Math.max(this.#count, await storedCount(calls, undefined));
       this.#isCertain = true;
     } catch {
-      // `share` reads it again.
+      // Ignore the failure, since `share` reads the count again later.
     }
   }
 
-  /** Must be called before a user continues a watch, whose revision may belong to an earlier history. */
+  /**
+   * Reads the replacement count as this user, if it is still unknown. Must be called before a user
+   * resumes a watch, whose revision may predate a restore.
+   */
   async settle(calls: UpstreamCalls, user: UpstreamUser | undefined): Promise<void> {
-    // Without the permission, the ids stay uncertain.
+    // If this user can't read the count, the advertised ID stays uncertain.
     if (!this.#isCertain) await this.share(calls, user).catch(() => {});
   }
 
-  /** Tells the other gateways of a replacement, or learns of one that this gateway could not notice. */
+  /**
+   * Syncs the replacement count with the stored one, to tell other gateways of a replacement or
+   * learn of one that we missed.
+   */
   async share(calls: UpstreamCalls, user: UpstreamUser | undefined): Promise<void> {
     const stored = await storedCount(calls, user);
     if (stored > this.#count) return this.#end({ ...this.#past, replacements: stored });

@@ -36,13 +36,19 @@ export interface UpstreamClusterOptions extends ClientPorts {
 /** Longer than etcd's own limit for a request, which is 7 s with the default election timeout. */
 const callTimeoutMs = 10_000;
 const statusTimeoutMs = 2_000;
-/** An otherwise responsive member stalls a request whose token it does not know yet. */
+/**
+ * If an otherwise responsive member takes this long, we assume that it is stalling on a token it
+ * doesn't know yet.
+ */
 const stalledMs = 500;
-/** etcd checks the permissions before the revision, so that a read of this revision costs nothing. */
+/**
+ * The key and revision for permission probes. etcd checks permissions before it rejects a future
+ * revision, so such a read costs nothing.
+ */
 const firstKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
 const futureRevision = BigInt(Number.MAX_SAFE_INTEGER);
 
-/** The connections to an etcd cluster, and what is known about it. */
+/** The gateway's gRPC connections to the upstream cluster, and its last known status. */
 export class UpstreamCluster implements Upstream {
   readonly endpoints: readonly string[];
   readonly #onConnected: UpstreamClusterOptions['connected'];
@@ -52,19 +58,19 @@ export class UpstreamCluster implements Upstream {
   readonly #requests: EtcdClient;
   /** Watches use a separate connection, because unread events would delay responses. */
   readonly #watches: EtcdClient;
-  /** A separate connection, because stalled requests make the member look dead. */
+  /** Token probes use a separate connection, because stalled requests make the member look dead. */
   readonly #tokenChecks: EtcdClient;
   readonly #futureTokens = new FutureTokenGuard((token) => this.#isStalled(token));
   readonly #tls: EtcdTls | undefined;
   #clusterId: ClusterId | undefined;
-  /** The other clusters to which endpoints belong, by endpoint. */
+  /** Maps each endpoint that belongs to a different cluster to that cluster's ID. */
   readonly #foreignIds = new Map<string, ClusterId>();
   /** The endpoints that have ever answered for the first cluster. */
   readonly #ownEndpoints = new Set<string>();
   #stamp: Stamp = { revision: 0, term: 0 };
   #status: StatusResponse | undefined;
   #isAuthEnabled = false;
-  /** From the latest status. */
+  /** The etcd version in the latest status response. */
   #version = '';
   #isProgressExact = false;
   #latestUser: UpstreamUser | undefined;
@@ -165,7 +171,7 @@ export class UpstreamCluster implements Upstream {
     message: Uint8Array,
     user: UpstreamUser | undefined,
   ): Promise<Buffer> {
-    // etcd 3.4 rejects an invalid token even on a login, which needs no permission.
+    // Send no token with a login. It needs none, and etcd 3.4 would reject an invalid one.
     const token =
       method.name === 'Authenticate' ? undefined : tokenOf(user, this.#tls, this.#version);
     try {
@@ -208,7 +214,10 @@ export class UpstreamCluster implements Upstream {
     }
   }
 
-  /** Tries two endpoints, since one may be dead. If none answers at all, the token is not the reason. */
+  /**
+   * Whether the cluster stalls requests that carry this token. Tries two endpoints, since one may
+   * be dead, and returns false if a status request without the token fails too.
+   */
   async #isStalled(token: string): Promise<boolean> {
     const request = { ...rangeMessage(firstKey), revision: futureRevision, serializable: true };
     const message = encodeRequest(KV.method.range, request);
@@ -236,7 +245,10 @@ export class UpstreamCluster implements Upstream {
     return isUnknown && user === undefined ? new TableError('user_name_empty') : refusal;
   }
 
-  /** A JWT of etcd is valid until the next change of any user or role. Clients then log in again. */
+  /**
+   * Converts an error. An etcd JWT becomes outdated when any user or role changes, which is
+   * reported as `invalid_auth_token` so that the client logs in again.
+   */
   #tableErrorOf(error: unknown, user: UpstreamUser | undefined): TableError {
     const found = tableErrorOf(error);
     const isOutdated = found.code === 'auth_revision_old' && user !== undefined;
@@ -304,7 +316,8 @@ export class UpstreamCluster implements Upstream {
     try {
       return stampOf((await this.call(KV.method.range, rangeMessage(firstKey), user)).header);
     } catch (error) {
-      // The cluster checks the permissions after it has confirmed the leader.
+      // A permission error still confirms the leader, since the cluster checks permissions
+      // afterward.
       const isAnswer = error instanceof TableError && !error.kind.retryable;
       if (!isAnswer) throw error;
       return stampOf((await this.refresh()).header);
@@ -360,7 +373,11 @@ export class UpstreamCluster implements Upstream {
   }
 }
 
-/** @param version of a member, such as `3.4.23` or `3.6.0-rc.1`; empty for newer ones that report it only to root. */
+/**
+ * Whether this etcd version sends a progress response only after all earlier events.
+ * @param version such as `3.4.23` or `3.6.0-rc.1`; empty for newer ones that report it only to
+ * root.
+ */
 export function hasExactProgress(version: string): boolean {
   if (version === '') return true;
   const [major = 0, minor = 0, patch = 0] = version.split(/[.-]/).map(Number);

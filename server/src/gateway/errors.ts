@@ -18,7 +18,8 @@ const messagePrefixes: readonly (readonly [string, ErrorCode])[] = [
   ['etcdserver: too many requests', 'too_many_requests'],
   ['etcdserver: rpc not supported for learner', 'not_leader'],
   ['etcdserver: not capable', 'cluster_too_old'],
-  // This means the request, because `tableErrorOf` has already handled oversized responses.
+  // The oversized message must be the request, because `tableErrorOf` has already handled oversized
+  // responses.
   ['grpc: received message larger than max', 'request_too_large'],
   // Returned during a leadership transfer, or if the leader cannot write to disk. The request has
   // not run.
@@ -49,7 +50,7 @@ export function tableErrorOf(error: unknown): TableError {
   if (error instanceof NotSentError) return new TableError('no_leader', sentence);
   if (error instanceof AnswerTooLargeError) return new TableError('answer_too_large');
   const code = codeOfText(message);
-  // The text may name the limit.
+  // Keep gRPC's message, which may state the size limit.
   if (code === 'request_too_large' && message.startsWith('grpc: '))
     return new TableError(code, `${errorTable[code].text}; ${message}`);
   if (code !== undefined) return new TableError(code);
@@ -66,7 +67,10 @@ export function codeOfText(message: string): ErrorCode | undefined {
   return named ?? messagePrefixes.find(([beginning]) => text.startsWith(beginning))?.[1];
 }
 
-/** `user_name_empty` refuses requests without a user once authentication is enabled. */
+/**
+ * Authentication and permission errors. `user_name_empty` rejects anonymous requests once
+ * authentication is enabled.
+ */
 const refusals: readonly ErrorCode[] = [
   'permission_denied',
   'invalid_auth_token',

@@ -7,11 +7,17 @@ import { KV } from '../etcd/gen/rpc_pb.ts';
 import type { RequestLimits } from '../service/request-validation.ts';
 import type { EtcdUser } from './calls.ts';
 
-/** etcd receives messages that exceed its `--max-request-bytes` by this much. */
+/** etcd's gRPC message size limit exceeds its `--max-request-bytes` by this much. */
 const messageSlackBytes = 512 * 1024;
-/** The transaction that wraps the user's adds two conditions, and the branch adds the receipt. */
+/**
+ * Operations that an exactly-once write adds to a transaction: two conditions, and the put of its
+ * receipt.
+ */
 const receiptOperations = 3;
-/** etcd counts the whole encoded request, which also has the receipt and the user. */
+/**
+ * Bytes reserved for the write's receipt and the user, since etcd's limit applies to the whole
+ * encoded request.
+ */
 const receiptBytes = 1024;
 const encodingBytesPerOperation = 48;
 

@@ -122,7 +122,7 @@ export class EtcdStore implements Pick<Store, 'run'>, EtcdUser {
   }
 }
 
-/** etcd has no other methods. */
+/** The store methods that etcd supports, implemented as etcd calls. */
 const methods: Partial<EtcdHandlers<EtcdStore, StoreMethod>> = {
   'kv.range': range,
   'kv.scan': scan,
@@ -190,7 +190,7 @@ async function range(
   if (isOneKey && !serializable) return etcd.batches.read(request);
   const read = (isLocal: boolean) => etcd.send({ type: 'range', request }, isLocal);
   const reply = await read(serializable);
-  // The connected member may be behind the revision that the client has seen.
+  // Retry as a linearizable read if the member is behind the revision that the client has seen.
   const isBehind = reply.stamp.revision < minRevision;
   return serializable && isBehind ? read(false) : reply;
 }
@@ -215,7 +215,8 @@ async function scan(
   const { after, bytesMax, keysOnly } = request;
   const limit = Math.min(request.limit || Number.POSITIVE_INFINITY, etcd.page.pairs(bytesMax));
   const key = after === '' ? request.key : (`${after}\0` as typeof after);
-  // A range with an empty end is one key, which has been read if it is `after`.
+  // Return an empty page if `after` was the last possible key. An empty `rangeEnd` selects a single
+  // key.
   if (after !== '' && (request.rangeEnd === '' || isAtEnd(key, request.rangeEnd))) {
     return emptyPage(etcd, request, options);
   }
@@ -248,7 +249,7 @@ function isAtEnd(key: string, rangeEnd: string): boolean {
   return rangeEnd !== '\0' && key >= rangeEnd;
 }
 
-/** The pair that reaches the limit is included. */
+/** Returns the leading pairs up to `bytesMax`, including the one that reaches the limit. */
 function withinBytes(kvs: readonly KeyValue[], bytesMax: number): readonly KeyValue[] {
   let bytes = 0;
   const end = kvs.findIndex(({ key, value }) => {

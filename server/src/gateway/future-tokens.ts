@@ -28,7 +28,10 @@ export class FutureTokenGuard {
     this.#checks.clear();
   }
 
-  /** Returns undefined if the cluster answers requests with this token. @throws TableError (rejects) `invalid_auth_token` */
+  /**
+   * Probes a token that is newer than the known log index. Returns undefined if no probe is needed.
+   * @throws TableError (rejects) `invalid_auth_token` if the cluster stalls on it.
+   */
   check(token: string | undefined): Promise<void> | undefined {
     const index = Number(simpleToken.exec(token ?? '')?.[1] ?? 0);
     if (token === undefined || index <= this.#reachedIndex) return undefined;

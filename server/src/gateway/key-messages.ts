@@ -1,4 +1,7 @@
-/** Requests for keys and their replies, as in etcd's KV service. Several times faster than the protobuf library. */
+/**
+ * Encodes requests and decodes replies for etcd's KV service, several times faster than the
+ * protobuf library.
+ */
 import { count, flag, Message, required } from '../core/messages/message.ts';
 import {
   compareTargets,

@@ -15,10 +15,16 @@ import { tableErrorOf } from './errors.ts';
 import { tokenOf } from './tokens.ts';
 
 const callTimeoutMs = 2_000;
-/** The leader transfers its leadership within an election timeout, or refuses. */
+/**
+ * Timeout for a leadership transfer, which the leader completes or rejects within an election
+ * timeout.
+ */
 const transferMsMax = 10_000;
 
-/** Connects to each member of the cluster, which the clients of a gateway cannot reach. */
+/**
+ * Connects directly to each upstream member, to check its health and to transfer leadership. A
+ * gateway's clients can't reach the members themselves.
+ */
 export class MemberConnections {
   readonly #calls: UpstreamCalls;
   readonly #tls: EtcdTls | undefined;
@@ -43,7 +49,8 @@ export class MemberConnections {
   }
 
   /**
-   * @param user any user, because some versions of etcd do not return the members without one.
+   * Checks the health of every member.
+   * @param user any user, because some etcd versions require one to list the members.
    * @throws TableError (rejects) if the cluster does not return its members.
    */
   async check(user: UpstreamUser | undefined): Promise<void> {
@@ -70,7 +77,10 @@ export class MemberConnections {
     return new Map(await Promise.all(found));
   }
 
-  /** Asks at all URLs of the member, because some may work only on its own host, such as 127.0.0.1. */
+  /**
+   * Checks a member's health at all of its URLs, since some, such as 127.0.0.1, may work only on
+   * its own host.
+   */
   async #healthOf(member: Member, clusterId: string | undefined): Promise<MemberHealth> {
     const { ID, name, clientURLs } = member;
     if (clientURLs.length === 0) return { fault: `member ${name} has not started yet` };
@@ -102,7 +112,8 @@ export class MemberConnections {
     const { header } = status;
     if (header === undefined || (header.memberId === memberId && header.clusterId === clusterId))
       return { url, status };
-    // Behind a load balancer, the next connection may reach the member.
+    // The wrong member responded, so disconnect. Behind a load balancer, the next connection may
+    // reach the right one.
     this.#drop(url);
     const other = header.clusterId === clusterId ? 'a different member' : 'a different cluster';
     throw new Error(`${other} responded at that address`);

@@ -5,14 +5,14 @@ import type { CallerStore } from '../service/service.ts';
 import type { Stamped, TxnOperation } from '../store.ts';
 
 /**
- * Reads the entry and the two keys just ahead of it in each queue. Scans a whole queue only if
- * those keys are not queue entries.
+ * Finds an entry's position in a lock queue by reading it and the two keys just ahead of it in each
+ * queue. Scans a whole queue only if those keys are not queue entries.
  */
 export async function readQueuePosition(
   store: CallerStore,
   place: Place,
 ): Promise<Stamped<QueuePosition>> {
-  // 0 would mean unbounded.
+  // Select keys older than the entry. The bound must be at least 1, since 0 means unbounded.
   const maxCreateRevision = Math.max(1, place.createRevision - 1);
   const newest = {
     limit: 2,

@@ -1,7 +1,7 @@
 import { TableError } from '@lockstep/client/protocol';
 import type { RangeReply, RangeRequest, Stamped, TxnReply } from '../store.ts';
 
-/** etcd permits 128 operations in a transaction. */
+/** Maximum reads per batch, well below etcd's limit of 128 operations per transaction. */
 const requestsMax = 64;
 
 export interface ReadBatchesOptions {
@@ -68,7 +68,7 @@ export class ReadBatches {
     } catch (error) {
       const isOutage = error instanceof TableError && error.kind.retryable;
       if (isOutage) for (const { reject } of batch) reject(error);
-      // One of the requests was refused, or the replies are too large together.
+      // Retry the reads individually: one of them was rejected, or the combined reply is too large.
       else this.#sendEach(batch);
     }
   }

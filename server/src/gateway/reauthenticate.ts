@@ -1,7 +1,10 @@
 import { TableError } from '@lockstep/client/protocol';
 import type { UpstreamUser } from '../service/caller.ts';
 
-/** A login shared with other requests that use the same password may be stale too. */
+/**
+ * Logins to try per request. The first may return another request's cached token, which can be
+ * stale too.
+ */
 const loginsMax = 2;
 
 /**

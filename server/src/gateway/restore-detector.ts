@@ -24,15 +24,21 @@ interface SeenChange {
   readonly user: UpstreamUser | undefined;
 }
 
-/** Repeated disconnects without a confirmation in between are rare, so few checkpoints pile up. */
+/**
+ * The most checkpoints to keep. They accumulate only over repeated disconnects with no confirmation
+ * in between, which is rare.
+ */
 const checkpointsMax = 8;
 /**
- * Half the usual `--bump-revision`. At 10,000 writes a second, etcd takes 14 hours to advance this
- * far.
+ * A revision jump this large indicates a restore. It is half the usual `--bump-revision`, and would
+ * take 14 hours at 10,000 writes a second.
  */
 const bumpMin = 500_000_000;
 
-/** What the cluster says about a change. `unknown` is final, as after a compaction. */
+/**
+ * Whether the cluster still has a change that we saw. `unknown` means that we can never find out,
+ * as after a compaction.
+ */
 type ChangeStatus = 'present' | 'missing' | 'denied' | 'unknown';
 
 /**
@@ -129,14 +135,14 @@ export class RestoreDetector {
     }
   }
 
-  /** False if a connection was lost since the last confirmation, or the history is new. */
+  /** Whether a restore has been ruled out since the last disconnect. */
   get isConfirmed(): boolean {
     return this.#confirmed === this.#disconnects && !this.#isReplaced;
   }
 
   async #confirm(user: UpstreamUser | undefined, kv: KeyValue | undefined): Promise<void> {
     const [disconnects, checkpoints] = [this.#disconnects, this.#checkpoints];
-    // This check needs no user, which matters because a restore may have invalidated all tokens.
+    // Compare revisions first. That needs no user, and a restore may have invalidated all tokens.
     await this.compareProgress();
     const unread = new Set(this.#unverified);
     for (const seen of kv === undefined ? [...checkpoints] : [...checkpoints, { kv, user }]) {
@@ -176,7 +182,8 @@ export class RestoreDetector {
     const current = await cluster.currentRevision();
     if (this.#isBumped(current)) return this.#markReplaced();
     if (current >= known && !this.#isBehind()) return;
-    // A lagging member looks the same, but a linearizable read forces it to catch up.
+    // The member may be lagging rather than restored, so force it to catch up with a linearizable
+    // read and compare again.
     this.#checkLeader();
     const disconnects = this.#disconnects;
     const revision = await this.#leaderRevision.read();
@@ -186,8 +193,8 @@ export class RestoreDetector {
   }
 
   /**
-   * Without the log index, a revision jump is the only sign of a restore that compacted all
-   * checkpoints.
+   * Whether the revision has jumped, as after `--bump-revision`. If the log index is unavailable,
+   * that is the only sign of a restore that compacted all checkpoints.
    */
   #isBumped(revision: number): boolean {
     const { status, stamp } = this.#options.cluster;
@@ -198,7 +205,7 @@ export class RestoreDetector {
 
   /** Returns whether the member's log index is lower than one reported earlier. */
   #isBehind(): boolean {
-    // With authentication, some versions tell the index only to root.
+    // The index is 0 if unknown: with authentication, some etcd versions report it only to root.
     const index = this.#options.cluster.status?.raftAppliedIndex ?? 0n;
     if (index > this.#index) this.#index = index;
     return index !== 0n && index < this.#index;
@@ -212,7 +219,10 @@ export class RestoreDetector {
     if (this.#options.cluster.status?.leader === '0') throw new TableError('no_leader');
   }
 
-  /** @throws TableError (rejects) `invalid_auth_token` if no user has a valid token. */
+  /**
+   * Checks whether the cluster still has a change, trying each user until one may read the key.
+   * @throws TableError (rejects) `invalid_auth_token` if no user has a valid token.
+   */
   async #find(
     seen: SeenChange,
     users: readonly (UpstreamUser | undefined)[],
@@ -237,7 +247,7 @@ export class RestoreDetector {
     const found = await this.#read(kv, kv.modRevision, user);
     if (found === 'future') return false;
     if (kv.version > 0) return isSame(found, kv);
-    // A delete: the key existed just before.
+    // For a delete, the key must be absent at that revision and present just before it.
     return found === undefined && (await this.#read(kv, kv.modRevision - 1, user)) !== undefined;
   }
 
@@ -248,7 +258,8 @@ export class RestoreDetector {
     user: UpstreamUser | undefined,
   ): Promise<KeyValueMessage | 'future' | undefined> {
     const request = { key: arrayOf(key), revision: BigInt(revision) };
-    // A member that is behind does not have the revision. Only the leader can tell whether the cluster has it.
+    // Try a local read, then a linearizable one, since a lagging member may lack a revision that
+    // the cluster has.
     for (const serializable of [true, false]) {
       if (!serializable) this.#checkLeader();
       try {

@@ -36,7 +36,10 @@ import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 
 /** One user's view of the upstream cluster. Promises reject only with a TableError. */
 export interface UserStore extends Pick<Store, 'run' | 'snapshot' | 'confirmLeadership'> {
-  /** Undefined if the cluster consists of Lockstep members, which check all permissions. */
+  /**
+   * Extra permission checks for an etcd cluster. Undefined for Lockstep, whose members check
+   * everything.
+   */
   readonly permissions?: EtcdPermissions | undefined;
   /** Returns the cluster's limits, capped at the gateway's own. */
   limitsWithin(own: RequestLimits): Promise<RequestLimits>;
@@ -60,7 +63,10 @@ export interface GatewayServiceOptions extends ServiceOptions {
   readonly authentication: Authenticator;
 }
 
-/** Sends each request and each watch as the user of its caller, whom the cluster authorizes. */
+/**
+ * A gateway's service. It sends each request and watch upstream as the calling user, so that the
+ * cluster authorizes it.
+ */
 export class GatewayService extends Service {
   readonly authentication: Authenticator;
   override readonly ownsReplies = true;

@@ -15,7 +15,7 @@ export class UpstreamSnapshot implements SnapshotStream {
   readonly totalBytes: number | undefined;
   readonly #call: SnapshotCall;
   readonly #answers: ReturnType<SnapshotCall['answers']>;
-  /** The part that {@link next} returns, unless it turns out to be the checksum. */
+  /** The next chunk, held back until we know that it isn't the trailing checksum. */
   #held: Uint8Array | undefined;
 
   private constructor(

@@ -15,7 +15,7 @@ export interface StatusReports {
   lost(reasons: ReadonlyMap<string, string>): void;
 }
 
-/** Keeps the status of a cluster current. */
+/** Polls the upstream cluster's status, and reports when it becomes reachable or unreachable. */
 export class StatusPoller {
   /** Resolves when a member answers. */
   readonly answered: Promise<void>;

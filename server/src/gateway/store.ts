@@ -57,9 +57,12 @@ export interface Gateway {
   readonly history?:
     | Pick<RestoreDetector, 'confirm' | 'confirmWrite' | 'isConfirmed' | 'received'>
     | undefined;
-  /** Returns the ids that clients see; undefined if the members are Lockstep members, which have their own. */
+  /**
+   * Returns the cluster IDs to show to clients. Undefined for a Lockstep cluster, which tracks its
+   * own restores.
+   */
   readonly advertisedIds?: (() => AdvertisedIds) | undefined;
-  /** Set if the members are Lockstep members. */
+  /** Forwards JSON calls if the upstream cluster is Lockstep; undefined for etcd. */
   readonly lockstep?: LockstepMembers | undefined;
   /** Undefined if serializable reads are not cached. */
   readonly cache?: ReadCache | undefined;
@@ -79,11 +82,14 @@ interface SharedState extends Gateway, Pick<SharedPermissions, 'checkedLeases' |
 const revisionPauseMs = 50;
 const revisionWaitMsMax = 5_000;
 
-/** One user's view of an existing etcd cluster, as a store. */
+/** One user's view of the upstream cluster, etcd or Lockstep, as a store. */
 export class UpstreamStore implements GatewayStore, UserStore {
   readonly #shared: SharedState;
   readonly #user: UpstreamUser | undefined;
-  /** Exactly-once writes never reach this store if the upstream cluster is Lockstep. */
+  /**
+   * Runs requests over the etcd API. Only etcd needs the exactly-once wrapper, since such writes to
+   * Lockstep go through `forward`.
+   */
   readonly #etcd: EtcdStore | ExactlyOnceStore;
   readonly #plain: EtcdStore;
   readonly permissions: EtcdPermissions | undefined;
@@ -102,7 +108,8 @@ export class UpstreamStore implements GatewayStore, UserStore {
             plain,
             shared.clients,
             writerOf(cluster, user),
-            // Writes let us track the cluster's history even if nothing is watched.
+            // Pass each receipt to the restore detector, so that it works even if nothing is
+            // watched.
             (receipt) => shared.history?.received(receipt, user),
           )
         : plain;
@@ -137,8 +144,9 @@ export class UpstreamStore implements GatewayStore, UserStore {
   }
 
   /**
-   * A member's own deduplication and the gateway's receipts are unaware of each other, so members
-   * run all exactly-once writes.
+   * Forwards a JSON call to a Lockstep member, unless it is a cacheable read. Members must run all
+   * exactly-once writes, because their deduplication and the gateway's receipts are unaware of each
+   * other.
    */
   forward<Name extends UnaryMethodName>(
     name: Name,
@@ -266,9 +274,9 @@ export class UpstreamStore implements GatewayStore, UserStore {
   }
 
   /**
-   * etcd's member list has no revision, and clients take a revision lower than one they have seen
-   * to mean that the store was replaced. The gateway detects replacements itself, and then tells
-   * all clients once.
+   * Returns the current members, with the revision of a linearizable read. etcd's member list has
+   * none, and a revision that goes backward makes clients think that the store was replaced. The
+   * gateway detects replacements itself, and tells all clients once.
    */
   async #currentMembers(): Promise<Stamped<MemberChanged>> {
     await this.#shared.history?.confirm(this.#user);
@@ -322,9 +330,11 @@ export class UpstreamStore implements GatewayStore, UserStore {
       mayBeReplaced: ids?.mayBeReplaced === true,
       leaderId: leader === '0' ? undefined : leader,
       isLearner: false,
-      // The gateway stays on an unhealthy member only if it finds no better one. It cannot tell an election from an outage.
+      // Report the connected member's problem, since we stay on it only if there is no better one.
+      // Omit `no_leader`, because we can't tell an election from an outage.
       unhealthy: reason === 'no_leader' ? undefined : reason,
-      // In etcd, the alarm of one member stops all of them.
+      // In etcd, one member's corruption alarm stops them all. In Lockstep, only the connected
+      // member matters.
       isCorrupt:
         lockstep === undefined
           ? alarms.some(({ alarm }) => alarm === 'corrupt')

@@ -11,9 +11,14 @@ import type { EtcdTls } from '../etcd/client/dialing.ts';
 import { withoutCertificate } from '../etcd/client/etcd-client.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 
-/** A simple token of etcd does not name its user, so the gateway adds the name. */
+/**
+ * Marks a token that a gateway has wrapped with the user's name, which etcd's simple tokens lack.
+ */
 const prefix = 'gateway';
-/** A longer header could exceed the limits of the connection, which all users share. */
+/**
+ * Maximum token length. A longer header could exceed the limits of the upstream connection, which
+ * all users share.
+ */
 const charactersMax = 8_192;
 const nonceBytes = 12;
 const tagBytes = 16;
@@ -21,8 +26,9 @@ const tagBytes = 16;
 /** The user of a token. */
 export interface ParsedToken {
   /**
-   * A name by which the watches of one user are shared. A client could claim the name of another user, so this is a
-   * hash of the token unless this gateway issued the token or the name is in a JWT, whose signature etcd checks.
+   * The user, whose `name` decides which watches are shared. A client could claim another user's
+   * name, so it is a hash of the token unless this gateway issued the token or the name is in a
+   * JWT, whose signature etcd checks.
    */
   readonly user: UpstreamUser;
   /** The name in the token, which may be wrong; undefined if the token has none. */
@@ -36,7 +42,10 @@ export interface TicketClaims extends UpstreamUser {
 }
 
 export class GatewayTokens {
-  /** Only this process recognizes the names that it added to tokens, and can read its tickets. */
+  /**
+   * Per-process keys for signing the names in tokens and encrypting tickets. No other gateway can
+   * verify or read those.
+   */
   readonly #nameKey = randomBytes(32);
   readonly #ticketKey = randomBytes(32);
 
@@ -52,7 +61,7 @@ export class GatewayTokens {
     const [first, named = '', signature = '', ...rest] = text.split('.');
     const isNamed = first === prefix && rest.length > 0;
     const token = isNamed ? rest.join('.') : text;
-    // An HTTP header cannot contain other characters.
+    // Reject a token that can't be sent in an HTTP header.
     if (!/^[\x21-\x7e]+$/.test(token) || token.length > charactersMax) return undefined;
     const hash = createHash('sha256').update(token).digest('base64url');
     if (!isNamed) {
@@ -123,7 +132,10 @@ function claimsOf(
   }
 }
 
-/** A simple token of etcd has random letters instead of claims. */
+/**
+ * Returns the claims of a Lockstep simple token; undefined for etcd's, which contain only random
+ * letters.
+ */
 function simpleClaimsOf(
   claims: unknown,
 ): { readonly name: string; readonly expiresAtMs: number } | undefined {
@@ -133,7 +145,10 @@ function simpleClaimsOf(
   return isComplete ? { name, expiresAtMs } : undefined;
 }
 
-/** No cluster accepts this token. */
+/**
+ * A deliberately invalid token, sent for anonymous callers so that they don't inherit the gateway's
+ * certificate identity.
+ */
 const anonymousToken = 'anonymous';
 
 /**

@@ -14,7 +14,9 @@ const { method } = Auth;
 
 export type UserMethod = Exclude<Extract<CustomInEtcd, `auth.${string}`>, 'auth.status'>;
 
-/** The users and roles of an etcd cluster, which checks the permissions of the caller. */
+/**
+ * Implements the user and role methods as etcd calls. The cluster checks the caller's permissions.
+ */
 export const userMethods: EtcdHandlers<EtcdUser, UserMethod> = {
   'auth.userAdd': async (etcd, { name, password }) => {
     if (password === undefined) {
@@ -56,8 +58,8 @@ async function change<Method extends ChangeMethod>(
 }
 
 /**
- * etcd ignores the hash for a new user, who could then log in with an empty password. So the user begins with a
- * random password.
+ * Creates a user with a random password, then sets the hash. etcd ignores a hash at creation, which
+ * would allow logging in with an empty password.
  */
 async function addWithHash(
   etcd: EtcdUser,
@@ -77,7 +79,8 @@ async function addWithHash(
 /** Returns a hash as etcd expects it. @throws TableError (rejects) `invalid_params`, `cluster_too_old`. */
 async function hashFor(etcd: EtcdUser, passwordHash: string): Promise<string> {
   const checked = checkedHash(passwordHash);
-  // Some versions report it only to root, who manages the users.
+  // Read the etcd version as the caller. Some versions report it only to root, but only root
+  // manages users.
   const { version } = await etcd.call(Maintenance.method.status, {});
   const [major = 0, minor = 0] = version.split('.').map(Number);
   if (!(major > 3 || (major === 3 && minor >= 5))) {
@@ -95,11 +98,14 @@ type ChangeMethod = (typeof method)[
   | `role${'Grant' | 'Revoke'}Permission`];
 
 const types = { read: Kind.READ, write: Kind.WRITE, readwrite: Kind.READWRITE } as const;
-/** Indexed by etcd's enum. */
+/** Permission kinds, indexed by etcd's Permission.Type enum. */
 const kinds = ['read', 'write', 'readwrite'] as const;
 const firstKey = '\0' as ByteString;
 
-/** The role root has an empty key, which means the first key. */
+/**
+ * Converts an etcd permission. The root role's has an empty key, which stands for the lowest
+ * possible key.
+ */
 function permissionOf({ permType, key, rangeEnd }: Permission): AuthPermission {
   const kind = kinds[permType] ?? 'read';
   return { kind, key: bytesOf(key) || firstKey, rangeEnd: bytesOf(rangeEnd) };

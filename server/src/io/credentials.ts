@@ -16,7 +16,7 @@ export class SystemCredentials implements Credentials {
   readonly tokens: Tokens;
   readonly tickets: Tokens;
   readonly #passwords = new PasswordThread();
-  /** Random for each process, so that fingerprints are useless outside the process. */
+  /** The HMAC key for fingerprints. It is random per process, so they are useless anywhere else. */
   readonly #key = randomBytes(32);
 
   constructor(tokens: Tokens) {

@@ -46,7 +46,8 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   try {
     fs.writeFileSync(path.join(root, lockInfoFile), `${process.pid}\n`, { mode: 0o600 });
   } catch {
-    // Only the error message above needs this file. A full disk is reported by other writes.
+    // Ignore the failure: the PID file only improves the error message above, and other writes
+    // report a full disk.
   }
   return { release };
 }

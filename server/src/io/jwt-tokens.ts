@@ -102,7 +102,7 @@ export class JwtTokens implements Tokens {
   read(token: string): TokenClaims | undefined {
     const [header = '', payload = '', given, ...more] = token.split('.');
     if (given === undefined || more.length > 0) return undefined;
-    // Accept only the configured method: an attacker chooses the method in the token.
+    // Accept only the configured algorithm, because an attacker controls the token's `alg` header.
     if (decodePart(header).alg !== this.#method) return undefined;
     if (!this.#verify(`${header}.${payload}`, Buffer.from(given, 'base64url'))) return undefined;
     const { username, revision, exp, nbf } = decodePart(payload);

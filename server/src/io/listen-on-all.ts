@@ -15,7 +15,7 @@ export interface Listening {
  */
 export async function listenOnAll(server: Server, host: string, port: number): Promise<Listening> {
   const found = await lookup(host, { all: true });
-  // IPv4 first, as in Go. The hosts file may list an address twice.
+  // Bind IPv4 first, as Go does, and remove duplicates, which the hosts file may contain.
   const addresses = new Set(
     found.sort((a, b) => a.family - b.family).map(({ address }) => address),
   );
@@ -65,7 +65,7 @@ function isMissing(error: unknown): boolean {
   return code === 'EADDRNOTAVAIL' || code === 'EAFNOSUPPORT';
 }
 
-/** The address of a server that listens on TCP is an AddressInfo. */
+/** Returns the bound address. The cast is safe because the server listens on TCP. */
 function addressOf(server: Server): AddressInfo {
   return server.address() as AddressInfo;
 }

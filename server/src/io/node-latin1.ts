@@ -10,7 +10,7 @@ const write: (this: Uint8Array, text: string, at: number) => number = Reflect.ge
   'latin1Write',
 );
 
-/** Several times faster than the portable conversion for 256 bytes. */
+/** Node's native Latin-1 conversion, several times faster than the portable one at 256 bytes. */
 export const nodeLatin1: Latin1 = {
   decode: (bytes, start, end) => slice.call(bytes, start, end),
   encode: (text, bytes, at) => {

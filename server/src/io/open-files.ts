@@ -12,7 +12,10 @@ export function connectionsPerPort(ports: number): number {
   return Math.floor(Math.max(files - reservedFiles, files / 2) / ports);
 }
 
-/** Returns the limit, which only Linux reports. Node raises it to the hard limit when it starts. */
+/**
+ * Returns the process's file descriptor limit; undefined except on Linux. Node raises it to the
+ * hard limit at startup.
+ */
 export function openFilesMax(): number | undefined {
   try {
     const limits = readFileSync('/proc/self/limits', 'latin1');

@@ -52,7 +52,7 @@ export class PasswordThread {
     return (await this.#run({ password, hash })) === true;
   }
 
-  /** Pending calls reject. */
+  /** Stops the worker and rejects all pending calls. */
   async close(): Promise<void> {
     const worker = this.#worker;
     this.#worker = undefined;
@@ -79,7 +79,7 @@ export class PasswordThread {
       this.#waiting.delete(id);
       if (this.#waiting.size === 0) worker.unref();
     });
-    // The next password starts a new worker.
+    // If the worker dies, fail its pending calls. The next call starts a new one.
     const ended = (error: Error): void => {
       if (this.#worker !== worker) return;
       this.#worker = undefined;

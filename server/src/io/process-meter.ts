@@ -28,7 +28,7 @@ export class ProcessMeter {
   }
 }
 
-/** Undefined except on Linux. */
+/** Returns the number of open file descriptors; undefined except on Linux. */
 function openFiles(): number | undefined {
   try {
     return readdirSync('/proc/self/fd').length;

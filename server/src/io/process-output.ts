@@ -9,7 +9,7 @@ const exitMsMax = 1_000;
 const newline = 10;
 
 export interface LostLines {
-  /** Number of lines since the start of the process. */
+  /** The number of lines dropped since the process started. */
   readonly count: number;
   /** Why the last one was lost. */
   readonly reason: string;
@@ -41,7 +41,10 @@ export class ProcessOutput {
     return this.#lost.count;
   }
 
-  /** @param reportLost called after lines were dropped, as soon as others can be written. */
+  /**
+   * Queues `text` for writing.
+   * @param reportLost called after lines were dropped, once writing succeeds again.
+   */
   write(text: string | Uint8Array, reportLost: (lost: LostLines) => void): void {
     this.#reportLost = reportLost;
     const bytes = Buffer.from(text);
@@ -73,7 +76,7 @@ export class ProcessOutput {
       if (error?.code === 'EAGAIN') {
         this.#waiting.unshift(bytes);
         this.#waitingBytes += bytes.length;
-        // Does not keep the process running.
+        // Retry later, without keeping the process alive.
         setTimeout(() => this.#writeWaiting(), retryMs).unref();
         return;
       }
@@ -129,15 +132,19 @@ export class ProcessOutput {
 export const standardOutput = new ProcessOutput(1);
 export const standardError = new ProcessOutput(2);
 
-/** A blocked write would also block the exit of the process. Returns a descriptor that reports EAGAIN instead. */
+/**
+ * Returns a non-blocking descriptor for stdout or stderr, because a blocked write would keep the
+ * process from exiting.
+ */
 function openWithoutBlocking(fd: 1 | 2): number {
   // Only Linux reopens the file. macOS duplicates the descriptor, and Windows has no such path.
   if (process.platform === 'linux' && (isatty(fd) || fstatSync(fd).isFIFO())) {
     try {
-      // Child processes share `fd`, and Node switches it back to blocking mode when it spawns them.
+      // Open a separate descriptor, because Node switches `fd` back to blocking mode when it spawns
+      // a child process that shares it.
       return openSync(`/dev/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK);
     } catch {
-      // It belongs to another user, or nothing reads the pipe any more.
+      // Fall back to `fd`. The terminal or pipe belongs to another user, or has no reader left.
     }
   }
   // Creating the stream of a pipe or a socket sets O_NONBLOCK.

@@ -5,7 +5,10 @@ import type { CreateCallback, Disk, DiskFile, Done } from '../ports.ts';
 import { WriteSpeed } from './write-speed.ts';
 
 const { O_WRONLY } = fs.constants;
-/** On macOS only Node's `fdatasync` empties the cache of the drive, and Windows has no O_DSYNC. */
+/**
+ * O_DSYNC is used only on Linux. Windows lacks it, and on macOS only Node's `fdatasync` flushes the
+ * drive's cache.
+ */
 const O_DSYNC = process.platform === 'linux' ? fs.constants.O_DSYNC : undefined;
 const ownerOnly = { directory: 0o700, file: 0o600 } as const;
 
@@ -143,7 +146,10 @@ export class SystemDisk implements Disk {
   }
 }
 
-/** Adds the directory and advice to errors of the operating system, and rethrows all others. */
+/**
+ * Returns an error handler that adds the directory and advice to system errors, and rethrows other
+ * errors unchanged.
+ */
 export function directoryFailed(disk: Disk): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof Error) || !('syscall' in error)) throw error;
@@ -194,7 +200,7 @@ class SystemFile implements DiskFile {
     this.#write(this.#descriptor, { offset, bytes }, done);
   }
 
-  /** With O_DSYNC this is one call in the thread pool instead of two. */
+  /** Writes and syncs. With O_DSYNC, that takes one thread pool call instead of two. */
   writeDurable(offset: number, bytes: Uint8Array, done: Done, blockingMsMax = 0): void {
     if (this.#durable === undefined) {
       this.write(offset, bytes, (error) => (error === undefined ? this.sync(done) : done(error)));
@@ -256,7 +262,10 @@ class SystemFile implements DiskFile {
     else done(error);
   }
 
-  /** Wait for pending operations: otherwise another file could get their descriptor. */
+  /**
+   * Closes the descriptors once no operation is pending, so that none ends up using a descriptor
+   * reassigned to another file.
+   */
   #closeIfIdle(): void {
     if (!this.#closed || this.#pending > 0) return;
     fs.closeSync(this.#descriptor);
@@ -281,8 +290,8 @@ function codeOf(error: unknown): string {
 }
 
 /**
- * Node's `recursive` option loops forever if the parent exists but creating a directory in it fails with ENOENT, as
- * in /proc.
+ * Creates a directory and its parents. Node's `recursive` option loops forever if the parent exists
+ * but creating a directory in it fails with ENOENT, as in /proc.
  */
 function makeDirectories(directory: string): void {
   const parent = path.dirname(directory);

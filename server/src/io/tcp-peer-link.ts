@@ -15,7 +15,10 @@ export interface TcpPeerLinkOptions {
 /** Header of each frame: u32 length and u32 crc32c of the payload, little endian. */
 const prefixBytes = 8;
 const keepAliveMs = 5_000;
-/** After this amount, other work runs before the next read. Otherwise Node reads up to 2 MiB at a time. */
+/**
+ * Yield to the event loop after receiving this many bytes. Node would otherwise read up to 2 MiB at
+ * a time.
+ */
 const bytesPerIteration = 512 * 1024;
 /** Maximum size of the first frame, which identifies the connecting member. */
 const firstFrameBytesMax = 64 * 1024;
@@ -32,7 +35,10 @@ export class TcpPeerLink implements PeerLink {
   #ended = false;
   #wasAnswered = false;
   #timeout: NodeJS.Timeout | undefined;
-  /** Received bytes of an incomplete frame. `#needed` is the number of bytes for the next step. */
+  /**
+   * The received bytes of an incomplete frame. `#needed` is the size of the header or payload
+   * expected next.
+   */
   #chunks: Uint8Array[] = [];
   #chunkBytes = 0;
   #receivedSincePause = 0;
@@ -167,7 +173,10 @@ export class TcpPeerLink implements PeerLink {
     this.#handler?.frame(frame);
   }
 
-  /** Copies the bytes: frames may be kept, but receive buffers must be freed. */
+  /**
+   * Consumes `length` received bytes. Returns a copy, so that a long-lived frame doesn't keep the
+   * receive buffers in memory.
+   */
   #take(length: number): Uint8Array {
     const bytes = new Uint8Array(length);
     let filled = 0;

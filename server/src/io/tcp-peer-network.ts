@@ -57,7 +57,7 @@ export class TcpPeerNetwork implements PeerNetwork {
     });
     const { bound, others } = await listenOnAll(server, host, port);
     this.#servers = [server, ...others];
-    // The other member connects again after a failed accept.
+    // Ignore failed accepts, because the other member reconnects.
     for (const one of this.#servers) one.on('error', () => {});
     return { host: bound.address, port: bound.port };
   }
@@ -124,8 +124,9 @@ export class TcpPeerNetwork implements PeerNetwork {
       generation = identity.generation;
       server.setSecureContext(identity.context);
     };
-    // Runs before Node's listener starts the handshake. A newly found certificate takes effect on
-    // the next connection. This handshake may fail with the old one, but members reconnect.
+    // Pick up renewed certificates before Node's listener starts the handshake. One that is only
+    // found now takes effect on the next connection; this handshake may fail, but members
+    // reconnect.
     server.prependListener('connection', () => {
       renew();
       identity.refresh().then(renew, identityFailed);
@@ -169,7 +170,10 @@ export class TcpPeerNetwork implements PeerNetwork {
   }
 }
 
-/** Uses the certificate of the last refresh. A new certificate is used for the next connection. */
+/**
+ * Opens a TLS connection with the currently loaded certificate, and checks for a renewed one to use
+ * next time.
+ */
 function dialTls(
   target: { host: string; port: number },
   identity: TlsIdentity,

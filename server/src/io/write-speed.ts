@@ -1,8 +1,8 @@
 import { performance } from 'node:perf_hooks';
 
-/** Larger writes are rare and take longer. */
+/** Only writes up to this size are measured and predicted. Larger ones are rare and take longer. */
 const bytesMax = 64 * 1024;
-/** The share of the latest write in the average. */
+/** The weight of the latest write in the moving average. */
 const weight = 1 / 16;
 
 /** The average duration of recent writes to a disk. */
@@ -19,7 +19,7 @@ export class WriteSpeed {
     return this.#averageMs !== undefined && this.#averageMs < ms && bytes <= bytesMax;
   }
 
-  /** Returns a function that must be called when the write ends. */
+  /** Starts timing a write. Call the returned function when it completes. */
   started(bytes: number): () => void {
     if (bytes > bytesMax) return () => {};
     const startMs = this.#monotonicMs();

@@ -10,7 +10,7 @@ export interface ApplyEvents {
   leads(): boolean;
   /** Called before an entry is applied. */
   starts(entry: Entry): void;
-  /** @param result undefined for an entry without a command. */
+  /** Called after an entry is applied. `result` is undefined if it had no command. */
   applied(entry: Entry, result: Applied | undefined): void;
 }
 
@@ -107,14 +107,18 @@ export class ApplyLoop {
     this.#command = { entry, pace, steps, result: undefined };
   }
 
-  /** Returns false if the command is not complete, or must not be shown yet. */
+  /**
+   * Runs the command's next step. Returns false if it is unfinished, or its result must not be
+   * visible yet.
+   */
   #continue(command: Command): boolean {
     if (command.result === undefined) {
       const step = command.steps.next();
       if (!step.done) return false;
       command.result = step.value;
     }
-    // See above: a faster follower waits for the leader.
+    // A follower withholds a long command's result until a read index includes it (see the class
+    // comment).
     if (this.#readIndex < this.longIndex && !this.#events.leads()) return false;
     this.#command = undefined;
     this.#events.machine().store.publish();

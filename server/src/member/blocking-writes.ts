@@ -1,10 +1,11 @@
 import type { Message } from '../core/raft/message.ts';
 
 /**
- * A write this short delays other requests less than a round trip through the thread pool would.
+ * The blocking limit for a leader, or while reads are arriving. A write this short delays other
+ * requests less than a round trip through the thread pool would.
  */
 const shortMs = 0.5;
-/** Most writes to a network disk are shorter. */
+/** The blocking limit while there are no reads. Most writes to a network disk take less. */
 const longMs = 5;
 /** After this many ticks without a read, one is unlikely to arrive during a write. */
 const quietTicks = 2;
@@ -17,7 +18,7 @@ export class BlockingWrites {
   #ticksWithoutRead = quietTicks;
   #readRound = 0;
 
-  /** Call it for each read at this member. */
+  /** Records that this member received a read. */
   read(): void {
     this.#ticksWithoutRead = 0;
   }
@@ -35,8 +36,9 @@ export class BlockingWrites {
   }
 
   /**
-   * @param leadsOthers a leader waits for the disks of its followers anyway, and must send heartbeats if its own disk
-   * stalls, which is more likely for a slow one.
+   * Returns how long a disk write may block the event loop.
+   * @param hasFollowers selects the short limit. A leader waits for its followers' disks anyway,
+   * and must keep sending heartbeats if its own disk stalls, which is more likely for a slow one.
    */
   msMax(leadsOthers: boolean): number {
     return leadsOthers || this.#ticksWithoutRead < quietTicks ? shortMs : longMs;

@@ -139,7 +139,8 @@ function withClusterWarning(
   disk: Disk,
   { members }: BootstrapOptions,
 ): Recovered {
-  // A single member is the default without --initial-cluster, and its address may have changed since.
+  // Don't warn about a single member: that is the default without --initial-cluster, and its
+  // address may simply have changed.
   if (members.length === 1) return recovered;
   const warning =
     `ignoring --initial-cluster because ${disk.location} belongs to a cluster that was ` +
@@ -148,8 +149,8 @@ function withClusterWarning(
 }
 
 /**
- * Marks the directory complete as the last step, so that a crash leaves an incomplete directory and not a
- * broken one.
+ * Creates a new data directory. It is marked complete last, so that a crash leaves it incomplete
+ * rather than corrupt.
  */
 function create(disk: Disk, options: BootstrapOptions, ready: OpenCallback): void {
   const { identity } = options;

@@ -7,7 +7,10 @@ import type { Clock } from '../ports.ts';
  */
 export const termStepMax = 2 ** 16;
 const termsStartMs = Date.UTC(2026, 0);
-/** Keeps terms below the limit of `message-check.ts`, whatever a clock says. */
+/**
+ * Caps the time used for terms, so that even a wildly wrong clock stays below the term limit in
+ * `message-check.ts`.
+ */
 const termSecondsMax = 2 ** 31;
 /** Clock skew up to this amount is ignored. */
 const toleranceMs = 10_000;
@@ -47,7 +50,8 @@ export class ClusterTime {
   }
 
   /**
-   * Ignores a jump in the local clock until the next tick has compared it with the peers' clocks.
+   * Returns the cluster time. A jump in the local clock is ignored until the next tick has compared
+   * it with the peers' clocks.
    */
   nowMs(): number {
     return this.#offsetsMs.size === 0

@@ -32,14 +32,20 @@ export class DiskErasure {
     this.#events = events;
   }
 
-  /** @param index the log index of the latest erasure; 0 if there was none. */
+  /**
+   * Returns true if files on disk may still hold erased values.
+   * @param index the log index of the latest erasure; 0 if there was none.
+   */
   isPending(index: number): boolean {
     return (
       index > 0 && (this.#isRemoving || this.#files.holdsBefore(index) || this.#wal.holds(index))
     );
   }
 
-  /** Must not be called while a snapshot is saved or received. */
+  /**
+   * Runs the next step of a pending erasure. Must not be called while a snapshot is being saved or
+   * received.
+   */
   step(index: number, appliedIndex: number): void {
     if (this.#isRemoving || !this.isPending(index) || !this.#hasSpace(index)) return;
     const needed = this.#wal.closeUpTo(index, this.#events.changed);
@@ -54,7 +60,10 @@ export class DiskErasure {
     });
   }
 
-  /** All members do this work at the same time, so full disks would stop all of them. */
+  /**
+   * Returns true if there is disk space for the extra snapshot. All members erase at the same time,
+   * so running out would stop the whole cluster.
+   */
   #hasSpace(index: number): boolean {
     if (this.#begunIndex === index || this.#files.newestIndex >= index) return true;
     const shortfall = this.#events.stateBytes() - this.#wal.spareBytes;

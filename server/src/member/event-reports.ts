@@ -10,7 +10,10 @@ import type { MemberEvent, MemberEventName } from './events.ts';
 
 const slowWriteMs = 500;
 const slowWarningTicks = 100;
-/** Limit of remembered refusals. A refusal is reported once, not at each attempt to connect. */
+/**
+ * How many connection failures are remembered, so that each is logged once rather than on every
+ * attempt.
+ */
 const refusalsMax = 256;
 
 /** Reports a member's important events as log messages. Individual requests are not reported. */
@@ -84,7 +87,7 @@ export class EventReports {
     );
   }
 
-  /** Called on the leader. */
+  /** Logs, on the leader, that a follower lost entries it had acknowledged. */
   entriesLost(lost: LostEntries): void {
     const { member: ofId, confirmed, present } = lost;
     const of = this.#nameOf(ofId);
@@ -148,10 +151,10 @@ export class EventReports {
     });
   }
 
-  /** Also called when a snapshot raises the cluster version. */
+  /** Logs a new cluster version, whether it came from a log entry or a snapshot. */
   clusterVersionRaised(version: number, before: number): void {
-    // Every log starts at version 1, so this is not an upgrade: it happens in every new cluster and
-    // on log replay.
+    // Don't word a change from version 1 as an upgrade. Every log starts there, so it happens in
+    // every new cluster and on log replay.
     const how = before === 1 ? 'is' : `was raised from ${before} to`;
     const sentence = `the cluster version ${how} ${version}`;
     this.#report('cluster_version_raised', sentence, { version, before });

@@ -3,7 +3,10 @@ import type { Cancel, Clock } from '../ports.ts';
 import type { Links } from './peers/links.ts';
 import type { Peer } from './peers/peer.ts';
 
-/** Longer than the round trip of a pre-vote within a data center. */
+/**
+ * The delay between followers' election attempts. It exceeds a pre-vote's round trip within a data
+ * center.
+ */
 const staggerMs = 10;
 
 export interface FailoverHost {
@@ -30,7 +33,8 @@ export class Failover {
   }
 
   linkLost(peer: Peer): void {
-    // The link may have been closed because this member stops.
+    // Redial the leader to see whether it is gone. This is deferred, in case the link closed
+    // because this member is shutting down.
     if (peer.id === this.#host.raft.leader)
       this.#clock.defer(() => {
         if (this.#host.running) this.#host.links.peer(peer.id)?.dialNow();
@@ -43,7 +47,9 @@ export class Failover {
     if (running && memberId === raft.leader && links.isGone(memberId)) this.#startEarlyElection();
   }
 
-  /** Must be called before Raft's tick. */
+  /**
+   * Starts an early election if the leader is about to time out. Must be called before Raft's tick.
+   */
   tick(): void {
     if (this.#host.raft.isLeaderOverdue) this.#startEarlyElection();
   }

@@ -1,10 +1,10 @@
 const numbersPerIncarnation = 2 ** 20;
 
 /**
- * Returns the first number for forwarded batches and read requests of an incarnation, so that a late answer
- * to an earlier incarnation is not matched with a new request. Incarnations are random, and their numbers
- * start a million apart. A member that uses more than a million numbers enters the next range, which matters
- * only if answers to an earlier incarnation with that range are still in flight.
+ * Returns the first ID for this process's forwarded batches and read requests, so that a late reply
+ * to an earlier process isn't matched with a new request. `incarnation` is random for each start,
+ * and selects a range of a million IDs. Overflowing into the next range matters only if replies to
+ * an earlier process with that range are still in flight.
  */
 export function firstNumberOf(incarnation: number): number {
   return (incarnation % 2 ** 32) * numbersPerIncarnation;

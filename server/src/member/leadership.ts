@@ -6,7 +6,7 @@ import type { MemberOptions } from './options.ts';
 import type { Stage } from './peers/frame.ts';
 import type { Links } from './peers/links.ts';
 
-/** The member. Its other components are created after this one. */
+/** The parts of the member that the tracker reads. Some don't exist yet when it is constructed. */
 interface Host {
   readonly options: MemberOptions;
   readonly raft: Raft;
@@ -49,7 +49,8 @@ export class Leadership {
     const { joined, machine, raft } = this.#host;
     // A member that hasn't joined can only be above the lowest cluster version if it was restored.
     const isRestored = machine.clusterVersion > machine.build.versions.lowest;
-    // An added member already belongs to the cluster, and starts without a snapshot.
+    // Only founding members can be `empty` or `restored`. An added member, whose log starts at
+    // index 0, already belongs to the cluster.
     if (!joined && raft.lastIndex > 0) return isRestored ? 'restored' : 'empty';
     if (raft.leader !== noMember) return 'led';
     return this.#lastLeader === noMember ? 'starting' : 'leaderless';
@@ -65,7 +66,7 @@ export class Leadership {
     this.#reports.noLeader(seconds, leaderlessReasons(this.#host, this.stage));
   }
 
-  /** Called once per iteration of the member's loop. */
+  /** Logs any change of leader. Called once per iteration of the member's loop. */
   update({ id, role, leader, term }: RaftStatus): void {
     const leads = role === 'leader';
     if (leads === this.#wasLeader && leader === this.#knownLeader) return;

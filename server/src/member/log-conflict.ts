@@ -3,7 +3,7 @@ import type { Command } from '../core/commands/command.ts';
 import type { Conflict } from '../core/raft/state.ts';
 import { ReplaceMemberError, replaceAdvice } from '../storage/errors.ts';
 
-/** The member runs for this time after it has sent the alarm. */
+/** How long the member keeps running after proposing the corruption alarm, so that it gets sent. */
 const lingerTicks = 2;
 /** The member waits at most this long for a link to the leader. */
 const linkTicksMax = 20;

@@ -159,7 +159,8 @@ export class Member {
       onProposedAgain: (count) => reports.proposedAgain(count),
       seconds: () => this.time.seconds(),
     });
-    // Long enough for a round trip between distant sites, short enough to repeat a lost request soon.
+    // Retry read index requests after an election timeout: long enough for a round trip between
+    // distant sites, yet short enough to recover quickly from a lost one.
     this.reads = new Reads(options.incarnation, options.raft.electionTicks);
     this.links = new Links(ports.network, this.#linksEvents());
     this.quota = new Quota(this);
@@ -174,8 +175,8 @@ export class Member {
     const { build } = recovered.machine;
     const logBytesAt = recovered.wal.appendedBytes - this.raft.logBytes;
     const last = { bytes: lastBytes, logBytesAt, recoveredIndex: this.raft.lastIndex };
-    // Startup reads the whole log after the snapshot, and small entries take several times their
-    // size in memory.
+    // Bound the log's growth between snapshots, because startup reads all of it and small entries
+    // take several times their size in memory.
     const logBytesMin = options.snapshotBytesMin;
     const logBytesMax = Math.max(logBytesMin, options.quotaBytes / 4);
     const saving = { files, logBytesMin, logBytesMax, last, build };
@@ -371,8 +372,8 @@ export class Member {
   #submitPending(): void {
     const { raft } = this;
     const diskKeepsUp = this.wal.queuedBytes() < this.options.raft.uncommittedBytesMax;
-    // The link from the leader may open before the link to it, and anything sent until then would
-    // be dropped.
+    // Wait for the outgoing link to the leader. The incoming one may open first, and anything sent
+    // until then would be dropped.
     const reachesLeader = raft.role === 'leader' || this.links.isUp(raft.leader);
     if (this.proposals.hasUnsent && reachesLeader && diskKeepsUp) {
       this.proposals.offer(raft.term, (payloads, batch) => raft.propose(payloads, batch));
@@ -396,7 +397,8 @@ export class Member {
       this.#joining.tick();
       if (this.#joining.joined) this.#reports.joined(this.raft.term);
     }
-    // A long command delays the commands after it, which are then applied together.
+    // Don't time out proposals while a long command runs. It delays those behind it, which are then
+    // applied together.
     if (!this.applying.isPaused) this.proposals.expire(this.#tick);
     this.#waits.expire(this.#tick);
     this.reads.tick(this.#tick);
@@ -452,7 +454,8 @@ export class Member {
 
   #write(write: WriteBatch): void {
     const isAlone = write.entries.length <= 1 && this.proposals.count <= 1;
-    // Flush first, so that the other members write in parallel.
+    // Send queued messages before a write that may block, so that the other members write in
+    // parallel.
     if (isAlone) this.links.flush();
     const leadsOthers = this.raft.role === 'leader' && this.raft.membership.voters.length > 1;
     this.#writes.write(write, isAlone ? this.blockingWrites.msMax(leadsOthers) : 0);
@@ -631,7 +634,7 @@ export class Member {
   }
 
   #answerLookup(...[link]: Parameters<LinksEvents['lookedUp']>): void {
-    // A member that has not joined does not know the cluster either.
+    // A member that hasn't joined yet can't tell a new member about the cluster.
     if (!this.joined) return link.close();
     this.readIndex((error) => {
       if (error !== undefined) return link.close();
@@ -650,8 +653,8 @@ export class Member {
     // A process outside the member table must not stop this member: any process can dial.
     const name = this.machine.members.get(peer.id)?.name;
     if (name === undefined) return;
-    // If two new members have different initial clusters, either configuration may be wrong: both report
-    // the problem and wait.
+    // A cluster ID mismatch is fatal only if this member is new and the peer has data. If both are
+    // new, either configuration may be wrong, so both report the problem and wait.
     const isMismatch = refusal.kind === 'cluster' && this.#introduce().fresh && !refusal.fresh;
     if (refusal.kind !== 'wiped' && !isMismatch) return;
     this.fail(refusedError(this.presence(), { name, address: peer.address }, refusal));

@@ -1,6 +1,6 @@
 import type { Clock } from '../ports.ts';
 
-/** A step takes up to a millisecond. */
+/** How many paused reads resume per event loop iteration. Each runs for up to a millisecond. */
 const stepsPerIteration = 8;
 
 /**

@@ -14,7 +14,10 @@ import { firstNumberOf } from './incarnation.ts';
 import type { MemberOptions } from './options.ts';
 import { SequenceQueue } from './sequence-queue.ts';
 
-/** Members of version 1.0 cannot read a snapshot with a larger value. */
+/**
+ * The command size limit while version 1.0 members may be present, since they can't read a snapshot
+ * with a larger value.
+ */
 const legacyBytesMax = 7 * 1024 * 1024;
 
 /** The outcome of a proposal. After an `ambiguous` error code, the command may have been applied or may still be. */
@@ -85,7 +88,7 @@ export class Proposals {
   readonly #onProposedAgain: (count: number) => void;
   readonly #seconds: () => number;
   readonly #earlyTicksMax: number;
-  /** Oldest first, which also sorts the callers by deadline. */
+  /** The pending proposals by sequence number, which is also deadline order. */
   readonly #waiting = new SequenceQueue<Waiter>();
   #unsent: Waiter[] = [];
   #bytes = 0;
@@ -111,7 +114,8 @@ export class Proposals {
   ) {
     this.#incarnation = incarnation;
     this.#bytesMax = raft.uncommittedBytesMax;
-    // Fail before the call times out, because `cluster_too_old` names the cause.
+    // Stop waiting for a cluster upgrade before the call times out, so that the caller gets the
+    // more helpful `cluster_too_old`.
     this.#earlyTicksMax = 3 * raft.electionTicks;
     this.#machine = events.machine;
     this.#highestForAll = events.highestForAll;
@@ -197,7 +201,8 @@ export class Proposals {
       early.push(waiting);
       return false;
     });
-    // The callback of a refused proposal may add a new proposal, which waits for the next call.
+    // Reset the queue first, because a rejected proposal's callback may add a new one for the next
+    // call.
     this.#unsent = [];
     const held = early.length === 0 ? early : this.#awaitVersion(early);
     let sent = 0;
@@ -294,8 +299,8 @@ export class Proposals {
   }
 
   /**
-   * Called after a snapshot replaced the state up to an entry of `term`. The snapshot may contain commands of
-   * these callers, so their outcome is unknown.
+   * Fails the sent proposals after a snapshot has replaced the state up to an entry of `term`. The
+   * snapshot may include them, so their outcome is unknown.
    */
   snapshotInstalled(term: number): void {
     this.#appliedTerm = term;
@@ -305,8 +310,8 @@ export class Proposals {
   }
 
   /**
-   * Called after reconnecting to the leader of `term`, since commands may have been lost. Clients
-   * with idempotent requests can then retry without waiting for the timeout.
+   * Fails the safely retryable proposals sent in `term`, after reconnecting to its leader. They may
+   * have been lost, and their clients can now retry without waiting for the timeout.
    */
   reconnected(term: number): void {
     for (const waiting of this.#waiting.list()) {
@@ -326,7 +331,8 @@ export class Proposals {
       if (waiting === undefined || waiting.deadlineTick > tick) break;
       this.#settle(waiting, { ok: false, code: timeoutCodeOf(waiting) });
     }
-    // Without a leader, `offer` is not called and would not remove expired proposals.
+    // Drop expired proposals from the send queue here, because `offer` isn't called without a
+    // leader.
     if (this.#unsent.length > 0) {
       this.#unsent = this.#unsent.filter((waiting) => this.#isWaiting(waiting));
     }

@@ -23,12 +23,12 @@ import type {
 } from '../store.ts';
 import type { Member } from './member.ts';
 
-/** Visiting this many keys takes a fraction of a millisecond. */
+/** How many keys a read scans between pauses. That takes a fraction of a millisecond. */
 const keysPerSlice = 1_000;
 
 /**
- * The first step is short, because thousands of reads may arrive in one iteration, and each runs
- * that step immediately.
+ * Returns a read's yield budget. The first step is short, because thousands of reads may arrive in
+ * one iteration, and each runs that step immediately.
  */
 function paceOf(perSlice: number): Pace {
   return new Pace(perSlice, perSlice / 10);
@@ -73,7 +73,7 @@ export async function readTxn(
 ): Promise<{ readonly outcome: TxnOutcome; readonly revision: number }> {
   const { store } = member.machine;
   const txn = store.read(paceOf(keysPerSlice));
-  // The transaction may also read earlier revisions.
+  // Keep all uncompacted history in memory, because the transaction may read earlier revisions.
   const pin = (): (() => void) => store.pins.pin(store.compactRevision);
   const outcome = await runInSlices(member, runTxn(store, txn, request, Infinity), pin);
   return { outcome, revision: txn.revision };
@@ -96,14 +96,18 @@ function* positionSteps(txn: StoreTxn, place: Place): Steps<QueuePosition> {
     return false;
   };
   for (const queue of place.queues) yield* txn.visit(queue, take);
-  // A read lock's entry is not in the queue that it waits on.
+  // Look up the entry's own key if the scan missed it: a read lock's entry isn't in the queue that
+  // it waits on.
   if (!finder.exists) yield* txn.visit({ key: place.key, rangeEnd: emptyBytes }, take);
   return finder.queuePosition;
 }
 
 type HistoryReader = Reader & { readonly machine: HistorySource };
 
-/** Reading an archived version is slower than reading a key from the store. */
+/**
+ * How many versions a history read scans between pauses. Archived versions are slower to read than
+ * keys.
+ */
 const versionsPerSlice = 250;
 
 export async function readHistory(
@@ -127,7 +131,10 @@ export function readLeaseIds(
   return runInSlices(member, member.machine.leases.ids());
 }
 
-/** @param pin keeps the revisions in memory that the steps read. */
+/**
+ * Runs the first step now, and any others in later event loop iterations.
+ * @param pin keeps the revisions that the steps read in memory.
+ */
 function runInSlices<Result>(
   member: Reader,
   steps: Steps<Result>,

@@ -67,7 +67,8 @@ export class MemberStore implements Store {
   constructor(member: Member) {
     this.#member = member;
     this.#backups = new Backups(member);
-    // As in etcd, a lease must not expire before a new leader is elected that can renew it.
+    // As in etcd, the minimum TTL is 1.5 election timeouts, so that a lease can't expire before
+    // there is a new leader to renew it.
     const { raft, tickMs } = member.options;
     this.#leaseTtlMin = Math.ceil((1.5 * raft.electionTicks * tickMs) / 1000);
   }
@@ -80,7 +81,7 @@ export class MemberStore implements Store {
     return this.#methods[name](request, options);
   }
 
-  /** By name, so that a stack trace shows the method. */
+  /** The handler for each store method, keyed by name so that the method shows in stack traces. */
   readonly #methods: StoreHandlers = {
     'kv.range': async (request, options) => {
       await this.#whenReadable(options);
@@ -227,7 +228,8 @@ export class MemberStore implements Store {
       return { hash, hashRevision, compactRevision, stamp };
     },
     'maintenance.defragment': async () => {
-      // Memory is freed continuously, except for data that a reader pins.
+      // There is nothing to defragment: memory is freed continuously, except for data that a reader
+      // pins.
       this.#member.wakeUp();
       return { stamp: this.stamp() };
     },
@@ -307,7 +309,10 @@ export class MemberStore implements Store {
     return this.#backups.begin(this.stamp(), format);
   }
 
-  /** @throws TableError if the command was refused or could not be proposed. */
+  /**
+   * Proposes a write after checking the quota and disk space.
+   * @throws TableError if the command was rejected or could not be proposed.
+   */
   #change<Type extends Reply['type']>(
     type: Type,
     command: Command,
@@ -482,6 +487,7 @@ const tooManyKeys =
   `${txnKeysReadMax.toLocaleString('en')} keys in total. Read them before the transaction instead`;
 
 function refusalError(code: Refusal['code'], details?: ErrorDetails): TableError {
-  // The default message, about too many operations, would be misleading here.
+  // From the state machine, `too_many_operations` means that too many keys were read, so replace
+  // the default message.
   return new TableError(code, code === 'too_many_operations' ? tooManyKeys : undefined, details);
 }

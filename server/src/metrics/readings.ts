@@ -10,7 +10,7 @@ import type { HistogramReading } from './histogram.ts';
 export interface RequestTotals {
   /** The time of the reading by a monotonic clock of the member, in whole milliseconds. */
   readonly atMs: number;
-  /** By duration, in the buckets of `lockstep_request_duration_seconds`. */
+  /** Request counts by duration, in the buckets of `lockstep_request_duration_seconds`. */
   readonly counts: readonly number[];
 }
 
@@ -21,7 +21,7 @@ export interface PeerReading {
   /** Messages that were dropped because the link was down or its queue was full. */
   readonly sendFailures: number;
   readonly roundTripSeconds: HistogramReading;
-  /** As received with the last ping. Undefined for a member of early 0.1 (f5000ef). */
+  /** The peer's request totals, from its last ping. Undefined for early 0.1 members (f5000ef). */
   readonly requests: RequestTotals | undefined;
 }
 
@@ -115,11 +115,11 @@ export interface ApiReadings {
 
 export interface CertificateReading {
   readonly port: 'client' | 'peer' | 'upstream';
-  /** `own` or `ca`. */
+  /** Which certificate this is: `own` or `ca`. */
   readonly certificate: string;
-  /** Seconds since 1970. */
+  /** When the certificate becomes valid, in Unix seconds. */
   readonly startsSeconds: number;
-  /** Seconds since 1970. */
+  /** When the certificate expires, in Unix seconds. */
   readonly expiresSeconds: number;
 }
 
@@ -127,7 +127,7 @@ export interface ProcessReadings {
   readonly residentBytes: number;
   /** User and system time. */
   readonly cpuSeconds: number;
-  /** Seconds since 1970. */
+  /** When the process started, in Unix seconds. */
   readonly startSeconds: number;
   /** Undefined if the operating system does not report it. */
   readonly openFiles: number | undefined;

@@ -48,7 +48,10 @@ export type Kind = 'read' | 'change' | 'confirmed' | 'once';
 /** Limit of attempts when permissions change repeatedly while a request is in progress. */
 export const attemptsMax = 8;
 
-/** A gateway does not know the users of its cluster. */
+/**
+ * What a rule may look up while authorizing. `auth` is optional because a gateway doesn't know its
+ * cluster's users.
+ */
 type KnownPermissions = Pick<Store, 'mayUseLease'> & Partial<Pick<Store, 'auth'>>;
 
 export interface AccessRule<Name extends StoreMethod> {
@@ -65,7 +68,7 @@ export interface AccessRule<Name extends StoreMethod> {
     request: RequestOf<Name>,
     secrets: UserSecrets,
   ) => RequestOf<Name> | Promise<RequestOf<Name>>;
-  /** For permissions that depend on the reply. @throws TableError */
+  /** Checks permissions that depend on the reply, such as a lease's keys. @throws TableError */
   readonly authorizeReply?: (
     caller: Caller,
     reply: ReplyOf<Name>,
@@ -82,7 +85,7 @@ export const rules: { readonly [Name in StoreMethod]: AccessRule<Name> } = {
   'kv.put': { kind: 'change', check: checkStandalonePut, authorize: authorizeLeasedPut },
   'kv.deleteRange': { kind: 'change', check: checkKey, authorize: authorizeDelete },
   'kv.txn': {
-    // A transaction without writes is not proposed.
+    // A transaction without writes bypasses the Raft log, so it is authorized as a read.
     kind: (request) => (isReadOnly(request) ? 'read' : 'change'),
     check: checkTxn,
     authorize: authorizeTxn,

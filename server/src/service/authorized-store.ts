@@ -40,7 +40,7 @@ export class AuthorizedStore implements CallerStore {
   }
 
   /**
-   * Runs a request of the caller by the rule of its method.
+   * Validates, authorizes and runs a request according to its method's access rule.
    * @throws TableError (rejects) if the request is refused.
    */
   async run<Name extends StoreMethod>(
@@ -74,7 +74,8 @@ export class AuthorizedStore implements CallerStore {
         if (!isOld || triesLeft <= 1) throw error;
         caller = access.withCurrentRights(caller);
       } finally {
-        // Even a read's error may reveal something about the data.
+        // Reauthorize a read even if it failed, since its error may reveal something about the
+        // data.
         if (kind === 'read') this.#authorizeAgain(view, rule.authorize, prepared);
       }
     }

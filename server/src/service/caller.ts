@@ -18,14 +18,17 @@ export interface Identity {
    * certificate.
    */
   readonly revision: number | undefined;
-  /** Milliseconds since 1970; undefined if the identity is valid as long as the connection. */
+  /**
+   * When the identity expires, in Unix milliseconds; undefined if it lasts as long as the
+   * connection.
+   */
   readonly expiresAtMs: number | undefined;
 }
 
 /** A user whose requests a gateway forwards. The upstream cluster verifies the token and the permissions. */
 export interface UpstreamUser {
   readonly name: string;
-  /** A new login of the same caller replaces it, so that running watches continue. */
+  /** The upstream auth token. A new login updates it in place, so that running watches continue. */
   token: string;
   /** The name in a token of another gateway, which this one has not verified. `name` is then a hash of the token. */
   readonly claimedName?: string | undefined;
@@ -40,11 +43,17 @@ export interface Caller {
   readonly name: string;
   /** Undefined for an anonymous caller, whose requests are refused while authentication is enabled. */
   readonly identity?: Identity | undefined;
-  /** Set by the service for each request; undefined permits everything. */
+  /**
+   * Tests whether the caller has a permission. The service sets it for each request; undefined
+   * permits everything.
+   */
   readonly permits: ((permission: Permission) => boolean) | undefined;
-  /** Set together with {@link permits}, and proposed with the changes of the request. */
+  /**
+   * The user and auth revision behind {@link permits}, which are proposed along with the request's
+   * writes.
+   */
   readonly authInfo?: AuthInfo | undefined;
-  /** Set by the authenticator of a gateway. */
+  /** On a gateway, the user that requests are forwarded as. */
   readonly upstreamUser?: UpstreamUser | undefined;
 }
 

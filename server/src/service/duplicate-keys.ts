@@ -1,7 +1,7 @@
 /**
- * Refuses transactions that write a key twice in one run (etcd API, checkIntervals): two puts of a key, or a
- * put and a delete of a range with that key. etcd does not check ranges that end with "\0", which have no
- * end; a put with ignoreValue then crashes its members.
+ * Rejects transactions that could write a key twice (etcd API, checkIntervals): two puts, or a put
+ * and a delete that covers the key. Unlike etcd, we also check unbounded ranges (ending in "\0"),
+ * where a put with ignoreValue crashes etcd's members.
  */
 import { type ByteString, TableError } from '@lockstep/client/protocol';
 import { type KeySpan, mergeSpans, spanAt, spanOf } from '../core/key-spans.ts';
@@ -10,7 +10,9 @@ import type { TxnOperation, TxnRequest } from '../store.ts';
 /** The keys that a branch writes. */
 interface Writes {
   readonly puts: ReadonlySet<ByteString>;
-  /** Sorted for binary search: a request may contain a hundred thousand deletes. */
+  /**
+   * The deleted ranges, sorted for binary search, since a request may contain a hundred thousand.
+   */
   readonly deletes: readonly KeySpan[];
 }
 

@@ -7,7 +7,11 @@ import type { Caller } from './caller.ts';
 import type { Service } from './service.ts';
 import type { Watches } from './watches.ts';
 
-/** @param revision at which the entry had its turn; undefined if the caller has to ask again. */
+/**
+ * Wakes a lock waiter.
+ * @param revision when its entry reached the front of the queue; undefined if it must check its
+ * position again.
+ */
 export type WakeCallback = (revision: number | undefined) => void;
 
 export interface TurnRequest {
@@ -25,14 +29,14 @@ interface Waiter extends Pick<TurnRequest, 'place' | 'caller' | 'onWake'> {
 const resolved = Promise.resolve();
 
 /**
- * The queue entries of one connection that wait for their turn. Each follows only the entry directly ahead, so that a release
- * wakes one of them. Whatever else happens, such as a lost leader or a revoked permission, makes the caller ask again, and
- * that call reports the error.
+ * One connection's lock queue entries that are waiting for their turn. Each watches only the entry
+ * directly ahead, so a release wakes just one. Any other event, such as a lost leader or a revoked
+ * permission, makes the caller ask again, and that call reports the error.
  */
 export class WaitingEntries {
   readonly #service: Service;
   readonly #staysWithoutLeader: boolean;
-  /** By watch id. */
+  /** The waiting entries, by watch ID. */
   readonly #waiters = new Map<number, Waiter>();
   #watches: Watches | undefined;
   #lastId = 0;
@@ -95,10 +99,11 @@ export class WaitingEntries {
     }
     if (!isCleared && !isGone) return;
     this.#take(id);
-    // The rest of the revision may delete the entry itself.
+    // The entry has its turn if its only blocker is gone, unless this revision has more events,
+    // which might delete the entry itself.
     const hasTurn = !isGone && wait.isOnly && !more;
     if (hasTurn) onWake(revision);
-    // A sink must not call the store.
+    // Defer the rest, because a watch callback must not call back into the store.
     void resolved.then(() => {
       this.#watches?.cancel(id);
       if (!hasTurn) void this.#recheck(wait);

@@ -35,7 +35,7 @@ export class RequestCounts {
     this.#monotonicMs = monotonicMs;
   }
 
-  /** Returns when a request begins, for {@link succeeded} and {@link failed}. */
+  /** Returns a start time to pass to {@link succeeded} or {@link failed}. */
   now(): number {
     return this.#monotonicMs();
   }
@@ -54,7 +54,7 @@ export class RequestCounts {
     try {
       const outcome = work();
       if (outcome instanceof Promise) {
-        // Does not delay the caller.
+        // Observe the promise without chaining, so that the caller isn't delayed.
         outcome.then(
           () => this.succeeded(method, sinceMs),
           (error: unknown) => this.failed(method, sinceMs, error),
@@ -77,7 +77,8 @@ export class RequestCounts {
   }
 
   /**
-   * Excludes operator and console requests, which would drown out the traffic of a quiet cluster.
+   * Returns the duration histogram of all key, lease and watch requests. Operator and console
+   * requests are excluded, since they would drown out a quiet cluster's traffic.
    */
   totals(): RequestTotals {
     const counts = new Array<number>(durationBounds.length + 1).fill(0);

@@ -3,7 +3,7 @@ import { quantileOf } from '../metrics/histogram.ts';
 import type { RequestTotals } from '../metrics/readings.ts';
 import { durationBounds } from './request-counts.ts';
 
-/** Ten minutes at the sampling interval that `startApis` uses. */
+/** How many samples to keep: ten minutes' worth at the interval that `startApis` uses. */
 const samplesMax = 120;
 
 interface Change {
@@ -41,10 +41,13 @@ export class RequestHistory {
   }
 }
 
-/** Returns undefined if there is nothing to compare: before the first totals, without new ones, and after a restart. */
+/**
+ * Returns the requests between two readings; undefined for the first reading, an unchanged one, or
+ * after a restart.
+ */
 function changeOf(before: RequestTotals | undefined, now: RequestTotals): Change | undefined {
   if (before === undefined || now.atMs <= before.atMs) return undefined;
-  // Other versions may have other buckets.
+  // Skip a member whose version uses different histogram buckets.
   if (now.counts.length !== durationBounds.length + 1) return undefined;
   const counts = now.counts.map((count, at) => count - (before.counts[at] ?? 0));
   if (counts.some((count) => count < 0)) return undefined;

@@ -32,15 +32,18 @@ export function frameBytesFor({ bytesMax }: RequestLimits): number {
   return Math.max(limits.frameBytesMax, 2 * Math.min(bytesMax, raisedBytesMax));
 }
 
-/** Well above any real revision, and exact as a JSON number. */
+/**
+ * The highest revision that a compaction may advance to: well above any real one, and exact as a
+ * JSON number.
+ */
 const advanceMax = 2 ** 52;
 
 /** The maximum length of a DNS name. */
 const hostLengthMax = 253;
 
 /**
- * Stands for a transaction operation without a request, which etcd refuses only after it has validated the
- * operations before.
+ * A placeholder for an empty transaction operation. As in etcd, it is rejected only after the
+ * preceding operations have been validated.
  */
 export const missingRequest: RangeRequest = rangeMessage.of({});
 
@@ -142,7 +145,10 @@ export function checkTxn(request: TxnRequest, allowed = defaultLimits): void {
   checkSize(txnBytes(request), bytesMax, 'keys and values');
 }
 
-/** Each write takes a bounded time. */
+/**
+ * Validates a large transaction. Only single-key puts and deletes are allowed, so that each write
+ * takes bounded time.
+ */
 function checkLargeTxn(request: TxnRequest, allowed: RequestLimits): void {
   const budget = { operationsMax: allowed.operationsMax, left: allowed.operationsMax, depth: 0 };
   const { success, failure } = request;
@@ -186,7 +192,8 @@ function checkLevel(
   path: string,
 ): void {
   const operations = Math.max(compares.length, success.length, failure.length);
-  // The log cannot hold a deeper transaction, whatever the limit of operations is.
+  // Nesting depth has a fixed limit, regardless of `--max-txn-ops`, because the log can't encode a
+  // deeper transaction.
   if (operations > budget.left || budget.depth > limits.txnOperationsMax) {
     throw new TableError(
       'too_many_operations',

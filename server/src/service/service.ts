@@ -61,16 +61,18 @@ export type CallerStore = Pick<Store, 'run' | 'snapshot'>;
 /** Reserves buffer space for a response to a client. */
 export interface ResponseBudget {
   /**
-   * Returns a promise if the client has to read earlier responses first.
-   * @throws TableError `too_many_requests`, unless `isWrite`: the keys are already changed.
+   * Reserves space for a response. Returns a promise if the client must read earlier responses
+   * first.
+   * @throws TableError `too_many_requests`, unless `isWrite`, since the write has already been
+   * applied.
    */
   reserveAnswer?(bytes: number, isWrite: boolean): Promise<void> | undefined;
 }
 
 /**
- * Lets a Lockstep member behind a gateway check and run a method of the JSON protocol. Returns undefined if the gateway
- * runs the method.
- * @throws TableError (rejects) the error of the member.
+ * Forwards a JSON protocol call from a gateway to a Lockstep member, which authorizes and runs it.
+ * Returns undefined if the gateway must run it itself.
+ * @throws TableError (rejects) the member's error.
  */
 export type Forward = <Name extends UnaryMethodName>(
   name: Name,
@@ -87,9 +89,12 @@ export abstract class Service {
   readonly requests: RequestCounts;
   readonly limits: RequestLimits;
   readonly frameBytesMax: number;
-  /** True for a gateway, whose replies take memory of their own until they are sent. */
+  /**
+   * Whether unsent replies take extra memory. True for a gateway; a member's replies only reference
+   * its store's data.
+   */
   readonly ownsReplies: boolean = false;
-  /** Undefined at a member. */
+  /** Lets a gateway forward JSON calls to an upstream Lockstep member. Undefined on a member. */
   readonly forward: Forward | undefined;
   protected readonly watchEnds = new Map<string, number>();
   readonly #store: StoreReports;
@@ -97,7 +102,7 @@ export abstract class Service {
   readonly #history = new RequestHistory();
   readonly #errorAnswers = new Map<string, number>();
   #backupSentAtMs: number | undefined;
-  /** Cached: the ids never change. */
+  /** The cluster and member IDs, cached because they never change. */
   #ids: Pick<Header, 'clusterId' | 'memberId'> | undefined;
 
   constructor(store: StoreReports, options: ServiceOptions) {
@@ -159,7 +164,10 @@ export abstract class Service {
     );
   }
 
-  /** Runs a watch request, and counts its outcome and duration. */
+  /**
+   * Runs a request that isn't a store method, such as a watch or login, and records its outcome and
+   * duration.
+   */
   count<Outcome>(method: CountedMethod, work: () => Outcome): Outcome {
     return this.requests.run(method, work);
   }

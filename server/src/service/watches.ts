@@ -25,7 +25,9 @@ export interface WatchSource {
 export interface WatchesSetup {
   readonly store: Pick<Store, 'waitForRevision'>;
   readonly open: (sink: WatchSink) => WatchSource;
-  /** Undefined if the source checks the permissions of callers. */
+  /**
+   * Authorizes watches on a member. Undefined on a gateway, whose watch source does that itself.
+   */
   readonly permissions: WatchPermissions | undefined;
   /** Number of watches that were closed by the server, by reason. */
   readonly ends: Map<string, number>;
@@ -43,7 +45,7 @@ export class Watches {
   readonly #source: WatchSource;
   readonly #permissions: WatchPermissions | undefined;
   readonly #stopListening: (() => void) | undefined;
-  /** The next revision of each watch, from which a client can continue with a new watch. */
+  /** Maps each watch ID to the revision from which its client would resume. */
   readonly #next = new Map<number, number>();
   #isStarting = false;
   /** True if the store had events while a watch was being started. */
@@ -185,7 +187,8 @@ export class Watches {
 
   /** Closes all watches with `server_stopped`. */
   stop(): void {
-    // Idle watches then resume at the latest revision instead of after their last event.
+    // Sync first, so that idle watches resume at the latest revision instead of after their last
+    // event.
     this.whenSynced(() => {});
     for (const watchId of [...this.#next.keys()]) this.#end(watchId, 'server_stopped');
     this.close();
@@ -208,7 +211,8 @@ export class Watches {
 
   #deliver(watchIds: readonly number[], batch: WatchBatch): void {
     this.#endUnauthorized();
-    // A watch that ends within a revision resumes at its first event.
+    // Advance past a revision only with its last batch, so that a watch that ends midway resumes at
+    // its first event.
     const current = this.#advance(watchIds, batch.more ? batch.revision - 1 : batch.revision);
     if (current.length > 0) this.#sink.events(current, batch);
   }
@@ -297,7 +301,10 @@ export class WatchPermissions {
       .map(([watchId]) => watchId);
   }
 
-  /** An expired token does not close a watch that was started before. */
+  /**
+   * Whether the caller may still read the ranges. Ignores token expiry, which doesn't end a running
+   * watch.
+   */
   #mayRead(caller: Caller, ranges: readonly KeyRange[]): boolean {
     try {
       this.authorize(withoutExpiry(caller), ranges);

@@ -12,7 +12,10 @@ import { DataDirectoryError } from '../storage/errors.ts';
 import { bootstrapOptions } from './member-options.ts';
 import { close } from './open-data.ts';
 
-/** Damaged files and an interrupted restore count as data, whereas an interrupted bootstrap does not. */
+/**
+ * Returns true if the directory holds a member's data. Damaged files and an interrupted restore
+ * count, but an interrupted bootstrap does not.
+ */
 export function hasMemberData(dataDir: string): boolean {
   if (!existsSync(dataDir)) return false;
   try {
@@ -24,7 +27,10 @@ export function hasMemberData(dataDir: string): boolean {
   }
 }
 
-/** The member still checks for a split brain when it first starts with this directory. */
+/**
+ * Initializes the data directory of a new cluster. The member still checks for split brain when it
+ * first starts.
+ */
 export async function bootstrapCluster(config: MemberConfig): Promise<void> {
   const disk = new SystemDisk(config.dataDir);
   const lock = await lockDirectory(config.dataDir).catch(directoryFailed(disk));

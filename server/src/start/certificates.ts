@@ -13,17 +13,26 @@ export interface MemberTls {
   readonly peer: TlsIdentity | undefined;
   /** Reloads changed files now instead of at the next connection. Never rejects. */
   check(): Promise<void>;
-  /** Also starts reloading changed files, because the peer port rarely gets a new connection. */
+  /**
+   * Returns the certificates' validity periods for metrics. Also starts reloading changed files,
+   * because the peer port rarely gets a new connection.
+   */
   readings(): CertificateReading[];
   close(): void;
 }
 
-/** A gateway has no peer port. */
+/**
+ * The TLS settings and advertise address of each port. The peer port's are optional, because a
+ * gateway has none.
+ */
 export type TlsPorts = Pick<MemberConfig, 'clientTls' | 'advertise'> &
   Partial<Pick<MemberConfig, 'peerTls' | 'peerAdvertise'>>;
 
 const checkMs = 60 * 60 * 1_000;
-/** A revocation also ends open connections, so the list is read without waiting for a new one. */
+/**
+ * How often the CRL is checked for changes. A revocation also closes open connections, so it can't
+ * wait for a new one to trigger the check.
+ */
 const revocationCheckMs = 2_000;
 
 /** Opens the certificates, and checks them every hour. @throws Error that names the file if one cannot be used. */
@@ -139,7 +148,10 @@ export function upstreamReadings({ cert, ca }: UpstreamPem = {}): CertificateRea
 
 const upstreamCheckMs = 2_000;
 
-/** Returns an object that has the latest valid content of these files. @throws as {@link readUpstreamTls}. */
+/**
+ * Reads the upstream TLS files, and keeps the returned object updated with their latest valid
+ * content. @throws as {@link readUpstreamTls}.
+ */
 export async function followUpstreamTls(
   files: UpstreamTls,
   log: Log,

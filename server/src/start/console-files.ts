@@ -25,8 +25,9 @@ const contentTypes: Readonly<Record<string, string>> = {
 const folders = ['../console/', '../../console/', '../dist/console/'];
 
 /**
- * Returns undefined if the console was not built, or if the server runs in a bundle without its package.
- * @param label written into the page, so that it shows before a login.
+ * Reads the console's static files. Returns undefined if the console was not built, or if the
+ * server runs in a bundle without its package.
+ * @param label written into the page, so that it shows before login.
  */
 export async function readConsole(label = ''): Promise<readonly ConsoleFile[] | undefined> {
   if (embeddedFile(manifestName) !== undefined) {

@@ -12,7 +12,7 @@ export type Resolver = Pick<typeof dns, 'resolveSrv' | 'lookup'>;
 
 type DiscoveryConfig = MemberConfig & { readonly discoverySrv: string };
 
-/** The system's own DNS timeout is much longer. */
+/** The timeout for one discovery attempt. The system's own DNS timeout is much longer. */
 const answerMsMax = 5_000;
 const retryMs = { minTimeout: 1_000, maxTimeout: 30_000 };
 
@@ -81,7 +81,7 @@ async function readMembers(
     );
   });
   const names = records.map(({ name, port }) => `${name.replace(/\.$/, '').toLowerCase()}:${port}`);
-  // The same order on all members.
+  // Sort the addresses, so that all members see the same order.
   const addresses = [...new Set(names)].sort();
   if (addresses.some((address) => /^:|:0$/.test(address))) {
     throw new AbortError(
@@ -128,7 +128,7 @@ async function ownAddress(
   return undefined;
 }
 
-/** Returns no address for a host name that does not exist. */
+/** Resolves a host name to its IP addresses; empty if the name doesn't exist. */
 async function ipsOf(host: string, resolver: Resolver): Promise<readonly string[]> {
   try {
     return (await resolver.lookup(host, { all: true })).map(({ address }) => address);

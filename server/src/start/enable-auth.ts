@@ -18,7 +18,8 @@ export async function enableAuth(
     minTimeout: 50,
     maxTimeout: 1_000,
     signal,
-    // If another member enables authentication at the same time, this one becomes an anonymous caller.
+    // Retry `user_name_empty` too. It occurs if another member has just enabled authentication,
+    // which makes this call anonymous.
     shouldRetry: ({ error }) =>
       error instanceof TableError && (error.kind.retryable || error.code === 'user_name_empty'),
   });

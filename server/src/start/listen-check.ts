@@ -59,13 +59,16 @@ async function clash(one: string, other: string): Promise<boolean> {
   return leftIps.some((a) => rightIps.some((b) => occupies(a, b) || occupies(b, a)));
 }
 
-/** Returns the name itself if it does not resolve. */
+/** Resolves a host name to its IP addresses, falling back to the name itself. */
 async function ipsOf(host: string): Promise<string[]> {
   const found = await lookup(host, { all: true }).catch(() => [{ address: host }]);
   return found.map(({ address }) => address);
 }
 
-/** Only on Linux does a wildcard listener reserve its port on every address. */
+/**
+ * Returns true if listening on `listening` also takes the port on `ip`. Wildcard addresses do so
+ * only on Linux.
+ */
 function occupies(listening: string, ip: string): boolean {
   if (listening === ip) return true;
   if (process.platform !== 'linux') return false;

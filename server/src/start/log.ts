@@ -113,6 +113,7 @@ export interface Log {
 }
 
 /**
+ * Creates the logger for a member or gateway.
  * @param destination receives JSON lines. Defaults to standard output, which gets plain text if it
  * is a terminal.
  */
@@ -135,7 +136,8 @@ export function openLog(
       reason,
     });
   const isTerminal = isatty(1);
-  // pino's own destination would retry a failed write forever when the process exits.
+  // Write through `standardOutput`, because pino's own destination would retry a failed write
+  // forever at exit.
   const write = (line: string): void => {
     const text = isTerminal ? formatForTerminal(line) : line;
     if (text !== undefined) standardOutput.write(text, reportLost);
@@ -209,8 +211,8 @@ export function formatForTerminal(line: string): string | undefined {
 }
 
 /**
- * Messages quote input from peers and clients, which must not control the terminal or forge log
- * lines.
+ * Neutralizes control characters. Messages quote input from peers and clients, which must not
+ * control the terminal or forge log lines.
  */
 function printable(text: string): string {
   return text.replace(/\p{Cc}/gu, (character) => (character === '\n' ? '\n  ' : '\ufffd'));

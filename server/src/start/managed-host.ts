@@ -8,7 +8,10 @@ export interface ManagedHost {
   recordMembership(hasPeers: boolean): void;
 }
 
-/** An invitation that was never used does not count, because nobody has received data through it. */
+/**
+ * Returns true if the cluster has other members. An invited member that never started doesn't
+ * count, because it has no data.
+ */
 export function hasPeers(members: readonly MemberRecord[], ownId: string): boolean {
   return members.some(
     ({ memberId, promotion, directoryId }) =>

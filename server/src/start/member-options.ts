@@ -24,8 +24,9 @@ const callTimeoutMs = 5_000;
 
 /**
  * Returns the options for opening or creating a data directory.
- * @param directoryId the id for a new directory.
- * @param place the ids of a member that joins a running cluster; undefined for a founding member.
+ * @param directoryId the ID for a new directory.
+ * @param assigned the IDs of a member that joins a running cluster; undefined for a founding
+ * member.
  */
 export function bootstrapOptions(
   config: MemberConfig,
@@ -143,7 +144,10 @@ export function requestLimitsOf({ maxRequestBytes, maxTxnOps }: MemberConfig): {
   };
 }
 
-/** Mode `revision` compacts every 5 s; mode `periodic` after each tenth of the retention, within 1 s and 5 min. */
+/**
+ * Returns the compaction interval: 5 s in `revision` mode, or a tenth of the retention (1 s to 5
+ * min) in `periodic` mode.
+ */
 function compactionEveryMs(config: MemberConfig): number {
   const { autoCompactionMode, autoCompactionRetentionMs } = config;
   if (autoCompactionMode === 'revision') return 5_000;

@@ -31,8 +31,8 @@ export async function prepareReplacement(
   addresses: readonly string[],
 ): Promise<boolean> {
   if (!mustBeReplaced(error)) return false;
-  // Otherwise its service manager would restart it, and it would serve stale reads whenever its
-  // former peers are down.
+  // Mark a removed member's directory so that it stays down. Its service manager would otherwise
+  // restart it, and it would serve stale reads whenever its former peers are down.
   if (error instanceof RemovedMemberError)
     await promisify(markSuperseded)(host.disk, error.message);
   const successor = await findPendingMember(config, host, addresses);

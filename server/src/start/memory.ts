@@ -1,7 +1,7 @@
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 
-/** The rest is for buffers and for the program itself. */
+/** The fraction of memory that the heap may use. The rest is for buffers and the program itself. */
 const heapShare = 0.75;
 
 /**
@@ -9,7 +9,7 @@ const heapShare = 0.75;
  * the host or container, and to 4 GiB; with `--max-old-space-size`, the limit may be more than there is.
  */
 export function heapBytesMax(): number {
-  // 0, or more than any host has, if the container has no limit.
+  // Without a container limit, Node reports either 0 or more memory than any host has.
   const containerBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY;
   const { heap_size_limit: limit } = getHeapStatistics();
   return Math.min(limit, heapShare * Math.min(containerBytes, totalmem()));

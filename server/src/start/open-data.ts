@@ -35,7 +35,7 @@ export async function openData(config: MemberConfig, host: DataHost): Promise<Op
   if (place !== undefined) {
     const recovered = await recover(config, host, place);
     if (!isUntouched(recovered)) return admit(config, host, recovered);
-    // The cluster never formed, perhaps because the SRV records were wrong.
+    // The cluster never formed, perhaps because the SRV records were wrong, so run discovery again.
     await close(recovered);
   }
   return openListed(await discoverMembers({ ...config, discoverySrv }, host.log), host);
@@ -53,7 +53,11 @@ async function openListed(config: MemberConfig, host: DataHost): Promise<OpenedD
   return admit(config, host, recovered);
 }
 
-/** Returns the data with which the member may serve. @param found undefined for an empty directory. */
+/**
+ * Probes the peers for split brain, then returns the data to serve: the existing directory, or a
+ * new one if it was empty or the member was replaced.
+ * @param found undefined for an empty directory.
+ */
 async function admit(
   config: MemberConfig,
   host: DataHost,
@@ -99,7 +103,10 @@ export async function close(recovered: Recovered | undefined): Promise<void> {
   if (recovered !== undefined) await new Promise<void>((closed) => recovered.wal.close(closed));
 }
 
-/** Members that were each restored without the list of members would serve as separate clusters, and each grant the same lock. */
+/**
+ * Refuses to start a member that was restored alone although its settings list several. Members
+ * restored that way would form separate clusters, and each grant the same lock.
+ */
 async function refuseLoneRestore(config: MemberConfig, recovered: Recovered): Promise<void> {
   const { identity, machine } = recovered;
   const isAlone = identity.origin === 'restored' && machine.members.list().length === 1;

@@ -24,7 +24,10 @@ import {
   type Verdict,
 } from './split-brain-guard.ts';
 
-/** Twice the interval at which a member redials a missing peer. */
+/**
+ * How long to wait at startup for peers to connect: twice the interval at which they redial a
+ * missing member.
+ */
 const listenTicks = 20;
 const lookupMsMax = 3_000;
 
@@ -84,7 +87,10 @@ export async function probeWithoutData(
   return others.map(({ address }) => address);
 }
 
-/** @param earlier an existing reason to stay down, regardless of what the peers answer. */
+/**
+ * Probes the peers and decides whether the member may start.
+ * @param stayDownReason an existing reason to stay down, regardless of what the peers answer.
+ */
 function survey(
   config: MemberConfig,
   host: ProbeHost,
@@ -96,13 +102,14 @@ function survey(
   const known = [...starter.knownPeers, ...starter.listed];
   const addresses = known.filter((address) => host.bound(address) !== self.address);
   const mayBeDialed = hasKnownPort(config) || addresses.length > 0;
-  // Founding members of a larger cluster wait for each other anyway, and `ForeignPeers` handles
-  // their dialers. A restored member that is still alone may have been superseded by a later
-  // restore.
+  // Decide whether to wait for peers to connect. Founding members of a larger cluster needn't: they
+  // wait for each other anyway, and `ForeignPeers` handles their dialers. A restored member that is
+  // still alone must, because a later restore may have superseded it.
   const needsDialers = isReturning
     ? starter.isAlone && self.formerClusterIds.length > 0
     : starter.isAlone || config.join !== undefined || earlier !== undefined;
-  // A member that stays down cannot cause split brain, so it must not keep others from serving.
+  // A member that stays down reports itself as empty. It can't cause split brain, so it must not
+  // keep other members from serving.
   if (earlier !== undefined) self = { ...self, stage: 'empty' };
   const plan = {
     self: () => self,
@@ -117,8 +124,8 @@ function survey(
         earlier === undefined
           ? decideStart(starter, others)
           : { kind: 'stayDown', sentence: earlier };
-      // Any peer that probes from now on is too late to stop this member, and must stay down
-      // itself.
+      // Report `starting` from now on. Any peer that probes later is too late to stop this member,
+      // and must stay down itself.
       if (verdict.kind === 'serve' && starter.isAlone) self = { ...self, stage: 'starting' };
       resolve({ verdict, others });
     }).start();

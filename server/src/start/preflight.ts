@@ -49,7 +49,10 @@ export async function checkGateway(config: GatewayConfig): Promise<readonly stri
   return warnings;
 }
 
-/** Returns warnings. A wrong name is only a warning, because clients may use another address. */
+/**
+ * Throws if a certificate is unusable or not currently valid, and returns warnings for other
+ * problems. A wrong name is only a warning, because clients may use another address.
+ */
 async function checkCertificates(config: TlsPorts): Promise<string[]> {
   const warnings = new Set<string>();
   const warn = (_: object, sentence: string): void => void warnings.add(sentence);
@@ -76,7 +79,10 @@ async function refuseExpiredAuthorities(caFile: string | undefined): Promise<voi
   );
 }
 
-/** Returns only a warning, because the other members may trust more CAs than this one. */
+/**
+ * Warns if the peer certificate isn't signed by a CA in this member's own CA file. It isn't an
+ * error, because other members may trust more CAs.
+ */
 async function checkPeerAuthority({ peerTls }: MemberConfig): Promise<string[]> {
   if (peerTls?.caFile === undefined) return [];
   const { certFile, caFile } = peerTls;
@@ -91,7 +97,10 @@ async function checkPeerAuthority({ peerTls }: MemberConfig): Promise<string[]> 
   ];
 }
 
-/** @throws DataDirectoryError if the directory belongs to another member. */
+/**
+ * Returns true if the directory holds no member yet.
+ * @throws DataDirectoryError if it belongs to another member.
+ */
 function isUnused(disk: SystemDisk, { name, join, initialClusterToken }: MemberConfig): boolean {
   refuseUnfinished(disk);
   refuseSuperseded(disk);
@@ -103,8 +112,8 @@ function isUnused(disk: SystemDisk, { name, join, initialClusterToken }: MemberC
 }
 
 /**
- * This check contacts no peers, so it cannot tell whether the member has since been replaced.
- * @throws Error
+ * @throws Error if the directory is marked as removed or superseded. No peers are contacted, so
+ * this can't tell whether the member has since been replaced.
  */
 function refuseSuperseded(disk: SystemDisk): void {
   const reason = readSupersededReason(disk);
@@ -114,10 +123,10 @@ function refuseSuperseded(disk: SystemDisk): void {
   );
 }
 
-/** An etcd data directory would otherwise be treated as empty. @throws Error */
+/** @throws Error for an etcd data directory, which would otherwise be treated as empty. */
 export function refuseEtcdDirectory(dataDir: string): void {
   const has = (name: string): boolean => existsSync(path.join(dataDir, name));
-  // With --wal-dir, etcd keeps its WAL elsewhere.
+  // Look for the snapshot directory too, because etcd's --wal-dir moves the WAL elsewhere.
   const found = ['member/wal', 'member/snap'].find(has);
   if (found === undefined || has(identityFile)) return;
   throw new Error(

@@ -33,7 +33,10 @@ export function decideStart(starter: StartingMember, others: readonly Presence[]
   return decideForRestart(starter, others);
 }
 
-/** An empty member with peers cannot create a cluster without all of them; see `Joining`. */
+/**
+ * Decides for a member without data. One with peers may always start, because it can't create a
+ * cluster without all of them; see `EmptyDiskVoteGuard`.
+ */
 function decideForEmpty(starter: StartingMember, others: readonly Presence[]): Verdict {
   const { self, isAlone, whyNoBootstrap } = starter;
   if (!isAlone) return serve;
@@ -60,7 +63,7 @@ function decideForRestored(
     const sentence = `${start}: ${describeMember(led)} belongs to a cluster that is still running. ${joinAdvice(self)}`;
     return { kind: 'stayDown', sentence };
   }
-  // These members may elect a leader at any moment.
+  // Stop even though the other members have no leader, because they may elect one at any moment.
   const sentence =
     `${start} with ${conflicts.map(describeMember).join(' and ')}. Stop all other members, restart this ` +
     'one, and then add the others with "lockstep member add NAME --peer-address HOST:PORT"';
@@ -97,7 +100,8 @@ function supersedes(other: Presence, { self, knownPeers, listed }: StartingMembe
   if (lineage.includes(other.clusterId)) return false;
   const isAwaited = expectsMemberAt(other, self.address);
   if (knownPeers.includes(other.address)) return isAwaited || other.formerClusterIds.length > 0;
-  // Any cluster can add a wrong address, or take over one that the settings still list.
+  // A peer outside the member table needs more evidence, because an unrelated cluster can add a
+  // wrong address, or take over one that the settings still list.
   const isRelated = other.formerClusterIds.some((id) => lineage.includes(id));
   return isRelated ? other.stage === 'led' : isAwaited && listed.includes(other.address);
 }

@@ -17,7 +17,10 @@ import { version } from '../version.ts';
 import type { Closers } from './client-port.ts';
 
 const refreshMs = 10_000;
-/** Rebooting a host that runs a member depends on these health checks. */
+/**
+ * How often the upstream members' health is checked. Rolling reboots of their hosts depend on the
+ * result.
+ */
 const checkMs = 2_000;
 
 export interface UpstreamServiceOptions
@@ -52,7 +55,7 @@ export interface UpstreamService {
 
 /**
  * Serves the keys of an existing cluster. Resolves when a member of the cluster answers.
- * @param closers receives what closes the service, also while it waits.
+ * @param closers collects the cleanup functions, which may be called even before this resolves.
  * @throws Error if an endpoint is invalid.
  */
 export async function openUpstreamService(
@@ -109,7 +112,7 @@ export async function openUpstreamService(
     calls: cluster,
     clock,
     history,
-    // Lockstep members store no receipts.
+    // A Lockstep upstream stores no exactly-once receipts, so no keys need hiding from watches.
     visible: lockstep && ((range) => range),
     currentRevision: () => cluster.currentRevision(),
     authorize: async (user, ranges) => {

@@ -37,9 +37,11 @@ export interface DataDirectory {
 }
 
 /**
- * Returns undefined if the directory contains no member. A new member is created in three steps: write the identity
- * with `complete: false`, create all other files, write the identity with `complete: true`.
- * @throws DataDirectoryError if the identity is damaged or in a newer format, or only the identity is missing.
+ * Reads the identity file. Returns undefined if the directory contains no member. A new member is
+ * created in three steps: write the identity with `complete: false`, create all other files, write
+ * the identity with `complete: true`.
+ * @throws DataDirectoryError if the identity is damaged or in a newer format, or only the identity
+ * is missing.
  */
 export function readDataDirectory(disk: Disk): DataDirectory | undefined {
   const names = disk.list();
@@ -58,7 +60,7 @@ export function readDataDirectory(disk: Disk): DataDirectory | undefined {
   }
 }
 
-/** The file is replaced atomically. */
+/** Atomically writes the data directory's identity file. */
 export function writeDataDirectory(disk: Disk, directory: DataDirectory, done: Done): void {
   const content = {
     format: storageFormat,
@@ -88,7 +90,7 @@ export function writeDataDirectory(disk: Disk, directory: DataDirectory, done: D
   }
 }
 
-/** The checksum depends on the order of the fields. */
+/** Returns the identity with its fields in a fixed order, on which the checksum depends. */
 function canonicalIdentity(identity: DirectoryIdentity): DirectoryIdentity {
   const { clusterId, memberId, directoryId, name, token, origin } = identity;
   return {

@@ -1,7 +1,10 @@
 import type { Disk } from '../ports.ts';
 
 const mebibyte = 1024 * 1024;
-/** The log is released in whole segments, so a small disk needs small ones. */
+/**
+ * The disk should hold at least this many WAL segments. The log is deleted in whole segments, so a
+ * small disk needs small ones.
+ */
 const segmentsPerDisk = 32;
 
 export interface DiskCapacity {

@@ -12,7 +12,7 @@ import { assert } from '../core/base/assert.ts';
 import { crc32c } from '../core/base/crc32c.ts';
 
 export const frameHeaderBytes = 24;
-/** No entry is nearly as large, so a larger length means damage. */
+/** The largest valid payload. No entry comes close, so a larger length indicates corruption. */
 const framePayloadBytesMax = 256 * 1024 * 1024;
 export const frameKindAt = 23;
 const twoTo32 = 0x1_0000_0000;
@@ -74,8 +74,8 @@ export function writeFrame(
 }
 
 /**
- * Returns 'end' if nothing was written at `at` (only zeros, or no space for a header), and 'damaged' if the frame is
- * incomplete or its checksum is wrong.
+ * Reads the frame at `at`. Returns 'end' if nothing was written there (only zeros, or no space for
+ * a header), and 'damaged' if the frame is incomplete or its checksum is wrong.
  */
 export function readFrame(
   target: FrameTarget,

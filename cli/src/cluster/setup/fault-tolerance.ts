@@ -3,11 +3,15 @@ import { LockstepError, Maintenance, type MemberInfo, type StatusResult } from '
 import { type Context, pluralize, withClient } from '../../framework/index.ts';
 
 const probeMsMax = 3_000;
-/** A member that has just started on a slow host is busy, and must not be reported as lost. */
+/**
+ * A longer timeout, so that a member that is still busy starting on a slow host isn't reported as
+ * down.
+ */
 const slowProbeMsMax = 15_000;
 
 /**
- * Returns undefined unless a server with a certificate from this CA answers at the client address.
+ * Returns the status of the server at a client address, or undefined if no server with a trusted
+ * certificate responds.
  */
 export function statusAt(
   context: Context,
@@ -21,7 +25,10 @@ export function statusAt(
   });
 }
 
-/** Returns undefined unless this very member answers at its client address. */
+/**
+ * Returns a member's status, or undefined if nothing or a different member responds at its client
+ * address.
+ */
 export async function statusOf(
   context: Context,
   { memberId, clientAddress }: MemberInfo,

@@ -1,4 +1,4 @@
-/** Starts the first member of a store. */
+/** `lockstep member init`: starts the first member of a cluster. */
 import { Auth, type Client, type MemberInfo, Members } from '@lockstep/client';
 import { type Answer, type Context, withClient } from '../../framework/index.ts';
 import { contextOf } from '../../setup/access.ts';
@@ -86,7 +86,10 @@ async function plan(
   );
 }
 
-/** A restored backup or an operator may have disabled authentication. */
+/**
+ * Lists the members, but throws if authentication is disabled, which a restored backup or an
+ * operator can cause.
+ */
 async function securedMembers(client: Client): Promise<readonly MemberInfo[]> {
   if ((await new Auth(client).status()).enabled) return new Members(client).list();
   throw new Error(

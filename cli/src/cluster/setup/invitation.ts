@@ -15,11 +15,11 @@ export interface Invitation {
   readonly memberId: string;
   /** The client addresses of the members. */
   readonly endpoints: readonly string[];
-  /** In PEM. */
+  /** The cluster's CA certificate, PEM-encoded. */
   readonly ca: string;
-  /** A user without a role, who may list the members. */
+  /** Credentials for listing the members. This user has no roles. */
   readonly login: { readonly name: string; readonly password: string };
-  /** Missing if the member runs already. */
+  /** The new member's certificate and key. Omitted if the member is already running. */
   readonly certificate?: IssuedCertificate | undefined;
   /** For adding a name to a running member: a PEM certificate for its existing key. */
   readonly extendedCertificate?: string | undefined;
@@ -57,7 +57,10 @@ function isInvitation({
   );
 }
 
-/** Reads the operand of `join`. @throws UsageError, which never quotes the operand. */
+/**
+ * Reads the invitation passed to `member join`.
+ * @throws UsageError, which never quotes the operand.
+ */
 export async function readInvitation(io: Io, operand: string): Promise<Invitation> {
   const text = await readSecretOperand(io, operand, 'Invitation: ');
   // The file may also contain the notes or the JSON that `invite` printed.

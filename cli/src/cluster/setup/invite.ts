@@ -1,4 +1,7 @@
-/** Reserves a place in the cluster, and signs the certificate of its member. */
+/**
+ * `lockstep member invite`: reserves an entry in the member list for a host, and issues its
+ * certificate.
+ */
 import { createHmac } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -37,7 +40,10 @@ import { statusOf } from './fault-tolerance.ts';
 import { encodeInvitation, type Invitation } from './invitation.ts';
 
 interface Reservation {
-  /** `taken`: the member is reachable. `open`: no member has joined yet, so it has no vote. */
+  /**
+   * `taken`: a reachable member already runs at the address. `open`: the member has been added but
+   * hasn't joined yet, so it has no vote.
+   */
   readonly state: 'taken' | 'open';
   readonly member: MemberInfo;
   readonly notes: readonly string[];
@@ -49,7 +55,7 @@ interface InviteContext {
   readonly address: MemberAddress;
 }
 
-/** The members notice within this time that the link to a lost host is dead. */
+/** The longest that members take to notice that their connection to a failed host is dead. */
 const linkMsMax = 10_000;
 
 export interface InviteOptions {
@@ -69,7 +75,8 @@ export async function invite(
   const access = await adminAccess(paths);
   if (access === undefined) throw notFirstHost(paths.admin, paths);
   const authority = await authorityIn(paths);
-  // A saved copy of the file may list only members that no longer exist.
+  // Also try the endpoints that the user specified, because a restored admin.env may list only
+  // members that no longer exist.
   const named = given.endpointsFrom === undefined ? [] : given.endpoints;
   const context = {
     ...contextOf(given, { ...access, endpoints: [...new Set([...named, ...access.endpoints])] }),
@@ -148,8 +155,8 @@ function listMembers({ endpoints }: Context, client: Client): Promise<readonly M
 }
 
 /**
- * The password is derived from the CA key, so it is never stored and is the same in every
- * invitation.
+ * Returns the credentials for invited hosts, creating their user if necessary. The password is
+ * derived from the CA key, so it is never stored and is the same in every invitation.
  */
 async function inviteeCredentials(
   client: Client,
@@ -179,7 +186,8 @@ async function reservationFor(
   }
   const waiting = here.find(({ name }) => name === '');
   if (waiting !== undefined) return openReservation(waiting, []);
-  // A replacement that was lost before it became a voter is replaced in turn.
+  // Pick the unreachable member to replace. Prefer a learner, which is an earlier replacement that
+  // failed before it became a voter.
   const lost = started.find(({ isLearner }) => isLearner) ?? started[0];
   if (lost === undefined) return newReservation(inviting, members);
   const { member } = await new Members(client).replace(lost.memberId, address.peer);
@@ -189,7 +197,8 @@ async function reservationFor(
 }
 
 function openReservation(member: MemberInfo, notes: readonly string[]): Reservation {
-  // A member that comes back takes over the place of its replacement, so removing that could remove a voter.
+  // Don't suggest `member remove` for a replacement. If the old member comes back, it takes over
+  // the replacement's entry, so the command could remove a voter.
   const revoke = member.replaces
     ? ''
     : `; to revoke it, run: lockstep member remove ${member.memberId}`;
@@ -214,7 +223,10 @@ async function unreachable(client: Client): Promise<string[]> {
   return unreachable.map(({ memberId }) => memberId);
 }
 
-/** The cluster adds a member only while it can reach all current and pending voters. */
+/**
+ * Adds a member at the address. Revokes unused invitations first, because the cluster adds a member
+ * only while it can reach all current and pending voters.
+ */
 async function newReservation(
   { client, address }: InviteContext,
   members: readonly MemberInfo[],

@@ -39,7 +39,7 @@ interface JoinContext {
   readonly address: MemberAddress;
 }
 
-/** A service that has failed before the invitation is restarted within this time. */
+/** How long systemd may take to restart a service that had already failed before the invitation. */
 const restartMsMax = 10_000;
 const voteMsMax = 10 * 60_000;
 const inviteAgain = 'get a new invitation with "lockstep member invite ADDRESS"';
@@ -76,7 +76,10 @@ export async function join(given: Context, operand: string, machine: Machine): P
   };
 }
 
-/** Host names are accepted, because only the members know what they resolve to. */
+/**
+ * Throws if the invitation's IP address doesn't belong to this host. Host names always pass,
+ * because only the members know what they resolve to.
+ */
 async function checkAddress({ host, bound }: MemberAddress): Promise<void> {
   if ((await listenFault(bound, 0))?.code !== 'EADDRNOTAVAIL') return;
   throw new Error(
@@ -99,18 +102,26 @@ function membersOf({ context, invitation }: JoinContext): Promise<readonly Membe
   });
 }
 
-/** Returns the member of the cluster that answers on this host. It may have returned since the invitation. */
+/**
+ * Returns the member that is already running on this host, if any. It may have recovered since the
+ * invitation was issued.
+ */
 async function runningMember(
   { context, address }: JoinContext,
   members: readonly MemberInfo[],
 ): Promise<MemberInfo | undefined> {
   const status = await statusAt(context, address.client);
-  // A member with data from before a restore may still have the id of a present member.
+  // Require a leader as well as a matching ID, because a member with data from before a restore may
+  // have the ID of a current member.
   if (status === undefined || status.leaderId === null) return undefined;
   return members.find(({ memberId }) => memberId === status.header.memberId);
 }
 
-/** Returns undefined if this host's data may belong to the invited member. @throws Error if the invitation is no longer valid. */
+/**
+ * Returns the peer TLS credentials for a new member, or undefined if the invited member has already
+ * started and this host may have its data.
+ * @throws Error if the invitation is no longer valid.
+ */
 function tlsOfNewMember(
   { memberId, certificate, ca }: Invitation,
   members: readonly MemberInfo[],
@@ -124,7 +135,10 @@ function tlsOfNewMember(
   throw new Error(`this invitation has already been used; if that member is lost, ${inviteAgain}`);
 }
 
-/** A running member loads the certificate without a restart. Returns the paths of the written files. */
+/**
+ * Writes the certificate files and returns their paths. If the member is running, waits for it to
+ * load them, which needs no restart.
+ */
 function replaceCertificate(
   { machine, address }: JoinContext,
   files: readonly PlannedFile[],
@@ -153,7 +167,8 @@ async function prepare(
     }),
   );
   return HostChanges.make(machine, async (changes) => {
-    // The service may hold the ports: a join was interrupted, or the member has lost its data and keeps restarting.
+    // Stop the service to free its ports. It may be left over from an interrupted join, or be in a
+    // restart loop after losing its data.
     if (await isStarted(machine, memberUnit)) {
       changes.onFailure(() => machine.run('systemctl', 'start', '--no-block', memberUnit));
       await stopUnit(machine, memberUnit);
@@ -169,8 +184,8 @@ async function prepare(
 }
 
 /**
- * Returns the members. Doesn't roll back on failure, because the member may become a voter at any
- * moment.
+ * Waits until the member is a voter, and returns the member list. Doesn't roll back on failure,
+ * because the member may still become a voter at any moment.
  */
 async function untilVoting(joining: JoinContext, memberId: string): Promise<readonly MemberInfo[]> {
   const { context, machine, address } = joining;

@@ -1,4 +1,4 @@
-/** The files of a host that joins a cluster. */
+/** Checks a joining host's existing files, and plans the files that `member join` writes. */
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { MemberInfo } from '@lockstep/client';
@@ -12,7 +12,10 @@ import type { Paths } from '../../setup/paths.ts';
 import { isMarked } from '../../setup/settings-file.ts';
 import type { Invitation } from './invitation.ts';
 
-/** Changes nothing. @throws Error if the host has files of another store. */
+/**
+ * Inspects the host's files without changing them, and reports whether it has member data.
+ * @throws Error if the files belong to another cluster.
+ */
 export async function checkHost(
   paths: Paths,
   invitation: Invitation,
@@ -35,7 +38,7 @@ export async function checkHost(
   return { hasData };
 }
 
-/** Changes nothing. @throws Error if the cluster still counts on the member that this host has at another address. */
+/** A read-only check. @throws Error if this host is already a member at a different address. */
 export async function checkFormerMember(
   paths: Paths,
   address: MemberAddress,
@@ -57,7 +60,10 @@ interface JoinedMember {
   readonly certificateFiles: readonly PlannedFile[];
 }
 
-/** Changes nothing. @throws Error if the settings were written by hand. */
+/**
+ * Returns the files that the new member needs, without writing them.
+ * @throws Error if the existing settings were written by hand.
+ */
 export async function planFiles(
   paths: Paths,
   { address, members, ca, certificateFiles }: JoinedMember,
@@ -75,18 +81,21 @@ export async function planFiles(
   const name = nameFor(address, members, earlier);
   const endpoints = [address.client, ...others.map(({ clientAddress }) => clientAddress)];
   return [
-    // A rerun uses this file to recognize the others as its own.
+    // The CA comes first, because a rerun uses it to tell that the other files belong to this
+    // cluster.
     { path: paths.ca, text: ca, mode: publicMode },
     ...certificateFiles,
     settingsFile(paths, { name, address, join }, earlier),
-    // This host takes over from the cluster's first host.
+    // If this host has an admin.env, it is taking over from the cluster's first host, so update the
+    // endpoints in that file.
     ...((await adminAccess(paths)) === undefined ? [] : [await adminFile(paths, endpoints)]),
   ];
 }
 
 /**
- * A replacement keeps the name, as does a host that moves, because its old data has that name.
- * Hosts built from one image may share a host name.
+ * Chooses the member's name. A replacement keeps the old name, as does a host that moves, because
+ * its old data has that name. A new member uses its host name, or its address if that name is
+ * taken, as with hosts built from one image.
  */
 function nameFor(
   { peer, client }: MemberAddress,

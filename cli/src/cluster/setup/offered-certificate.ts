@@ -1,4 +1,7 @@
-/** Decides whether the certificate in an invitation replaces the one on this host. No name is dropped silently. */
+/**
+ * Decides whether the certificate in an invitation replaces the one on this host. No subject
+ * alternative name is dropped without a warning.
+ */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { type PlannedFile, readIfAny } from '../../setup/host-changes.ts';
@@ -21,7 +24,10 @@ export interface CertificatePlan {
 
 const unchanged: CertificatePlan = { files: [], warnings: [] };
 
-/** Changes nothing. @param isNewMember if false, the certificate is replaced only to add a name. */
+/**
+ * Returns the certificate files to install, without writing them.
+ * @param isNewMember if false, the certificate is replaced only to add a name.
+ */
 export async function planCertificate(
   paths: Paths,
   invitation: Invitation,
@@ -48,7 +54,8 @@ export async function planCertificate(
   const lost = without(await addedNames(paths), namesOf(offered));
   if (installed === undefined) return { files, warnings: missing(lost) };
   const gained = without(namesOf(offered), namesOf(installed));
-  // Only a host with the CA key can combine both, which invite does once this member is running.
+  // Keep the installed certificate if the offered one lacks some of its names. Merging the names
+  // needs the CA key, so `invite` does it once this member is running.
   if (lost.length > 0) return { files: [], warnings: missing(without(gained, loopbackNames)) };
   return isNewMember || gained.length > 0 ? { files, warnings: [] } : unchanged;
 }

@@ -13,11 +13,12 @@ export interface PeerTls extends IssuedCertificate {
 
 const connectMsMax = 5_000;
 /**
- * Members dial an invited member every second, but an attempt that a firewall drops takes longer.
+ * How long to wait for an inbound connection. Members dial an invited member every second, but an
+ * attempt that a firewall drops takes longer.
  */
 const dialMsMax = 12_000;
 
-/** @throws Error with the next step. */
+/** Checks that this host can connect to a peer over TLS. @throws Error that suggests a fix. */
 export async function checkOutbound(peerAddress: string, tls: PeerTls): Promise<void> {
   const socket = connect({ ...parseAddress(peerAddress), ...tls }).on('error', () => {});
   const limit = new LinkedController().abortAfter(systemClock, connectMsMax);
@@ -35,8 +36,8 @@ export async function checkOutbound(peerAddress: string, tls: PeerTls): Promise<
 }
 
 /**
- * Listens on the member's peer port until another member connects. @throws Error with the next
- * step.
+ * Listens on the member's peer port until another member connects.
+ * @throws Error that suggests a fix.
  */
 export async function checkInbound({ peer, listen }: MemberAddress, tls: PeerTls): Promise<void> {
   const sockets: Socket[] = [];

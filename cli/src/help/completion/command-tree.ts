@@ -10,7 +10,7 @@ export interface KnownOption {
   /** The short and the long form. */
   readonly flags: readonly string[];
   readonly description: string;
-  /** Undefined for boolean options. */
+  /** How to complete the option's value. Undefined for boolean options. */
   readonly values: Values | undefined;
 }
 
@@ -20,19 +20,19 @@ export interface Word {
 }
 
 export interface KnownCommand {
-  /** For example `['lease', 'grant']`; empty for `lockstep` itself. */
+  /** The command's full name, such as `['lease', 'grant']`; empty for `lockstep` itself. */
   readonly path: readonly string[];
   readonly subcommands: readonly Word[];
-  /** Without global options. */
+  /** The command's own options, excluding the global ones. */
   readonly options: readonly KnownOption[];
-  /** The values of the first operand. */
+  /** How to complete the first operand. */
   readonly operand: Values;
   /** Whether it runs a command given after "--". */
   readonly runsCommand: boolean;
 }
 
 export interface CommandTree {
-  /** The first is `lockstep` itself, with the global options. */
+  /** All commands, starting with `lockstep` itself, which has the global options. */
   readonly commands: readonly KnownCommand[];
 }
 
@@ -47,7 +47,8 @@ function commandsOf(command: Command): KnownCommand[] {
   const own: KnownCommand = {
     path: pathOf(command),
     subcommands,
-    // The hidden options of `serve` are those of etcd, which users type.
+    // Include the hidden options of subcommands: in `serve` they are etcd's flags, which users do
+    // type.
     options: [
       ...command.options.filter(({ hidden }) => !hidden || command.parent !== null),
       ...helpOf(command),

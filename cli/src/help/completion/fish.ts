@@ -117,7 +117,7 @@ function doubled(text: string): string {
   return `"${text}"`;
 }
 
-/** In single quotes, fish only knows these two escapes. */
+/** Quotes a string for fish, where only backslashes and single quotes need escaping. */
 function quoted(text: string): string {
   return `'${text.replaceAll('\\', '\\\\').replaceAll("'", "\\'")}'`;
 }

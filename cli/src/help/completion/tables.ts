@@ -62,7 +62,10 @@ function pathPattern(command: KnownCommand): string {
   return quoted(pathOf(command));
 }
 
-/** An empty prefix matches all commands, for global options. */
+/**
+ * Returns an option's `case` branch in `_lockstep_values`. Global options pass an empty prefix,
+ * which matches all commands.
+ */
 function valuesRow(prefix: string, { flags, values }: KnownOption): string[] {
   if (values === undefined) return [];
   const patterns = flags.map((flag) => (prefix === '' ? `*:${flag}` : quoted(prefix + flag)));

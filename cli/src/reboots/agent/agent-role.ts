@@ -24,7 +24,7 @@ lockstep user grant-role web-1 reboot-agent-web-1`,
 
 function textLines(made: AgentRole, given: string): string[] {
   const { role, host, isRegistered, group, oldGroup, rights } = made;
-  // `user add` reads NAME:PASSWORD.
+  // Replace colons in the suggested username, because `user add` would read it as NAME:PASSWORD.
   const user = shellWord(given.replaceAll(':', '-'));
   const lines = [
     `Role ${printableText(role)} has the permissions that this host's agent needs in group ${group}:`,

@@ -82,7 +82,10 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
   };
 }
 
-/** apt and GRUB's programs act on the machine on which they run. */
+/**
+ * Rejects options that conflict with `--install apt` or `--trial-boot`. apt and GRUB always act on
+ * the machine on which they run.
+ */
 function checkOwnMachine(options: AgentOptions): void {
   const { install, trialBoot, root, bootIdFile, versionCommand, targetCommand } = options;
   const flag = trialBoot ? '--trial-boot' : install === 'apt' ? '--install apt' : undefined;
@@ -143,7 +146,7 @@ function commandsOf(options: AgentOptions): LinuxHostOptions {
   return commands;
 }
 
-/** Reports empty commands before the agent starts. */
+/** Validates the host options before the agent starts, by constructing a throwaway `LinuxHost`. */
 function checkHost(options: LinuxHostOptions): void {
   try {
     new LinuxHost(options);

@@ -13,7 +13,10 @@ export function optionWarnings({ drain, undrain }: AgentOptions): string[] {
   ];
 }
 
-/** Resolves when the store has answered, or the signal aborts. */
+/**
+ * Returns a warning if authentication is disabled while the agent runs commands from policies.
+ * Retries until the store answers or the signal aborts.
+ */
 export async function storeWarnings(
   client: Client,
   { storeCommands }: AgentOptions,

@@ -21,7 +21,7 @@ export async function followMembers(
 ): Promise<void> {
   while (!signal.aborted) {
     await recordMembers(client, following, signal).catch((error: unknown) => {
-      // The agent reports a store that does not answer.
+      // Ignore store errors, which the agent already reports.
       if (signal.aborted || error instanceof LockstepError) return;
       following.report(`cannot save the member addresses: ${messageOf(error)}`);
     });
@@ -35,12 +35,14 @@ async function recordMembers(
   signal: AbortSignal,
 ): Promise<void> {
   const list = await new Members(client).list({ serializable: true, signal });
-  // An address keeps the scheme of the connection, so that a password is never sent without TLS.
+  // Give each address the current connection's scheme, so that a password is never sent without
+  // TLS.
   const scheme = /^(https?|wss?):\/\//.exec(client.endpoint ?? '')?.[0] ?? '';
   const members = list
     .flatMap(({ clientAddress }) => (clientAddress ? scheme + clientAddress : []))
     .sort();
-  // As in the client: behind a tunnel, the address of a single member can lead to another store.
+  // Like the client, ignore the address of a single-member cluster: behind a tunnel, it can lead to
+  // another store.
   if (members.length < 2 || client.endpoint === undefined) return;
   const path = knownMembersFile(stateDirectory);
   const text = `${JSON.stringify({ configured, members } satisfies KnownMembers)}\n`;

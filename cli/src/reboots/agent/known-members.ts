@@ -6,7 +6,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export interface KnownMembers {
-  /** The endpoints in the settings. Other settings may name another store. */
+  /**
+   * The endpoints that were configured when the file was saved. If they change, the file is ignored
+   * because it may describe another store.
+   */
   readonly configured: readonly string[];
   readonly members: readonly string[];
 }
@@ -25,7 +28,7 @@ export function withKnownMembers(
     if (String(known.configured) !== String(configured)) return configured;
     return [...new Set([...configured, ...known.members.filter(isEndpoint)])];
   } catch {
-    // The agent rewrites the file when it reaches the store.
+    // Ignore a missing or corrupt file. The agent rewrites it when it reaches the store.
     return configured;
   }
 }

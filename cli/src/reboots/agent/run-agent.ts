@@ -43,7 +43,8 @@ export async function runAgent(context: Context, options: AgentOptions): Promise
   if (options.dryRun === true) return dryRun(context, settings, options);
   context.io.dropUnwritable();
   const directory = await StateDirectory.open(options.stateDir);
-  // The client reads its certificate for each connection, so there is nothing to reload.
+  // Ignore the reload signal. The client reads its certificate for each connection, so there is
+  // nothing to reload.
   const forget = onReload(context.io, () => {});
   serveLiveness();
   const systemd = new SystemdNotifications(context.io);
@@ -84,7 +85,10 @@ export async function runAgent(context: Context, options: AgentOptions): Promise
   }
 }
 
-/** @throws Error with the next step. */
+/**
+ * Starts listening for load balancer health checks.
+ * @throws Error with a remedy if the port is unavailable.
+ */
 export async function serveHealthChecks(host: LinuxHost, signal: AbortSignal): Promise<void> {
   await host.answerBalancers(signal).catch((error: Error) => {
     const next = 'free up that port, or choose another with --agent-check or --health-port';
@@ -119,7 +123,10 @@ async function dryRun(
   });
 }
 
-/** Prefers the directory of the service. Without its secret, a dry run would count as a clone of this host. */
+/**
+ * Returns the state directory for a dry run, preferring the installed service's. Without that
+ * secret, the dry run would count as a clone of this host.
+ */
 function directoryToInspect({ stateDir, root = '/' }: AgentOptions): string {
   const { agentState } = pathsBelow(root);
   return stateDir === stateDirDefault && StateDirectory.hasSecret(agentState)

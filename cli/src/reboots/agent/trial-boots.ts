@@ -11,17 +11,23 @@ import {
 import { LinuxHost, switchTrialsOff, switchTrialsOn } from '@lockstep/reboot-coordinator/node';
 import type { Io } from '../../framework/index.ts';
 
-/** @returns a sentence for the log if the settings were changed. @throws Error */
+/**
+ * Enables or disables trial boots in GRUB to match the option.
+ * @returns a log message if the settings were changed.
+ * @throws Error
+ */
 export async function syncTrialBoot(
   { env }: Io,
   { isWanted, directory }: { readonly isWanted: boolean; readonly directory: string },
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  // A second agent, as in a rehearsal, must not disable the service's trial boots.
+  // This file shows that trial boots were enabled with this state directory, so that a second
+  // agent, such as a test run, doesn't disable the service's.
   const mark = join(directory, 'trial-boot');
   if (!isWanted && !existsSync(mark)) return undefined;
   const system = { root: '/', env: { ...env }, signal };
-  // Kernel packages write the same files.
+  // Wait for any running installation before changing GRUB, because kernel packages write the same
+  // files.
   const isInstalling = async (): Promise<boolean> =>
     (await new LinuxHost(system).obstacle(signal))?.cause === 'installing';
   if (!isWanted || !(await areTrialsOn('/')))

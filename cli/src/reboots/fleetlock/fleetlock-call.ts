@@ -17,7 +17,10 @@ export interface FleetLockTarget {
   readonly token: string | undefined;
 }
 
-/** `no answer` includes responses with status 408 and 5xx, and 429 for `steady-state`. */
+/**
+ * The outcome of a FleetLock request. `no answer` includes status 408 and 5xx, and 429 for
+ * `steady-state`.
+ */
 export type FleetLockReply =
   | { readonly is: 'yes' }
   | { readonly is: 'refused' | 'not now' | 'no answer'; readonly why: string };
@@ -25,7 +28,7 @@ export type FleetLockReply =
 /** Timeout of a request. Servers may hold it until a slot is free. */
 const answerMsMax = 30 * 60_000;
 
-/** @throws the signal's reason */
+/** Sends one FleetLock request and classifies the response. @throws the signal's reason */
 export async function callFleetLock(
   call: 'pre-reboot' | 'steady-state',
   { url, group, id, token }: FleetLockTarget,
@@ -61,7 +64,8 @@ export async function callFleetLock(
     const text = await textOf(response, 16);
     const { statusCode: status = 0 } = response;
     const isRelease = call === 'steady-state';
-    // An older poseidon/fleetlock answers a host that holds no slot with 423 while another one holds it.
+    // Treat 423 as a successful release. Older poseidon/fleetlock servers send it if another host
+    // holds the slot.
     if (status === 200 || (isRelease && status === 423)) return { is: 'yes' };
     const reason = reasonIn(text);
     const why = `${status} ${reason}`.trimEnd();

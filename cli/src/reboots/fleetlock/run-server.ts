@@ -28,7 +28,10 @@ const historyRetryMs = 2_000;
 /** The interval at which renewed certificates are read, also without SIGHUP. */
 const reloadMs = 60 * 60_000;
 
-/** @param readTls reads the certificates; it is called again to renew them. */
+/**
+ * Runs `lockstep reboot serve` until it is stopped, and returns the exit code.
+ * @param readTls reads the certificates; it is called again to renew them.
+ */
 export async function runServer(
   context: Context,
   settings: Omit<RebootServerOptions, 'identity' | 'tls' | 'onTrouble'>,

@@ -24,7 +24,7 @@ const serveOptions = {
   '--client-cert-groups': "require the client certificate's CN or OU to match the requested group",
 };
 
-/** Clients time out if a request takes longer. */
+/** The maximum for `--hold`. Clients would time out if a request took longer. */
 const holdMsMax = 25 * 60_000;
 
 export const serve = defineCommand({
@@ -59,7 +59,10 @@ lockstep reboot serve --listen 0.0.0.0:3333 --notify https://chat.example/hooks/
   },
 });
 
-/** Reading the URL from a file keeps it out of the process list. */
+/**
+ * Returns the URL for a `--notify` value, which may be the absolute path of a file. A file keeps
+ * the secret out of the process list.
+ */
 async function webhookIn(given: string): Promise<string> {
   return given.startsWith('/') ? String(await readFileArgument(given, '--notify')).trim() : given;
 }

@@ -70,7 +70,10 @@ function warnOfRefusedChecks(io: Context['io'], checks: readonly string[] = []):
   warn(io, `agents set up with the join token ${why}, so their hosts will count as down`);
 }
 
-/** Returns undefined if the user may change policies, but not read the hosts. */
+/**
+ * Awaits the preview. Warns and returns undefined if the user may change policies but not read the
+ * hosts.
+ */
 async function tryPreview<Policy extends object>(
   { io }: Context,
   preview: Promise<PolicyPreview<Policy>>,
@@ -137,7 +140,7 @@ function checkZones({ io }: Context, change: Calendar, stored: Calendar | undefi
   }
 }
 
-/** Windows may all be covered by blackouts, or be in the past. */
+/** Warns if all maintenance windows are in the past or covered by blackouts. */
 function warnIfNeverOpen(
   { io }: Context,
   what: string,

@@ -72,7 +72,7 @@ export function printUndoHint(io: Io, policy: FleetPolicy, group?: string): void
   if (past === undefined) return;
   const options: string[] = [];
   if (!isSame(past.limit, policy.limit)) {
-    // Without a limit, the group was not declared.
+    // A group without a previous limit was undeclared, so there is no limit to restore.
     if (past.limit === undefined && group !== undefined) return;
     options.push(limitOption('limit', past.limit));
   }
@@ -102,7 +102,8 @@ function effectLines(
     ({ what, hosts, before, after }) =>
       `${after} of ${hosts} hosts in ${what} may be down at the same time (previously ${before})`,
   );
-  // rack-2 is not a typo for rack-1.
+  // When looking for a typo, skip groups that differ only in their digits, such as rack-1 and
+  // rack-2.
   const letters = (name: string): string => name.replace(/\d+/g, '');
   const others = status.groups
     .filter(({ name, hosts }) => hosts > 0 && letters(name) !== letters(group ?? ''))

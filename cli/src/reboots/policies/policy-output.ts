@@ -50,7 +50,10 @@ export function fleetAnswer(policy: FleetPolicy, { urls: notify, fault }: Webhoo
   };
 }
 
-/** Scripts compare this with the settings that they have given. */
+/**
+ * Returns a group's JSON output. Internal fields are omitted, because scripts compare it with the
+ * settings that they passed.
+ */
 export function groupValue(
   name: string,
   { unconfirmedCount: _, keepsOneUp: __, ...policy }: GroupPolicy,

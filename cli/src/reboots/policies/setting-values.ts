@@ -13,12 +13,12 @@ import { durationMs, readFileArgument, UsageError, wholeNumber } from '../../fra
 import { orUsageError } from '../usage-errors.ts';
 import { optionNames, type SettingOptions } from './setting-options.ts';
 
-/** @throws UsageError */
+/** Converts CLI options to a change of a group's policy. @throws UsageError */
 export function groupChange(options: SettingOptions): Promise<Change<GroupPolicy>> {
   return changeOf(groupRows, options);
 }
 
-/** @throws UsageError */
+/** Converts CLI options to a change of the fleet's policy. @throws UsageError */
 export function fleetChange(options: SettingOptions): Promise<Change<FleetPolicy>> {
   return changeOf(fleetRows, options);
 }

@@ -13,7 +13,7 @@ export async function visibleWebhooks(operator: Operator): Promise<Webhooks> {
 }
 
 export interface Webhooks {
-  /** Without their secrets. */
+  /** The webhook URLs, with their secret parts masked. */
   readonly urls: readonly string[];
   readonly fault?: string;
 }

@@ -23,11 +23,15 @@ export interface AgentFiles {
   readonly replaced: string | undefined;
 }
 
-/** The agent needs these to reach the store and the webhooks as `join` does. */
+/**
+ * The environment variables to copy into the agent's settings, so that it reaches the store and the
+ * webhooks as `join` does.
+ */
 const inherited = /^(LOCKSTEP_(CERT|KEY)|(HTTPS?|NO)_PROXY|(https?|no)_proxy)$/;
 
 /**
- * Changes nothing. Keeps variables that were added by hand.
+ * Returns the files that `join` will write, without writing them. Keeps environment variables that
+ * were added by hand.
  * @throws Error if the host has settings that `join` didn't write, or that are for another store.
  */
 export async function planAgentFiles(
@@ -104,7 +108,7 @@ function optionsIn(words: readonly string[], { agentState }: Paths): AgentOption
     command.parse(['--state-dir', agentState, ...words], { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    // The extra arguments may be the rest of a token that was split by a line break.
+    // Don't echo extra arguments, which may be the rest of a token that was split by a line break.
     const isExcess = error.code === 'commander.excessArguments';
     const why = isExcess ? 'unexpected argument' : error.message.replace(/^error: /, '');
     throw new UsageError(`invalid agent options: ${why}`);

@@ -38,7 +38,7 @@ import { initialPolicy } from './initial-policy.ts';
 import { decodeToken, encodeToken, isSameStore, type Token } from './token.ts';
 
 export interface InitOptions {
-  /** False for `--no-notify`. */
+  /** The webhook URL, or false for `--no-notify`. */
   readonly notify?: string | boolean;
   readonly balancer?: readonly string[];
   readonly group?: string;
@@ -52,11 +52,16 @@ interface InitPlan {
   readonly options: InitOptions;
   readonly machine: Machine;
   readonly group: string;
-  /** Undefined if the fleet is added to a store that exists. */
+  /**
+   * The cluster member to run on this host; undefined if the fleet is added to an existing store.
+   */
   readonly member: LocalMember | undefined;
   /** The token that an earlier `init` on this host has made for this store. */
   readonly earlier: Token | undefined;
-  /** Undefined if nothing on this host shows that the store has had a fleet. */
+  /**
+   * Set if files on this host show that the store had a fleet before. `hadLogin` is whether its
+   * agents had credentials.
+   */
   readonly past: { readonly hadLogin: boolean } | undefined;
 }
 
@@ -119,7 +124,9 @@ export async function init(
   });
 }
 
-/** The file's marker line records that the store has a fleet. */
+/**
+ * Returns the admin's environment file, with a marker line that records that the store has a fleet.
+ */
 async function fleetAdminFile(
   { paths }: Machine,
   { access }: LocalMember,
@@ -133,7 +140,8 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
   const { notify, address, dryRun } = options;
   if (typeof notify === 'string') webhookUrl(notify);
   for (const page of options.balancer ?? []) orUsageError(() => pageUrl(page), '--balancer');
-  // The shell may have sourced the admin file.
+  // Endpoints that point to this host's own member don't count as an existing store, because the
+  // shell may just have sourced the admin file.
   const hasStore =
     context.endpointsFrom !== undefined && !(await isLocalMember(machine.paths, context.endpoints));
   if (hasStore && address !== undefined)
@@ -169,8 +177,8 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
 }
 
 /**
- * The token is a secret, so an operator may have deleted it. The admin and agent files are evidence
- * too.
+ * Looks for signs of an earlier fleet on this host: the token or, since an operator may have
+ * deleted that secret, the admin and agent files.
  */
 async function earlierFleetOf(
   paths: Paths,
@@ -197,14 +205,17 @@ async function refuseOtherFleet(paths: Paths, store: StoreAccess): Promise<void>
 }
 
 function storeOf({ endpoints, tls }: Context): StoreAccess {
-  // The file may also hold a private key.
+  // Extract only the certificates, because the CA file may also hold a private key.
   const certificates = String(tls()?.ca ?? '').match(
     /-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+/g,
   );
   return { endpoints, ca: certificates?.map((one) => `${one}\n`).join('') };
 }
 
-/** @throws Error if the agents' user exists, and this host has not made it. */
+/**
+ * Reads the store's users, groups and webhooks.
+ * @throws Error if the agents' user exists but this host doesn't have its token.
+ */
 async function inspect(
   client: Client,
   { earlier, options, group, machine }: InitPlan,
@@ -298,7 +309,10 @@ async function tokenOf(
   };
 }
 
-/** Keeps a working password, because changing it would log the agents out. */
+/**
+ * Creates or updates the agents' user and role. A working password is kept, because changing it
+ * would log the agents out.
+ */
 async function setCredentials(context: Context, client: Client, token: Token): Promise<void> {
   if (token.login === undefined) return;
   const { name, password } = token.login;
@@ -316,7 +330,7 @@ async function setCredentials(context: Context, client: Client, token: Token): P
   );
 }
 
-/** Returns what the fleet has after `init`. */
+/** Returns the summary lines that describe the fleet after `init`. */
 function fleetLines(plan: InitPlan, found: StoreState): string[] {
   const { member, group } = plan;
   const webhook = newWebhook(plan, found);

@@ -65,7 +65,10 @@ interface JoinContext {
   readonly settings: AgentSettings;
 }
 
-/** A first-boot script may have just started the service. */
+/**
+ * How long to wait for the `--serves` check to pass. A first-boot script may have just started the
+ * service.
+ */
 const serviceMsMax = 10_000;
 /** The time for the agent to start and register, on top of the soak period. */
 const startMsMax = 90_000;
@@ -171,7 +174,10 @@ async function checkPrograms({ host }: AgentSettings, context: Context): Promise
     );
 }
 
-/** @throws Error with the next step if the token does not work. */
+/**
+ * Reads the group's policy, which also tests the token.
+ * @throws Error with a remedy if the token does not work.
+ */
 async function policyOf({ operator, settings }: JoinContext, token: Token): Promise<GroupPolicy> {
   const onUnreadable = (group: string, why: string): void => {
     if (group === settings.group) throw new Error(printableText(`${group} cannot be read: ${why}`));
@@ -218,7 +224,7 @@ async function leaseOf({ client, settings }: JoinContext): Promise<string | unde
   return (await client.get(new FleetKeys().alive(settings.id)))?.lease;
 }
 
-/** A host without an agent would count as down. */
+/** Decommissions the host after a failed join, because it would count as down without an agent. */
 async function leave(joining: JoinContext): Promise<void> {
   if ((await statusOf(joining)) === undefined) return;
   await joining.operator.decommission(joining.settings.id, 'it failed to join');
@@ -231,8 +237,9 @@ async function restart(machine: Machine): Promise<void> {
 }
 
 /**
- * Resolves when the host is up, or can only come up later.
- * @param earlierLease belongs to the agent before the restart. With a replaced token, that agent cannot revoke it.
+ * Waits until the host is up, or until there is no point in waiting longer.
+ * @param earlierLease the lease from before the agent's restart, which is ignored. The old agent
+ * cannot revoke it if the token was replaced.
  * @throws Error with the reason why the host is not up.
  */
 async function untilUp(
@@ -249,10 +256,12 @@ async function untilUp(
     const isEarlier = earlierLease !== undefined && (await leaseOf(joining)) === earlierLease;
     const host = isEarlier ? undefined : await statusOf(joining);
     if (host?.isAlive === true) {
-      // The boot may wait for the script that runs this command.
+      // Don't wait for the boot to finish, because it may itself be waiting for the script that
+      // runs this command.
       const isBooting = !(await system.isReady(neverAborted)).isGreen;
       const isSlow = soakMs > soakMsMax && host.unfit === undefined;
-      // The checks pass. The balancer may be changed after this command.
+      // Don't wait for a healthy host to be in rotation, because the load balancer may only be
+      // configured after this command.
       const isOutOfRotation = host.unfitCause !== undefined;
       if (!isDown(host) || host.grant !== undefined || isBooting || isSlow || isOutOfRotation)
         return host;

@@ -22,7 +22,8 @@ export function localAccess(paths: Paths = pathsBelow('/')): LocalAccess | undef
   for (const { path, sign } of files) {
     try {
       const text = readFileSync(path, 'utf8');
-      // The store of `member init` may have no fleet, and the agent may use another store.
+      // Use only files that a `reboot` command wrote. A store from `member init` may have no fleet,
+      // and the agent may use another one.
       if (markerIn(text)?.startsWith('reboot') !== true) continue;
       const variables = variablesIn(text);
       const endpoints = withKnownMembers(

@@ -22,7 +22,10 @@ function isToken({ endpoints, group, ca = '', login }: Token): boolean {
   return endpoints.length > 0 && typeof ca === 'string' && lines.every(isSingleLine);
 }
 
-/** Members come and go, so the CA identifies a store better than its addresses do. */
+/**
+ * Returns whether both have the same CA or share an endpoint. Members come and go, so the CA
+ * identifies a store better than its addresses do.
+ */
 export function isSameStore(one: StoreAccess, other: StoreAccess): boolean {
   if (one.ca !== undefined && one.ca === other.ca) return true;
   return one.endpoints.some((endpoint) => other.endpoints.includes(endpoint));

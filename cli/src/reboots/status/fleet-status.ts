@@ -49,7 +49,7 @@ export async function readStatus(context: Context, given: StatusFilter): Promise
   const [status, host] = await withOperator(context, async (operator, client) => {
     const id = given.host === undefined ? undefined : await operator.idOf(given.host);
     const status = await operator.status();
-    // Scripts read the JSON.
+    // Leave the "no coordinator" wait reason out of the JSON output, which scripts read.
     return [
       context.output === 'json' ? status : await withCoordinator(client, status),
       id,

@@ -158,7 +158,8 @@ function groupLines(
   if (waiting.length > shown.length) {
     lines.push(`  and ${waiting.length - shown.length} more waiting: ${showMoreHint(group)}`);
   }
-  // Holders and waiting hosts may be down, too.
+  // List the hosts that are down, except for slot holders and waiting hosts, which already have a
+  // line.
   const isShownAbove = ({ grant, state }: HostStatus) => grant !== undefined || state === 'waiting';
   const down = hosts.filter((host) => isDown(host) && !isShownAbove(host));
   const shownDown = down.slice(0, shownMax);
@@ -209,7 +210,7 @@ function idleLines(
   hosts: readonly HostStatus[],
   { shownMax, lead }: Page,
 ): string[] {
-  // These hosts do not reboot when they need to.
+  // The hosts that wouldn't reboot when they need to, which are listed even in a large group.
   const held = hosts.filter(
     ({ paused, problems }) => paused ?? firstOf(problems, 'quarantined', ...doubtKinds),
   );

@@ -31,7 +31,7 @@ export class GuardedWrite {
   written = 0;
   readonly #client: Client;
   readonly #plan: Plan;
-  /** The revision that each key of the plan must have; 0 if it must not exist. */
+  /** Maps each key in the plan to its expected modRevision, or to 0 if it must not exist. */
   readonly #expected: Map<ByteString, number>;
   /** No relevant key has changed up to this revision. */
   #revision: number;
@@ -52,7 +52,7 @@ export class GuardedWrite {
 
   /** @throws Error listing the keys that have changed, or any write error. */
   async run(signal?: AbortSignal): Promise<void> {
-    // The condition for a range does not notice deletions.
+    // Check for concurrent changes up front, because range conditions don't detect deletions.
     await this.#verify(0);
     for (const changes of this.#plan.transactions) {
       signal?.throwIfAborted();
@@ -77,7 +77,9 @@ export class GuardedWrite {
     return this.written === 0 ? 'the change may have been written' : `at least ${count}`;
   }
 
-  /** Returns the revision of the writes. */
+  /**
+   * Commits one transaction and returns its revision. Retries if only unrelated keys have changed.
+   */
   async #write(changes: readonly Change[], success: Writes): Promise<number> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const { isWritten, revision } = await this.#commit(changes, success);
@@ -100,8 +102,8 @@ export class GuardedWrite {
       const own = reply.succeeded ? reply.results[0]?.revision : undefined;
       return { isWritten: reply.succeeded, revision: own ?? reply.header.revision };
     } catch (error) {
-      // The response was lost. The store retains a failed transaction's response, but not one with
-      // this many results.
+      // If the response was lost and too large for the store to retain, read the first key to
+      // confirm the write. A failed transaction's response is small enough to be retained.
       const [first] = changes;
       if (
         !(error instanceof EvictedReplyError) ||
@@ -134,7 +136,7 @@ export class GuardedWrite {
       ? conditionBytesMax
       : guardedBytesMax(this.#plan.capacity) - sizeOf(changes);
     for (const [at, key] of [...own, ...this.#plan.kept.keys()].entries()) {
-      // The size of the changes includes their own conditions.
+      // Don't count a changed key twice: `sizeOf(changes)` already includes its condition.
       const bytes = large || at >= own.length ? key.length : 0;
       capacity -= bytes;
       if (conditions.length >= most || (bytes > 0 && capacity < 0)) break;
@@ -143,7 +145,7 @@ export class GuardedWrite {
     return conditions;
   }
 
-  /** Returns true if the key holds a shape that may define the type of a key in the plan. */
+  /** Returns true if the key holds type metadata that may apply to a key in the plan. */
   #affectsTypes(key: ByteString): boolean {
     const folder = describedFolder(key);
     return (
@@ -192,7 +194,10 @@ export class GuardedWrite {
   }
 }
 
-/** Returns the whole folder or, if it contains busy keys, the runs of planned keys between them. */
+/**
+ * Returns the ranges to put conditions on: the whole folder or, if it contains unrelated keys that
+ * have changed (`busy`), the runs of planned keys between them.
+ */
 function quietRanges(
   prefix: string,
   own: ReadonlyMap<ByteString, unknown>,
@@ -221,7 +226,7 @@ export async function newValues(
 ): Promise<(Uint8Array | undefined)[]> {
   const puts = changes.filter(({ type, interim }) => type !== 'delete' && interim === undefined);
   const values = new Map<Change, Uint8Array | undefined>();
-  // A target may read them in one transaction.
+  // Read the values in batches, because a target may fetch each batch in a single transaction.
   for (const some of batchesOf(puts, capacity)) {
     const read = await target.values(some.map(({ key }) => key));
     for (const [at, change] of some.entries()) values.set(change, read[at]);

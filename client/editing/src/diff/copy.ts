@@ -16,11 +16,11 @@ import { StoredKeys, type StoredPair } from './stored-keys.ts';
 import { mayWrite } from './transactions.ts';
 
 export interface CopyRequest {
-  /** Prefixes, or keys if `exact` is set. They must not overlap. */
+  /** `from` and `to` are prefixes, or single keys if `exact` is set. They must not overlap. */
   readonly from: string;
   readonly to: string;
   readonly exact: boolean;
-  /** Delete the keys of `from`. */
+  /** Whether to delete the source keys, which turns the copy into a rename. */
   readonly renames: boolean;
   /** Delete the keys of `to` that `from` does not have. */
   readonly deletes: boolean;
@@ -59,7 +59,7 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
     includes: ({ type, current, target }) => {
       if (type === 'delete')
         return current.lease === noLease && (deletes || isSource(current.keyBytes));
-      // Without its lease, a process's key would never be deleted.
+      // Skip leased keys. The copy would have no lease, so it would never be deleted.
       if (target.lease !== noLease)
         note(
           `skipped ${printableText(from)}${printable(target.key.subarray(bytesOfText(to).length))} because it has a lease`,
@@ -115,8 +115,8 @@ function contentAfterCopy(
 }
 
 /**
- * Returns the schemas that move with a folder, by key. Keys that already exist in the target may
- * need a different schema.
+ * Returns the schema keys to write (or delete, if undefined) so that schemas follow the folder.
+ * Schemas aren't copied to a target that already has keys, because those may not match.
  */
 async function schemasAfter(
   client: Client,

@@ -23,7 +23,7 @@ export type Difference<Pair extends TargetPair = TargetPair> =
   | { readonly type: 'change'; readonly current: KeyValue; readonly target: Pair }
   | { readonly type: 'delete'; readonly current: KeyValue; readonly target: undefined };
 
-/** A difference without its values. */
+/** A planned write to one key: a {@link Difference} that keeps only the size of its value. */
 export interface Change {
   readonly type: Difference['type'];
   readonly key: Uint8Array;
@@ -34,7 +34,10 @@ export interface Change {
   readonly bytes: number;
   /** The size of the write in a request, with its quotes and escapes. */
   readonly wireBytes: number;
-  /** A shape's temporary value between two transactions. It is not part of the target. */
+  /**
+   * A temporary value for a type metadata key, used midway through a multi-transaction edit. It is
+   * not part of the target.
+   */
   readonly interim?: Uint8Array;
 }
 
@@ -54,7 +57,7 @@ export function overlap(from: string, to: string, exact: boolean): boolean {
 }
 
 export interface Comparison<Pair extends TargetPair = TargetPair> {
-  /** The ranges must not overlap. */
+  /** The key ranges to compare, which must not overlap. */
   readonly selectors: readonly Range[];
   readonly target: Target<Pair>;
   /** The revision of the keys from which the target was made. Default: the current one. */
@@ -63,7 +66,7 @@ export interface Comparison<Pair extends TargetPair = TargetPair> {
    * True to ignore a change in indentation as long as all values, types and positions are the same.
    */
   readonly ignoresForm?: boolean | undefined;
-  /** A human-readable summary of the changes to shapes. */
+  /** A human-readable summary of the changes to type metadata. */
   readonly retyped?: readonly TypeChange[] | undefined;
   /** Selects the differences to show and write. */
   includes(difference: Difference<Pair>): boolean;
@@ -81,21 +84,21 @@ export interface TypeChange {
 /** The state that must be unchanged for a write to go ahead. */
 export interface Baseline {
   revision: number;
-  /** The revisions of the keys that have their target value already. */
+  /** Maps each key that already has its target value to its modRevision. */
   readonly kept: Map<ByteString, number>;
 }
 
 /** The differences shown to the user, which must still be accurate when they are written. */
 export interface Plan extends Baseline {
   readonly comparison: Comparison;
-  /** Includes changes to shapes, which users see only as {@link retyped}. */
+  /** All keys to write, including type metadata, which users see only as {@link retyped}. */
   readonly changes: readonly Change[];
   readonly retyped: readonly TypeChange[];
   readonly transactions: readonly (readonly Change[])[];
   readonly capacity: RequestLimits;
   /**
-   * Identifies the store's history. It changes if the store is replaced, which invalidates the
-   * revisions.
+   * The store's lineage when the plan was made. It changes if the store is restored or replaced,
+   * which invalidates the plan's revisions.
    */
   readonly history: object | undefined;
 }
@@ -171,7 +174,7 @@ function differenceOf<Pair extends TargetPair>(
     : { type: 'change', current, target };
 }
 
-/** Yields the items of each key from two inputs, which must be in byte order of their keys. */
+/** Performs a full outer join of two inputs that are sorted by key, in byte order. */
 export async function* joinByKey<Left, Permission extends TargetPair>(
   lefts: AsyncIterable<Left> | Iterable<Left>,
   keyOf: (left: Left) => Uint8Array,

@@ -12,7 +12,10 @@ import {
 } from './diff.ts';
 import { transactionsFor } from './transactions.ts';
 
-/** Compares the store with a target. @param show is called with each difference of a value. */
+/**
+ * Compares the store with a target and plans the writes.
+ * @param show called with each difference, except for those in type metadata.
+ */
 export async function planOf(
   client: Client,
   comparison: Comparison,

@@ -57,11 +57,14 @@ import { StoredKeys, type StoredPair } from './stored-keys.ts';
 
 export interface RevertRequest {
   readonly selector: Range;
-  /** A revision or a time. */
+  /** The revision or time to revert to. */
   readonly moment: number | Date;
   /** Undo only the changes between `moment` and this revision. */
   readonly until?: number | undefined;
-  /** Selects the change's own revisions when other writes are interleaved with them. */
+  /**
+   * Returns true for revisions that belong to the change being undone, rather than to interleaved
+   * writes.
+   */
   readonly isOwn?: ((revision: number) => boolean) | undefined;
   /** Whether to revert the known keys even if the history of others is gone. */
   readonly isPartial: boolean;
@@ -124,7 +127,7 @@ export async function revertComparison(
   const ofChange: Comparison<StoredPair> = {
     ...comparison,
     target: {
-      // Later changes of other keys do not matter.
+      // Yield only the keys being undone, so that later changes to other keys are kept.
       async *pairs() {
         for await (const pair of target.pairs()) if (isUndone(pair.key)) yield pair;
       },
@@ -145,7 +148,7 @@ export async function revertComparison(
   );
 }
 
-/** Adds the kept entries to the earlier ones, in their current positions. */
+/** Adds the entries that aren't being reverted to the earlier ones, in their current positions. */
 function withKeptEntries(earlier: Entries, staying: Entries, now: Entries): Entries {
   if (staying.size === 0) return earlier;
   const places = [...now.keys()].flatMap((name) => staying.get(name) ?? earlier.get(name) ?? []);
@@ -265,7 +268,10 @@ async function* eventsOfChange(
   }
 }
 
-/** @throws Error unless all of the keys are shapes. */
+/**
+ * Rejects an undo because these keys were modified again. @throws Error unless they are all type
+ * metadata.
+ */
 function refuseChangedAgain(keys: readonly Uint8Array[]): void {
   const ofValues = keys.filter((key) => !isShapeChange({ key }));
   if (ofValues.length === 0) return;
@@ -308,7 +314,10 @@ class PastKeys implements Target<StoredPair> {
   readonly #client: Client;
   readonly #history: KeyHistory;
   readonly #request: RevertRequest;
-  /** The oldest versions of the keys whose earlier value is unknown. */
+  /**
+   * The oldest known version of each key whose history doesn't go back far enough, by
+   * `keyBytes.join()`.
+   */
   readonly #unknown = new Map<string, KeyValue>();
   #isComplete = true;
 
@@ -334,7 +343,10 @@ class PastKeys implements Target<StoredPair> {
     );
   }
 
-  /** Reads the entries. If a shape's history is gone, its oldest known version is used. */
+  /**
+   * Reads the past entries. If the type metadata's history is gone, its oldest known version is
+   * used.
+   */
   async state(): Promise<State> {
     const { selector } = this.#request;
     const values = new Map(await settingsAmong(this.pairs(), selector));
@@ -368,7 +380,7 @@ class PastKeys implements Target<StoredPair> {
     return (await this.#history.at({ key }, modRevision).next()).value?.kvs[0];
   }
 
-  /** Warns if a value gets its old bytes back, but its type is in a shape that the user cannot read. */
+  /** Warns if a value is reverted but its type is in metadata that the user cannot read. */
   warnOfHiddenTypes(past: Folder, now: Folder, isReverted: (name: string) => boolean): void {
     const warning = hiddenTypesWarning(
       past,
@@ -391,7 +403,7 @@ class PastKeys implements Target<StoredPair> {
     }
     if (type === 'delete') return !this.hasForgotten(current.keyBytes);
     if (type === 'change' || target.lease === noLease) return true;
-    // Without its lease, an exited process's key would never be deleted.
+    // Don't recreate a leased key. It would have no lease, so it would never be deleted.
     this.#request.note(
       `skipped ${printable(target.key)}, which was attached to lease ${target.lease}`,
     );
@@ -410,13 +422,16 @@ class PastKeys implements Target<StoredPair> {
     }
   }
 
-  /** @throws ForgottenError */
+  /**
+   * Records and reports gaps in a chunk's history. @throws ForgottenError unless `isPartial` is
+   * set.
+   */
   #check({ unknown, complete }: PastChunk): void {
     for (const kv of unknown) {
       this.#unknown.set(kv.keyBytes.join(), kv);
-      // A job writes its record so often that the history may not reach back far.
+      // Ignore gaps for job records, which are written so often that their history is short.
       if (jobOfKey(kv.wireKey) !== undefined && 'prefix' in this.#request.selector) continue;
-      // The store does not keep the history of keys with a lease.
+      // Ignore gaps for leased keys, because the store doesn't keep their history.
       if (kv.lease === '0') this.#startsAt(kv);
     }
     if (!complete && this.#isComplete) this.#forgotten('keys deleted since then may be missing');

@@ -14,7 +14,7 @@ export interface StoredPair extends TargetPair {
 
 interface Source {
   readonly selector: WatchSelector;
-  /** 0 for the current revision. */
+  /** The revision to read at; 0 for the current one. */
   readonly revision: number;
   /**
    * A key prefix and its replacement in the target. If this is set, the range must not be empty.

@@ -21,21 +21,26 @@ import {
 } from './diff.ts';
 
 /**
- * For a server that doesn't report its limits. It may be a gateway, which adds operations of its
- * own.
+ * The limits to assume if the server reports none. They leave a margin because a gateway adds
+ * operations of its own.
  */
 const defaultLimits: RequestLimits = {
   requestBytesMax: limits.requestBytesMax,
   txnOperationsMax: 120,
 };
-/** The conditions of a large transaction may take six times their size in a request. */
+/**
+ * The maximum encoded size of a `large` transaction's writes. The rest of the frame is for its
+ * conditions, which can grow sixfold when encoded.
+ */
 const largeBytesMax = limits.frameBytesMax - 256 * 1024;
 
 export async function readLimits(client: Client): Promise<RequestLimits> {
   return (await limitsOf(client)) ?? defaultLimits;
 }
 
-/** Reserves space for conditions on other keys. */
+/**
+ * Returns the byte budget for one batch, leaving space in the request for conditions on other keys.
+ */
 export function guardedBytesMax({ requestBytesMax }: RequestLimits): number {
   return requestBytesMax - Math.min(64 * 1024, requestBytesMax / 8);
 }
@@ -46,7 +51,8 @@ export function valueBytesMax(key: Uint8Array, { requestBytesMax }: RequestLimit
 }
 
 /**
- * Each key counts three times: for its condition, its write, and the range condition on its folder.
+ * Estimates a transaction's size in bytes. Each key counts three times: for its condition, its
+ * write, and the range condition on its folder.
  */
 export function sizeOf(changes: readonly Pick<Change, 'key' | 'bytes'>[]): number {
   return changes.reduce((sum, { key, bytes }) => sum + 3 * key.length + bytes, 0);
@@ -140,7 +146,10 @@ export async function mayWrite(client: Client, keys: readonly Uint8Array[]): Pro
   }
 }
 
-/** In this order, a renamed key always exists, and no schema is set for a half-written folder. */
+/**
+ * Returns a change's position in the write order. Puts precede deletes so that a renamed key always
+ * exists, and schemas follow values so that they never apply to a half-written folder.
+ */
 function rankOf(change: Change): number {
   const isSchema = bytesFromArray(change.key).startsWith(schemaKeyStart);
   if (change.type === 'delete') return isSchema ? 3 : isShapeChange(change) ? 5 : 4;
@@ -148,7 +157,7 @@ function rankOf(change: Change): number {
 }
 
 /**
- * Splits changes into batches, each including the shapes that define its values' types.
+ * Splits changes into batches, each including the type metadata for its values.
  * @throws Error if a value and its type do not fit in one batch.
  */
 export function batchesOf(

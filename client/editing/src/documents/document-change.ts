@@ -59,7 +59,8 @@ export function planImport(
   const unseen = filterEntries(now.entries, (entry) => {
     if (exported.has(entry.name) || imported.has(entry.name)) return false;
     const outer = sectionsOf(entry.name).flatMap((name) => now.entries.get(name) ?? []);
-    // A section that an import replaced with a value must not reappear later.
+    // Keep an entry that exports omit, unless it is left over from a section that an import
+    // replaced with a value. That section must not reappear later.
     return outer
       .filter(({ name }) => exported.has(name))
       .every(
@@ -135,7 +136,10 @@ function entriesOf(
   return { imported, equal };
 }
 
-/** Only YAML distinguishes unquoted words from strings. */
+/**
+ * Compares two values as the format sees them. Only YAML distinguishes quoted from unquoted
+ * strings.
+ */
 function isEqualIn(format: DocumentFormat, one: DocumentValue, other: DocumentValue): boolean {
   return format === 'yaml' ? isSame(one, other) : jsonText(one) === jsonText(other);
 }

@@ -8,7 +8,7 @@ import { type NamedValue, namedValue, typeWarning } from './named-value.ts';
 export interface ExportedFolder {
   readonly values: readonly NamedValue[];
   readonly outer: Shape | undefined;
-  /** A warning if the user may not read the types. */
+  /** A warning if the user may not read the folder's type metadata. */
   readonly warning: string | undefined;
 }
 

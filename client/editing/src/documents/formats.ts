@@ -14,7 +14,7 @@ export interface ReadDocument {
   readonly value: DocumentValue;
   /** Warnings about content that is not stored, or that other parsers interpret differently. */
   readonly notes: readonly string[];
-  /** The names that are ambiguous unquoted YAML words. */
+  /** YAML field names that appear unquoted and may not parse as strings, such as `on`. */
   readonly plainNames?: readonly string[] | undefined;
 }
 

@@ -32,7 +32,7 @@ function valueAt(node: Node, text: string, depth: number): DocumentValue {
   const { type, children = [], offset, length } = node;
   if (depth > depthMax) throw new RangeError();
   if (type === 'array') return children.map((item) => valueAt(item, text, depth + 1));
-  // Also removes the escapes that JSON does not need.
+  // Re-encode strings to remove unnecessary escapes.
   if (type === 'string') return JSON.stringify(node.value);
   if (type !== 'object') return text.slice(offset, offset + length);
   const members = new Map<string, DocumentValue>();

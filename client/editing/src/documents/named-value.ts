@@ -18,7 +18,7 @@ export interface Layout {
   readonly problems: readonly string[];
 }
 
-/** Returns false for a key that only describes a document. */
+/** Returns false for a type metadata key, and true for any other key. */
 export function isValue({ name }: NamedValue): boolean {
   return name === undefined || describedFolder(name) === undefined;
 }
@@ -58,7 +58,10 @@ export function layeredValues(
   return [among(own, names.own), among(defaults, names.defaults)];
 }
 
-/** Returns a warning if the types of these values may be in one of the hidden keys. */
+/**
+ * Returns a warning if these values' types may be in metadata keys that the user cannot read
+ * (`hidden`).
+ */
 export function typeWarning(
   prefix: string,
   values: readonly NamedValue[],

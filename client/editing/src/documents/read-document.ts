@@ -5,7 +5,10 @@ import { readJson } from './json.ts';
 import { decode } from './text-encoding.ts';
 import { readYaml } from './yaml-reader.ts';
 
-/** The YAML parser needs about a hundred times the file's size in memory. */
+/**
+ * The maximum file size for each format. YAML's is lower because its parser needs about a hundred
+ * times the file's size in memory.
+ */
 export const fileBytesMax: Readonly<Record<DocumentFormat, number>> = {
   json: 64 * 1024 * 1024,
   env: 64 * 1024 * 1024,

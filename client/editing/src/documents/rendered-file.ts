@@ -25,7 +25,7 @@ interface Writable {
 
 interface Pair {
   readonly key: Uint8Array;
-  /** The key without its folder. */
+  /** The sort key for flat files: the key without its folder prefix. */
   readonly order: Uint8Array;
   readonly name: string;
   readonly value: string;
@@ -40,7 +40,7 @@ export interface FileOptions {
   readonly permitted?: readonly string[] | undefined;
   /** Write objects, numbers and lists even if the keys do not come from a document. */
   readonly nested: boolean;
-  /** The shape inherited from parent folders. */
+  /** The type metadata inherited from parent folders. */
   readonly outer?: Shape | undefined;
   /** Default values for missing names. */
   readonly defaults?: Pick<ExportedFolder, 'values' | 'outer'> | undefined;
@@ -62,7 +62,7 @@ export function renderedFile(
   const { format, nested, outer, defaults } = options;
   const all = [...values, ...(defaults?.values ?? [])];
   const shapes = all.flatMap(({ name, value }) =>
-    // A shape that cannot be read still marks a document.
+    // Even invalid type metadata marks the folder as a document.
     name === shapeName ? [shapeOf(textOf(value)) ?? emptyShape] : [],
   );
   const isDescribed = [outer, defaults?.outer, ...shapes].some(isOfDocument);
@@ -104,7 +104,10 @@ function layerOf({ pairs }: Writable, outer: Shape | undefined): AgedLayer {
   };
 }
 
-/** If two keys map to the same name in the file, the older one wins. */
+/**
+ * Returns the pairs that the format can represent, and a problem for each of the rest. If two keys
+ * map to the same name in the file, the older one wins.
+ */
 function writablePairs(values: readonly NamedValue[], options: FileOptions): Writable {
   const problems: string[] = [];
   const pairs = new Map<string, Pair>();
@@ -140,7 +143,7 @@ function lastGoodPair(
   const written = format === 'env' && upcase ? toEnvName(name) : name;
   const value = lastGood?.(written);
   if (value === undefined) return undefined;
-  // The existing file may have been written by someone else.
+  // Validate the previous value too, because someone else may have written the existing file.
   if (format === 'env' && !(isVariable(written) && quoteEnvValue(value) !== undefined))
     return undefined;
   return { key, order: bytesOfText(name), name: written, value, createRevision };
@@ -164,7 +167,8 @@ const rowOf: Readonly<Record<DocumentFormat, (pair: Pair) => string>> = {
   json: ({ name, value }) => `  ${JSON.stringify(name)}: ${JSON.stringify(value)}`,
   yaml: ({ name, value }) => {
     const key = yamlString(name);
-    // YAML limits the length of a key without a question mark to 1024 characters.
+    // Use YAML's explicit `? key` syntax for long keys, because implicit keys are limited to 1024
+    // characters.
     return `${key.length > 1_000 ? `? ${key}\n` : key}: ${yamlString(value)}`;
   },
   env: ({ name, value }) => `${name}=${envText(value)}`,
@@ -193,7 +197,7 @@ function variableName(name: string, { upcase, permitted }: FileOptions): string 
  * escape.
  */
 function quoteEnvValue(value: string): string | undefined {
-  // Docker and kubectl treat quotes as part of the value.
+  // Leave simple values unquoted, because Docker and kubectl treat quotes as part of the value.
   if (/^[\w./:@-]+$/.test(value)) return value;
   if (!/['\r]|\\$/.test(value)) return `'${value}'`;
   return /["$`\\\r]/.test(value) ? undefined : `"${value}"`;

@@ -5,7 +5,10 @@
 
 export const problemsMax = 1_000;
 
-/** Ajv writes all text from a schema as JSON strings. */
+/**
+ * Matches a string literal in Ajv's generated code, where all text from the schema appears as JSON
+ * strings.
+ */
 const textLiteral = /("(?:[^"\\]|\\.)*")/;
 const errorsOfReference =
   /vErrors = vErrors === null \? ([\w.$]+) : vErrors\.concat\(\1\);errors = vErrors\.length;/g;
@@ -21,7 +24,10 @@ export function withBoundedErrors(code: string): string {
     .join('');
 }
 
-/** Ajv copies `$id` into a comment of processed code, and a star could end that comment. */
+/**
+ * Ajv copies `$id` into a comment in the generated code, and an unescaped asterisk could end that
+ * comment.
+ */
 function withoutStars(literal: string): string {
   return literal.replaceAll('*', '\\x2a');
 }

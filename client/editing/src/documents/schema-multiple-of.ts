@@ -13,7 +13,7 @@ export const multipleOf: CodeKeywordDefinition = {
 };
 
 function isMultiple(value: number, step: number): boolean {
-  // 2 ** 62 is exact as a binary number, and its shortest decimal form is not.
+  // Try binary arithmetic first: 2 ** 62 is exact in binary, but its shortest decimal form is not.
   if (value % step === 0) return true;
   if (!Number.isFinite(step)) return false;
   const [dividend, divisor] = [decimalOf(value), decimalOf(step)];

@@ -34,16 +34,23 @@ export class SchemaError extends Error {}
 export interface Problem {
   /** The invalid or missing key. A trailing "/" denotes a folder. */
   readonly subject: string;
-  /** Never includes a value, but may include field names from within the subject's value. */
+  /**
+   * The error message. It never includes a value, but may include field names from within the
+   * subject's value.
+   */
   readonly sentence: string;
 }
 
-/** Before 1.2, schemas treated every "/" as a nesting level, even inside a name. */
+/**
+ * The two ways to assemble keys into a document for validation. `byKeys` is the behavior before
+ * 1.2, which treated every "/" as a nesting level, even inside a name.
+ */
 const readings = { exported: exportedDocument, byKeys: documentByKeys } as const;
 export type Reading = keyof typeof readings;
 
 /**
- * Returns the document as applications see it. @param values includes the parent folders' shapes.
+ * Returns the document as applications see it.
+ * @param values includes the parent folders' type metadata.
  */
 function exportedDocument(values: Values, prefix: string): Assembled {
   const [own, above] = [new Map<string, string>(), new Map<string, Shape>()];
@@ -70,9 +77,9 @@ export class Schema {
   }
 
   /**
-   * Returns nothing if the keys match the schema, or if there are none. The list may be incomplete
-   * if it has `problemsMax` entries or more.
-   * @param stored all keys with the prefix, and the shapes of the folders above.
+   * Validates the keys and returns the violations. An empty folder is valid. The list may be
+   * incomplete if it has `problemsMax` entries or more.
+   * @param stored all keys with the prefix, and the parent folders' type metadata.
    */
   problems(
     prefix: string,
@@ -97,7 +104,8 @@ export class Schema {
       if (document.size === 0) return problems;
       problems.push(...this.#violations(document, prefix, values));
       if (reading === 'byKeys' || !mayHaveSlashNames(values)) return problems;
-      // Programs read the key `db/port`, so its rule also holds for the single name "db/port".
+      // Validate again with every "/" as a nesting level. A field named "db/port" is stored in the
+      // same key as `port` under `db`, so the same rule must apply to it.
       const known = new Set(problems.map(({ sentence }) => sentence));
       const ofKeys = this.#violations(
         documentByKeys(values, prefix).document,
@@ -137,7 +145,10 @@ export function mayHaveSlashNames(values: Values): boolean {
   return [...values].some(([key, text]) => key.endsWith(shapeName) && text.includes('/'));
 }
 
-/** The validator doesn't consider 1e999 a number. */
+/**
+ * Parses JSON and clamps overflowing numbers such as 1e999, because the validator doesn't consider
+ * Infinity a number.
+ */
 function dataOf(text: string): unknown {
   if (!/e\+?\d{3}|\d{200}/i.test(text)) return JSON.parse(text);
   return JSON.parse(text, (_, value: unknown) =>
@@ -203,7 +214,7 @@ function compileSchema(file: Uint8Array): ValidateFunction {
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
     throw new DocumentError('it must be a JSON object');
   }
-  // With $async, the validator would answer with a promise.
+  // Drop `$async`, which would make the validator return a promise.
   const { $schema, $async: _, ...schema } = parsed as Record<string, unknown>;
   const draft =
     $schema === undefined ? Ajv2020 : drafts.get(`${$schema}`.replace(/^https?:\/\/|#$/g, ''));
@@ -240,11 +251,14 @@ const options: Options = {
   strictTuples: false,
   // Inlining would duplicate a definition's code at every use.
   inlineRefs: false,
-  // Compiling takes longer than all checks.
+  // Skip optimization, because compiling already takes longer than all the validation.
   code: { optimize: false, process: withBoundedErrors },
 };
 
-/** Unknown keywords are permitted, because editors add their own. A misspelt one would silently check nothing. */
+/**
+ * Rejects unknown keywords that resemble a real one, because a typo would silently check nothing.
+ * Other unknown keywords are allowed, since editors add their own.
+ */
 function refuseMisspelt(warnings: readonly string[], keywords: readonly string[]): void {
   for (const warning of warnings) {
     const [, unknown] = /unknown keyword: "(?!x-)(.*)"/.exec(warning) ?? [];

@@ -1,6 +1,9 @@
 import { DocumentError } from '@lockstep/client/internal';
 
-/** Editors on Windows save UTF-16 and byte-order marks, which the decoders remove. @throws DocumentError */
+/**
+ * Decodes a UTF-8 or UTF-16 file and strips any byte-order mark, as saved by Windows editors.
+ * @throws DocumentError
+ */
 export function decode(bytes: Uint8Array): string {
   const [first, second] = bytes;
   const encoding =

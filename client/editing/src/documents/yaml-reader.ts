@@ -47,10 +47,12 @@ const valueSize = 32;
  * @throws DocumentError for invalid YAML, and for features that JSON can't represent, such as tags.
  */
 export function readYaml(saved: string): ReadDocument {
-  // A carriage return alone ends a line in YAML, but not for the library.
+  // Convert lone carriage returns to newlines. YAML treats them as line breaks, but the library
+  // doesn't.
   const text = saved.replace(/\r(?!\n)/g, '\n');
   const lines = new LineCounter();
-  // The library's check of repeated names takes quadratic time.
+  // Disable the library's duplicate key check, which takes quadratic time. `YamlReader` does its
+  // own.
   const options = {
     intAsBigInt: true,
     lineCounter: lines,
@@ -93,7 +95,7 @@ interface SizedValue {
 class YamlReader {
   readonly #document: Document.Parsed;
   readonly #lines: LineCounter;
-  /** Undefined while the value of the anchor is being read. */
+  /** Anchors by name. `read` is undefined while the anchor's value is still being read. */
   readonly #anchors = new Map<string, { readonly node: Node; read?: SizedValue }>();
   readonly #words: string[] = [];
   /** For each name that is only a string when quoted, whether it appears unquoted. */
@@ -165,7 +167,7 @@ class YamlReader {
     const isAmbiguous = this.#isBare(node) && !this.#document.directives.yaml.explicit;
     if (isAmbiguous && isNumberWord(source)) return new Word(source);
     if (isAmbiguous && isWord(source)) {
-      // The word may be a secret.
+      // Report only the line number, because the value may be a secret.
       this.#words.push(`line ${this.#lineOf(node)}`);
       return new Word(source);
     }

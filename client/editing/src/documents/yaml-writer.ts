@@ -51,7 +51,7 @@ function rawScalar(text: string): Scalar {
 /** Text that the library writes without quotes, although some readers need them. */
 const ambiguousStrings = [
   /^(?:=|<<)$|\t|^\s*\n|\n +$/,
-  // Ruby reads symbols, numbers with commas, and these words in any case.
+  // Ruby parses symbols, numbers with commas, and these words (case-insensitively) as non-strings.
   /^:|^[-+]?\d[\d,_]*(?:\.[\d_]*)?(?:e[-+]?\d+)?$|^(?:yes|no|on|off|true|false|null|[-+]?\.(?:inf|nan))$/i,
   // Go also accepts uppercase number prefixes.
   /^[-+]?0[xob][-+\da-f_,]+$/i,
@@ -71,7 +71,7 @@ function textNode(text: string): Scalar {
   return needsQuotes ? rawScalar(yamlString(text)) : new Scalar(text);
 }
 
-/** JSON is YAML, except for some characters. */
+/** Double-quotes a string. A JSON string is valid YAML once a few more characters are escaped. */
 export function yamlString(text: string): string {
   return JSON.stringify(text).replace(
     unsafe,

@@ -18,7 +18,7 @@ export interface Leaf {
   readonly name: string;
   /** The path to the value in the document. A segment may contain "/". */
   readonly path: readonly string[];
-  /** `unknownKind` unless a shape that the user can read defines the value's kind. */
+  /** How to parse the stored text. `unknownKind` unless readable type metadata defines it. */
   readonly kind: Kind;
 }
 
@@ -31,7 +31,7 @@ export interface Entry extends Leaf {
   readonly document: string | undefined;
 }
 
-/** Keyed by name, in document order. */
+/** A folder's entries by name, in document order. */
 export type Entries = ReadonlyMap<string, Entry>;
 
 /** How a document is written to a file. */
@@ -40,8 +40,8 @@ export type FileStyle = Pick<Shape, 'indent' | 'plainNames' | 'isFlat'>;
 export interface Content {
   readonly entries: Entries;
   /**
-   * The style of each folder that is a document of its own, by name. The folder itself has the
-   * empty name.
+   * Maps each subfolder that is a separate document to its file style. The empty name stands for
+   * the folder itself.
    */
   readonly forms: ReadonlyMap<string, FileStyle>;
 }
@@ -58,7 +58,7 @@ export function typedValue({ text, kind }: Entry): DocumentValue {
   return valueIn(text, kind);
 }
 
-/** Returns whether two kinds parse all text identically. */
+/** Returns whether two type tags parse all text identically. */
 export function isSameKind(one: Kind, other: Kind): boolean {
   const textOf = (kind: Kind): string => (kind === unknownKind ? jsonKind : jsonText(kind));
   return textOf(one) === textOf(other);
@@ -76,7 +76,10 @@ export function holdsNames(value: DocumentValue): boolean {
   return isDocumentObject(value) || value === 'null';
 }
 
-/** Returns the conflicts in which an entry needs another value's name as a section. */
+/**
+ * Returns the pairs of entries that use one name as both a value and a section, such as `a` and
+ * `a/b`.
+ */
 export function clashesIn(entries: Entries): (readonly [value: Entry, inner: Entry])[] {
   return [...entries.values()].flatMap((inner) =>
     sectionsOf(inner.name).flatMap((section) => {

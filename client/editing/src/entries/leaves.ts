@@ -1,4 +1,4 @@
-/** Converts between the tree of names in a shape and a list. */
+/** Converts between the tree of names in a folder's type metadata and a flat list of its leaves. */
 
 import {
   type DocumentObject,
@@ -17,7 +17,7 @@ export function leavesOf(names: DocumentObject, before: readonly string[] = []):
   });
 }
 
-/** If a name is both a value and a section, the section wins. */
+/** Builds the tree from its leaves. If a name is both a value and a section, the section wins. */
 export function treeOf(leaves: Iterable<Leaf>): DocumentObject {
   const tree = new Map<string, DocumentValue>();
   for (const { path, kind } of leaves) {
@@ -33,9 +33,8 @@ export function treeOf(leaves: Iterable<Leaf>): DocumentObject {
 }
 
 /**
- * Splits a path where a folder ends. The first part ends with the beginning of the segment that the
- * second part continues. That beginning is empty unless the folder ends inside a name that contains
- * "/".
+ * Splits a path at the end of `folder`, cutting one segment in two. With the folder `a/`, `['a',
+ * 'b']` becomes `['a', '']` and `['b']`, while `['a/b']` becomes `['a/']` and `['b']`.
  */
 export function splitPath(path: readonly string[], folder: string): [string[], string[]] {
   let [at, left] = [0, folder.length];

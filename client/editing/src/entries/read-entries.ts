@@ -34,9 +34,9 @@ export interface Folder extends Content {
   readonly exported: ReadonlyMap<string, DocumentValue>;
   /** The file style of the folder's own or enclosing document. */
   readonly form: FileStyle | undefined;
-  /** The shapes within the range, by folder name. */
+  /** The type metadata inside the range, by relative folder name. */
   readonly within: ReadonlyMap<string, Shape>;
-  /** The shapes of the enclosing folders, by folder, outermost first. */
+  /** The type metadata of the enclosing folders, by folder, outermost first. */
   readonly around: ReadonlyMap<string, Shape>;
   /** The folders in `around` whose shapes lack the keys that the user cannot read. */
   readonly partial: ReadonlySet<string>;
@@ -134,10 +134,16 @@ export function folderOf(
   return { range, prefix, entries, exported, forms: within, form, within, around, partial, hidden };
 }
 
-/** Longer texts stay in memory only if their kind decides how they are read. */
+/**
+ * Values longer than this many characters are kept in memory only if their type affects how they
+ * are parsed.
+ */
 const keptLengthMax = 256;
 
-/** Picks out the settings, for a command that reads their actual bytes from the store. */
+/**
+ * Collects the settings in a range, skipping leased keys and programs' state records. Long strings
+ * are blanked to save memory, so callers must read the actual bytes from the store.
+ */
 export async function settingsAmong(
   pairs: AsyncIterable<StoredPair>,
   range: Range,

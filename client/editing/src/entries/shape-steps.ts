@@ -16,24 +16,24 @@ import { leavesOf, treeOf } from './leaves.ts';
 
 interface Transition {
   readonly last: Change;
-  /** A placeholder for the shape in a batch, with its maximum possible size. */
+  /** A placeholder for the metadata write in a batch, with its maximum possible size. */
   step: Change;
   readonly shape: Shape;
   readonly before: ReadonlyMap<string, Leaf>;
   readonly after: ReadonlyMap<string, Leaf>;
   readonly sections: ReadonlySet<string>;
-  /** The names that need their old kind, because their keys still have the old value. */
+  /** The names that must keep their old type, because their keys still have the old value. */
   readonly pending: Set<string>;
   isDone: boolean;
 }
 
 /**
- * Updates shapes in steps across several transactions, so that every value has the correct kind
- * throughout.
+ * Updates type metadata in steps across several transactions, so that every value has the correct
+ * type throughout.
  */
 export class ShapeSteps {
   readonly #changes: readonly Change[];
-  /** Keyed by folder. */
+  /** The metadata update in progress for each folder. */
   readonly #transitions = new Map<string, Transition>();
 
   constructor(changes: readonly Change[], shapeDiffs: readonly Difference[]) {
@@ -67,7 +67,10 @@ export class ShapeSteps {
     }
   }
 
-  /** Returns the changes in the order of writing, each with the shapes that must change with it. */
+  /**
+   * Returns the changes in write order, each grouped with the metadata writes that must be in the
+   * same transaction.
+   */
   groups(): Change[][] {
     const displaced: Change[][] = [];
     const others: Change[][] = [];
@@ -78,8 +81,8 @@ export class ShapeSteps {
       else if (change.type === 'delete')
         (retyping.some(isDisplaced) ? displaced : others).push([change]);
       else {
-        // A new key's kind is already in place, unless its name lingers in a shape that is deleted
-        // at the end.
+        // Write a value together with its metadata. A new key's type is already in place, unless
+        // its name lingers in metadata that is deleted at the end.
         const due = retyping.filter(
           ([{ last }]) => change.type !== 'add' || last.type === 'delete',
         );
@@ -90,7 +93,9 @@ export class ShapeSteps {
     return [...displaced, ...others, ...late.map(({ step }) => [step])];
   }
 
-  /** Returns the writes of the next batch. */
+  /**
+   * Returns a batch's writes, replacing each metadata placeholder with its interim or final value.
+   */
   take(batch: readonly Change[]): Change[] {
     for (const change of batch)
       for (const [{ pending }, name] of this.#retypingShapes(change)) pending.delete(name);
@@ -108,7 +113,10 @@ export class ShapeSteps {
     return folder === undefined ? undefined : this.#transitions.get(folder);
   }
 
-  /** Returns the shapes in which the kind of a key changes, with the name that it has there. */
+  /**
+   * Returns the metadata updates that change this key's type, each with the key's name relative to
+   * that folder.
+   */
   #retypingShapes(change: Change): (readonly [Transition, string])[] {
     if (this.#transitions.size === 0) return [];
     const key = textOf(change.key) ?? '';
@@ -122,7 +130,7 @@ export class ShapeSteps {
   }
 }
 
-/** Returns true for a value whose name the new shape needs for a section, or the reverse. */
+/** Returns true for a value whose name becomes a section in the new metadata, or the reverse. */
 function isDisplaced([{ after, sections }, name]: readonly [Transition, string]): boolean {
   return sections.has(name) || sectionsOf(name).some((one) => after.has(one));
 }

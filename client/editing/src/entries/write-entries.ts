@@ -1,6 +1,6 @@
 /**
- * Turns entries into shapes, so that a value has the same type no matter which folder it is read
- * from.
+ * Computes the type metadata (*shapes*) to write for a folder's entries, so that a value has the
+ * same type no matter which folder it is read from.
  */
 
 import type { Client } from '@lockstep/client';
@@ -56,13 +56,14 @@ export interface DesiredContent extends Content {
   readonly origin?: Folder | undefined;
 }
 
-/** Keyed by folder. Undefined deletes a shape. */
+/** Maps each folder to its new type metadata, or to undefined to delete it. */
 type Shapes = Map<string, Shape | undefined>;
 
 /**
- * Returns the comparison that gives a folder the desired entries.
- * @param ofValues compares the values' bytes.
- * @throws Error if a value would be displaced from the document.
+ * Returns the comparison that gives a folder the desired entries, including their type metadata.
+ * Nothing is written yet.
+ * @param valueDiff compares the values' bytes.
+ * @throws Error if a name would be both a value and a section.
  */
 export async function writeEntries<Pair extends TargetPair>(
   client: Client,
@@ -70,7 +71,7 @@ export async function writeEntries<Pair extends TargetPair>(
   now: Folder,
   wanted: DesiredContent,
 ): Promise<Comparison> {
-  // If the user selects a shape key explicitly, treat it as raw bytes.
+  // If the user selects a type metadata key explicitly, treat it as raw bytes.
   if (describedFolder(startOf(now.range)) !== undefined) return ofValues;
   refuseClashes(now, wanted);
   if (now.entries.size === 0 && wanted.entries.size > 0)
@@ -92,7 +93,7 @@ export async function writeEntries<Pair extends TargetPair>(
   );
 }
 
-/** @throws Error if the user may write the range, but not the shape of a folder. */
+/** @throws Error if the user may write the range, but not the folder's type metadata. */
 async function refuseUnwritable(client: Client, { range }: Folder, folder: string): Promise<void> {
   const key = folder + shapeName;
   if (await mayWrite(client, [bytesOfText(key)])) return;
@@ -142,7 +143,7 @@ function clashError(key: string, advice: string): Error {
   );
 }
 
-/** Returns the shapes that must change. */
+/** Returns the type metadata that must change, in this folder, its parents and its subfolders. */
 async function shapesFor(client: Client, now: Folder, wanted: DesiredContent): Promise<Shapes> {
   const { prefix, around, partial, hidden } = now;
   const { origin } = wanted;
@@ -168,7 +169,8 @@ async function shapesFor(client: Client, now: Folder, wanted: DesiredContent): P
   const isOriginHidden = cureOfDoubt(source.prefix, source.hidden) !== undefined;
   const needsPin = ({ text, kind }: Entry): boolean =>
     !isAlwaysText(text) && !(isOriginHidden && kind === unknownKind);
-  // The folder's own shape must override any shapes that the user cannot update.
+  // Pin these entries' types in the folder's own metadata, to override parent metadata that the
+  // user cannot update.
   const pinned = new Set([
     ...(cureOfDoubt(prefix, hidden) ? changed.filter(needsPin) : []),
     ...[...unwritable].flatMap(([folder, shape]) =>
@@ -219,7 +221,10 @@ function haveClash(one: readonly Leaf[], other: readonly Leaf[]): boolean {
 
 const plainForm: FileStyle = { ...emptyShape, isFlat: true };
 
-/** Returns whether entries that no enclosing shape covers should get a shape of their own. */
+/**
+ * Returns whether the folder needs its own type metadata for entries that no parent's metadata
+ * covers.
+ */
 async function needsOwnShape(client: Client, now: Folder, own: readonly Entry[]): Promise<boolean> {
   if ('prefix' in now.range) return own.length > 0;
   const typed = own.filter(({ kind }) => !isSameKind(kind, jsonKind));
@@ -227,7 +232,7 @@ async function needsOwnShape(client: Client, now: Folder, own: readonly Entry[])
   return typed.length > 0 && mayWrite(client, [bytesOfText(now.prefix + shapeName)]);
 }
 
-/** Gives the pinned entries a kind in the folder's own shape. */
+/** Gives the pinned entries an explicit type in the folder's own metadata. */
 function withKinds(entries: Entries, pinned: ReadonlySet<Entry>): Entries {
   const all = new Map(entries);
   for (const entry of pinned) {
@@ -238,7 +243,8 @@ function withKinds(entries: Entries, pinned: ReadonlySet<Entry>): Entries {
 }
 
 /**
- * Returns the items that a shape assigns a different kind. @param lead the prefix of their names.
+ * Returns the items whose type differs from the one in `shape`.
+ * @param lead the prefix of their names in `shape`.
  */
 function mistypedLeaves<Item extends Leaf>(
   shape: Shape,
@@ -249,7 +255,7 @@ function mistypedLeaves<Item extends Leaf>(
   return [...items].filter(({ name, kind }) => !isSameKind(kinds.get(lead + name) ?? kind, kind));
 }
 
-/** Serializes everything that shapes record about the entries, for comparison. */
+/** Serializes everything that type metadata records about the entries, for comparison. */
 function layoutText({ entries, forms }: Content): string {
   const placed = [...entries.values()].filter(({ document }) => document !== undefined);
   const described = [...forms].map(([folder, form]) => folder + formText(form));
@@ -267,7 +273,7 @@ function formText({ indent, plainNames, isFlat = false }: FileStyle): string {
 interface SubfolderLeaves {
   /** A subfolder's entries, with names relative to it. */
   readonly all: Leaf[];
-  /** Those that belong to its document. */
+  /** The entries in `all` that belong in the subfolder's type metadata. */
   readonly placed: Leaf[];
 }
 
@@ -287,7 +293,7 @@ function leavesBySubfolder({ entries, forms }: Content): Map<string, SubfolderLe
   return parts;
 }
 
-/** Returns the shapes within the range that must change. */
+/** Returns the type metadata inside the range that must change. */
 function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shapes {
   const shapes: Shapes = new Map();
   for (const folder of now.within.keys())
@@ -310,7 +316,10 @@ function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shap
   return shapes;
 }
 
-/** Updates an enclosing shape with the desired entries. Returns undefined if it needs no change. */
+/**
+ * Returns a parent folder's type metadata updated with the desired entries, or undefined if it
+ * needs no change.
+ */
 function spliceShape(
   folder: string,
   shape: Shape,
@@ -323,7 +332,8 @@ function spliceShape(
     ('key' in now.range && describedBy(new Map([[folder, shape]]), now.prefix) !== undefined);
   if (!isPart) return undefined;
   const leaves = withRange(folder, shape, now, wanted);
-  // Avoid needless shape writes, which would make edits to different sections conflict.
+  // Avoid needless writes to the parent's metadata, which would make edits to different sections
+  // conflict.
   if (wanted.forms.has('') && now.entries.size > 0 && matchesLeaves(shape, leaves))
     return undefined;
   const added = (wanted.forms.get('') ?? wanted.origin?.form)?.plainNames ?? [];
@@ -334,7 +344,10 @@ function spliceShape(
   };
 }
 
-/** Returns whether a shape yields these leaves once an inner shape supplies the missing names. */
+/**
+ * Returns whether a parent's metadata yields these leaves once a subfolder's metadata supplies the
+ * missing names.
+ */
 function matchesLeaves({ names }: Shape, leaves: readonly Leaf[]): boolean {
   const wanted = byName(leaves);
   const sections = new Set(leaves.flatMap(({ name }) => sectionsOf(name)));
@@ -345,7 +358,10 @@ function matchesLeaves({ names }: Shape, leaves: readonly Leaf[]): boolean {
   return !old.some(isInTheWay) && treeText(order) === treeText(leaves);
 }
 
-/** Returns an enclosing shape's leaves, with the desired entries replacing the old ones. */
+/**
+ * Returns the leaves of a parent's type metadata, with the desired entries replacing the range's
+ * old ones.
+ */
 function withRange(folder: string, shape: Shape, now: Folder, wanted: DesiredContent): Leaf[] {
   const lead = now.prefix.slice(folder.length);
   const leaves = leavesOf(shape.names);
@@ -371,7 +387,10 @@ function withRange(folder: string, shape: Shape, now: Folder, wanted: DesiredCon
   return [...leaves.slice(0, at).filter(stays), ...added, ...leaves.slice(at).filter(stays)];
 }
 
-/** Returns where the range begins among the leaves of a shape. A new range follows its origin. */
+/**
+ * Returns the index in `leaves` where the range belongs. A new range goes right after the one it
+ * was copied from.
+ */
 function rangeStartIndex(
   leaves: readonly Leaf[],
   folder: string,
@@ -390,7 +409,10 @@ function rangeStartIndex(
   return Math.max(first, last + 1);
 }
 
-/** Returns the names of a shape up to the end of the origin, if that is in the same section. */
+/**
+ * Returns the names in a parent's metadata up to the end of the source range, or undefined unless
+ * the source is a sibling that is listed there.
+ */
 function namesBeforeOrigin(
   folder: string,
   now: Folder,

@@ -44,7 +44,8 @@ export async function callTask(
   { jobStop, over }: CallSignals,
 ): Promise<TaskOutcome> {
   const stop = new AbortController();
-  // Linked first, so that locks check whether the task awaits them before it reacts to its signal.
+  // Link this signal first, so that on a timeout, locks can check whether the task is awaiting them
+  // before the task reacts.
   const lockLimit = new LinkedController(stop.signal);
   const linked = new LinkedController(stop.signal, jobStop);
   const { signal } = linked;
@@ -89,7 +90,8 @@ export async function callTask(
     const end = await withLimit(call(), { lock: term, maxMs, stop, late });
     if (end.state === 'succeeded' && !stop.signal.aborted && clock.now() - beganMs > maxMs)
       return { state: 'done late', error: late };
-    // A task that returns after being told to stop may not have finished its work.
+    // Count a task that ends because `maxMs` aborted it as failed, even if it returned, since its
+    // work may be incomplete.
     const isCutShort = end.state === 'succeeded' || isStopReason(end.error, stop.signal);
     return stop.signal.aborted && isCutShort ? { state: 'failed', error: late } : end;
   } catch {
@@ -106,8 +108,8 @@ export async function callTask(
 type OwnFields = Pick<JobContext, 'signal' | 'lost' | 'scheduledAt' | 'attempt'>;
 
 /**
- * Returns the term with the fields of one call, as own properties that a spread copies. Other members
- * are forwarded, because they use the term's private fields.
+ * Builds the task's argument: the term plus the per-call fields, as own properties that a spread
+ * copies. Other members are forwarded, because they use the term's private fields.
  */
 function contextOf(term: Term, own: OwnFields): JobContext {
   const fields = Object.setPrototypeOf({ ...term, ...own }, Object.getPrototypeOf(term));

@@ -14,7 +14,10 @@ import {
 import { encodeJobRecord, jobRecordIn } from './job-record-format.ts';
 import { unstartedRuns, withResult } from './job-results.ts';
 
-/** The record is stored under `<name>.once/`, which the command's role can already access. */
+/**
+ * Appended to a lock's name to form its record key. The command's role can already access
+ * `<name>.once/`.
+ */
 export const commandSuffix = '.once/runs';
 
 /** How long a record with only one run is kept: long enough for a monthly job to run again. */
@@ -114,7 +117,8 @@ export class CommandRuns {
   async hasStartedSince(wallMs: number, call: CallOptions): Promise<boolean> {
     const { phase } = jobRecordIn(await this.#client.get(this.#key, call));
     if (phase.kind === 'new' || phase.run.startedAt < wallMs) return false;
-    // A run recorded by `refuse` has zero duration.
+    // Don't count a failure recorded by `refuse`, which has zero duration because the command never
+    // started.
     return !(
       'end' in phase &&
       phase.end.state === 'failed' &&
@@ -128,14 +132,18 @@ export class CommandRuns {
     await this.#change(call, (record, now) => {
       const { phase } = record;
       if (phase.kind === 'new') return undefined;
-      // Another holder may be the host that is about to start the command.
+      // Check that the recorded run still holds the lock. A different holder may be about to start
+      // the command.
       const isRunning = phase.kind === 'running' && phase.token === holder?.token;
       const isRecent = now - phase.run.startedAt < this.#withinMs;
       return isRunning || isRecent ? this.#withMiss(record, now) : undefined;
     });
   }
 
-  /** Returns undefined if another host has recorded a run or a miss for this time. */
+  /**
+   * Adds a missed run to the record. Returns undefined if another host has recorded a run or a miss
+   * for this time.
+   */
   #withMiss(record: JobRecord, time: number): JobRecord | undefined {
     const last = Math.max(lastAttemptOf(record)?.scheduledAt ?? 0, record.lastMissedAt ?? 0);
     if (time - last < this.#withinMs) return undefined;
@@ -161,7 +169,10 @@ export class CommandRuns {
     }
   }
 
-  /** Lets the record expire for one-off names, such as those containing a date or version. */
+  /**
+   * Returns a lease for a record that has only one run, so that one-off names, such as those
+   * containing a date or version, expire.
+   */
   async #leaseFor(
     record: JobRecord,
     stored: KeyValue | undefined,

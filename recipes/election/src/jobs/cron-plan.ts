@@ -17,7 +17,7 @@ export interface CronOptions {
   readonly missed: MissedRuns;
 }
 
-/** The wall clock may be set while the leader waits. */
+/** The longest single wait, so that the leader notices if the wall clock is changed. */
 const waitMsMax = 60_000;
 
 /** The earliest scheduled time that has been neither started nor missed, and its schedule. */
@@ -70,7 +70,10 @@ export class CronPlan implements JobPlan {
     return next <= scheduledAt ? { kind: 'wait', ms: next - wallMs } : dueAt(schedule, scheduledAt);
   }
 
-  /** When the cron expression changes, the old schedule still applies up to now. */
+  /**
+   * Returns the next unhandled scheduled time. If the cron expression has changed, the old schedule
+   * still applies up to now.
+   */
   #pending({ progress }: JobRecord): Pending | undefined {
     if (progress.kind !== 'cron') return undefined;
     const { schedule } = this.#options;

@@ -34,13 +34,16 @@ export interface JobKeys {
 
 interface ReadResult {
   readonly header: { readonly clusterId: string; readonly revision: number };
-  /** For each range; undefined if the user may not read it. */
+  /** One result per range, or undefined if the user may not read that range. */
   readonly results: readonly ({ readonly kvs: readonly KeyValue[] } | undefined)[];
 }
 
 /** The polling interval while some keys cannot be watched. */
 const pollMs = 5_000;
-/** A result takes two revisions of the record, and more with retries. */
+/**
+ * How many past revisions to read to rebuild the results of a leader older than 1.2. Each result
+ * takes two revisions, or more with retries.
+ */
 const takeOverDepth = 4 * resultsMax;
 
 /** Reads the record, the pause, the requests and the claims of a job, and waits for their next change. */
@@ -88,7 +91,10 @@ export class JobFeed {
     };
   }
 
-  /** A role created for an earlier version may only cover the keys that version used. */
+  /**
+   * Reads the ranges separately, skipping optional ones that are denied. A role created for an
+   * earlier version may cover only the keys that version used.
+   */
   async #readPermitted(call: CallOptions): Promise<ReadResult> {
     const [recordKey, pauseKey, requestKeys, claimKeys] = this.#ranges;
     const read = (range: Selector, lack: string): Promise<ReadResult['results'][number]> =>

@@ -31,7 +31,7 @@ export async function listJobs(
     const some = jobs.slice(at, at + concurrency).map((name) => jobsNamed(client, name, call));
     found.push(...(await Promise.all(some)).flat());
   }
-  // Other programs can use such keys too.
+  // Drop false matches, because other programs may use keys that look like a job's.
   return found.filter(jobExists);
 }
 

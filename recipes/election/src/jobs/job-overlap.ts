@@ -53,7 +53,7 @@ export async function watchForOverlap(
           .commit();
         if (succeeded) return true;
       } catch {
-        // The campaign reports the outage.
+        // Retry silently. The election loop already reports the outage.
         if (left.signal.aborted) return false;
         await pause(client.clock, retryMs, left.signal);
       }

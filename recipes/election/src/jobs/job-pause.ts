@@ -69,7 +69,8 @@ export async function resumeJob(
     const { results } = await client.txn({ success: [op.get(pauseKey), op.get(recordKey)] }, call);
     const [paused, record] = results.map((result) => result?.kv);
     if (paused === undefined) return false;
-    // It is possible that no leader saw the pause, and the next one may start much later.
+    // Store the pause's start and end in the record, because no leader may have seen it, and the
+    // next one may start much later.
     const ended = record && resumedRecord(record, startOfPause(paused), client.clock.wall());
     const { succeeded } = await client
       .txn()
@@ -96,7 +97,7 @@ async function readExistingJob(
   throw invalid(`there is no job ${JSON.stringify(name)}`);
 }
 
-/** Returns 0 if another program has written the key. */
+/** Returns when the job was paused, in Unix milliseconds, or 0 if another program wrote the key. */
 export function startOfPause(kv: KeyValue): number {
   return numberIn(objectIn(kv).pausedAt) ?? 0;
 }

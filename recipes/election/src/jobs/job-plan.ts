@@ -29,7 +29,7 @@ export interface DueRun {
 
 export interface MissedTimes {
   readonly kind: 'missed';
-  /** At most `missedMax` of them. */
+  /** The scheduled times of the missed runs, up to `missedMax` of them. */
   readonly times: readonly number[];
   readonly last: number;
   readonly progress: Progress;

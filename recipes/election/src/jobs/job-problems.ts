@@ -40,7 +40,10 @@ interface RunFacts {
   readonly retryAt?: Date | undefined;
 }
 
-/** Allows for a leader change and typical clock skew. */
+/**
+ * How far off schedule a job may be before it is reported. Allows for a leader change and typical
+ * clock skew.
+ */
 export const toleranceMs = 60_000;
 
 /**
@@ -51,7 +54,7 @@ export function jobProblems(job: JobFacts, nowMs: number = Date.now()): readonly
   if (job.pause !== undefined) return [];
   const delay = delayProblem(job, nowMs);
   const setback = job.setback && resultProblem(job.setback);
-  // A delay explains the missed runs.
+  // If the job is late or blocked, report that instead of the missed runs that it causes.
   const first = setback?.kind === 'missed' ? [delay ?? setback] : [setback, delay];
   return [...first, overlapProblem(job), noProcessProblem(job), clockProblem(job, nowMs)].filter(
     (one) => one !== undefined,
@@ -94,7 +97,8 @@ function delayProblem(
     const detail = 'a run is due but has not started';
     return isLate ? { kind: 'late', summary: 'is late', detail, since: dueAt } : undefined;
   }
-  // `nextAt` moves on when the leader records a miss.
+  // Check for missed runs too. Recording a miss advances `nextAt`, so a blocked job may not look
+  // late.
   const causedMiss = lastMissedAt !== undefined && lastMissedAt > lastRun.startedAt;
   if (!isLate && !causedMiss) return undefined;
   const cause =
@@ -123,7 +127,8 @@ function clockProblem(
     const detail = `run ${lastRun.number} has a start time in the future (${lastRun.startedAt.toISOString()}); check the clocks on its host and on this machine`;
     return { kind: 'clock', summary, detail, since: undefined };
   }
-  // A cron job starts no runs until the clock reaches the time that a leader has recorded.
+  // Detect a cron job whose recorded position is in the future. It starts no runs until the clock
+  // catches up.
   if (schedule?.kind !== 'cron' || nextAt === undefined) return undefined;
   const times = CronSchedule.from(`${schedule.cron} ${schedule.timeZone}`);
   if (nextAt.getTime() <= (times?.next(nowMs + toleranceMs) ?? Infinity)) return undefined;

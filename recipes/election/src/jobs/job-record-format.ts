@@ -73,7 +73,7 @@ function phaseFields(phase: Phase): Fields {
   if (phase.kind === 'new' || phase.kind === 'untracked') return {};
   const { scheduledAt, startedAt, stops } = phase.run;
   const run = { scheduledAt, startedAt, ...attemptFields(phase.run), stops: stops || undefined };
-  // Earlier versions read this as a run whose leader died, and report it as such.
+  // Keep `runningUnder`, so that earlier versions report a stopped run as one whose leader died.
   if (phase.kind === 'stopped')
     return { runningUnder: phase.token, lastRun: { ...run, wasStopped: true } };
   if (phase.kind === 'running') {
@@ -103,7 +103,8 @@ function endFields(end: AttemptEnd, length: number): Fields {
 }
 
 /**
- * Uses an array rather than an object to save space, because every run rewrites all results twice.
+ * Encodes a result as an array rather than an object to save space, because every run rewrites all
+ * results twice.
  */
 function rowOf(result: Result): readonly unknown[] {
   if (!isRun(result))
@@ -199,7 +200,8 @@ function phaseIn(fields: Fields): Phase {
   const startedAt = numberIn(last.startedAt);
   const run: Attempt = {
     number,
-    // Runs that were missed later have set a later `scheduledAt` in the record.
+    // Fall back to the record's `scheduledAt`, capped at the start time because later missed runs
+    // advance it.
     scheduledAt:
       numberIn(last.scheduledAt) ?? Math.min(numberIn(fields.scheduledAt) ?? start, start),
     startedAt: startedAt ?? start,

@@ -1,7 +1,10 @@
 /** The states of a job. `job-record-format.ts` has their stored form. */
 import { isRun, type Result, withResult } from './job-results.ts';
 
-/** Times are in milliseconds, by the wall clock of the process that has written them. */
+/**
+ * A job's persistent state. Times are in Unix milliseconds, by the wall clock of the process that
+ * wrote them.
+ */
 export interface JobRecord {
   readonly progress: Progress;
   readonly phase: Phase;
@@ -10,7 +13,7 @@ export interface JobRecord {
   readonly unreported: readonly number[];
   /** The scheduled time of the last run that was reported as missed or interrupted. */
   readonly lastMissedAt: number | undefined;
-  /** In the order in which they were recorded. */
+  /** The most recent run results, in the order in which they were recorded. */
   readonly results: readonly Result[];
   /** The cluster to which the record was written. A restored cluster has another id. */
   readonly clusterId: string | undefined;
@@ -32,11 +35,14 @@ export interface PeriodProgress {
   readonly everyMs: number;
   /** The start of the last scheduled run. */
   readonly startedAt: number;
-  /** The number of runs skipped since then. */
+  /** The number of runs skipped since `startedAt`. */
   readonly skipped: number;
 }
 
-/** In `open` and `over`, some runs scheduled during the pause may not have a result yet. */
+/**
+ * Tracks a pause until every run that it skipped has a result. `open` means still paused, and
+ * `over` means resumed.
+ */
 export type PauseProgress =
   | { readonly kind: 'none' }
   | { readonly kind: 'open'; readonly since: number }
@@ -145,8 +151,8 @@ export function withEnd(record: JobRecord, run: Attempt, end: AttemptEnd): JobRe
 }
 
 /**
- * Marks the result of a run if a later attempt or run has started before this attempt ended.
- * Returns undefined otherwise.
+ * Sets `hasOverlapped` on a run's result if a later attempt or run started before this attempt
+ * ended. Returns undefined if none did.
  */
 export function withOverlap(
   record: JobRecord,
@@ -158,7 +164,7 @@ export function withOverlap(
     ({ number, attempt, startedAt }) =>
       (number - run.number || attempt - run.attempt) > 0 && startedAt < endedAt,
   );
-  // After a very long run, the history may contain only later runs.
+  // Flag this run's result or, if it has already dropped out of the results, the oldest later one.
   const marked = runs.find(({ number }) => number >= run.number);
   if (!isBeside || marked === undefined) return undefined;
   const results = record.results.map((one) =>
@@ -167,7 +173,10 @@ export function withOverlap(
   return { ...record, results };
 }
 
-/** Ends an attempt. Until the run ends, its result is its last failure, if it has one. */
+/**
+ * Ends an attempt and schedules a retry. Until the run ends, its result is its last failure, if it
+ * has one.
+ */
 export function withRetry(
   record: JobRecord,
   run: Attempt,

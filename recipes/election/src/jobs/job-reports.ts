@@ -25,7 +25,7 @@ export function detailsOf({ number, attempt }: Attempt): RunDetails {
   return { run: number, attempt };
 }
 
-/** Errors can be their own causes. */
+/** Limits how many causes are followed, because a `cause` chain can be circular. */
 const causesMax = 8;
 
 /** Passes errors to `onError`, or emits warnings. Never throws: a hook must not stop the job. */
@@ -69,7 +69,10 @@ export class JobReports {
     return named;
   }
 
-  /** Node prints the `detail` of a warning below its message. */
+  /**
+   * Puts the stack traces of the error and its causes in `detail`, which Node prints below a
+   * warning's message.
+   */
   #withStacks(error: unknown): Error {
     const stacks = [error, ...causesOf(error)].map((one) =>
       one instanceof Error && typeof one.stack === 'string' ? one.stack : textOf(one),
@@ -87,7 +90,7 @@ export function textOf(error: unknown): string {
     if (typeof error !== 'object' || error === null || error instanceof Error) return text;
     if ('message' in error && typeof error.message === 'string') return error.message;
     if (error.toString !== Object.prototype.toString) return text;
-    // Nested objects, such as the request of a response, may hold secrets.
+    // Omit nested objects, such as a response's request, because they may hold secrets.
     const fields = Object.entries(error).filter(([, value]) => typeof value !== 'object');
     return JSON.stringify(Object.fromEntries(fields));
   } catch {

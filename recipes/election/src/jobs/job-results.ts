@@ -1,4 +1,4 @@
-/** The short history of a job. */
+/** The results of a job's most recent runs. */
 
 /** The outcome of a run, or the reason why scheduled runs did not start. */
 export type JobResult<Time = Date> = RunResult<Time> | UnstartedRuns<Time>;

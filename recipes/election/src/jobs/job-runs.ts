@@ -55,7 +55,7 @@ export interface JobMemory {
   reportedAt: number | undefined;
 }
 
-/** A call of `job.run()`. */
+/** This process's participation in a job, for the duration of one `job.run()` call. */
 export interface Replica {
   readonly job: Job;
   readonly memory: JobMemory;
@@ -66,11 +66,14 @@ export interface Replica {
 /** The delay before a failed request is retried. */
 const retryMs = 1_000;
 /**
- * pm2 and Ctrl-C also signal child processes, so a task may see a child exit before our own signal
- * arrives.
+ * How long to wait for a shutdown signal after a task fails. pm2 and Ctrl-C also signal child
+ * processes, so a task may see a child exit first.
  */
 const signalDelayMs = 50;
-/** While a run is overdue or the job is paused, the time between two reports doubles. */
+/**
+ * The initial interval between reports of an overdue run or a paused job. It doubles up to
+ * `reportMsMax`.
+ */
 const reportMsMin = 10_000;
 const reportMsMax = 3_600_000;
 
@@ -90,7 +93,10 @@ export class JobRuns {
   readonly #feed: JobFeed;
   /** When to next report the runs skipped by a pause, on the monotonic clock. */
   #pauseReport = { atMs: 0, afterMs: reportMsMin };
-  /** The start of the period by both clocks. The wall clock identifies it in the record. */
+  /**
+   * When the current interval began, on the wall clock (`startedAt`, as in the record) and on the
+   * monotonic clock (`ms`).
+   */
   #period: { readonly startedAt: number; readonly ms: number } | undefined;
   #hasReportedClock = false;
 
@@ -151,7 +157,7 @@ export class JobRuns {
     const [wallMs, nowMs] = [clock.wall(), clock.now()];
     if (progress.kind !== 'period') return { wallMs, sinceStartMs: 0 };
     const { startedAt, skipped, everyMs } = progress;
-    // At most one period is left, even if the wall clock of the last leader was ahead.
+    // Cap the remaining wait at one interval, in case the previous leader's wall clock was ahead.
     if (this.#period?.startedAt !== startedAt)
       this.#period = { startedAt, ms: nowMs - Math.max(skipped * everyMs, wallMs - startedAt) };
     return { wallMs, sinceStartMs: nowMs - this.#period.ms };
@@ -228,7 +234,7 @@ export class JobRuns {
   }
 
   async #start(step: Change, run: Attempt, keys: JobKeys, hold: LeaseHold): Promise<void> {
-    // The job may have stopped while the first hold was waiting for its thread.
+    // The job may have stopped while the lease renewal thread was starting.
     if (this.#halt.signal.aborted) return;
     this.#memory.call = { kind: 'none' };
     const { progress } = step.record;
@@ -247,7 +253,8 @@ export class JobRuns {
     this.#term.assertHeld();
     const { session } = this.#term;
     const { maxMs = Infinity } = this.#job;
-    // The timers in `callTask` enforce the same limit, unless the task blocks the event loop.
+    // Have the renewal thread enforce the time limit too, because the timers in `callTask` can't
+    // fire if the task blocks the event loop.
     hold.limit(maxMs + session.ttlMs + session.handoverDelayMs);
     const called = await this.#perform(run, keys, hold);
     // Don't wait for the store if an outage ended the term.
@@ -291,8 +298,8 @@ export class JobRuns {
   }
 
   /**
-   * Any error counts, because a task may wrap its abort reason or fail because a child process was
-   * killed.
+   * Returns whether a graceful shutdown ended the task. Any error but a timeout counts, because a
+   * task may wrap its abort reason or fail because a child process was killed.
    */
   async #isCleanStop(called: TaskOutcome): Promise<boolean> {
     const error = 'error' in called ? called.error : undefined;
@@ -313,7 +320,8 @@ export class JobRuns {
         const step = stopStep(this.#viewOf(keys), run, at);
         if (step === undefined || (await this.#write(step, keys))) return;
       } catch {
-        // If the store stays unreachable, the attempt counts as it does after a crash.
+        // Retry. If the store stays unreachable, the attempt uses up a retry, as it would after a
+        // crash.
         await pause(clock, retryMs, over);
       }
     }
@@ -327,7 +335,10 @@ export class JobRuns {
     this.#reports.error(new Error(`${what}: ${overlapText}`), detailsOf(run));
   }
 
-  /** Takes no signal, because a run's end must be recorded even after the job has stopped. */
+  /**
+   * Writes the task's outcome to the record. It takes no signal, because this must happen even
+   * after the job has stopped.
+   */
   async #recordEnd(known: JobKeys): Promise<void> {
     for (let keys = known; ; keys = await this.#feed.read({})) {
       const step = endStep(this.#viewOf(keys));
@@ -344,7 +355,7 @@ export class JobRuns {
       try {
         return await this.#recordEnd(await this.#feed.read({ signal: this.#ended }));
       } catch {
-        // The campaign reports the outage.
+        // Retry silently. The election loop already reports the outage.
         await pause(client.clock, retryMs, this.#ended);
       }
     }
@@ -400,7 +411,8 @@ export class JobRuns {
   }
 
   #reportOnce(error: MissedRunError, details?: RunDetails): void {
-    // The next leader may have reported the runs while this process was suspended.
+    // Report only while still the leader. A new one may have reported these runs while this process
+    // was suspended.
     this.#term.assertHeld();
     const last = error.scheduledAt.at(-1)?.getTime();
     if (this.#memory.reportedAt === last) return;
@@ -430,7 +442,8 @@ export class JobRuns {
       step.kind === 'start on request' && keys.request
         ? answerTo(keys.request, step.run)
         : undefined;
-    // A task's outcome is valid no matter who is the leader now.
+    // Every write requires leadership except a task's outcome, which is valid no matter who leads
+    // now.
     const { succeeded, header } = await (step.kind === 'end' ? client.txn() : this.#term.txn())
       .if(...conditions, ...(answer?.conditions ?? []))
       .do(op.put(key, encodeJobRecord(record)), ...(answer?.writes ?? []))

@@ -126,7 +126,7 @@ export async function jobsNamed(
   call: CallOptions = {},
 ): Promise<readonly [JobStatus, ...JobStatus[]]> {
   const keys = new ElectionKeys(name, 'job');
-  // A role may permit the keys of only one kind of job.
+  // Tolerate a denied read, because a role may cover only one kind of job.
   const [job, command] = await Promise.all([
     periodicStatusOf(client, keys, undefined, call).catch(catchDenied),
     commandStatusOf(client, name, call).catch(catchDenied),
@@ -177,7 +177,10 @@ export async function periodicStatusOf(
   };
 }
 
-/** The next run of a command is known only when it waits for the lock. */
+/**
+ * Returns the status of a command run from a crontab. Its next run is known only while that run is
+ * waiting for the lock.
+ */
 async function commandStatusOf(
   client: Client,
   name: string,
@@ -185,7 +188,8 @@ async function commandStatusOf(
 ): Promise<JobStatus> {
   const { record: stored, holder, waiters } = await readCommand(client, name, call);
   const { phase } = stored;
-  // Only the next start of the command will record this.
+  // Show a run that has lost its lock as interrupted. The record won't say so until the command
+  // next starts.
   const isLost = phase.kind === 'running' && phase.token !== holder?.token;
   const record = isLost ? withEnd(stored, phase.run, interrupted) : stored;
   return {
@@ -226,8 +230,8 @@ function runsOf(
     .filter(isFinal)
     .reverse()
     .sort((a, b) => b.scheduledAt - a.scheduledAt);
-  // An interruption followed by a retry is normal during a deploy. For runs missed because of a
-  // slow run, that run's result counts instead.
+  // Find the latest result that reflects the job's health. Skip interruptions that will be retried,
+  // which are normal during a deploy, and runs missed because of a pause or a slow run.
   const last = results.findLast((one) =>
     isRun(one)
       ? one.state === 'failed' || isFinal(one)

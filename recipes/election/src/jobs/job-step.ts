@@ -72,7 +72,10 @@ export type Change = { readonly record: JobRecord } & (
 
 export type Step = Wait | Change | { readonly kind: 'call'; readonly run: Attempt };
 
-/** A task that shuts down its own process must not be retried forever. */
+/**
+ * How many graceful shutdowns per run are exempt from the retry limit. A task that shuts down its
+ * own process must not be retried forever.
+ */
 const stopsMax = 10;
 
 /** Returns one step. Each makes at most one write, so the next leader can continue after any. */
@@ -95,7 +98,8 @@ export function nextStep(view: JobView, now: ClockReading): Step {
   if (record.clusterId === undefined && phase.kind !== 'new') return { kind: 'adopt', record };
   const step = pauseStep(view, now) ?? scheduledStep(view, now);
   if (!view.isRequested) return step;
-  // Back-to-back runs leave no gap for an extra run.
+  // Back-to-back runs leave no gap for a requested run, so let the next scheduled one satisfy the
+  // request.
   if (step.kind === 'start' && followsDirectly(view, now))
     return { ...step, kind: 'start on request' };
   return step.kind === 'wait' ? requestedStep(view, now) : step;
@@ -118,8 +122,8 @@ export function endStep({ record, call, rules }: JobView): Change | undefined {
     return { kind: 'end', run, record: withEnd(withOverlap(record, run, at) ?? record, run, end) };
   if (!isSameAttempt(phase.run, run)) return undefined;
   if (phase.kind === 'retrying') {
-    // The next leader scheduled the retry while the task was still running, so the retry must not
-    // count as late.
+    // A new leader has already scheduled a retry. If the task ran past that time, reschedule the
+    // retry so that it doesn't count as late.
     if (at <= phase.retryAt) return undefined;
     return { kind: 'end', run, record: withRetry(record, phase.run, end, at + rules.retryDelayMs) };
   }
@@ -171,7 +175,10 @@ function isSameAttempt(one: Attempt, other: Attempt): boolean {
   return one.attempt === other.attempt && one.startedAt === other.startedAt;
 }
 
-/** While the task runs, only records missed times. */
+/**
+ * Returns the step to take while a task is running, which may record missed runs but never starts
+ * one.
+ */
 function busyStep({ record, rules }: JobView, now: ClockReading): Step {
   const next = rules.plan.next(record, now);
   if (next.kind === 'missed') return missStep(record, next);
@@ -180,7 +187,10 @@ function busyStep({ record, rules }: JobView, now: ClockReading): Step {
   return { kind: 'wait', ms: Infinity };
 }
 
-/** Starts nothing that was due before a restore, because it may have run after the backup. */
+/**
+ * Handles a store restore by skipping everything that was due before it, which may have run after
+ * the backup.
+ */
 function restoreStep({ record, rules, clusterId }: JobView, restoredAt: number): Step {
   const { phase } = record;
   if (phase.kind === 'running' && phase.run.startedAt <= restoredAt)
@@ -212,7 +222,8 @@ function dropRetry(record: JobRecord, { run, end }: RetryingPhase): Change {
 }
 
 /**
- * Returns undefined if the job is not paused and every run skipped by its last pause has a result.
+ * Returns the next step for a current or recent pause, or undefined if the job is not paused and
+ * every skipped run has a result.
  */
 function pauseStep(view: JobView, now: ClockReading): Step | undefined {
   const { record, rules, pausedAt, isRequested, pauseReportInMs } = view;
@@ -282,7 +293,8 @@ function scheduledStep(view: JobView, now: ClockReading): Step {
 function retryStep(view: JobView, phase: RetryingPhase, now: ClockReading): Step {
   const { retryDelayMs, startWithinMs } = view.rules;
   const ms = phase.retryAt - now.wallMs;
-  // The clock of the last leader may have been ahead.
+  // Wait for the retry, unless it is further off than `retryDelayMs`, which suggests that the last
+  // leader's clock was ahead.
   if (ms > 0 && ms <= retryDelayMs) return { kind: 'wait', ms };
   if (-ms > startWithinMs) return dropRetry(view.record, phase);
   return { kind: 'start', ...nextAttempt(view, phase, now) };

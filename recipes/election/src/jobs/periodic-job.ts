@@ -272,7 +272,8 @@ export class PeriodicJob {
       context.perform(() => new JobRuns(replica, term, stop).lead());
     const campaign = async (): Promise<void> => {
       const onError = (error: unknown): void => reports.error(error);
-      // A task may end its term.
+      // Campaign again if the task resigned or transferred leadership, which makes `election.run`
+      // resolve.
       do await this.#election.run(lead, { ...options, signal, onError });
       while (!signal.aborted && !client.closing.aborted);
     };
@@ -312,7 +313,7 @@ export class PeriodicJob {
     if (this.#active === undefined) return;
     const { end, context, running } = this.#active;
     end.abort();
-    // The caller of `run` gets its error.
+    // Ignore any error here, because the caller of `run` receives it.
     if (!context.isCaller()) await running.catch(() => {});
   }
 }

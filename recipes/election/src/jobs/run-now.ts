@@ -46,7 +46,7 @@ export async function runJobNow(
   const { timeoutMs = timeoutMsDefault, signal } = checkedOptions('runNow()', options, optionRules);
   const { name: checked } = new ElectionKeys(name, 'job');
   signal?.throwIfAborted();
-  // The store deletes the request when this process ends.
+  // Attach the request to a session, so that the store deletes it if this process dies.
   const session = await Session.open(client, { signal });
   const what = `a run of ${JSON.stringify(checked)}`;
   const deadline = new WaitDeadline(session, { signal, timeoutMs, what });

@@ -8,7 +8,10 @@ import type { Step } from '../policy/steps/step.ts';
 import type { AgentContext } from './context.ts';
 import { nextAgentStep } from './next-step.ts';
 
-/** Returns whether the host still holds the same slot, and is at the same step as `own`. */
+/**
+ * Returns whether the host's current record has the same slot and the same next step as `own`, an
+ * earlier copy of it.
+ */
 export function isAtStepOf(
   own: SlotHolder,
   { phase }: RegisteredHost,
@@ -19,8 +22,8 @@ export function isAtStepOf(
 }
 
 /**
- * Updates the record if the host is still at the same step as `own`. A change that is no longer
- * allowed is logged rather than thrown.
+ * Writes the change that `makeStep` returns, if the host is still at the same step as in `own`, an
+ * earlier copy of its record. A change that is no longer allowed is logged rather than thrown.
  * @returns whether the change was written.
  */
 export async function advance(

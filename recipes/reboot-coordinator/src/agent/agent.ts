@@ -77,7 +77,8 @@ export class Agent {
     const serving = this.#runs.serve(finished.signal);
     const instance = `${this.#clock.now()}-${Math.floor(this.#client.clock.random() * 1e9)}`;
     let recordedStop: Promise<void> | undefined;
-    // Until the host has registered, keep what the previous run recorded about its shutdown.
+    // Record a graceful shutdown on disk, but only once the host has registered, because
+    // registration needs the value from the previous run.
     const recordStop = (): void => {
       if (signal.aborted && this.#hasRegistered)
         recordedStop = this.#settings.host
@@ -107,7 +108,10 @@ export class Agent {
     }
   }
 
-  /** Returns when the session is lost or the reboot command has been run. */
+  /**
+   * Claims the host's ID, registers the host and runs the agent loop. Returns when the session is
+   * lost or the reboot command has been run.
+   */
   async #runSession(instance: string, signal: AbortSignal): Promise<void> {
     const { host, id, name = id, credential, ttl } = this.#settings;
     await this.#clock.sync({ signal });
@@ -134,8 +138,8 @@ export class Agent {
       const own = record.latest ?? (await record.read());
       await clearFulfilledRequest(own, bootedAt, { store: this.#store, until });
       this.#outage.end();
-      // With insufficient permissions, the host would reboot and then be unable to release its
-      // slot.
+      // Check up front that the agent has permission to release a slot. Without it, the host would
+      // reboot and then be stuck with its slot.
       if (!holdsSlot(own.phase)) await this.#store.checkRelease(own, { signal: until });
       let isLeaving = false;
       const context: AgentContext = {
@@ -187,7 +191,11 @@ export class Agent {
       this.#report('stopped; the host will be removed from the fleet unless it comes back');
   }
 
-  /** @param withSlot whether to register a host that holds a slot, which may have been granted just now. */
+  /**
+   * Creates or updates the host's record.
+   * @param withSlot false to skip the write if the host holds a slot, which may have been granted
+   * just now.
+   */
   async #register(record: OwnRecord, facts: HostFacts, withSlot = true): Promise<void> {
     const all = (was: RegisteredHost | undefined): HostFacts => ({
       ...facts,
@@ -212,7 +220,8 @@ export class Agent {
       // An unreadable record is no reason to reject the host. In that case this read throws, and
       // the agent retries.
       await this.#store.read(facts.id, { signal: record.signal });
-      // If this write fails, the agent retries it at its next start.
+      // Record that this machine was rejected. If the write fails, the agent retries it at its next
+      // start.
       await record.change((was) => recordRefusal(was, all(was), this.#clock.now())).catch(() => {});
       throw new HostRefusedError(error.message);
     }
@@ -253,7 +262,10 @@ export class Agent {
     );
   }
 
-  /** Keeps the request and the health of a host without a slot up to date, until the next poll. */
+  /**
+   * Runs one polling cycle for a host without a slot: updates its reboot request, then monitors its
+   * health until the next poll.
+   */
   async #runWithoutSlot(own: RegisteredHost, context: AgentContext): Promise<void> {
     if (own.isDrained === true) await this.#undrain(own, context);
     // Changes to the group, zone and hardware are deferred while the host holds a slot, so apply
@@ -288,15 +300,16 @@ export class Agent {
   }
 
   /**
-   * Runs the health checks until the next poll is due, or another process makes a change other than
-   * requesting a rerun.
+   * Runs the health checks until the next poll is due or another process changes the host's keys. A
+   * request to rerun the checks doesn't end the loop.
    */
   async #checkUntilPoll(context: AgentContext): Promise<void> {
     const { record, identity, until } = context;
     const { clock } = this.#client;
     const { pollMs, checkEveryMs } = this.#settings;
     const polledAt = clock.now();
-    // Throttled, because an installation changes the watched files many times a second.
+    // Poll early if the host has reported a change, but not immediately: an installation changes
+    // the watched files many times a second.
     const pollAt = (): number =>
       polledAt + (this.#isPollDue ? Math.min(checkEveryMs, pollMs) : pollMs);
     let own = await record.read();
@@ -360,7 +373,9 @@ function isRerunPending({ phase, health }: RegisteredHost, { session }: Identity
   return !holdsSlot(phase) && health.kind === 'asked' && health.session === session.leaseId;
 }
 
-/** An invalid policy must not keep a host from being undrained. */
+/**
+ * Swallows an InvalidError, because an invalid policy must not keep a host from being undrained.
+ */
 function ignoreInvalid(error: unknown): void {
   if (!(error instanceof InvalidError)) throw error;
 }

@@ -1,4 +1,7 @@
-/** Reports the host's backends, and checks them again around the drain because reports grow stale. */
+/**
+ * Checks that the host's load balancer backends have other servers to take over. The result is
+ * reported with the reboot request, and read again around the drain because it grows stale.
+ */
 import { DeniedError, pause } from '@lockstep/client';
 import type { SlotHolder } from '../policy/records/phases.ts';
 import type { BackendReport } from '../policy/records/records.ts';
@@ -7,7 +10,10 @@ import { type OtherHost, shortageOf } from '../policy/rules/backends.ts';
 import { type AgentContext, readStatsPages } from './context.ts';
 
 interface BackendCheck {
-  /** Undefined if the host shares no backend, or if that is unknown. */
+  /**
+   * The backends that the host shares with other hosts. Undefined if there are none, or if they
+   * can't be read.
+   */
   readonly report?: BackendReport | undefined;
   /** Why the backends are unknown. */
   readonly fault?: string;
@@ -32,7 +38,10 @@ export async function readBackends(
   return shared.length === 0 ? {} : { report: { session: identity.session.leaseId, at, shared } };
 }
 
-/** Checks a host that has not started to drain. Coordinators before 1.4 grant slots regardless of backends. */
+/**
+ * Checks, before the drain starts, that every backend can do without this host and the hosts with
+ * earlier slots. Coordinators before 1.4 grant slots regardless of backends.
+ */
 export async function checkBeforeDrain(
   own: SlotHolder,
   context: AgentContext,
@@ -40,14 +49,17 @@ export async function checkBeforeDrain(
   const first = await readBackends(context, context.until);
   if (first.report === undefined) return first;
   const earlier = await earlierSlots(own, context);
-  // Read this after the records, so that the load balancer reflects every drain that has ended
-  // since.
+  // Read the backends again after the host records, so that they reflect every drain that has ended
+  // in the meantime.
   const found = await readBackends(context, context.until);
   const { shared = [] } = found.report ?? {};
   return { ...found, shortage: shortageOf({ group: own.group, shared }, earlier)?.why };
 }
 
-/** Checks the backends in which the host was serving when its drain started. */
+/**
+ * Checks that each backend in which the host was serving when its drain started still has another
+ * server.
+ */
 export async function checkLastServer(
   { group, phase }: SlotHolder,
   context: AgentContext,
@@ -69,7 +81,8 @@ export async function watchLastServer(
   while (own.phase.slot.backends !== undefined) {
     await pause(context.store.client.clock, context.settings.checkEveryMs, signal);
     if (signal.aborted) break;
-    // The drain continues while the store or a page is unreachable. The check after it needs both.
+    // Ignore errors, so that the drain continues while the store or a stats page is unreachable.
+    // The check after the drain requires both.
     const found = await checkLastServer(own, context, signal).catch(() => undefined);
     if (found?.shortage !== undefined && !signal.aborted) return found.shortage;
   }

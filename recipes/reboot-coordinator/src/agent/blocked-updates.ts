@@ -1,4 +1,6 @@
-/** A block holds back an update, not the host, so the host needs to know what to skip. */
+/**
+ * Tells the host which blocked or paused updates to skip, so that it can still take other updates.
+ */
 import { type Compare, compare } from '@lockstep/client';
 import { ifValid } from '../policy/policy-error.ts';
 import {
@@ -13,7 +15,10 @@ import type { AgentContext } from './context.ts';
 import type { BlockedUpdates } from './host.ts';
 
 export interface BlockedForHost extends BlockedUpdates {
-  /** The packages that this host has failed with, and could clear by staying healthy. */
+  /**
+   * The packages that were blocked after this host failed with them, and that it can unblock by
+   * staying healthy.
+   */
   readonly ownPackages: readonly string[];
 }
 
@@ -23,7 +28,7 @@ export async function syncBlockedUpdates(context: AgentContext): Promise<Blocked
   const [versions, packages, ownPackages]: [string[], string[], string[]] = [[], [], []];
   for await (const { what, text } of store.records(store.keys.versionPauses, { signal: until })) {
     if (what.kind !== 'versionPause') continue;
-    // While a record cannot be read, no host gets a slot.
+    // Ignoring an unreadable record is safe, because no host gets a slot while one exists.
     const hold = ifValid(() => readVersionPause(text));
     if (what.version !== context.version || !exemptsRunningKernel(hold))
       versions.push(what.version);
@@ -40,7 +45,10 @@ function exemptsRunningKernel(hold: VersionPauseRecord | undefined): boolean {
   return pause === undefined && stop !== undefined && isOnlyForNewKernel(stop);
 }
 
-/** Returns the condition under which the host may still reboot into this version. */
+/**
+ * Returns a transaction condition that fails if the target version is paused or blocked for this
+ * host.
+ */
 export async function ifVersionAllowed(target: string, context: AgentContext): Promise<Compare> {
   const { client, keys } = context.store;
   const key = keys.versionPause(target);

@@ -25,7 +25,10 @@ export class Cancellation {
     this.signal = this.#controller.signal;
   }
 
-  /** Watches the host's records until the drain ends. */
+  /**
+   * Awaits the drain while watching the host's records, and aborts the signal if the reboot is
+   * canceled.
+   */
   async during<Result>(drain: Promise<Result>): Promise<Result> {
     const { record, settings, until } = this.#context;
     let isOver = false;

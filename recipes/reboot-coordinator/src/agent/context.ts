@@ -35,7 +35,7 @@ export interface AgentContext {
 
 export type StoreAccess = Pick<AgentContext, 'store' | 'until'>;
 
-/** Returns the checks of a group for one of its hosts. */
+/** Returns a group's health checks, with `{id}` replaced by the host's ID. */
 export function checksOf(policy: GroupPolicy | undefined, id: string): string[] {
   return (policy?.checks ?? []).map((check) => check.replaceAll('{id}', id));
 }
@@ -65,7 +65,7 @@ export async function readStatsPages({
 }
 
 export interface HealthCheckOptions {
-  /** The checks of the group. */
+  /** The health checks from the group's policy. */
   readonly checks: readonly string[];
   /** The services that must run. */
   readonly services: readonly string[] | undefined;
@@ -97,7 +97,10 @@ export function hookFactsOf({ id, group, phase }: RegisteredHost): HookFacts {
   return { id, group, grant: slot?.id ?? '', reason, ...(packages && { packages }), ...run };
 }
 
-/** Writes a step, unless the host no longer holds this slot. */
+/**
+ * Writes the change that `make` returns to the host's record, unless the host no longer holds the
+ * slot with the ID `grant`.
+ */
 export async function changeInSlot(
   grant: string,
   { record, store }: AgentContext,

@@ -29,7 +29,8 @@ import { startRun, whyRunCanceled } from './run-command.ts';
 import { obstacleFor, recordPatchIssue } from './update-poller.ts';
 
 /**
- * Long enough to elect a coordinator, check its conditions and have other hosts rerun their checks.
+ * How long a drained host waits for the recheck: long enough to elect a coordinator, check its
+ * conditions and have other hosts rerun their checks.
  */
 const recheckMsMax = 2 * 60_000;
 
@@ -42,7 +43,8 @@ type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
 export async function begin(own: SlotHolder, context: AgentContext): Promise<void> {
   const { store, settings, until } = context;
   const { id: grant, startBy } = own.phase.slot;
-  // The coordinator also expires unused slots, unless its clock is wrong.
+  // Give up a slot that wasn't used in time. The coordinator does this too, but not while its clock
+  // is wrong.
   if (store.clock.now() > startBy) {
     await advance(own, context, expireUnusedSlot);
     return;
@@ -61,11 +63,13 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
     return giveUp(own, { cause: 'fault', reason }, context);
   }
   settings.onEvent(`slot ${grant} granted; draining`);
-  // The slot may have been granted before the agent's poll saw the operator's request.
+  // Look for a manual reboot request, because the slot may have been granted before the agent's
+  // poll saw it.
   const given = await manualRebootOf(own.id, context);
   const isBlocked = given && (await wouldBootBlocked(await syncBlockedUpdates(context), context));
   const order = isBlocked ? undefined : given;
-  // A service that the previous update broke must be running again after this one.
+  // Include the services from before the previous update: if it broke one, that service must be
+  // running again after this update.
   const names = [...new Set([...services.names, ...(own.services ?? [])])];
   await advance(own, context, (host, at) =>
     markDraining(
@@ -91,7 +95,7 @@ async function waitForObstacle(own: SlotHolder, context: AgentContext): Promise<
   return obstacle !== undefined;
 }
 
-/** A manual reboot doesn't install updates. */
+/** Turns a request to install packages into a manual reboot request, which installs nothing. */
 function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
   const { phase } = host;
   if (phase.kind !== 'granted' || phase.request.packages === undefined) return host;
@@ -144,8 +148,8 @@ async function whyNeededBeforeDrain(
   context: AgentContext,
 ): Promise<string | undefined> {
   const { slot, request } = own.phase;
-  // A 1.3 agent waits for earlier slots in this phase, and may have been upgraded while it was
-  // waiting.
+  // Repeat the pre-drain check if a 1.3 agent made the request. Those agents wait for earlier slots
+  // in this phase, and may be upgraded while waiting.
   const isInherited = slot.backends !== undefined && request.backends === undefined;
   const inherited = isInherited ? await checkBeforeDrain(own, context) : {};
   const { fault, shortage = fault } = await checkLastServer(own, context, context.until);
@@ -226,7 +230,8 @@ async function recheck(own: SlotHolder, context: AgentContext): Promise<Objectio
   if (own.member !== undefined)
     whyNot ??= await memberFaultOf(store.client, { signal: until }, own.member);
   if (whyNot !== undefined) return { whyNot };
-  // The coordinator may have been upgraded since the grant.
+  // Read the slot again to see whether it requires a recheck, because the coordinator may have been
+  // upgraded since the grant.
   const held = slotOf((await record.read()).phase);
   if (held?.needsVerdict !== true && own.phase.slot.needsVerdict !== true) return {};
   const verdict = await requestRecheck(own, context);

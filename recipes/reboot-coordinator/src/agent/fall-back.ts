@@ -11,7 +11,9 @@ import type { AgentSettings } from './options.ts';
 interface FallBackOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Called after the drain, which may take minutes. */
+  /**
+   * Returns whether to go ahead with the reboot. Called after the drain, which may take minutes.
+   */
   isStillWanted(): Promise<boolean>;
 }
 
@@ -27,12 +29,15 @@ export function fallBackStep(own: SlotHolder, context: AgentContext): Promise<vo
   return fallBack(hookFactsOf(own), context.settings, {
     clock: context.store.client.clock,
     signal: context.stopped,
-    // The new kernel may be the reason why the store does not answer.
+    // Fall back even if the store is unreachable, because the new kernel may be the cause.
     isStillWanted: () => mayFallBack(context).catch(() => true),
   });
 }
 
-/** Resolves only if the reboot is canceled or the host doesn't go down in time. */
+/**
+ * Drains the host and reboots it into the last working kernel. Resolves only if the reboot is
+ * canceled or the host doesn't go down in time.
+ */
 export async function fallBack(
   facts: HookFacts,
   { host, onEvent, leaveWithinMs, pollMs }: AgentSettings,

@@ -25,7 +25,9 @@ export interface GiveUpReason {
   readonly suspects?: Verdict['suspects'];
 }
 
-/** Undrains the host, and returns its slot. A host that is not back in service keeps the slot. */
+/**
+ * Undrains the host and gives back its slot. A host that fails to return to service keeps the slot.
+ */
 export async function giveUp(
   own: SlotHolder,
   what: GiveUpReason,
@@ -36,7 +38,8 @@ export async function giveUp(
   const { slot, request } = own.phase;
   const grant = slot.id;
   if (slot.installed !== undefined) {
-    // The new packages still need verifying. The host will request another slot for the reboot.
+    // Packages were installed in this slot, so verify them before releasing it. The host will
+    // request another slot for the reboot.
     settings.onEvent(`reboot postponed: ${reason}`);
     const boot = await newBootOf(own, context);
     await advance(own, context, (host, at) => ({
@@ -52,7 +55,8 @@ export async function giveUp(
   const fault = await undrainAndCheck(own, cause, context);
   if (until.aborted) return;
   const order = await manualRebootOf(own.id, context);
-  // An objection already keeps the host waiting, so only a recurring one needs a retry pause.
+  // Skip the retry delay after a first objection, because whatever ruled out the reboot already
+  // keeps the host waiting.
   const skipsPause =
     cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
   const pauseMs = skipsPause || request.run !== undefined ? 0 : retryPause.next(order?.at);
@@ -75,7 +79,9 @@ export async function giveUp(
   });
 }
 
-/** Returns the slot of a host that has not started to drain, because a backend needs it. */
+/**
+ * Gives back the slot before the drain has started, because a backend can't do without the host.
+ */
 export async function yieldSlot(
   own: SlotHolder,
   reason: string,
@@ -85,7 +91,8 @@ export async function yieldSlot(
   const { slot, request } = own.phase;
   const grant = slot.id;
   context.settings.onEvent(`returning the slot: ${reason}`);
-  // A coordinator that has ignored the report would grant the slot again immediately.
+  // Back off if the coordinator ignored the host's backend report, because it would grant the slot
+  // again immediately.
   const wasIgnored = slot.backends === undefined && request.backends?.session === backends?.session;
   const order = await manualRebootOf(own.id, context);
   const pauseMs = wasIgnored ? context.retryPause.next(order?.at) : 0;
@@ -98,14 +105,14 @@ export async function yieldSlot(
 }
 
 /**
- * Returns a time after the operator's request, because a request that looked newer would trigger an
- * immediate retry.
+ * Returns the current time, adjusted to be later than the operator's request. A request that looked
+ * newer would trigger an immediate retry.
  */
 function nowAfter(order: Order | undefined, { store }: AgentContext): number {
   return Math.max(store.clock.now(), (order?.at ?? 0) + 1);
 }
 
-/** Undrains the host. Returns why it is not back in service. */
+/** Undrains and checks the host. Returns the reason it is not back in service, if any. */
 async function undrainAndCheck(
   own: SlotHolder,
   cause: GiveUpReason['cause'],
@@ -118,8 +125,8 @@ async function undrainAndCheck(
     const checked = await settings.host.check([], until);
     if (!checked.isGreen) return `a check failed: ${checked.why}`;
   }
-  // The undrain may have started a service that the update broke, which the next drain wouldn't
-  // record as running.
+  // Check that the services survive the soak period. The undrain may have started one that the
+  // update broke, which the next drain wouldn't record as running.
   const { services } = own.phase.slot;
   if (services === undefined) return undefined;
   const policy = await store.readPolicy(own.group, { signal: until });

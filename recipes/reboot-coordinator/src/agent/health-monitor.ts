@@ -17,13 +17,16 @@ import {
   keepKernel,
 } from './context.ts';
 
-/** A single failed check may just be a service restarting. */
+/**
+ * How many consecutive failed checks mark a host as down. A single one may just be a service
+ * restarting.
+ */
 const failedChecksMin = 2;
 /** The interval between runs while the host's health is stable. */
 const steadyIntervalMs = 10_000;
 /**
- * Checks don't run without a session. A gap shorter than this, such as a store restart, doesn't
- * reset the host's healthy time.
+ * The longest gap in health checks that doesn't reset the host's healthy time. Gaps occur whenever
+ * the agent has no session, such as during a store restart.
  */
 const gapMsMax = 5 * 60_000;
 /** A drained host counts as down even if its checks pass. */
@@ -53,7 +56,10 @@ export class HealthMonitor {
     this.#healthySince = undefined;
   }
 
-  /** @returns the time until the next run, in milliseconds. */
+  /**
+   * Runs the health checks once and records any change in the host's health.
+   * @returns the time until the next run, in milliseconds.
+   */
   async run(
     own: RegisteredHost,
     policy: GroupPolicy | undefined,
@@ -107,8 +113,8 @@ export class HealthMonitor {
   }
 
   /**
-   * Tolerates a service restart while an operator has the host out of rotation, unless the service
-   * was already failing.
+   * Runs the health checks. A new failure while an operator has the host out of rotation is
+   * reported only as being out of rotation, because it may just be a service restart.
    */
   async #checkHealth(
     { health }: RegisteredHost,
@@ -131,15 +137,18 @@ export class HealthMonitor {
 }
 
 /**
- * Ignores a check's message, which may differ on every run. A load balancer's message matters
- * because it says what to do next.
+ * Returns whether a failure differs from the recorded one. A check's message is ignored because it
+ * may differ on every run, but a load balancer's counts because it says what to do next.
  */
 function hasChanged(found: HealthFailure, shown: HealthFailure): boolean {
   if (found.cause !== shown.cause) return true;
   return found.cause !== 'check' && !found.why.startsWith(shown.why);
 }
 
-/** Neither being out of rotation nor failing while under repair counts against the update. */
+/**
+ * Applies a health check result to the host's canary period. Neither being out of rotation nor
+ * failing while paused for repair counts against the update.
+ */
 async function followCanaryPeriod(
   own: RegisteredHost,
   found: HealthFailure | undefined,

@@ -1,7 +1,10 @@
 import type { Clock } from '@lockstep/client';
 import type { HealthFailure } from '../policy/records/phases.ts';
 
-/** A failing check's message may differ on every run, and each change costs a write. */
+/**
+ * The minimum interval between writes that only change a failure's message, which may differ on
+ * every run.
+ */
 const reasonEveryMs = 10_000;
 
 /** Limits how often a repeated check's result is written to the host's record. */
@@ -10,7 +13,7 @@ export class HealthThrottle {
   #recorded: HealthFailure | undefined;
   #changedAt = Number.NEGATIVE_INFINITY;
 
-  /** @param shown the result in the record; undefined if healthy. */
+  /** @param recorded the failure that the host's record currently has; undefined if healthy. */
   constructor(shown: HealthFailure | undefined, clock: Clock) {
     this.#recorded = shown;
     this.#clock = clock;

@@ -84,8 +84,8 @@ export interface MachineFacts {
   /** Other forms of the same ID, which an older agent may have registered. */
   readonly hardwareAliases?: readonly string[] | undefined;
   /**
-   * The slot and boot ID of the last reboot, as recorded on disk. An earlier copy of the disk lacks
-   * them.
+   * The slot ID and boot ID that were saved to disk just before the last reboot. An earlier copy of
+   * the disk lacks them.
    */
   readonly lastReboot?: { readonly grant: string; readonly bootId: string } | undefined;
   /**
@@ -107,7 +107,10 @@ export interface HookFacts {
   readonly reason: string;
   /** Set when draining for `lockstep reboot run`, which doesn't reboot the host. */
   readonly isRun?: boolean | undefined;
-  /** Set when draining for an installation. If a reboot follows, the host is drained again. */
+  /**
+   * The packages to install, when draining for an installation. If a reboot follows, the host is
+   * drained again.
+   */
   readonly packages?: readonly string[] | undefined;
 }
 
@@ -132,14 +135,15 @@ export type InstallResult =
  */
 export interface BlockedUpdates {
   readonly versions: readonly string[];
-  /** Each as `name=version`. */
+  /** The blocked packages, each as `name=version`. */
   readonly packages: readonly string[];
 }
 
 /** A load balancer backend that the host shares with other hosts. */
 export interface Backend {
   /**
-   * Includes the load balancer's address, because two load balancers may use the same backend name.
+   * The backend's name. It includes the load balancer's address, because two load balancers may use
+   * the same backend name.
    */
   readonly name: string;
   /** How many other hosts are in rotation in this backend and could take over for this one. */
@@ -151,16 +155,17 @@ export interface Backend {
 /** `fault` explains why the backends could not be read from a load balancer that uses this host. */
 export type Backends = readonly Backend[] | { readonly fault: string };
 
-/** Packages as `name=version`. */
+/** Recently installed packages that the host no longer has, each as `name=version`. */
 export interface Rollbacks {
   readonly downgraded: readonly string[];
-  /** Includes packages that were replaced by a newer version. */
+  /** The packages that were uninstalled or replaced by a newer version. */
   readonly removed: readonly string[];
 }
 
 /** Installs a host's updates while it holds a slot. */
 export interface Installer {
   /**
+   * Returns the updates that are ready to install.
    * @param isDecisive true if an installation is about to follow, so the list must be up to date.
    */
   pending(signal: AbortSignal, isDecisive?: boolean): Promise<PendingUpdates>;
@@ -190,8 +195,8 @@ export interface Installer {
 }
 
 /**
- * For hosts whose `reboot` boots a new kernel only once. Any later boot returns to the last kernel
- * that was kept.
+ * Controls trial boots, in which `reboot` boots a new kernel only once. Any later boot returns to
+ * the previous kernel, unless `keep` has been called.
  */
 export interface TrialBoot {
   /** Returns whether the running kernel is on a trial boot and has not been kept yet. */
@@ -215,7 +220,10 @@ export interface Host {
   readonly runs?: LocalRuns | undefined;
   /** Returns an ID that changes on every boot. */
   bootId(): Promise<string>;
-  /** Without this method, any new boot ID is taken as proof that the host has rebooted. */
+  /**
+   * Returns details that tell this machine from a clone. Without this method, any new boot ID is
+   * taken as proof that the host has rebooted.
+   */
   machine?(): Promise<MachineFacts>;
   /**
    * Stores on disk whether the agent has shut down gracefully, which tells a manual reboot from a
@@ -225,8 +233,9 @@ export interface Host {
   /** Returns the running version of the kernel or OS image. */
   version(): Promise<string>;
   /**
-   * Called before the agent checks for a pending reboot, updates or the next version, and before it
-   * installs or reboots. The host should skip these updates if it can; otherwise it has to wait.
+   * Tells the host which updates are blocked or paused. It should skip them if it can; otherwise it
+   * has to wait. Called before the agent checks for a pending reboot, updates or the next version,
+   * and before it installs or reboots.
    */
   holdBack?(stopped: BlockedUpdates): void;
   needsReboot(signal: AbortSignal): Promise<Need>;
@@ -237,7 +246,10 @@ export interface Host {
   watchNeed?(onChange: () => void, signal: AbortSignal): Promise<void>;
   /** Returns the version that the host would run after a reboot, or undefined if unknown. */
   target?(signal: AbortSignal): Promise<string | undefined>;
-  /** Supersedes `target`, and also reports why the version is unknown. */
+  /**
+   * Returns the version that the host would run after a reboot, or why it is unknown. Supersedes
+   * `target`.
+   */
   nextVersion?(signal: AbortSignal): Promise<NextVersion>;
   /**
    * Returns the reason this host cannot reboot yet, if any. Called along with `needsReboot`, before
@@ -245,11 +257,14 @@ export interface Host {
    */
   obstacle?(signal: AbortSignal): Promise<Obstacle | undefined>;
   /**
-   * Without this method, the host is assumed to have checks, and to know its target version if it
-   * implements a method for it.
+   * Returns what this host supports. Without this method, the host is assumed to have checks, and
+   * to know its target version if it implements `nextVersion` or `target`.
    */
   abilities?(): Promise<Abilities>;
-  /** Called before the drain. The names are passed to `checkServices` after the reboot. */
+  /**
+   * Lists the running services before the drain. The names are passed to `checkServices` after the
+   * reboot.
+   */
   services?(signal: AbortSignal): Promise<Services>;
   checkServices?(names: readonly string[], signal: AbortSignal): Promise<CheckResult>;
   /**
@@ -258,8 +273,8 @@ export interface Host {
    */
   isLast?(signal: AbortSignal): Promise<boolean>;
   /**
-   * Returns the reason this host may only reboot at an operator's request, if any. `groups` lists
-   * each group's stats pages.
+   * Returns an explanation if this host runs a group's only load balancer, and may therefore reboot
+   * only at an operator's request. `groups` lists each group's stats pages.
    */
   whyOnlyBalancer?(
     groups: readonly (readonly string[])[],
@@ -301,7 +316,8 @@ export interface Host {
   /** Called before each step with the group's stats pages and the host's name. */
   setBalancers?(pages: readonly string[], name: string): void;
   /**
-   * Fails unless the host is known to be in rotation. Such a failure is not blamed on an update.
+   * Checks that the host is in rotation, and fails if that can't be confirmed. Such a failure is
+   * not blamed on an update.
    * @param isDecisive true if a decision depends on the result, which must then be fresh.
    */
   inRotation?(signal?: AbortSignal, isDecisive?: boolean): Promise<Rotation>;
@@ -457,7 +473,10 @@ export class CompleteHost implements Host {
   }
 }
 
-/** An invalid value in the host's record would hold up every reboot in the fleet. */
+/**
+ * Coerces user-supplied backends to valid values, because an invalid host record would hold up
+ * every reboot in the fleet.
+ */
 function sanitizeBackends(backends: readonly Backend[]): Backend[] {
   return backends.map(({ name, spares, isUsed }) => ({
     name: String(name) || 'unnamed',

@@ -16,14 +16,17 @@ export interface IdentityClaim {
   /** The TTL of the session, in seconds. When the session expires, the host is treated as down. */
   readonly ttl: number;
   readonly abilities: Abilities;
-  /** Describes this machine if it turns out to be a clone. */
+  /** The details to record about this machine if it turns out to be a clone. */
   readonly machine: Omit<Parameters<typeof recordClone>[1], 'bootId'>;
 }
 
 /** An agent's exclusive claim to its host ID, held through a session. */
 export class Identity {
   readonly session: Session;
-  /** Guards all of the agent's writes: the claim must be unchanged. */
+  /**
+   * A transaction condition that holds while this agent still owns the host ID. It guards all of
+   * the agent's writes.
+   */
   readonly isOurs: Compare;
 
   constructor(session: Session, isOurs: Compare) {

@@ -49,7 +49,8 @@ export async function install(own: SlotHolder, context: AgentContext): Promise<v
   const order = await store.client.get(store.keys.now(own.id), { signal: until });
   const needsReboot = order !== undefined || (await host.needsReboot(until)).needed === 'yes';
   if (until.aborted) return;
-  // A slot covers only one boot, which a power failure may already have used.
+  // Don't reboot if the host has already booted in this slot, for example after a power failure. A
+  // slot covers only one boot.
   const mayReboot = needsReboot && bootId === own.phase.slot.bootId;
   onEvent(mayReboot ? 'installed; a reboot is needed' : 'installed; running checks');
   const boot = await newBootOf(own, context);

@@ -7,7 +7,10 @@ import { readOrder } from '../policy/records/stored-records.ts';
 import { recordText } from '../store/fleet-feed.ts';
 import type { StoreAccess } from './context.ts';
 
-/** Treats an unreadable request as missing. No host gets a slot while it exists. */
+/**
+ * Parses an operator's reboot request. An unreadable one is treated as missing, which is safe
+ * because no host gets a slot while it exists.
+ */
 export function manualRebootIn(kv: KeyValue | undefined): Order | undefined {
   return kv && ifValid(() => readOrder(recordText(kv)));
 }
@@ -44,7 +47,8 @@ export async function clearFulfilledRequest(
   { store: { client, keys }, until: signal }: StoreAccess,
 ): Promise<void> {
   const isBack = holdsSlot(phase) && phase.slot.bootId !== bootId;
-  // A container may report the uptime of the underlying machine.
+  // Requests up to this time are fulfilled. After a reboot, it is never before the grant, because a
+  // container may report the uptime of the underlying machine.
   const fulfilledAt = isBack ? Math.max(phase.slot.at, bootedAt ?? phase.since) : bootedAt;
   const kv = await client.get(keys.now(id), { signal });
   if (kv === undefined || (manualRebootIn(kv)?.at ?? Infinity) > (fulfilledAt ?? 0)) return;

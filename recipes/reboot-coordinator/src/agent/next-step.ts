@@ -20,7 +20,8 @@ export interface LocalFacts {
 
 /** Derives the next step from the record, so that a restarted agent picks up where it left off. */
 export function nextAgentStep(phase: SlotPhase, { bootId, mayFallBack }: LocalFacts): AgentStep {
-  // A host may also reboot too early, for example in a power failure.
+  // Skip to verification if the host has already rebooted, even if it did so too early, for example
+  // in a power failure.
   const inSameBoot = (step: AgentStep): AgentStep =>
     bootId === phase.slot.bootId ? step : 'verify';
   if (phase.slot.isRunning === true) return 'awaitCommand';

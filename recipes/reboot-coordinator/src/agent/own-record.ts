@@ -47,6 +47,7 @@ export class OwnRecord {
   }
 
   /**
+   * Reads the host's record from the store.
    * @throws HostRefusedError when the host was decommissioned, or another agent has claimed its ID.
    */
   async read(): Promise<RegisteredHost> {
@@ -85,7 +86,8 @@ export class OwnRecord {
     const { id, isOurs, signal } = this.#options;
     const options = { by: 'agent', if: [isOurs, ...conditions], signal };
     const written = await this.#store.change(id, ({ host }) => make(host), options, this.#latest);
-    // `nextChange` must ignore the agent's own writes: otherwise each poll would trigger the next one immediately.
+    // Mark a successful write as seen, so that `nextChange` ignores it. Otherwise each poll would
+    // trigger the next one immediately.
     if (written === undefined) return undefined;
     this.#seenRevision = Math.max(this.#seenRevision, written.revision);
     this.#latest = { host: decodeHost(encodeHost(written.host)), revision: written.revision };

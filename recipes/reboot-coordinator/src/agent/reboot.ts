@@ -8,14 +8,14 @@ import { giveUp } from './give-up.ts';
 import { obstacleFor } from './update-poller.ts';
 
 /**
- * The next session resyncs with the store's clock, and must not find time left to repeat the reboot
- * command.
+ * Extra time to wait for the host to go down. The next session resyncs with the store's clock, and
+ * would repeat the reboot command if any time seemed to be left.
  */
 const leaveMarginMs = 1_000;
 
 /**
- * The reboot command may fail just because the shutdown has begun, in which case the agent is
- * stopped within this time.
+ * How long to wait after a failed reboot command. It may have failed just because the shutdown has
+ * begun, in which case the agent is stopped within this time.
  */
 const failedCommandMs = 20_000;
 
@@ -35,11 +35,12 @@ export async function reboot(own: SlotHolder, context: AgentContext): Promise<vo
     onEvent('the reboot approval has expired; waiting in case the reboot command already ran');
     return pause(clock, leftMs, until);
   }
-  // Skip the load balancers: the drain has just checked them, and a slow check could outlast the
-  // approval.
+  // Check for obstacles one last time, but skip the load balancers: the drain has just checked
+  // them, and a slow check could outlast the approval.
   const obstacle = await obstacleFor(own, context, false);
   if (until.aborted) return;
-  // A previous run of the agent may already have issued the reboot command.
+  // Keep the slot despite an obstacle if a shutdown is under way. A previous run of the agent may
+  // already have issued the reboot command.
   if (obstacle !== undefined && !(await host.isGoingDown()))
     return giveUp(own, { cause: 'objection', reason: obstacle.why }, context);
   onEvent(`rebooting: ${request.reason}`);
@@ -54,11 +55,15 @@ export async function reboot(own: SlotHolder, context: AgentContext): Promise<vo
   }
   // Closing the session now saves waiting for it to expire after the reboot.
   await context.endSession();
-  // Return as soon as the shutdown stops this service, so that the shutdown is not delayed.
+  // Wait for the host to go down, but return as soon as the agent is stopped, so that the shutdown
+  // is not delayed.
   await pause(clock, leftMs + leaveMarginMs, context.stopped);
 }
 
-/** The step of an overdue host that has not gone down. */
+/**
+ * Handles an overdue host that has not gone down: waits if a shutdown is scheduled, and otherwise
+ * gives up the slot.
+ */
 export async function awaitShutdown(own: SlotHolder, context: AgentContext): Promise<void> {
   if (await waitIfGoingDown(context)) return;
   await giveUp(own, { cause: 'overdue', reason: 'the host did not go down in time' }, context);

@@ -4,8 +4,8 @@ import type { Step } from '../policy/steps/step.ts';
 import type { AgentContext } from './context.ts';
 
 /**
- * Records which blocked packages from its own failures the host still has. The coordinator unblocks
- * them if the host stays healthy.
+ * Records which of the packages that were blocked after this host's failures are still installed.
+ * The coordinator unblocks them if the host stays healthy.
  */
 export async function recordRetesting(
   blocked: readonly string[],

@@ -18,28 +18,35 @@ export class RetryPause {
     return Math.max(this.#lastMs, policyDefaults.retryAfterMs);
   }
 
-  /** Reads the last pause from the record of a waiting host, which an earlier run of the agent may have written. */
+  /**
+   * Restores the last retry delay from the record of a waiting host, which an earlier run of the
+   * agent may have written.
+   */
   follow(phase: Phase): void {
     if (phase.kind === 'waiting')
       this.#lastMs = (phase.request.notBefore ?? phase.since) - phase.since;
   }
 
   /**
-   * Returns the pause after another failed attempt. @param requestedAt when an operator requested
-   * the reboot.
+   * Returns the retry delay after another failed attempt, in milliseconds.
+   * @param requestedAt when an operator requested the reboot.
    */
   next(requestedAt: number | undefined): number {
     const lastMs =
       requestedAt === undefined || requestedAt === this.#requestedAt ? this.#lastMs : 0;
     this.#requestedAt = requestedAt;
     let ms: number = policyDefaults.retryAfterMs;
-    // The recorded pause may be a little shorter, because the host first had to return to service.
+    // Find the next doubling. The factor 1.5 allows for a recorded delay that is a little short,
+    // because the host first had to return to service.
     while (ms < lastMs * 1.5) ms *= 2;
     this.#lastMs = Math.min(ms, pauseMsMax);
     return this.#lastMs;
   }
 
-  /** Applies the pause to a new or changed request. */
+  /**
+   * Adjusts a request's `notBefore`: a new request waits for the current delay, and one whose cause
+   * has changed waits only for the initial delay.
+   */
   applyTo({ phase: was }: RegisteredHost, step: Step | undefined): Step | undefined {
     if (step?.host.phase.kind !== 'waiting') return step;
     const { host } = step;

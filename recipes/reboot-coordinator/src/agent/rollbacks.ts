@@ -1,6 +1,6 @@
 /**
- * A package counts as tested only while the host still has it, and one that an operator has
- * downgraded is blocked.
+ * Records package rollbacks. A package counts as tested only while the host still has it, and one
+ * that an operator has downgraded is blocked.
  */
 import { packagesMax } from '../policy/records/packages.ts';
 import { recentPackages } from '../policy/steps/blame.ts';
@@ -15,7 +15,7 @@ export async function recordRollbacks(context: AgentContext): Promise<void> {
   await installer?.reportRollbacks?.((found) => write(found, context), context.until);
 }
 
-/** Records the packages of the last installation that are pending again. */
+/** Records a rollback for any recently installed packages that are pending again. */
 export async function recordPendingAgain(
   pending: readonly string[],
   context: AgentContext,
@@ -29,7 +29,8 @@ export async function recordPendingAgain(
 
 async function write({ downgraded, removed }: Rollbacks, context: AgentContext): Promise<boolean> {
   const { record, store } = context;
-  // Blocking a package twice would require a second `resume`.
+  // Don't blame packages that are already blocked, because blocking one twice would require a
+  // second `resume`.
   const { packages: blocked } = await syncBlockedUpdates(context);
   const blamed = downgraded.filter((one) => !blocked.includes(one)).slice(0, packagesMax);
   const gone = [...downgraded, ...removed];

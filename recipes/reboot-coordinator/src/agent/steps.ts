@@ -11,7 +11,7 @@ import { awaitShutdown, reboot } from './reboot.ts';
 import { awaitCommand } from './run-command.ts';
 import { Verification } from './verification.ts';
 
-/** `own` is the host as it was when the step began. */
+/** Runs one agent step. `own` is the host's record as it was when the step began. */
 type StepFunction = (own: SlotHolder, context: AgentContext) => Promise<void>;
 
 const steps: Readonly<Record<AgentStep, StepFunction>> = {

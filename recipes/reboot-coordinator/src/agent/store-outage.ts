@@ -19,13 +19,16 @@ export class StoreOutage {
     this.#since = undefined;
   }
 
-  /** Called after each failed attempt to reach the store. */
+  /**
+   * Undrains the host or falls back to its previous kernel, once the outage has lasted long enough.
+   * Called after each failed attempt to reach the store.
+   */
   async act(signal: AbortSignal): Promise<void> {
     const { host, id, group, verifyWithinMs, onEvent } = this.#settings;
     this.#since ??= this.#clock.now();
     if ((await host.installer?.isRunning()) || (await isCommandRunning(host.runs))) return;
     const facts = { id, group, grant: (await host.machine()).lastReboot?.grant ?? '', reason: '' };
-    // The new kernel may be the reason why the store cannot be reached.
+    // Fall back from a trial boot if the outage persists, because the new kernel may be its cause.
     if (this.#clock.now() > this.#since + verifyWithinMs && (await host.trialBoot?.isOnTrial()))
       return fallBack(facts, this.#settings, {
         clock: this.#clock,

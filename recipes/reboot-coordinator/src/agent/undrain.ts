@@ -11,8 +11,8 @@ import { HealthThrottle } from './health-throttle.ts';
 import { isCommandRunning } from './local-runs.ts';
 
 /**
- * `notReady`: the host itself is at fault. `refused`: the cause may lie elsewhere, such as an
- * unreachable load balancer.
+ * The outcome of an undrain. With `notReady`, the host itself is at fault. With `refused`, the
+ * cause may lie elsewhere, such as an unreachable load balancer.
  */
 export type UndrainResult =
   | { readonly isDone: true }
@@ -29,7 +29,8 @@ export async function undrainWhenReady(
   while (!until.aborted && (await isCommandRunning(host.runs)))
     await pause(clock, checkEveryMs, until);
   const timeoutAt = clock.now() + verifyWithinMs;
-  // Without a slot, this part of the record holds the health monitor's results, so leave it alone.
+  // Record readiness failures only while the host holds a slot. At other times, the same fields
+  // hold the health monitor's results.
   const show = (found: HealthFailure | undefined): Promise<unknown> =>
     context.record.change((now) =>
       holdsSlot(now.phase) ? recordUpdateCheck(now, found, store.clock.now()) : undefined,

@@ -29,7 +29,10 @@ import { recordPendingAgain, recordRollbacks } from './rollbacks.ts';
  */
 const firstAnswerMs = 1_000;
 
-/** An obstacle takes precedence, because what the sources report may be about to change. */
+/**
+ * Whether the host needs a reboot or an installation. An obstacle (`not now`) takes precedence,
+ * because what the sources report may be about to change.
+ */
 type PollResult =
   | (Need & Pick<Request, 'origin' | 'packages'>)
   | ({ readonly needed: 'not now'; readonly isOrdered: boolean } & Obstacle);
@@ -37,7 +40,9 @@ type PollResult =
 export interface PollHooks {
   /** Logs a message, unless it repeats the previous one. */
   report(sentence: string): void;
-  /** Brings the rest of the record up to date. */
+  /**
+   * Updates the rest of the host's record, just before its reboot request is written or withdrawn.
+   */
   beforeRequest(isNeeded: boolean): Promise<void>;
 }
 
@@ -53,7 +58,8 @@ export class UpdatePoller {
     if (found.needed === 'unknown' || found.needed === 'not now') {
       const isObstacle = found.needed === 'not now';
       await recordPatchIssue(isObstacle ? found : { why: found.why }, context);
-      // If an operator had requested a reboot, the result wouldn't be `unknown`.
+      // Withdraw a manual request that the operator has canceled. While one is active, the result
+      // is never `unknown`.
       const isOrdered = isObstacle && found.isOrdered;
       if (!isOrdered && isManualRequest(record.latest)) {
         await record.change((now) =>
@@ -140,11 +146,15 @@ async function pollHost(own: RegisteredHost, context: AgentContext): Promise<Pol
   if (order === undefined || need.needed === 'yes' || pending.packages.length > 0)
     return withUpdates(need, pending);
   const reason = manualReason(order);
-  // A manual reboot also boots the installed version, which may be paused or untested.
+  // Report the target of a manual reboot too, because it boots the installed version, which may be
+  // paused or untested.
   return { needed: 'yes', origin: 'operator', reason, ...(await settings.host.nextVersion(until)) };
 }
 
-/** Packages come first, because they may replace the kernel that the host would boot. */
+/**
+ * Combines the need for a reboot with the pending package updates. Packages take priority, because
+ * they may replace the kernel that the host would boot.
+ */
 function withUpdates(need: Need, pending: PendingUpdates): PollResult {
   const { packages, fault, heldBack } = pending;
   const origin = 'source';
@@ -152,7 +162,8 @@ function withUpdates(need: Need, pending: PendingUpdates): PollResult {
     return { needed: 'yes', origin, packages, reason: `updates: ${packagesText(packages)}` };
   if (need.needed !== 'no') return { ...need, origin };
   if (fault) return { needed: 'unknown', origin, why: fault };
-  // Anything that is outdated for another reason needs an operator, so it is the one to report.
+  // If the host is outdated for a reason other than skipping blocked updates, report that reason,
+  // because it needs an operator.
   const reasons = [need, { outdated: heldBack, skipped: pending.skipped }].filter(
     (one) => one.outdated,
   );

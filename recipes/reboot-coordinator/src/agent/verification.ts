@@ -236,8 +236,8 @@ export class Verification {
   }
 
   /**
-   * Tells whether the update is to blame for a failed undrain, which may have tried to start a
-   * broken service.
+   * Returns whether a health check fails, in which case a failed undrain is blamed on the update:
+   * it may have tried to start a broken service.
    */
   async #hasFailingCheck(): Promise<boolean> {
     return (await this.#checkHealth(await policyOf(this.#own, this.#context)))?.cause === 'check';
@@ -271,7 +271,7 @@ export class Verification {
     );
   }
 
-  /** Records that the checks have passed for the soak period. */
+  /** Returns the host marked as having passed its checks for the soak period. */
   #asHealthy(host: RegisteredHost): RegisteredHost {
     return withSoakState(withRunResult(host, { isHealthy: true }), {
       kind: 'healthy',

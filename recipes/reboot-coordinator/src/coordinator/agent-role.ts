@@ -59,7 +59,8 @@ export async function setAgentRole(
   const group = newGroup ?? oldGroup ?? '';
   const policies = await operator.groups(call);
   if (!policies.has(group)) throw invalid(unknownGroupText(group, [...policies.keys()]));
-  // A host that holds a slot of its old group must be able to release it.
+  // Include the old group, because a host that still holds one of its slots must be able to release
+  // it.
   const groups = [...new Set([group, oldGroup ?? group])];
   const checks = groups.flatMap((name) => policies.get(name)?.checks ?? []);
   const rights = agentPermissions(new FleetKeys(fleet), { host, groups, checks });
@@ -85,18 +86,20 @@ export async function setSharedAgentRole(
   const existing = await auth.permissionsOf(role, call);
   for (const right of sharedPermissions(fleet)) {
     const { permission, ...range } = right;
-    // Granting a permission would replace one that an operator has set on the same range.
+    // Merge with any permission that an operator has set on the same range, which granting would
+    // otherwise replace.
     const had = existing.find((one) => isSameRange(one, right))?.permission ?? permission;
     await auth.grantPermission(role, had === permission ? permission : 'readwrite', range, call);
   }
-  // Revoke these last, so that running agents are never missing a permission.
+  // Revoke the broader permissions of version 1.2 last, so that running agents are never missing
+  // one.
   for (const right of permissionsOfVersion12(fleet)) {
     const { permission, ...range } = right;
     if (existing.some((one) => one.permission === permission && isSameRange(one, right)))
       await auth.revokePermission(role, range, call);
   }
-  // A gateway stores a receipt for each write. Only gateways report member health, which is how we
-  // detect one.
+  // Behind a gateway, also allow access to the receipts that it stores for each write. Only
+  // gateways report member health, which is how we detect one.
   const members = await new Members(client).list(call);
   if (members.some(({ health }) => health !== undefined))
     await auth.grantPermission(role, 'readwrite', { prefix: bytesOf(receiptsPrefix) }, call);
@@ -128,7 +131,10 @@ function sharedPermissions(fleet: string): SharedPermission[] {
   ];
 }
 
-/** Version 1.2 permitted all keys of the fleet, except for the policies and the webhooks. */
+/**
+ * Returns the shared role's permissions in version 1.2, which could write all of the fleet's keys
+ * except the policies and the webhooks.
+ */
 function permissionsOfVersion12(fleet: string): KeyPermission[] {
   const keys = new FleetKeys(fleet);
   const [first, end] = [`${fleet}.`, `${fleet}0`];
@@ -191,7 +197,9 @@ export interface AgentScope {
   readonly host: string;
   /** The groups in which the host may hold a slot. */
   readonly groups: readonly string[];
-  /** The checks of these groups. */
+  /**
+   * The health checks of those groups. The agent needs read access to the key of each `key:` check.
+   */
   readonly checks: readonly string[];
 }
 
@@ -217,7 +225,10 @@ function agentPermissions(
 
 const keyCheck = 'key:';
 
-/** @param prefix must end with an ASCII character. */
+/**
+ * Returns a permission for all keys with a prefix.
+ * @param prefix must end with an ASCII character.
+ */
 function onPrefix<Kind extends Permission['permission']>(
   permission: Kind,
   prefix: string,

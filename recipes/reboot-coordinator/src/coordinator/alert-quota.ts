@@ -11,14 +11,14 @@ export interface AlertRow {
 }
 
 /**
- * A network or repository outage raises an alert for every host, so each group is limited to ten
- * history rows of each kind per hour. The tenth includes a count of the remaining alerts, and later
- * ones wait for the next hour.
+ * Limits each group to ten history rows of each alert kind per hour, because a network or
+ * repository outage raises an alert for every host. The tenth row includes a count of the remaining
+ * alerts, and later ones wait for the next hour.
  */
 export class AlertQuota {
   readonly #used = new Map<string, { readonly since: number; readonly rows: number }>();
 
-  /** Returns the rows to write now for alerts that have none yet. */
+  /** Yields as many history rows for these unrecorded alerts as the quota allows. */
   *take(alerts: readonly (readonly [key: string, Alert])[], now: number): Generator<AlertRow> {
     for (const [topic, { since }] of this.#used)
       if (now >= since + periodMs) this.#used.delete(topic);

@@ -10,11 +10,11 @@ import { policyDefaults } from '../policy/records/settings.ts';
 import type { Circumstances } from '../policy/rules/circumstances.ts';
 import { AlertQuota } from './alert-quota.ts';
 
-/** Each check scans all hosts. */
+/** The minimum interval between scans for new alerts. Each one visits all hosts. */
 const checkEveryMs = 10_000;
 /**
- * A recovered host counts as down for the soak period, so a stalled rollout is reported only after
- * this much extra time.
+ * How long beyond the soak period a rollout must stay stalled to raise an alert. A recovered host
+ * still counts as down during its soak period.
  */
 const graceMs = 30_000;
 
@@ -39,7 +39,10 @@ export class AlertRecorder {
     this.#client = client;
   }
 
-  /** @returns the number of rows written. */
+  /**
+   * Adds history rows for new alerts, if a scan is due.
+   * @returns the number of rows written.
+   */
   async write(fleet: Fleet, what: Circumstances, signal: AbortSignal): Promise<number> {
     const { now } = what;
     this.dueAt = this.#checkedAt + checkEveryMs;
@@ -85,7 +88,8 @@ export class AlertRecorder {
       const { group, host, name } = first;
       const since = this.#absentSince.get(host) ?? now;
       absentSince.set(host, since);
-      // A host that is out of rotation becomes an incident only after its grace period.
+      // Alert without further delay for a host that is out of rotation, because it only becomes an
+      // incident after a grace period.
       const isOverdue = first.kind === 'red' && fleet.hosts.get(host)?.record.unfitCause;
       if (incident.kind !== first.kind || (!isOverdue && now - since < routineMsMax)) continue;
       alerts.push({ kind: 'cannot tell', group, host, name, since, reason: problemText(first) });
@@ -95,8 +99,8 @@ export class AlertRecorder {
   }
 
   /**
-   * Also reports a stall that doesn't need an operator yet, such as one caused by a restarting
-   * agent, if it lasts too long.
+   * Returns alerts for stalled rollouts. Even a stall that doesn't need an operator yet, such as
+   * one caused by a restarting agent, is reported if it lasts too long.
    */
   #standstills(
     all: readonly GroupDiagnosis[],
@@ -140,7 +144,10 @@ export class AlertRecorder {
   }
 }
 
-/** The same key for all coordinators, so that only one of them adds the row. */
+/**
+ * Returns an alert's history key. Every coordinator derives the same key, so only one of them adds
+ * the row.
+ */
 function keyOf({ keys }: Fleet, { kind, subject, host, since }: Alert): string {
   const name = encodeURIComponent(JSON.stringify([kind, subject ?? host]));
   return `${keys.history}${String(since).padStart(15, '0')}-${name}`;

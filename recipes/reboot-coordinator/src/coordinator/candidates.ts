@@ -20,9 +20,15 @@ export const versionPriority = 2;
  * A process campaigns only if fewer than this many candidates have the same or a higher priority.
  */
 const candidatesMax = 5;
-/** Beyond this many candidates, which happens with agents before 1.1, their records aren't read. */
+/**
+ * The largest election in which the candidates' priorities are read. Agents before 1.1 all
+ * campaign, so they can exceed this.
+ */
 const readMax = 20;
-/** How often, on average, a process that isn't a candidate checks for an opening. */
+/**
+ * How often, on average, a process that isn't a candidate checks whether the election needs another
+ * one.
+ */
 const pollMs = 60_000;
 const retryMs = 1_000;
 
@@ -44,7 +50,8 @@ export async function waitToCampaign(
       const { results } = await client.txn({ success: reads, failure: reads }, { signal });
       const [{ kv }, { count }] = results;
       if (await needsCandidate(client, name, { count, priority, signal })) {
-        // If several processes see the same opening, only one takes it.
+        // Compare-and-swap the admission key, so that only one of the processes that see the same
+        // vacancy becomes a candidate.
         const isFirst = compare.modRevision(admissionKey, '=', kv?.modRevision ?? 0);
         const reply = await client.txn(
           { compare: [isFirst], success: [op.put(admissionKey, '')] },
@@ -56,7 +63,7 @@ export async function waitToCampaign(
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof LockstepError) || error.code === 'closed') throw error;
-      // The election will report the missing permissions.
+      // If access is denied, campaign anyway and let the election report the error.
       if (error instanceof DeniedError || error instanceof UnauthenticatedError) return;
       waitMs = 5 * retryMs;
     }
@@ -87,7 +94,7 @@ export async function waitForSuccessor(
   const election = new Election(client, name);
   while (!signal.aborted) {
     await pause(client.clock, successorPollMs, signal);
-    // If the store does not answer, the term ends anyway.
+    // Ignore errors: if the store is unreachable, this leader's term ends anyway.
     const candidates = await election.candidates({ signal }).catch(() => []);
     if (candidates.some((other) => other.priority > priority)) return;
   }

@@ -16,7 +16,7 @@ export interface CoordinateOptions extends CoordinatorOptions, Omit<ElectedOptio
   readonly messenger?: { run(signal: AbortSignal): Promise<void> } | undefined;
 }
 
-/** The rank of a candidate with a wrong clock, below all others. */
+/** The election priority of a candidate with a wrong clock, which is lower than any other. */
 const wrongClockPriority = -1_000_000_000;
 
 /**
@@ -65,14 +65,17 @@ export async function coordinate(client: Client, options: CoordinateOptions): Pr
   }
 }
 
-/** A key in the candidate's metadata. */
+/** The metadata key under which an election candidate reports that its clock is wrong. */
 const clockErrorKey = 'clockError';
 /**
  * Candidate metadata that advertises which settings and operator requests it supports. Increase
  * `level` when adding new ones. Version 1.0 requires `rules` to be 1.
  */
 const rules = { rules: '1', level: '4' };
-/** The level of version 1.2, the first in which a group can be its own canary. */
+/**
+ * The `level` that version 1.2 advertises. It is the first version in which a group can be its own
+ * canary.
+ */
 const ownCanaryLevel = 3;
 
 function isOutdated({ metadata }: ElectionCandidate, level = Number(rules.level)): boolean {
@@ -119,7 +122,8 @@ export async function readCoordination(
     const error = leader && errorOf(leader);
     const isOld = leader !== undefined && isOutdated(leader);
     const old = `the coordinator on ${leader?.identity} is running an older version, so newer settings, requests and rules have no effect until you restart its lockstep-reboot-agent or "lockstep reboot serve"`;
-    // A program may run a Coordinator without an election, probably with the same clock as this process.
+    // Without an elected leader, use this process's clock: a program may run a Coordinator without
+    // an election, probably on the same clock.
     const fault =
       leader === undefined ? clock.fault : error && `${error}, and that host is the coordinator`;
     return {
@@ -141,7 +145,8 @@ export async function storeFullWarning(
   client: Client,
   call: CallOptions,
 ): Promise<string | undefined> {
-  // This is only a hint, and some users lack permission to read alarms.
+  // Ignore errors, because the warning is only a hint and some users lack permission to read
+  // alarms.
   const { alarms = [] } = await new Maintenance(client).alarms(call).catch(() => ({ alarms: [] }));
   if (!alarms.some(({ alarm }) => alarm === 'nospace')) return undefined;
   return 'the store is full, so agents cannot connect or report and this status is out of date; see "lockstep alarm list"';

@@ -41,7 +41,7 @@ export class CoordinatorMonitor {
         if (isRunning) rows = new AlertRecorder(client);
         else await rows.write(fleet, this.circumstances, signal);
       } catch (error) {
-        // This process's fleet view and elections already report the same errors.
+        // Ignore store errors, which this process's fleet view and elections already report.
         if (!signal.aborted && !(error instanceof LockstepError)) throw error;
       }
     }

@@ -55,7 +55,10 @@ const optionRules: OptionRules<CoordinatorOptions> = {
 const retryMs = 1_000;
 const checkMsMax = 60_000;
 const trimEvery = 100;
-/** Trim at least this often: other processes add rows, too. */
+/**
+ * The maximum interval between history trims. Counting our own rows isn't enough, because other
+ * processes add rows too.
+ */
 const trimMsMax = 3_600_000;
 
 /**
@@ -108,7 +111,10 @@ export class Coordinator {
     return this.#feed.fleet;
   }
 
-  /** The inputs of the decisions that are not in the records. */
+  /**
+   * The decision inputs that aren't in the fleet's records: the time, and any fault of the clock or
+   * the store's members.
+   */
   get circumstances(): Circumstances {
     return this.#clock.circumstances(this.#members.fault);
   }
@@ -157,7 +163,11 @@ export class Coordinator {
     }
   }
 
-  /** @returns the time until the next step if no record changes, in milliseconds. */
+  /**
+   * Does the most urgent pending work, such as expiring slots, rechecking drained hosts or granting
+   * slots.
+   * @returns the time until the next step if no record changes, in milliseconds.
+   */
   async #step(signal: AbortSignal): Promise<number> {
     const { fleet, revision } = this.#feed;
     if (revision === 0 || revision < this.#writtenRevision) return checkMsMax;
@@ -183,8 +193,8 @@ export class Coordinator {
     const recheckedAt = await this.#decisions.recheck(this.circumstances, seen);
     if (recheckedAt !== undefined) return this.#continueAt(recheckedAt);
     const decision = decide(fleet, this.circumstances);
-    // Record passes first, because a host with a slot no longer counts as evidence for its last
-    // update.
+    // Record canary passes before granting slots, because a host with a slot no longer counts as
+    // evidence for its last update.
     if (
       this.#clock.fault === undefined &&
       (decision.grants.length > 0 || now >= this.#passes.dueAt)
@@ -235,7 +245,10 @@ export class Coordinator {
     this.#setWrittenRevision(outcome.isWritten ? outcome.revision : seen + 1);
   }
 
-  /** @returns the time until the next step, which waits for this revision. */
+  /**
+   * Makes the next step run as soon as the feed has reached this revision.
+   * @returns a delay of 0, for `#step` to return.
+   */
   #continueAt(revision: number): number {
     this.#setWrittenRevision(revision);
     return 0;
@@ -276,7 +289,7 @@ async function removeDepartedHosts(
     const { lostAt, via } = host.record;
     const isLost = via === 'agent' && host.alive === undefined;
     if (!isLost || holdsSlot(host.phase)) {
-      // A 0.1.0 agent doesn't clear `lostAt` when it reconnects.
+      // Clear a stale `lostAt`, which a 0.1.0 agent leaves in place when it reconnects.
       if (lostAt !== undefined) losses.set(host, undefined);
       continue;
     }
@@ -334,10 +347,15 @@ async function expirePausesAndRequests(
   return next;
 }
 
-/** A transaction is limited to 128 operations. */
+/**
+ * The maximum number of failures to delete in one transaction, which is limited to 128 operations.
+ */
 const deletedMax = 100;
 
-/** Deletes expired failures. Blocked versions and halted rollouts have their own records. */
+/**
+ * Deletes expired failure records. Blocked versions and halted rollouts are stored separately, so
+ * they stay in force.
+ */
 async function deleteOldFailures(
   client: Client,
   { keys, fleet, now }: { readonly keys: FleetKeys; readonly fleet: Fleet; readonly now: number },

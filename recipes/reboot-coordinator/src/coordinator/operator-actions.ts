@@ -144,7 +144,8 @@ export class OperatorActions {
     const success = ranges.map((range) => op.delete(range));
     for (;;) {
       const seen = await this.#read(call);
-      // Coordinators before 1.2 don't record blocked versions, so do that first.
+      // Record any pending version blocks before deleting the failures behind them. Coordinators
+      // before 1.2 don't record them.
       if ((await writeVersionBlock(this.#store, seen, call)) !== undefined) continue;
       const isUnchanged = compare.modRevision({ prefix: keys.allFailures }, '<', seen.revision + 1);
       if (await this.#write({ ...order, success, if: [isUnchanged] }, call)) return;
@@ -163,8 +164,9 @@ export class OperatorActions {
   }
 
   /**
-   * Removes the version from the failures that count for a breaker, and deletes its other failures.
-   * @returns whether there were any.
+   * Keeps a version's failures from blocking it again. Those that count toward halting a rollout
+   * lose their `version` field, and the rest are deleted.
+   * @returns whether the version had any failures.
    */
   async #clearVersionFailures(failed: string, call: CallOptions): Promise<boolean> {
     const { client, keys } = this.#store;
@@ -174,7 +176,8 @@ export class OperatorActions {
       const stored = ifValid(() => readFailure(text));
       if (stored?.version !== failed) continue;
       isFound = true;
-      // A failure that has changed in the meantime was deleted by another resume.
+      // Skip a failure that has changed in the meantime, because a concurrent resume has cleared
+      // it.
       const unchanged = [compare.modRevision(kv.key, '=', kv.modRevision)];
       await client.txn(
         { compare: unchanged, success: [clearFailureOp(fleet, kv.key, stored)] },
@@ -197,7 +200,8 @@ export class OperatorActions {
       const { clock, keys } = this.#store;
       const { host: known, revision } = await this.#store.read(host, call);
       if (known === undefined) throw unknownHost(host);
-      // Agents before 1.2 would delete the request when they release the slot.
+      // Reject the request if the host has rebooted but still holds its slot, because agents before
+      // 1.2 would delete it when they release the slot.
       if (isPastReboot(known.phase)) {
         throw invalid(
           `host ${host} is ${stateOf(known.phase)} and still holds its slot; try again when it has finished, or first run: lockstep reboot release ${host} --reason WHY`,
@@ -298,7 +302,10 @@ export class OperatorActions {
     return machine;
   }
 
-  /** @returns whether the action's conditions were met. */
+  /**
+   * Writes an action and its history row in one transaction.
+   * @returns whether the action's conditions were met.
+   */
   async #write(order: OperatorAction, call: CallOptions): Promise<boolean> {
     const { kind, scope, reason, success, if: conditions = [] } = order;
     const about = scope === 'fleet' ? {} : scope;
@@ -327,7 +334,7 @@ export class OperatorActions {
     }
     if ('host' in scope) {
       const { client, keys } = this.#store;
-      // A pause outlives the removal of its host.
+      // Accept a removed host that is still paused, so that its pause can be lifted.
       if ((await client.get(keys.hostPause(scope.host), call)) !== undefined) return;
       if ((await this.#store.read(scope.host, call)).host === undefined)
         throw unknownHost(scope.host);
@@ -353,7 +360,8 @@ export function checkDuration(forMs: number | undefined): void {
 }
 
 /**
- * @param replacesInvalid whether to treat a corrupt record as missing. That is safe for an
+ * Parses a pause key's value, which for a version may also contain a block.
+ * @param replacesInvalid whether to treat a corrupt record as missing. That is safe when writing an
  * indefinite pause, which can't shorten another.
  */
 function parsePauseRecord(

@@ -337,8 +337,8 @@ export class Operator {
    */
   async idOf(host: string, call: CallOptions = {}): Promise<string> {
     checkedId(host);
-    // Only test for existence, so that `decommission` can remove an invalid record. A pause
-    // outlives its host.
+    // Treat it as an ID if it has a host record or a pause, which outlives its host. Don't parse
+    // the record, so that `decommission` can remove an invalid one.
     for (const key of [this.#keys.host(host), this.#keys.hostPause(host)]) {
       if ((await this.#client.get(key, call)) !== undefined) return host;
     }
@@ -365,7 +365,7 @@ export class Operator {
     return { warnings, what: { now: this.#clock.now(), clockFault, memberFault } };
   }
 
-  /** The records include at least this revision. */
+  /** Reads the fleet's records, which are at least as recent as the returned revision. */
   async #readAt(call: CallOptions): Promise<FleetSnapshot> {
     const { header } = await this.#client.range(this.#keys.guard, call);
     return { fleet: await this.#read(call), revision: header.revision };

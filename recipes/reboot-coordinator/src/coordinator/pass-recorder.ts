@@ -3,7 +3,10 @@ import { passesOf } from '../policy/canary-passes.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
-/** Bounds how late a pass is recorded if hosts change between checks. */
+/**
+ * The maximum interval between scans for canary passes, which bounds how late one is recorded if
+ * hosts change in between.
+ */
 const checkEveryMs = 60_000;
 
 /** Records the canary passes that are due, and deletes those that a failure contradicts. */
@@ -16,7 +19,10 @@ export class PassRecorder {
     this.#store = store;
   }
 
-  /** @returns the revision of the last write; undefined if all records were up to date. */
+  /**
+   * Updates each group's record of canary passes.
+   * @returns the revision of the last write; undefined if all records were up to date.
+   */
   async write(fleet: Fleet, now: number, call: CallOptions): Promise<number | undefined> {
     const { client, keys } = this.#store;
     const found = [...fleet.groups.values()].map((group) => ({

@@ -67,7 +67,7 @@ export interface PolicyPreview<Policy> {
 }
 
 interface PolicyEdit<Policy> {
-  /** Undefined for the fleet. */
+  /** The group whose policy is edited, or undefined for the fleet's policy. */
   readonly group?: string | undefined;
   readonly change: Change<Policy>;
   /** Returns the policy before and after the change. */
@@ -315,7 +315,10 @@ function warnOfNewZones(before: Calendar | undefined, after: Calendar): void {
   }
 }
 
-/** Marks a new count as unconfirmed. Setting the same limit again changes nothing. */
+/**
+ * Marks a new limit of more than one host as unconfirmed if `holdBackMs` is positive, and as
+ * confirmed otherwise. Setting the same limit again changes nothing, unless `holdBackMs` is 0.
+ */
 function withUnconfirmedCount<Policy extends FleetPolicy>(
   policy: Policy,
   before: FleetPolicy | undefined,

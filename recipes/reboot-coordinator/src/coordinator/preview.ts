@@ -31,7 +31,7 @@ export function previewHost(
 ): HostStatus {
   const { id } = facts;
   const host = fleet.hosts.get(id);
-  // Sorts a new request to the end of the queue.
+  // Use the highest possible revision, so that a new request sorts to the end of the queue.
   const revision = Number.MAX_SAFE_INTEGER;
   try {
     const joined = registerHost(host?.decoded, facts, what.now);

@@ -45,7 +45,8 @@ export async function removeHost(
     const pace = JSON.stringify({ releasedAt: at });
     const reply = await client.txn(
       {
-        // Removing a host can shrink a percentage limit, so concurrent grants must fail.
+        // Check and rewrite the guard key so that concurrent grants fail, because removing a host
+        // can shrink a percentage limit.
         compare: [
           compare.modRevision(keys.host(host), '=', kv.modRevision),
           compare.modRevision(keys.guard, '=', guard?.modRevision ?? 0),

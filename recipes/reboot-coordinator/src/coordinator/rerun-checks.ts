@@ -14,8 +14,8 @@ import { withPlace } from '../policy/steps/requests.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /**
- * Groups, zones and fleets with more hosts are skipped, so that the cost of a reboot doesn't grow
- * with the fleet. Also the number of hosts per transaction.
+ * The size of the largest group, zone or fleet whose hosts are asked to rerun their checks, so that
+ * the cost of a reboot doesn't grow with the fleet. Also the number of hosts per transaction.
  */
 const rerunHostsMax = 50;
 
@@ -34,7 +34,7 @@ export async function requestReruns(
   const ids = new Set(hosts.flatMap((host) => neighborsOf(fleet, host)));
   const writes = [...ids].flatMap((id) => {
     const { decoded: host, revision = 0, alive } = fleet.hosts.get(id) ?? {};
-    // Hosts without an agent, and agents of 0.1.0, cannot answer.
+    // Skip hosts that can't respond because they have no agent, or a 0.1.0 agent.
     if (host === undefined || alive?.session === undefined) return [];
     const step = withPlace(host.phase, revision, requestRerun(host, alive.session));
     const isUnchanged = compare.modRevision(keys.host(id), '=', revision);

@@ -12,14 +12,17 @@ const reason =
  */
 export class RestoreGuard {
   readonly #store: FleetStore;
-  /** The value of the key as this process last read or wrote it. */
+  /** The store's cluster ID and history ID as JSON, as of the last completed check. */
   #known: string | undefined;
 
   constructor(store: FleetStore) {
     this.#store = store;
   }
 
-  /** @returns the revision that the next decision must include, if there is a new one. */
+  /**
+   * Compares the store's identity with the recorded one, and pauses the fleet if they differ.
+   * @returns the revision that the next decision must include, if there is a new one.
+   */
   async check(call: CallOptions): Promise<number | undefined> {
     const { client, keys, clock } = this.#store;
     const { clusterId, historyId } = historyOf(client) ?? {};
@@ -30,7 +33,8 @@ export class RestoreGuard {
     const differs = (one: unknown, other: unknown): boolean =>
       one !== undefined && other !== undefined && one !== other;
     const isReplaced = differs(was.clusterId, clusterId) || differs(was.historyId, historyId);
-    // A store doesn't report its history ID until shortly after startup.
+    // Keep the recorded identity if it matches, or if the history ID is still unknown, as it is
+    // just after the store starts.
     if (!isReplaced && kv !== undefined && (kv.wireValue === mark || historyId === undefined)) {
       this.#known = mark;
       return kv.modRevision;
@@ -57,7 +61,7 @@ export class RestoreGuard {
   }
 }
 
-/** An unreadable value is treated as missing. */
+/** Parses the recorded store identity, treating an unreadable value as missing. */
 function markIn(value: unknown): { readonly clusterId?: unknown; readonly historyId?: unknown } {
   try {
     return { ...JSON.parse(String(value)) };

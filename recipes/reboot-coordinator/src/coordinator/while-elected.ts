@@ -20,7 +20,8 @@ export interface ElectedOptions {
 const retryMs = 2_000;
 const permissionsCheckMs = 20_000;
 /**
- * Each attempt creates a lease, and every host in the fleet may be missing the same permissions.
+ * The maximum retry delay after access is denied. It is long because each attempt creates a lease,
+ * and every host in the fleet may be missing the same permissions.
  */
 const retryMsMax = 60_000;
 

@@ -55,7 +55,10 @@ export async function writeVersionBlock(
   return reply.succeeded ? reply.header.revision : revision + 1;
 }
 
-/** Returns the write that keeps a failure from blocking its version again. It may still count for the breaker. */
+/**
+ * Returns the write that keeps a failure from blocking its version again. The failure may still
+ * count toward halting its group's rollout.
+ */
 export function clearFailureOp(
   fleet: Fleet,
   key: string,

@@ -18,9 +18,12 @@ export interface DecisionInput {
   readonly signal: AbortSignal;
 }
 
-/** Long enough for a check that has just started, plus one more. */
+/**
+ * How long a recheck waits for hosts to rerun their health checks: enough for a run that has just
+ * started, plus one more.
+ */
 const answerMsMax = 25_000;
-/** After this long, hosts must rerun their checks again before a grant. */
+/** How long a rerun of the health checks stays valid for a grant. */
 const roundMsMax = 60_000;
 
 /**
@@ -33,9 +36,12 @@ const roundMsMax = 60_000;
 export class DecisionWriter {
   readonly #store: FleetStore;
   readonly #conditions: Conditions;
-  /** The hosts awaiting a grant whose neighbors have been asked to rerun their checks, by ID. */
+  /**
+   * The hosts that are about to get a slot, by ID, with the time at which the hosts that share
+   * their limits were asked to rerun their checks.
+   */
   readonly #beforeGrant = new Map<string, { readonly at: number; readonly group: string }>();
-  /** The drains whose recheck has started, by {@link drainIdOf}. */
+  /** The start time and unmet conditions of each recheck in progress, by {@link drainIdOf}. */
   #afterDrain = new Map<string, { readonly at: number; readonly unmet: readonly string[] }>();
 
   constructor(store: FleetStore, checkConditions: ConditionCheck | undefined) {
@@ -48,11 +54,15 @@ export class DecisionWriter {
     return Math.min(...[...this.#afterDrain.values()].map(({ at }) => at + answerMsMax));
   }
 
-  /** Takes the next step towards these grants. @returns undefined if there are none. */
+  /**
+   * Writes the grants whose checks have been rerun, or else checks the conditions and requests the
+   * reruns.
+   * @returns the revision to wait for; undefined if there are no grants.
+   */
   async grant(grants: readonly Granting[], seen: DecisionInput): Promise<number | undefined> {
     const { fleet, revision, signal } = seen;
     const { clock } = this.#store;
-    // Every host has responded, and the results allow no grant.
+    // Forget the reruns once every host has responded and the results allow no grant.
     const isOver = grants.length === 0 && fleet.usage.count('asked') === 0;
     for (const [id, { at }] of this.#beforeGrant) {
       if (isOver || clock.now() > at + roundMsMax) this.#beforeGrant.delete(id);
@@ -176,7 +186,10 @@ export class DecisionWriter {
   }
 }
 
-/** Includes the time, because a restarted agent drains again with the same slot. */
+/**
+ * Returns an ID for a completed drain. It includes the time, because a restarted agent drains again
+ * with the same slot.
+ */
 function drainIdOf({ phase }: FleetHost): string {
   return phase.kind === 'drained' ? `${phase.slot.id} ${phase.drain.at}` : '';
 }

@@ -36,7 +36,7 @@ export function hostsByGroup({
   return byGroup;
 }
 
-/** `unknown group "wbe"; declared groups are db, web` */
+/** Returns a message such as `unknown group "wbe"; declared groups are db, web`. */
 export function unknownGroupText(group: string, groups: readonly string[]): string {
   const declared =
     groups.length === 0 ? 'no groups are declared' : `declared groups are ${groups.join(', ')}`;

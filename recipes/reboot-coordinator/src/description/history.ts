@@ -3,7 +3,10 @@ import type { HistoryEntry, HistoryKind } from '../policy/records/records.ts';
 import { givenSettings } from './policy.ts';
 import { utcTime } from './time.ts';
 
-/** `2026-03-01T12:00:00Z  granted  web/web-1  (slot 3, by coordinator): linux-image-6.1` */
+/**
+ * Formats an entry for the history listing:
+ * `2026-03-01T12:00:00Z  granted  web/web-1  (slot 3, by coordinator): linux-image-6.1`
+ */
 export function historyLine(entry: HistoryEntry): string {
   const { at, kind, group, host, name = host, grant, version, by } = entry;
   const about = [group, name].filter((text) => text !== undefined).join('/');
@@ -15,7 +18,10 @@ export function historyLine(entry: HistoryEntry): string {
   return `${utcTime(at)}  ${kind}${about === '' ? '' : `  ${about}`}  (${facts})${reasonOf(entry)}`;
 }
 
-/** `2026-03-01T12:00:00.000Z granted web-1 in web, slot 3, by coordinator: linux-image-6.1` */
+/**
+ * Formats a history entry for a log:
+ * `2026-03-01T12:00:00.000Z granted web-1 in web, slot 3, by coordinator: linux-image-6.1`
+ */
 export function logLine(entry: HistoryEntry): string {
   const { at, kind, host, name = host, group, grant, version, by } = entry;
   const isOfVersion = name === undefined && group === undefined && version !== undefined;
@@ -25,7 +31,10 @@ export function logLine(entry: HistoryEntry): string {
   return `${new Date(at).toISOString()} ${kind}${who}${of}${slot}, by ${by}${reasonOf(entry)}`;
 }
 
-/** The text that follows the host or group name. A slot may be for a reboot or an installation. */
+/**
+ * For each kind of history entry, the text that follows the host or group name. It must suit both
+ * reboots and installations.
+ */
 const sentences: Partial<Readonly<Record<HistoryKind, (version: string | undefined) => string>>> = {
   granted: () => 'acquired a slot',
   done: (version) => `is back in service${version === undefined ? '' : ` on ${version}`}`,
@@ -46,7 +55,7 @@ const sentences: Partial<Readonly<Record<HistoryKind, (version: string | undefin
   confirmed: () => 'was reassigned to another machine',
 };
 
-/** `web-1 (web) acquired a slot: linux-image-6.1` */
+/** Formats a history entry as a sentence: `web-1 (web) acquired a slot: linux-image-6.1`. */
 export function historySentence(entry: HistoryEntry): string {
   const { kind, host, name = host, group, version } = entry;
   if (kind === 'version blocked') return `the update to ${version} is blocked${reasonOf(entry)}`;

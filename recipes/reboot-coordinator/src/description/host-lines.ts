@@ -63,7 +63,8 @@ function manualRebootLines(host: HostStatus): string[] {
   if (redCheckOf(host) !== undefined && isAlive && isAmongDown) {
     lines.push(`only if it is not serving traffic: lockstep reboot now ${id}`);
   }
-  // A host whose agent has just started has nothing to retry.
+  // Suggest a retry only during a retry delay. A `later` reason without an end time means that the
+  // agent has just started.
   if (whyNot.some(({ kind, until }) => kind === 'later' && until !== undefined)) {
     lines.push(`to retry immediately: lockstep reboot now ${id}`);
   }

@@ -1,7 +1,10 @@
 import { type HostState, hostStates } from '../policy/records/records.ts';
 import type { HostStatus } from '../policy/status.ts';
 
-/** Conditions that are independent of the state. */
+/**
+ * Badges that a host can have in addition to its state. A `HostSign` is either a state or one of
+ * these.
+ */
 const hostMarks = ['absent', 'paused', 'quarantined'] as const;
 export type HostMark = (typeof hostMarks)[number];
 export type HostSign = HostState | HostMark;

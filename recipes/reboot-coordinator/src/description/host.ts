@@ -25,7 +25,7 @@ export function hostName({ name, id }: Pick<HostStatus, 'name' | 'id'>): string 
   return name ?? id;
 }
 
-/** `rebooting`, or `overdue (rebooting)` for an overdue host. */
+/** Formats a host's state, such as `rebooting` or `overdue (rebooting)`. */
 export function stateText({ state, overdueIn, grant }: HostStatus): string {
   if (grant?.isRunning === true) return `${state} (running a command)`;
   if (grant?.isInstalling === true) return `${state} (installing)`;
@@ -33,7 +33,10 @@ export function stateText({ state, overdueIn, grant }: HostStatus): string {
   return overdueIn === undefined ? state : `${state} (${overdueIn})`;
 }
 
-/** `6.1.0-17 -> 6.1.0-18`, or only the running version if no other is pending. */
+/**
+ * Formats a host's version as `6.1.0-17 -> 6.1.0-18`, or only the running one if no other is
+ * pending.
+ */
 export function versionText({ version, request }: HostStatus): string {
   const target = request?.target;
   if (target === undefined || target === version) return version ?? '';
@@ -61,7 +64,7 @@ export function delayText(host: HostStatus, now?: number): string | undefined {
   const { phase } = decodeView(host);
   if (!holdsSlot(phase) || phase.kind === 'rebooting') return undefined;
   const unhealthy = problemOf(host, 'red')?.why;
-  // The failure is shown already.
+  // Omit a failing check that only repeats the recorded failure, which is shown separately.
   if ('failure' in phase) return phase.failure.reason === host.unfit ? undefined : unhealthy;
   const absence = problemOf(host, 'absent');
   if (absence !== undefined) return `${absence.why}; start the agent`;

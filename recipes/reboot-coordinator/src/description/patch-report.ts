@@ -12,7 +12,7 @@ export interface ReportedHost {
   readonly id: string;
   readonly name: string;
   readonly group: string;
-  /** Not known for a host whose agent is not connected. */
+  /** When the wait or problem began. Unknown for a host whose agent is not connected. */
   readonly since?: number | undefined;
   readonly why: string;
 }
@@ -40,7 +40,7 @@ export interface PatchReport {
 }
 
 export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): PatchReport {
-  // A host that has left is about to be removed, patched or not.
+  // Skip hosts whose agent was stopped permanently. They are about to be removed, patched or not.
   const hosts = all.filter((host) => !firstOf(hostProblems(decodeView(host), at), 'left'));
   const waiting: ReportedHost[] = [];
   const outdated: ReportedHost[] = [];
@@ -89,13 +89,19 @@ function waitText(host: HostStatus, now: number): string {
   return failure === undefined ? stateText(host) : `${stateText(host)}: ${failure.reason}`;
 }
 
-/** The records don't show which agents install updates or use needrestart. */
+/**
+ * Caveats to print with every "patched" result, because the records don't show which agents install
+ * updates or use needrestart.
+ */
 const notChecked: readonly string[] = [
   'not checked: updates that are not installed yet (unless the agent uses --install)',
   'not checked: services still using outdated libraries (unless the host has needrestart)',
 ];
 
-/** @param shownMax the number of hosts to show in each list. */
+/**
+ * Formats the report as lines of text.
+ * @param shownMax the number of hosts to show in each list.
+ */
 export function patchLines(report: PatchReport, shownMax: number): string[] {
   const { at, isPatched, hosts, waiting, outdated = [], unknown, standstills, faults } = report;
   if (isPatched) {

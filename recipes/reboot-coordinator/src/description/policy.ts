@@ -63,7 +63,7 @@ function valueText(row: SettingRow, value: unknown): string {
 function givenText({ kind }: SettingRow, value: unknown): string {
   switch (kind) {
     case 'limit':
-      // The policy was checked when it was read.
+      // The cast is safe because the policy was validated when it was read.
       return showLimit(value as Limit);
     case 'duration':
       return durationOption(Number(value));

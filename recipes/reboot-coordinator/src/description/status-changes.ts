@@ -37,7 +37,7 @@ function factsOf(status: FleetStatus): ReadonlyMap<string, string> {
     `the fleet: ${held === '' ? 'reboots are allowed' : `reboots are on hold because ${held}`}`,
   );
   for (const { name, taken, slots, blocks } of status.groups) {
-    // The lines of the hosts already show that all slots are in use.
+    // Omit the `full` reason, because the hosts' lines already show that all slots are in use.
     const why = blocks.filter(({ kind }) => kind !== 'full').map(({ message }) => message);
     const text = why.length === 0 ? '' : `, reboots are on hold because ${why.join('; ')}`;
     facts.set(`group ${name}`, `${name}: ${taken} of ${slots} slots in use${text}`);

@@ -31,7 +31,7 @@ export function durationOption(ms: number): string {
   return ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`;
 }
 
-/** `2026-03-01T12:00:00Z` */
+/** Formats a timestamp as `2026-03-01T12:00:00Z`. */
 export function utcTime(ms: number): string {
   return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
 }

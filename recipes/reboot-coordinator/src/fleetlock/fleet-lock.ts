@@ -156,7 +156,10 @@ export class FleetLock {
     }
   }
 
-  /** @param close closes this request; returns true if it was the host's last open request. */
+  /**
+   * Queues the host and waits up to `holdMs` for a slot.
+   * @param close closes this request; returns true if it was the host's last open request.
+   */
   async #wait(
     call: FleetLockCall,
     updates: AsyncIterator<unknown>,
@@ -232,7 +235,8 @@ export class FleetLock {
     const notPaused = this.#keys.stops(group, id).map((key) => compare.missing(key));
     const { succeeded } = await this.#client.txn({ compare: notPaused });
     if (!succeeded) return pausedWithSlot;
-    // Zincati waits a few minutes for logged-in users, but retries a failed reboot forever.
+    // Apply the maintenance windows again only once the host is overdue. Zincati waits just a few
+    // minutes for logged-in users, but retries a failed reboot forever.
     return phase.kind === 'overdue' ? this.#answerByWindows(id, group) : permitted;
   }
 
@@ -307,7 +311,8 @@ export class FleetLock {
       const refused = await this.#refusalFor(host, call);
       if (refused !== undefined) return refused;
       if (isFirst) held = slotOf(host?.phase)?.id;
-      // After a timeout, the client may have sent further requests and hold another slot.
+      // Release nothing once the client has disconnected, because it may have sent further requests
+      // and hold another slot by now.
       if (signal.aborted) return clientGone;
       if (host !== undefined && holdsSlot(host.phase) && host.group !== group) {
         const next = `send steady-state for ${host.group}, or run: lockstep reboot release ${id} --reason WHY`;

@@ -7,9 +7,9 @@ export interface HttpRequest {
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** A request with a body is a POST. */
   readonly body?: string | undefined;
-  /** Also aborts the response body. */
+  /** Aborts the request, including reading the response body. */
   readonly signal: AbortSignal;
-  /** Default: a direct connection. */
+  /** Opens the connection, for example through a proxy. Defaults to a direct connection. */
   readonly connect?: Route['connect'];
 }
 
@@ -51,7 +51,7 @@ export function isSuccess({ statusCode = 0 }: IncomingMessage): boolean {
   return statusCode >= 200 && statusCode < 300;
 }
 
-/** @throws Error if the body is incomplete or too long. */
+/** Reads a response body as text. @throws Error if it is incomplete or too long. */
 export async function textOf(response: IncomingMessage, mebibytesMax: number): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;

@@ -23,7 +23,7 @@ export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | '
     | 'long wait';
   /** When the condition began. Unchanged while it lasts. */
   readonly since: number;
-  /** What the alert is about, unless that is its host. */
+  /** What the alert is about, such as a group or a version. Defaults to its host. */
   readonly subject?: string;
 };
 
@@ -43,7 +43,9 @@ export function alertsIn(
   ];
 }
 
-/** These causes have history entries of their own. */
+/**
+ * The incident kinds that have their own history entries, and therefore their own notifications.
+ */
 const announcedKinds: readonly Incident['kind'][] = [
   'version-stopped',
   'breaker-open',
@@ -58,7 +60,7 @@ export function isAnnounced({ kind, version }: Incident): boolean {
   return version !== undefined || announcedKinds.includes(kind);
 }
 
-/** A quarantine is reported only when it holds a host back. */
+/** Returns alerts for the quarantined hosts that are waiting for a slot. */
 function quarantineAlerts({ ofHosts }: GroupDiagnosis): Alert[] {
   return ofHosts
     .filter(({ kind, host }) => kind === 'quarantined' && host.phase.kind === 'waiting')
@@ -67,7 +69,7 @@ function quarantineAlerts({ ofHosts }: GroupDiagnosis): Alert[] {
     });
 }
 
-/** An undeclared group is reported only when one of its hosts is waiting. */
+/** Returns an alert for an undeclared group, but only if one of its hosts is waiting. */
 function undeclaredAlerts({ group: { name: group }, ofGroup }: GroupDiagnosis): Alert[] {
   const { host, name, since, cure: reason } = firstOf(ofGroup, 'undeclared') ?? {};
   if (since === undefined) return [];
@@ -85,7 +87,9 @@ function patchIssueAlerts(incidents: readonly Incident[]): Alert[] {
     .sort((a, b) => a.since - b.since);
 }
 
-/** A newly blocked version is reported even if it isn't holding any host back yet. */
+/**
+ * Returns an alert for each blocked version, even a new one that isn't holding any host back yet.
+ */
 function blockedVersionAlerts(ofFleet: readonly FleetProblem[]): Alert[] {
   return ofFleet
     .filter(({ kind }) => kind === 'version-stopped')
@@ -97,7 +101,10 @@ function blockedVersionAlerts(ofFleet: readonly FleetProblem[]): Alert[] {
 
 const { longWaitMs } = policyDefaults;
 const dayMs = 24 * 3_600_000;
-/** A pause can hold a large group. The alerts then name the hosts that have waited longest. */
+/**
+ * The maximum number of long-wait alerts per group, since a pause can hold up many hosts. Those
+ * that have waited longest are reported.
+ */
 const namedMax = 10;
 
 /** Returns alerts for a group's long waits, which repeat weekly. */

@@ -13,8 +13,8 @@ import { passedUpdate } from './records/update.ts';
 import { isClockPaused } from './steps/healthy-time.ts';
 
 /**
- * Bounds the size of a group's record. Hosts that still run an update continue to count as evidence
- * for it.
+ * The maximum number of passes in a group's record. Hosts that still run a dropped update continue
+ * to count as evidence for it.
  */
 const passesMax = 30;
 
@@ -42,14 +42,16 @@ function healthySince(host: FleetHost): number | undefined {
   if (record.via !== 'agent' && record.updatedAt !== undefined) return record.updatedAt;
   if (record.running !== undefined && record.running.version === record.version)
     return record.running.since;
-  // Agents of version 0.1.0 update `version` alone.
+  // Fall back to the end of the last reboot, because 0.1.0 agents update `version` but not
+  // `running`.
   return phase.kind === 'done' ? phase.since : undefined;
 }
 
 /** Returns each update that a host has been testing, with its healthy time so far. */
 function evidenceOf(host: FleetHost, now: number): CanaryPass[] {
   const { version, updatedAt, installed, retesting, earlier = [] } = host.record;
-  // Agents up to 1.3 keep the healthy time of previous boots themselves.
+  // Start with the healthy time on previous versions, which agents up to 1.3 keep in the host's
+  // record.
   const evidence: CanaryPass[] = earlier
     .filter(({ ms }) => ms > 0)
     .map((one) => ({ version: one.version, updatedAt: 0, healthyMs: one.ms }));
@@ -73,7 +75,7 @@ function contradicts({ at, version, packages }: FailureRecord, pass: CanaryPass)
 }
 
 export interface GroupPasses {
-  /** The recorded passes that still stand, and those that are due. Newest first. */
+  /** The recorded passes that no failure contradicts, plus those not recorded yet. Newest first. */
   readonly all: readonly CanaryPass[];
   /** What the group's record should hold; undefined if it is up to date. */
   readonly toRecord: readonly CanaryPass[] | undefined;
@@ -87,7 +89,8 @@ export function passesOf(fleet: FleetState, group: FleetGroup, now: number): Gro
     periods.filter((ms) => ms <= healthyMs).length;
   const best = new Map<string, CanaryPass>();
   const offer = (pass: CanaryPass): void => {
-    // Only the latest unnamed update of each period matters, because it covers all earlier requests.
+    // Keep the best pass for each update. For unnamed updates, keep the latest one per canary
+    // period, because it covers all earlier requests.
     const { kind, name, packages } = passedUpdate(pass);
     const key = packages?.join(' ') ?? name ?? ` ${reached(pass)}`;
     const was = best.get(key);

@@ -7,8 +7,9 @@ import { type FailureRecord, quoteVersion, type Stop } from './records/records.t
 import { namesPackages } from './records/update.ts';
 
 /**
- * `db-1 has failed on 6.1.0-32 (it has no network)`
- * @param about the version that the sentence has named already.
+ * Describes the failures behind a blocked version or halted rollout, each with its host, version
+ * and reason.
+ * @param about a version to leave out because the surrounding message already names it.
  */
 export function failuresText(
   fleet: FleetState,
@@ -25,8 +26,9 @@ export function failuresText(
 }
 
 /**
- * Suggests waiting first, because `resume` lets hosts boot the failed version. That command is
- * still needed for a fixed libc, which doesn't change the version.
+ * Returns the remedy for a blocked version. It suggests waiting first, because `resume` lets hosts
+ * boot the failed version. That command is still needed for a fixed libc, which doesn't change the
+ * version.
  */
 export function blockRemedy(fleet: FleetState, { failures = [] }: Stop, version: string): string {
   const broken = fleet.holders.filter(
@@ -50,7 +52,10 @@ export function resumeGroupRemedy(group: string): string {
   return `fix the hosts, then run: lockstep reboot resume --group ${group}`;
 }
 
-/** A resumed group boots the same version again, unless that version is blocked or paused. */
+/**
+ * Returns the remedy for a halted rollout. It suggests pausing the failed version unless that is
+ * already blocked or paused, because a resumed group would boot it again.
+ */
 export function groupRemedy(fleet: FleetState, group: string, { failures = [] }: Stop): string {
   const resume = resumeGroupRemedy(group);
   const isAllowed = (version: string): boolean =>

@@ -34,10 +34,13 @@ export class FleetGroup {
   #combined: { readonly of: Schedule; readonly schedule: Schedule } | undefined;
   paused: Order | undefined;
   pace: PaceRecord = {};
-  /** The recorded canary passes. `passesOf` adds those that are due. */
+  /**
+   * The recorded canary passes. `passesOf` adds those that hosts have earned but that aren't
+   * recorded yet.
+   */
   passes: readonly CanaryPass[] = [];
   unmet: UnmetCondition | undefined;
-  /** The record of the open breaker. */
+  /** Why the group's rollout is halted, once the coordinator has recorded that. */
   breaker: Stop | undefined;
   readonly failures = new Map<string, FailureRecord>();
   canaryRole: CanaryRole = { kind: 'none' };
@@ -48,21 +51,29 @@ export class FleetGroup {
   readonly usage = new SlotUsage();
   /** The queues of hosts that can get a slot, by zone. */
   readonly queues = new Map<string, HostQueue>();
-  /** Waiting hosts that must not get a slot yet, with the time from which they may. */
+  /**
+   * For each waiting host that is in a retry delay, by ID, the time at which it may join the queue.
+   */
   readonly later = new Map<string, number>();
-  /** The earliest time at which a FleetLock host of the group may become silent. */
+  /**
+   * The earliest time at which one of the group's FleetLock hosts may start to count as `silent`.
+   * See `silentFrom`.
+   */
   nextSilence = Number.POSITIVE_INFINITY;
 
   constructor(name: string) {
     this.name = name;
   }
 
-  /** For example, `group "db"`. */
+  /** The group's name as it appears in messages, such as `group "db"`. */
   get title(): string {
     return `group ${JSON.stringify(this.name)}`;
   }
 
-  /** @throws PolicyError when a window is invalid. The group is then treated as undeclared. */
+  /**
+   * Sets the group's policy and schedule.
+   * @throws PolicyError when a window is invalid. The group is then treated as undeclared.
+   */
   declare(policy: GroupPolicy | undefined): void {
     this.policy = undefined;
     this.#schedule = Schedule.of(policy ?? {});
@@ -108,9 +119,11 @@ export class FleetGroup {
    */
   get isLimitHeldBack(): boolean {
     const { limit, unconfirmedCount: count, keepsOneUp } = this.policy ?? {};
-    // Version 1.0 changes the limit without updating `unconfirmedCount`.
+    // Check that the limit is still the unconfirmed one, because version 1.0 changes it without
+    // updating `unconfirmedCount`.
     if (limit === undefined || !('count' in limit) || limit.count !== count) return false;
-    // Hosts without an agent are unknown until they request a slot, so their count is unreliable.
+    // Compare the limit with the number of agents, because FleetLock hosts are unknown until they
+    // request a slot.
     const { hosts, agents } = this.usage;
     return agents > 0 && (keepsOneUp ? count >= agents : agents === hosts && count > agents);
   }
@@ -141,7 +154,7 @@ export class FleetGroup {
     return this.breaker !== undefined;
   }
 
-  /** Whether the circuit breaker has tripped, even if that isn't recorded yet. */
+  /** Whether failures have halted the group's rollout, even if that isn't recorded yet. */
   get isBreakerOpen(): boolean {
     if (this.isBroken) return true;
     const counted = [...this.failures.values()].filter((failure) => this.countsForBreaker(failure));
@@ -149,8 +162,8 @@ export class FleetGroup {
   }
 
   /**
-   * Returns false if blocking the update already deals with the failure, so that the group can
-   * continue with newer updates.
+   * Returns whether a failure counts toward halting the rollout. It doesn't if blocking the update
+   * is enough, so that the group can continue with newer updates.
    */
   countsForBreaker({ isFallback, version }: FailureRecord): boolean {
     if (isFallback === true) return false;
@@ -174,8 +187,8 @@ export class FleetGroup {
   }
 
   /**
-   * Whether the group can be deleted. A group with only a breaker, a pause or a pace is kept: its policy may be read
-   * later.
+   * Whether the group has no state and can be dropped from memory. Even a lone halt, pause or grant
+   * time is kept, because the policy may be read later.
    */
   get isEmpty(): boolean {
     const { grantedAt, releasedAt } = this.pace;

@@ -10,11 +10,14 @@ import type { AliveRecord, HostRecord, Order } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
 import type { Availability } from './slot-usage.ts';
 
-/** A host's record, joined with its other keys. Decisions read `phase` and `health`, never the fields behind them. */
+/**
+ * A host's record, joined with its agent session, pause and manual reboot request. Decisions read
+ * `phase` and `health`, never the stored fields behind them.
+ */
 export interface FleetHost {
   readonly record: HostRecord;
   readonly revision: number;
-  /** The record, decoded once when it was read. Steps start from this. */
+  /** The decoded record, which is the input for state transitions. */
   readonly decoded: RegisteredHost;
   readonly phase: Phase;
   readonly health: Health;
@@ -89,8 +92,9 @@ export function isConnected({ record, phase, alive }: FleetHost): boolean {
 }
 
 /**
- * Returns when a FleetLock host starts to count as silent, or infinity for other hosts. Nothing
- * reports that a host was replaced, so it is only known to exist while it requests a slot.
+ * Returns when an inactive FleetLock host starts to count as `silent` (possibly gone), or infinity
+ * for other hosts. FleetLock doesn't report removed hosts, so one is only known to exist while it
+ * requests a slot.
  */
 export function silentFrom(host: FleetHost): number {
   const { record, phase } = host;

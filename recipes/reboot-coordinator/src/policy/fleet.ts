@@ -37,7 +37,9 @@ export class Fleet {
   readonly versions = new BlockedVersions();
   /** Versions that an operator has paused. Hosts that would reboot into these versions get no slot. */
   readonly pausedVersions: Map<string, Order> = this.versions.paused;
-  /** Pauses and manual reboot requests that expire automatically, by key. */
+  /**
+   * The expiry time and revision of each temporary pause and manual reboot request, by store key.
+   */
   readonly pauseEnds = new Map<string, PauseEnd>();
   pace: PaceRecord = {};
   unmet: UnmetCondition | undefined;
@@ -58,9 +60,15 @@ export class Fleet {
   /** Versions blocked by failures. Hosts that would reboot into these versions get no slot. */
   blockedVersions: ReadonlySet<string> = new Set();
   readonly #hosts = new Map<string, FleetHost>();
-  /** How each host was counted, to subtract the same when its record changes. */
+  /**
+   * Each host's contribution to the counts and queues, by ID, so that it can be undone when the
+   * host changes.
+   */
   readonly #counted = new Map<string, CountedHost>();
-  /** Keys of hosts whose record has not been read or does not exist. */
+  /**
+   * The agent session, pause and manual reboot request of each host whose record is missing or not
+   * read yet, by ID.
+   */
   readonly #annotations = new Map<string, Annotations>();
   #wokenAt = Number.NEGATIVE_INFINITY;
 
@@ -145,7 +153,8 @@ export class Fleet {
         });
       case 'now': {
         const order = value === undefined ? undefined : readOrder(value);
-        // For a group-wide request, the agent queues for a reboot just as it does for an update.
+        // A group-wide request gets no priority: the agent queues for that reboot just as it does
+        // for an update.
         return this.#annotate(what.host, { ordered: order?.isForGroup ? undefined : order });
       }
       default:
@@ -185,7 +194,8 @@ export class Fleet {
         if (failure === undefined) group.failures.delete(what.grant);
         else group.failures.set(what.grant, failure);
         this.#blockVersions();
-        // A further failure may widen a block.
+        // Requeue the affected hosts, because another failure may extend what an existing block
+        // covers.
         if (failure?.version !== undefined) this.#recountTargets(new Set([failure.version]));
         break;
       }
@@ -335,8 +345,8 @@ export class Fleet {
   }
 
   /**
-   * A single canary failure blocks an update, except that a group that is only its own canary keeps
-   * any configured threshold.
+   * Returns how many failures block an update, by canary group. That is 1, unless a group is only
+   * its own canary and has a configured threshold.
    */
   #canaries(): Map<string, number> {
     const canaries = new Map<string, number>();
@@ -403,7 +413,8 @@ const noAnnotations = { alive: undefined, paused: undefined, ordered: undefined 
 function queueEntryOf({ record, revision, ordered }: FleetHost, request: Request): QueueEntry {
   return {
     host: record.id,
-    // Only an immediate retry shows whether the drain itself makes a check fail.
+    // A host with suspects goes first, because only an immediate retry shows whether its drain is
+    // what makes a check fail.
     place: request.suspects?.length ? 0 : (request.place ?? revision),
     isOrdered: ordered !== undefined,
     isLast: request.isLast === true,

@@ -86,7 +86,8 @@ function departureOf({ leftAt: since, removalAt }: DescribedHost): HostProblem |
 function failureProblemOf(host: DescribedHost, phase: Phase): HostProblem | undefined {
   if (!('failure' in phase)) return undefined;
   const kind = phase.kind === 'overdue' ? 'overdue' : 'failed';
-  // Without a slot, the host is in service, but with another version than expected.
+  // Only a host that still holds its slot needs a remedy. Any other is back in service, just on an
+  // unexpected version.
   const cure = holdsSlot(phase) ? slotRemedyOf(host, phase) : undefined;
   return { kind, since: phase.since, why: phase.failure.reason, cure, needsPerson: true };
 }
@@ -97,8 +98,8 @@ function slotRemedyOf(host: DescribedHost, phase: Phase): string {
   const [{ via, isAlive, health }, id] = [host, hostWord(host)];
   if (via !== 'agent')
     return `check its console, and only if it cannot be recovered, run: lockstep reboot release ${id} --reason WHY`;
-  // Releasing the slot wouldn't help, because the host counts against the limit for as long as it
-  // is down.
+  // Suggest decommissioning: releasing the slot wouldn't help, because the host counts against the
+  // limit for as long as it is down.
   if (!isAlive)
     return `check its console, and only if it cannot be recovered, run: lockstep reboot decommission ${id}`;
   if (slotOf(phase)?.isRunning)
@@ -141,7 +142,8 @@ function refusalsOf(host: DescribedHost, now: number): HostProblem[] {
       const cure = `on that machine, ${cloneAdvice}`;
       return { kind: 'clone', since, why, cure, needsPerson: true };
     });
-  // When the host is gone, its clone may be the replacement.
+  // Offer to confirm the other rejected machines. If the host is disconnected, even a clone may be
+  // its replacement.
   const others = machines
     .filter(({ clone }) => clone === undefined || !isAlive)
     .map(({ at, why, bootId }) => {
@@ -151,7 +153,10 @@ function refusalsOf(host: DescribedHost, now: number): HostProblem[] {
   return [...clones, ...others];
 }
 
-/** A host with a slot is expected to be disconnected or unhealthy until it becomes overdue. */
+/**
+ * Reports a disconnected agent. That needs no operator while the host holds a slot, because it is
+ * expected to be away until it becomes overdue.
+ */
 function absenceOf(host: DescribedHost, phase: Phase): HostProblem | undefined {
   if (host.isAlive) return undefined;
   const why = 'its agent is not responding';
@@ -174,7 +179,10 @@ function healthOf(host: DescribedHost, phase: Phase, now: number): HostProblem |
   return { kind: 'red', since, why: `a check is failing: ${why}`, cure: repair, needsPerson };
 }
 
-/** A host is `unproven` when it is new, and after an operator has released its slot. */
+/**
+ * Explains why a host hasn't finished its soak period. It is `unproven` when new, and after an
+ * operator has released its slot.
+ */
 function whyUnverified({ isDrained }: DescribedHost, health: Health): string {
   if (isDrained === true) return 'it is still drained';
   return health.kind === 'unproven'
@@ -182,7 +190,10 @@ function whyUnverified({ isDrained }: DescribedHost, health: Health): string {
     : 'its agent has just connected';
 }
 
-/** The systems that use FleetLock publish an update every two to four weeks. */
+/**
+ * A FleetLock host that requests no reboot for this long is reported. Such systems publish an
+ * update every two to four weeks.
+ */
 const fleetLockSilenceMs = 60 * 24 * 3_600_000;
 
 /** Returns why the host might need a reboot without reporting it. */
@@ -214,7 +225,7 @@ function patchProblemOf(
   return { kind, since, why, needsPerson: needsOperator(need, now) };
 }
 
-/** The kinds of problems that an agent reports about its host's need for a reboot. */
+/** The problem kinds that mean a host may be unpatched even if it has no reboot request. */
 export const doubtKinds: readonly HostProblem['kind'][] = [
   'outdated',
   'no-balancer',

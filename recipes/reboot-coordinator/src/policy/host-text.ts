@@ -7,7 +7,7 @@ import { namesPackages } from './records/update.ts';
 
 const namedMax = 3;
 
-/** `a`, `a and b`, `a, b and c`, or `a, b, c and 2 more` */
+/** Formats a list as `a`, `a and b`, `a, b and c`, or `a, b, c and 2 more`. */
 export function listText(all: readonly string[], count = all.length): string {
   const shown = all.slice(0, namedMax);
   const last = count > shown.length ? `${count - shown.length} more` : shown.pop();
@@ -22,13 +22,16 @@ export function hostWord({ id, name }: Pick<HostRecord, 'id' | 'name'>): string 
   return name !== undefined && /^\w[\w.-]*$/.test(name) ? name : id;
 }
 
-/** `has failed on 6.1.0-32`. Packages have a name such as `nginx=1.22`. */
+/** Returns `has failed on 6.1.0-32` or, for packages, `has failed on the update to nginx=1.22`. */
 export function failedText(version: string | undefined, verb: 'has' | 'have' = 'has'): string {
   if (version === undefined) return `${verb} failed`;
   return `${verb} failed ${namesPackages(version) ? 'on the update to' : 'on'} ${version}`;
 }
 
-/** `db-1 has failed on 6.1.0-32`, or `db-1 and db-2 are failing their checks`, for hosts that count as down. */
+/**
+ * Says why these hosts count as down, as in `db-1 has failed on 6.1.0-32` or `db-1 and db-2 are
+ * failing their checks`.
+ */
 export function downSentence(hosts: readonly FleetHost[]): string {
   const alike = new Map<string, { readonly several: string; readonly names: string[] }>();
   for (const host of [...hosts].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1))) {
@@ -74,7 +77,7 @@ export function quarantineTexts(host: Pick<HostRecord, 'id' | 'name' | 'loop'>):
   };
 }
 
-/** `db-2 and db-3 are waiting` */
+/** Names the waiting hosts, as in `db-2 and db-3 are waiting`. */
 export function waitersText(names: readonly string[]): string {
   if (names.length === 0) return 'reboots are on hold';
   return `${listText([...names].sort())} ${names.length === 1 ? 'is waiting' : 'are waiting'}`;

@@ -31,10 +31,16 @@ export interface HostView extends HostRecord {
   readonly routineUntil?: number | undefined;
 }
 
-/** Longer than a deploy keeps one host out of rotation, and than most reboots without a slot. */
+/**
+ * How long a host may be down without a slot before it is reported. Longer than a deploy to one
+ * host, and than most unplanned reboots.
+ */
 export const routineMsMax = 10 * 60_000;
 
-/** A host that is back in rotation still counts as down for the soak period. */
+/**
+ * Returns until when a host's being out of rotation counts as routine. This allows for the soak
+ * period, in which it still counts as down.
+ */
 export function routineUntilOf(
   { health }: FleetHost,
   policy: GroupPolicy | undefined,
@@ -58,7 +64,10 @@ export function describeHost(host: FleetHost, policy: GroupPolicy | undefined): 
   return Object.assign({}, host.decoded, derivedFields(host, policy));
 }
 
-/** For public functions, whose callers only have the view from a status. */
+/**
+ * Decodes the phase and health of a `HostView`, for public functions whose callers only have a
+ * status.
+ */
 export function decodeView(view: HostView): DescribedHost {
   return Object.assign({}, view, { phase: decodePhase(view), health: decodeHealth(view) });
 }
@@ -81,8 +90,8 @@ function derivedFields(host: FleetHost, policy: GroupPolicy | undefined): Derive
 }
 
 /**
- * A view has no session, so these stand in for an agent that has finished its soak period and one
- * that hasn't.
+ * Placeholder session records for `isDown`, since a view has none: one for an agent that has
+ * finished its soak period, and one for an agent that hasn't.
  */
 const soakedAgent: AliveRecord = { bootId: '', instance: '' };
 const newAgent: AliveRecord = { ...soakedAgent, session: '' };

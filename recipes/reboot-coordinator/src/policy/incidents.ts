@@ -37,7 +37,10 @@ type Cause = readonly [
   detail?: string | undefined,
 ];
 
-/** Lower ranks come first. All other problems are consequences, or stand alone. */
+/**
+ * The order of problems within an incident, lowest first. Unlisted kinds come last, because they
+ * are consequences or stand alone.
+ */
 const ranks: Partial<Record<Symptom['kind'], number>> = {
   failed: 1,
   overdue: 1,
@@ -50,7 +53,10 @@ const ranks: Partial<Record<Symptom['kind'], number>> = {
   'stands-still': 5,
 };
 
-/** A pause shows that someone is working on the host, which explains all but these. */
+/**
+ * The problem kinds that are reported even for a paused host. The rest are expected while someone
+ * is working on it.
+ */
 const reportedWhilePaused: readonly HostProblem['kind'][] = [
   'failed',
   'overdue',
@@ -121,7 +127,10 @@ function rootOf(
 class RootCauses {
   readonly #fleet: Fleet;
   readonly #ofFleet: readonly FleetProblem[];
-  /** By host. A block or an open breaker keeps its failures after they have expired. */
+  /**
+   * Each host's failures, by ID, including expired ones that a blocked version or halted rollout
+   * still lists.
+   */
   readonly #failures = new Map<string, FailureRecord[]>();
 
   constructor(fleet: Fleet, ofFleet: readonly FleetProblem[]) {
@@ -155,7 +164,10 @@ class RootCauses {
     return isOfFleet ? ['fleet', block] : [kind, group, block];
   }
 
-  /** Returns undefined if the problem is left over from an incident that has ended. */
+  /**
+   * Returns the root cause of a host's problem; undefined if it is left over from an incident that
+   * has ended.
+   */
   ofHost(
     host: FleetHost,
     { kind }: HostProblem,
@@ -169,7 +181,8 @@ class RootCauses {
       const [version] = [...blocksSkippedBy(this.#fleet, host), ...paused];
       return version === undefined ? undefined : ['version', version];
     }
-    // The last report of a lost agent is out of date.
+    // Attribute a disconnected agent's problems to its outage, because its last report is out of
+    // date.
     const isLost = host.alive === undefined && host.record.via === 'agent';
     if (isLost && (kind === 'gave-back' || doubtKinds.includes(kind))) return this.#ofOutage(id);
     if (kind !== 'long-wait' && kind !== 'gave-back') return [kind, id];
@@ -187,7 +200,10 @@ class RootCauses {
     return requestOf(host.phase)?.gaveBack === undefined ? [kind, group] : ['gave-back', id];
   }
 
-  /** An outage belongs to a block only if the host has not recovered since the failure that caused it. */
+  /**
+   * Returns the root cause of a host being down. That is a blocked version or halted rollout only
+   * if the host hasn't recovered since the failure behind it.
+   */
   #ofOutage(id: string): Cause {
     const host = this.#fleet.hosts.get(id);
     if (host === undefined) return ['down', id];
@@ -202,7 +218,10 @@ class RootCauses {
     return isHalted ? this.#ofBreaker(record.group) : ['down', id];
   }
 
-  /** A request that has not had a slot yet can only be delayed by the failure of the previous one. */
+  /**
+   * Returns the host's latest failure if its current request hasn't had a slot yet, because only
+   * that failure can then explain a retry delay.
+   */
   #failureBeforeRequest({ phase, record }: FleetHost): FailureRecord | undefined {
     if (requestOf(phase)?.at !== phase.since) return undefined;
     return [...(this.#failures.get(record.id) ?? [])].sort((a, b) => b.at - a.at)[0];

@@ -140,7 +140,7 @@ export function fleetProblems(fleet: Fleet, what: Circumstances): readonly Fleet
   const inEffect = blocksInEffect(fleet);
   const blocked = [...fleet.blockedVersions].map((version): FleetProblem => {
     const stop = fleet.versions.stopOf(version, what.now);
-    // This time stays the same when the block is recorded.
+    // Use the time of the first failure, which doesn't change when the block is recorded.
     const since = stop.failures?.[0]?.at ?? stop.at;
     const [why, cure] = [failuresText(fleet, stop, version), blockRemedy(fleet, stop, version)];
     return {

@@ -16,7 +16,7 @@ export type Availability = 'up' | 'busy' | 'lost' | 'asked' | 'silent';
 /** The hosts that a decision does not count. */
 export interface IgnoredHosts {
   readonly ids?: readonly string[] | undefined;
-  /** Whether only busy hosts count. */
+  /** Whether to ignore every host that is down, so that only `busy` hosts count. */
   readonly allDown?: boolean | undefined;
   /** Whether no host counts, because the requesting host is out of rotation anyway. */
   readonly all?: boolean | undefined;
@@ -28,7 +28,7 @@ export class SlotUsage {
   agents = 0;
   /** @deprecated Always 0: unhealthy hosts count as `lost`. */
   readonly unfit = 0;
-  /** The names of the hosts, by ID. */
+  /** For each availability, the names of its hosts by ID. */
   readonly #names = {
     up: new Map<string, string>(),
     busy: new Map<string, string>(),
@@ -67,7 +67,7 @@ export class SlotUsage {
     return this.#leaving.size - ids.filter((id) => this.#leaving.has(id)).length;
   }
 
-  /** Returns the IDs and names of these hosts, in no particular order. */
+  /** Returns the IDs and names of the hosts with this availability, in no particular order. */
   entries(use: Availability, { ids = [] }: IgnoredHosts = {}): [id: string, name: string][] {
     return [...this.#names[use]].filter(([id]) => !ids.includes(id));
   }

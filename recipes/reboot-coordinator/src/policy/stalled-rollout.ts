@@ -39,7 +39,8 @@ export function standstillsOf(
     if (waitReasons.some(({ kind }) => kind === 'paused')) continue;
     const block = waitReasons.find(({ isLasting }) => isLasting);
     if (block === undefined) {
-      // A host that reboots last waits for one of the others.
+      // A host that must reboot last is no sign of progress while it is waiting for the other
+      // hosts.
       if (request.isLast && waitReasons.some(({ kind }) => kind === 'behind')) continue;
       return [];
     }
@@ -68,7 +69,10 @@ export interface StallCause {
   readonly isRoutine?: true | undefined;
 }
 
-/** @param waiter undefined for a fleet-wide wait reason. */
+/**
+ * Finds the host behind a lasting wait reason, and whether the wait needs an operator.
+ * @param waiter the waiting host; undefined for a fleet-wide wait reason.
+ */
 export function stallCauseOf(
   fleet: Fleet,
   block: Block,

@@ -11,7 +11,7 @@ import { policyDefaults } from './records/settings.ts';
 import { namesPackages } from './records/update.ts';
 
 export interface Unblock {
-  /** The name of the block. */
+  /** The name under which the packages are blocked. */
   readonly version: string;
   readonly packages: readonly string[];
   readonly host: string;

@@ -25,8 +25,8 @@ export function retryErrorText(
       ? `${message}; restart this process with valid credentials`
       : `${message}; the store requires authentication, so restart this process with credentials`;
   }
-  // The error names a different key on each attempt, and the log only suppresses identical
-  // messages.
+  // Replace a permission error's message: it names a different key on each attempt, and the log
+  // only suppresses identical messages.
   return error instanceof DeniedError
     ? `permission denied: the user needs ${permissions}`
     : message;

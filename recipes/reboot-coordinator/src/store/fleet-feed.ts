@@ -5,7 +5,10 @@ import type { FleetKeys } from '../policy/records/keys.ts';
 
 const retryMs = 2_000;
 
-/** A value that is not UTF-8 is unreadable, like invalid JSON. */
+/**
+ * Returns a record's value as text. One that isn't UTF-8 becomes a placeholder that fails to parse
+ * as JSON.
+ */
 export function recordText({ wireValue }: KeyValue): string {
   return typeof wireValue === 'string' ? wireValue : 'not UTF-8';
 }

@@ -70,7 +70,10 @@ export class FleetStore {
     this.clock = clock;
   }
 
-  /** @throws InvalidError when the record is invalid, or any client error. */
+  /**
+   * Reads a host's record and its revision.
+   * @throws InvalidError when the record is invalid, or any client error.
+   */
   async read(id: string, call: CallOptions = {}): Promise<StoredHost> {
     const kv = await this.client.get(this.keys.host(id), call);
     if (kv === undefined) return { host: undefined, revision: 0 };
@@ -178,7 +181,7 @@ export class FleetStore {
     options: StepOptions,
     known?: StoredHost,
   ): Promise<WrittenHost | undefined> {
-    // The cached record may be stale, so an error from `make` isn't conclusive.
+    // Try the cached record first. It may be stale, so an error from `make` isn't conclusive.
     const guess = known && ifValid(() => make(known));
     const guessed = known && guess && (await this.write(known, guess, options));
     if (guessed?.isWritten) return guessed;
@@ -199,7 +202,8 @@ export class FleetStore {
    */
   async checkRelease({ id, group }: RegisteredHost, call: CallOptions = {}): Promise<void> {
     const { keys } = this;
-    // The store authorizes both branches of a transaction. This condition is never true.
+    // Use a condition that is never true. The store authorizes both branches of a transaction, so
+    // this tests the permissions without writing.
     const never = compare.modRevision(keys.host(id), '<', 0);
     const written = [keys.pace(group), keys.fleetPace, keys.now(id)];
     await this.client.txn(
@@ -225,7 +229,8 @@ export class FleetStore {
     if (step.endsManualReboot === true) operations.push(op.delete(keys.now(host.id)));
     if (kind !== undefined) {
       const request = requestOf(host.phase);
-      // A failed host may be back on its previous version, or may never have left it.
+      // Prefer the blamed version for the history row, because a failed host may be back on its
+      // previous version, or may never have left it.
       const version =
         failure?.version ??
         (kind === 'failed' || kind === 'done' ? undefined : request?.target) ??

@@ -37,7 +37,7 @@ export class FleetView {
     this.#members = new MemberHealth(client);
   }
 
-  /** Undefined while the records are being read. */
+  /** The fleet's current state; undefined while its records are being read. */
   get fleet(): Fleet | undefined {
     return this.#feed.revision === 0 ? undefined : this.#feed.fleet;
   }

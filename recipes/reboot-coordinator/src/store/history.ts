@@ -62,7 +62,7 @@ export async function* followHistory(
       signal: options.signal,
     });
     try {
-      // The watch also delivers the rows that are written during the read.
+      // Start the watch before reading, so that rows written during the read aren't missed.
       await watch.ready();
       const rows = limit === 0 ? [] : await readRows(client, keys, { ...options, limit });
       limit = 0;
@@ -90,7 +90,10 @@ function matches(entry: HistoryEntry, { host, hostId = host, group }: HistoryOpt
   return group === undefined || entry.group === group;
 }
 
-/** Reads in revision order, because the times in the keys come from different writers' clocks. */
+/**
+ * Returns the newest matching rows. They are ordered by revision, because the times in the keys
+ * come from different writers' clocks.
+ */
 async function readRows(
   client: Client,
   keys: FleetKeys,
@@ -125,10 +128,15 @@ function byRevision(a: Row, b: Row): number {
   return a.revision - b.revision || (a.key < b.key ? -1 : 1);
 }
 
-/** More than the maximum number of rows in a transaction, so that each page has at least one new row. */
+/**
+ * The page size. It exceeds the number of rows in any transaction, so that each page has at least
+ * one new row.
+ */
 const pageRows = 500;
 
-/** Returns undefined for an invalid row, so that one such row does not hide the others. */
+/**
+ * Parses a history row. Returns undefined for an invalid one, so that it doesn't hide the others.
+ */
 export function entryIn({ wireKey, wireValue }: KeyValue): HistoryEntry | undefined {
   if (typeof wireKey !== 'string' || typeof wireValue !== 'string') return undefined;
   return ifValid(() => readEntry(wireValue));
@@ -184,7 +192,10 @@ async function lostRows(
   return { conditions, puts };
 }
 
-/** Limits the size of the transaction. Lost rows of further webhooks are not counted. */
+/**
+ * The maximum number of webhooks whose lost rows are counted, which limits the size of the
+ * transaction.
+ */
 const webhooksMax = 20;
 
 /** Parses a webhook's cursor: the revision up to which the rows were sent. */

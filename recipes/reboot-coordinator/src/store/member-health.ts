@@ -20,7 +20,7 @@ export async function memberFaultOf(
   own?: string,
 ): Promise<string | undefined> {
   try {
-    // A linearizable list makes a gateway query the members again.
+    // After a drain, use a linearizable list, which makes a gateway query the members again.
     const members = await new Members(client).list({ ...call, serializable: own === undefined });
     const voters = members.filter(({ isLearner }) => !isLearner);
     const quorumFault = voterFault(voters.length);
@@ -28,7 +28,8 @@ export async function memberFaultOf(
     const others = voters.filter(({ name }) => name !== own);
     const found = await Promise.all(
       others.map(async ({ memberId, name, clientAddress, health }) => {
-        // A gateway checks the members itself, and a member names its unhealthy peers.
+        // Use the health from the member list if there is any. A gateway reports it for all
+        // members, and a member for its unhealthy peers.
         if (health !== undefined)
           return { name, applied: health.appliedIndex, fault: health.fault };
         if (clientAddress === '')
@@ -82,7 +83,9 @@ export class MemberHealth {
   }
 
   /**
-   * Returns undefined without a check while no host that runs a store member is waiting. @throws the signal's reason.
+   * Returns why no host that runs a store member may go down. Skips the check unless such a host is
+   * waiting.
+   * @throws the signal's reason.
    */
   async faultFor(fleet: Fleet, signal: AbortSignal): Promise<string | undefined> {
     if (!isMemberWaiting(fleet)) return undefined;

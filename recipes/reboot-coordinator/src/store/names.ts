@@ -1,7 +1,7 @@
 import { invalid } from '@lockstep/client/internal';
 import { groupPattern } from '../policy/records/keys.ts';
 
-/** @throws InvalidError. */
+/** Returns the group name if it is valid. @throws InvalidError otherwise. */
 export function checkedGroup(group: string): string {
   if (groupPattern.test(group)) return group;
   throw invalid(
@@ -9,7 +9,7 @@ export function checkedGroup(group: string): string {
   );
 }
 
-/** @throws InvalidError. */
+/** Returns the host ID if it is valid. @throws InvalidError otherwise. */
 export function checkedId(id: string): string {
   // `encodeURIComponent` throws for a lone surrogate.
   if (id.trim() !== '' && id.length <= 256 && !/\p{Surrogate}/u.test(id)) return id;

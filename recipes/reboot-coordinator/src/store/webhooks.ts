@@ -13,7 +13,7 @@ export interface StoredWebhooks {
   readonly revision: number;
 }
 
-/** Each has an election and a watch of its own. */
+/** The maximum number of webhooks per fleet. Each needs its own election and watch. */
 const webhooksMax = 10;
 
 /** @throws InvalidError when the record is invalid, or any client error. */
@@ -51,7 +51,10 @@ export async function writeWebhooks(
   await client.delete({ prefix: keys.allUndelivered }, call).catch(ignoreDenied);
 }
 
-/** A custom role may lack permission to access the delivery failure records. */
+/**
+ * Swallows a permission error, because a custom role may lack access to the delivery failure
+ * records.
+ */
 export function ignoreDenied(error: unknown): void {
   if (!(error instanceof DeniedError)) throw error;
 }
@@ -66,7 +69,7 @@ export function maskedUrl(url: string): string {
   return `${new URL(url).origin}/…`;
 }
 
-/** @throws InvalidError. */
+/** Parses a webhook URL. @throws InvalidError unless it is HTTP or HTTPS without credentials. */
 export function webhookUrl(text: string): URL {
   let url: URL;
   try {

@@ -33,7 +33,10 @@ export function acceptAbsoluteTarget(request: IncomingMessage): void {
   request.url = path.startsWith('/') ? path : `/${path}`;
 }
 
-/** Reading pauses once this many requests are queued. Requests already received are still added. */
+/**
+ * Queued requests at which we stop reading from the socket. Requests already received are still
+ * queued.
+ */
 const waitingMax = 100;
 
 /**
@@ -46,15 +49,16 @@ export class PipelinedRequests {
 
   /** Calls `start` once all earlier responses are sent, unless the connection closes first. */
   whenNext({ socket }: IncomingMessage, response: ServerResponse, start: () => void): void {
-    // Node assigns the socket when the earlier responses are sent.
+    // Start now if this response is next: Node assigns it the socket once all earlier ones are
+    // sent.
     if (response.socket !== null) return start();
     if (this.#count(socket, 1) >= waitingMax) {
-      // Node resumes the socket at the end of each request.
+      // Pause on the next tick, because Node resumes the socket at the end of each request.
       process.nextTick(() => this.#count(socket, 0) >= waitingMax && socket.pause());
     }
     response.once('socket', () => {
       if (this.#count(socket, -1) === waitingMax - 1) socket.resume();
-      // Node is not done with the earlier response yet.
+      // Defer the start, because Node is still finishing the previous response.
       setImmediate(() => socket.destroyed || start());
     });
   }

@@ -40,15 +40,15 @@ export interface ApisOptions {
   readonly service: Service;
   /** host:port to listen on (`[::1]:2379` for IPv6; port 0 selects a free port), or the result of {@link openPort}. */
   readonly listen: string | ClientPort;
-  /** Accepts only TLS connections. Without effect if `listen` is a {@link ClientPort}. */
+  /** If set, the port accepts only TLS. Ignored if `listen` is a {@link ClientPort}. */
   readonly tls?: PortTls | undefined;
   /** The advertised client address, host:port. */
   readonly advertise?: string | undefined;
-  /** Whether clients reach all members at the advertised address. */
+  /** Whether this is a gateway, whose etcd member list shows `advertise` for every member. */
   readonly isGateway?: boolean;
   /** Further origins or hosts whose web pages may use this member; `*` allows any. */
   readonly allowOrigins?: readonly string[] | undefined;
-  /** Further host names at which plaintext clients may read keys; `*` allows any. */
+  /** Extra Host header names allowed when reading keys without TLS; `*` allows any. */
   readonly hostWhitelist?: readonly string[] | undefined;
   /** Scheme of the peer URLs in etcd's member list. Default: http. */
   readonly peerScheme?: 'http' | 'https' | undefined;
@@ -61,7 +61,7 @@ export interface ApisOptions {
   readonly console?: readonly ConsoleFile[] | undefined;
 }
 
-/** Durations are in milliseconds. */
+/** Timeouts (in milliseconds) and connection limits for the client port. */
 export interface ApiLimits {
   readonly heartbeatMs: number;
   /** A WebSocket client that sends nothing for this long, not even a pong, is disconnected. */
@@ -128,7 +128,7 @@ export interface ClientPort {
   readonly listeners: Listeners;
   readonly firstRequests: FirstRequestTimers;
   readonly early: EarlyRequests;
-  /** HTTP/2 connections that wait for the etcd API. */
+  /** HTTP/2 connections, queued until the etcd API has started. */
   readonly http2: SocketQueue;
   readonly tls: TlsServer | undefined;
   /** Closes a port for which {@link startApis} was not called. Never rejects. */
@@ -330,7 +330,8 @@ function sweep(
   webSockets.sweep(Math.ceil(stallMs / sweepMsOf(allowed)));
   gateway.sweep(stallMs);
   etcd.sweep(stallMs);
-  // Otherwise Node disconnects stalled clients.
+  // Plain HTTP responses need sweeping only under overload; normally Node's socket timeout handles
+  // stalls.
   if (unsent.isUsedUp) responses.sweep(stallMs);
 }
 
@@ -364,7 +365,8 @@ function connect(server: Server, wiring: Wiring): HttpHandlers {
   const request = (incoming: IncomingMessage, response: ServerResponse) =>
     pipelined.whenNext(incoming, response, () => handle(incoming, response));
   server.on('request', request);
-  // If the announced body is too large, the client gets the error response instead of 100 (Continue).
+  // Handles `Expect: 100-continue`. If Content-Length is too large, the client gets an error
+  // instead of 100 (Continue).
   const continueRequest = (incoming: IncomingMessage, response: ServerResponse) => {
     const announced = Number(incoming.headers['content-length'] ?? 0);
     if (announced <= service.frameBytesMax) response.writeContinue();
@@ -410,7 +412,7 @@ function answerCors(request: IncomingMessage, response: ServerResponse, origin: 
   response.setHeader('access-control-expose-headers', '*');
   if (request.method !== 'OPTIONS') return false;
   response.setHeader('access-control-allow-methods', 'GET, HEAD, PUT, POST, DELETE');
-  // Instrumented pages add headers such as `traceparent` to each request.
+  // Allow any requested header, since tracing libraries add their own, such as `traceparent`.
   const headers = request.headers['access-control-request-headers'] ?? corsHeaders;
   response.setHeader('access-control-allow-headers', headers);
   response.writeHead(204).end();
@@ -444,7 +446,7 @@ async function stopApis(
 
 const statusPaths = /^\/(?:metrics|health|livez|readyz)(?:[/?]|$)/;
 
-/** Probes and monitors need few connections. */
+/** Connection limit per status port. Health probes and monitoring need only a few. */
 const connectionsMax = 100;
 
 /** Ports that serve only the health and metrics paths. Probes and monitors without a certificate use plaintext. */
@@ -516,13 +518,14 @@ function answerClientErrors(server: Server): void {
   }
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Duplex) => {
     const last = answers.get(socket);
-    // Browsers open connections in advance. An error response on an unused connection would be read as the response
-    // to its next request.
+    // Close an unused connection without a response. Browsers connect in advance, and would mistake
+    // the error for the response to their next request.
     if (isUnused(error, socket)) socket.end(() => socket.destroy());
     else if (last === undefined || canAnswer(last)) refuseSocket(socket, malformedError(error));
     else if (isTimeout(error) && last.headersSent && !last.writableFinished) {
-      // The response was sent before the request body was complete. Node applies requestTimeout only once, so the
-      // rest of the body would have no time limit.
+      // The request body timed out while a response is being sent, so close once that response is
+      // done. Node applies requestTimeout only once, which would leave the rest of the body with no
+      // time limit.
       last.once('finish', () => (socket as Socket).destroySoon());
     } else socket.destroy();
   });
@@ -535,7 +538,7 @@ function canAnswer({ req, headersSent, writableFinished, socket }: ServerRespons
   return !headersSent && socket !== null;
 }
 
-/** The server listens on TCP, so every client is a Socket. */
+/** Whether the connection timed out without sending a byte. The cast is safe on a TCP server. */
 function isUnused(error: NodeJS.ErrnoException, socket: Duplex): boolean {
   return isTimeout(error) && (socket as Socket).bytesRead === 0;
 }
@@ -640,7 +643,7 @@ class SocketQueue {
   readonly #waiting = new Set<Socket>();
   #take: ((socket: Socket, begunAt: number) => void) | undefined;
 
-  /** @param begunAt when the connection began, by `performance.now()`. */
+  /** @param begunAt `performance.now()` when the connection was accepted. */
   add(socket: Socket, begunAt: number): void {
     if (this.#take !== undefined) return this.#take(socket, begunAt);
     this.#waiting.add(socket);

@@ -3,7 +3,10 @@ import type { Server as Listener } from 'node:net';
 import { type Address, formatAddress, parseAddress } from '@lockstep/client/internal/base';
 import { forwardingTo, listenOnAll } from '../../io/listen-on-all.ts';
 
-/** @throws Error that shows an example of a valid address. */
+/**
+ * Parses host:port.
+ * @throws Error, with an example of a valid address, if it is malformed.
+ */
 export function checkedAddress(text: string): Address {
   const address = parseAddress(text);
   if (address !== undefined) return address;
@@ -12,7 +15,10 @@ export function checkedAddress(text: string): Address {
   );
 }
 
-/** The listen addresses of an HTTP server. It binds the first; further listeners forward their connections to it. */
+/**
+ * Lets one HTTP server listen on several addresses. The server binds the first, and extra listeners
+ * forward their connections to it.
+ */
 export class Listeners {
   readonly #server: Server;
   readonly #others: Listener[] = [];
@@ -30,7 +36,7 @@ export class Listeners {
     return this.#bind(this.#server, address, '--listen');
   }
 
-  /** Binds a further address; otherwise like {@link open}. */
+  /** Like {@link open}, but binds an additional address (`--also-listen`). */
   openOther(address: string): Promise<string> {
     const other = forwardingTo(this.#server);
     this.#others.push(other);
@@ -54,7 +60,10 @@ export class Listeners {
 interface BindResult {
   /** The bound address, host:port. */
   readonly bound: string;
-  /** Listeners on further addresses of the host name. Close them with the server. */
+  /**
+   * Listeners for the other IP addresses that the host name resolves to. Close them with the
+   * server.
+   */
   readonly others: readonly Listener[];
 }
 

@@ -29,7 +29,7 @@ export class NonGrpcStreams {
   take(stream: Http2Stream, socket: Socket): void {
     const open = this.#open.get(socket) ?? 0;
     if (open >= streamsMax) {
-      // With this code the client may retry any request (RFC 9113, 8.7).
+      // REFUSED_STREAM tells the client that the request is safe to retry (RFC 9113, 8.7).
       stream.reset(errorCodes.refusedStream);
       return;
     }
@@ -37,7 +37,7 @@ export class NonGrpcStreams {
     const stall = new StallTimer(this.#stallMs, () => stream.reset(errorCodes.cancel));
     const request = new Http2Request(stream, socket, stall);
     const response = new Http2Response(stream, request, stall);
-    // The APIs handle 'close' instead; an unhandled 'error' event would crash the process.
+    // Ignore 'error' events, which would crash the process if unhandled. The APIs react to 'close'.
     request.on('error', () => {});
     response.on('error', () => {});
     stream.read({
@@ -46,13 +46,14 @@ export class NonGrpcStreams {
       closed: () => {
         stall.stop();
         this.#open.set(socket, (this.#open.get(socket) ?? 1) - 1);
-        // Without the error, an incomplete body would look complete.
+        // Abort a request whose body was cut off, so that it isn't mistaken for a complete one.
         if (!stream.hasEnded) request.destroy();
         response.destroy();
       },
     });
     const expectsContinue = stream.headers.expect === '100-continue';
-    // Both classes implement only the part of Node's types that the APIs use.
+    // The casts are needed because our request and response implement only the parts of Node's
+    // types that the APIs use.
     this.#handlers[expectsContinue ? 'continueRequest' : 'request'](
       request as unknown as IncomingMessage,
       response as unknown as ServerResponse & { req: IncomingMessage },

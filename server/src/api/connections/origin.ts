@@ -3,16 +3,21 @@ import { formatAddress } from '@lockstep/client/internal/base';
 import { defaultClientPort, TableError } from '@lockstep/client/protocol';
 
 export interface OriginGuardOptions {
-  /** host:port. */
+  /** The bound client address, host:port. */
   readonly listen: string;
   readonly advertise: string | undefined;
-  /** Further origins (`https://app.example`), hosts (`app.example:8443`), or `*` for any. */
+  /**
+   * Other allowed origins (`https://app.example`) or hosts (`app.example:8443`); `*` allows any.
+   */
   readonly allowOrigins: readonly string[];
   /** Further host names of the member, or `*` for any. */
   readonly hostWhitelist: readonly string[];
   /** Whether the member verifies the Authorization header. */
   verifiesCallers(): boolean;
-  /** Returns host:port of all members. Their consoles connect to this member when their own is gone. */
+  /**
+   * Returns every member's client address. A console served by any of them may fail over to this
+   * member.
+   */
   memberAddresses(): readonly string[];
 }
 
@@ -87,7 +92,8 @@ export class OriginGuard {
     const page = origin.toLowerCase();
     const pageHost = hostOfOrigin(page);
     const isSecure = page.startsWith('https:');
-    // A plaintext page with the address of a TLS port is from another server, or from an attacker on the network.
+    // Accept pages that this cluster served. On a TLS port, an http:// page never qualifies: it
+    // comes from another server or from an attacker on the network.
     if (page !== pageHost && (isSecure || !isEncrypted(request))) {
       const [own = ''] = withPorts(pageHost, [isSecure ? httpsPort : httpPort]);
       const isSame = withPorts(host, portsOf(request)).includes(own);
@@ -107,15 +113,15 @@ export class OriginGuard {
     );
   }
 
-  /** Whether this is a host from which an attacker cannot serve a page. */
+  /** Whether the host is safe from DNS rebinding: verified by TLS, local, or configured. */
   #isKnown(host: string, request: IncomingMessage): boolean {
     const name = nameOf(host);
     return isEncrypted(request) || isLocalName(name) || this.#names.has(name);
   }
 
   /**
-   * Accepts the listen address, the advertised address, the connection's local address, and loopback with the local
-   * port.
+   * Whether `host` is this member: the listen address, the advertised address, the connection's
+   * local address, or loopback with the local port.
    */
   #isOwn(host: string, request: IncomingMessage): boolean {
     const local = localAddress(request);
@@ -146,7 +152,7 @@ function portsOf(request: IncomingMessage): readonly number[] {
   return isEncrypted(request) ? [httpsPort] : [httpPort, httpsPort];
 }
 
-/** HTTP/2 sends the host as `:authority`. */
+/** Returns the Host header, or its HTTP/2 equivalent, `:authority`. */
 function hostOf({ headers }: IncomingMessage): string {
   const authority = headers[':authority'];
   return typeof authority === 'string' ? authority : (headers.host ?? '');

@@ -22,7 +22,8 @@ export class ProtocolSwitch {
 
   constructor(server: Server, options: ProtocolSwitchOptions) {
     this.#options = options;
-    // Node's own listener is the first. It starts the HTTP/1.1 parser, so it must wait for the first bytes.
+    // Detach Node's built-in listener (always the first), which starts the HTTP/1.1 parser. We call
+    // it once the first bytes rule out HTTP/2.
     const ready = readyEvent(server);
     const [http1] = server.listeners(ready);
     if (http1 === undefined) throw new Error('the server is not accepting connections');
@@ -52,8 +53,9 @@ export class ProtocolSwitch {
       socket.off('end', giveUp);
       socket.unshift(first);
       if (isHttp2) {
-        // An HTTP/1.1 client may half-close the connection and wait for the response. An HTTP/2 client that
-        // half-closes has disconnected; without this listener, only the next ping would detect that.
+        // Treat a half-close as a disconnect, which only the next ping would otherwise detect. This
+        // applies only to HTTP/2: an HTTP/1.1 client may half-close and still wait for its
+        // response.
         socket.once('end', giveUp);
         firstRequests.received(socket);
         this.#options.http2(socket, begunAt);

@@ -9,13 +9,13 @@ import { refuseSocket } from './refuse-socket.ts';
 /** The port's certificate and the requirements for client certificates. */
 export interface TlsSource {
   readonly context: SecureContextOptions;
-  /** Changes with {@link context}. */
+  /** A counter that changes whenever {@link context} is reloaded. */
   readonly generation: number;
   /** Whether the handshake fails for clients without a certificate from a trusted authority. */
   readonly requiresCertificate: boolean;
   /** Returns the reason to refuse a client whose certificate is valid, or undefined to accept the client. */
   admit(socket: TLSSocket): string | undefined;
-  /** Reloads the files if they changed. Called for each connection; never rejects. */
+  /** Reloads the certificate files if they changed. Called for each connection; never rejects. */
   refresh(): Promise<void>;
 }
 
@@ -60,14 +60,15 @@ export class TlsServer {
       ALPNProtocols: [...(options.protocols ?? ['h2', 'http/1.1'])],
     });
     this.server = server;
-    // Node's own listener starts the handshake, so it must wait until the first bytes look like TLS.
+    // Detach Node's built-in listener, which starts the handshake. We call it once the first bytes
+    // look like TLS.
     const [begin] = server.listeners('connection');
     if (begin === undefined) throw new Error('the server is not accepting connections');
     server.off('connection', begin as (raw: Socket) => void);
     this.#begin = (raw) => begin.call(server, raw);
     // The server listens on TCP, so every connection is a Socket.
     server.on('connection', (raw) => this.#accept(raw as Socket));
-    // Node's listener would write an HTTP response into the failed handshake.
+    // Replace Node's listener, which would write an HTTP response into the failed handshake.
     server.removeAllListeners('tlsClientError');
     server.on('tlsClientError', (error, socket) => {
       const reason = clientRefusal(error, socket);
@@ -150,7 +151,10 @@ export class TlsServer {
     socket.destroy();
   }
 
-  /** Sends HTTP clients an error response, which etcd's clients print. */
+  /**
+   * Closes a non-TLS connection. HTTP clients first get an error response, which etcd's clients
+   * print.
+   */
   #refusePlaintext(raw: Socket, first: Buffer): void {
     this.#refused(raw.remoteAddress, 'it does not use TLS');
     if (!/^[A-Z]/.test(first.toString('latin1'))) raw.destroy();
@@ -160,7 +164,11 @@ export class TlsServer {
     }
   }
 
-  /** @param raw the connection that the entry must belong to: a later connection may have the same key. */
+  /**
+   * Stops tracking a handshake.
+   * @param raw if given, the handshake must belong to this socket, since a later connection may
+   * reuse the key.
+   */
   #forget(key: string, raw?: Socket): void {
     const handshake = this.#handshakes.get(key);
     if (handshake === undefined || (raw !== undefined && handshake.raw !== raw)) return;
@@ -182,10 +190,13 @@ export function readyEvent(server: HttpServer): 'connection' {
   return (server instanceof Server ? 'secureConnection' : 'connection') as 'connection';
 }
 
-/** Returns the same key for a TCP socket and the TLS socket on top, which Node does not link. */
+/**
+ * Returns a map key that matches a TLS socket to its underlying TCP socket, since Node doesn't link
+ * the two.
+ */
 function connectionKey(socket: Socket): string | undefined {
   const { remoteAddress, remotePort, localAddress, localPort } = socket;
   if (remoteAddress === undefined) return undefined;
-  // A client may use one local port for connections to several addresses.
+  // Include our address, because a client may connect to several addresses from one source port.
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }

@@ -18,9 +18,9 @@ export interface EtcdApiOptions {
   readonly commonNameOf?: ((socket: Duplex) => string | undefined) | undefined;
   readonly methods: readonly Method[];
   readonly counts: CallCounts;
-  /** Idle time after which a client gets a ping, and time limit for the reply; milliseconds. */
+  /** Milliseconds of silence before a client is pinged. It then has as long again to reply. */
   readonly silenceMs: number;
-  /** Time limit from the start of a connection to the first request or ping reply; milliseconds. */
+  /** Milliseconds that a new connection has to send its first request or answer a ping. */
   readonly firstRequestMs: number;
   readonly requestMs: number;
   /** Unread response bytes across all connections and APIs. */
@@ -98,7 +98,10 @@ export class EtcdApi {
   }
 }
 
-/** etcd accepts the token under two names (rpctypes.TokenFieldNameGRPC and TokenFieldNameSwagger). */
+/**
+ * Returns the auth token from either metadata field that etcd accepts (rpctypes.TokenFieldNameGRPC
+ * and TokenFieldNameSwagger).
+ */
 function tokenOf(call: Call): string | undefined {
   return call.metadata('token') ?? call.metadata('authorization')?.replace(/^Bearer +/i, '');
 }

@@ -66,7 +66,8 @@ export class JsonApi {
       clusterId,
       memberId,
       revision,
-      // Clients and gateways before 1.5 recognize no other reason to fail over.
+      // An unhealthy member also reports no leader, because clients and gateways before 1.5
+      // recognize no other reason to fail over.
       hasLeader: leaderId !== undefined && status.unhealthy === undefined,
       unhealthy: status.unhealthy,
       historyId: history?.id || undefined,
@@ -79,7 +80,10 @@ export class JsonApi {
   }
 }
 
-/** Returns a `kv.put` that also takes the parameter `turn`. */
+/**
+ * Wraps `kv.put` to support the `turn` param, which asks when the new lock queue entry gets its
+ * turn.
+ */
 export function withTurns(put: Method<'kv.put'>): Method<'kv.put'> {
   return (params, store, context) => {
     const { turn } = params;
@@ -87,13 +91,16 @@ export function withTurns(put: Method<'kv.put'>): Method<'kv.put'> {
     if (context.turns === undefined) {
       throw new TableError('invalid_params', 'params.turn requires a WebSocket connection');
     }
-    // A gateway may forward the params to a member.
+    // Strip `turn`, which is handled here, because a gateway may forward the params to a member.
     const plain = Object.assign(params, { turn: undefined });
     return context.turns.enter(params, turn, context.caller, () => put(plain, store, context));
   };
 }
 
-/** Returns methods that run only if `forward` has not taken the call. */
+/**
+ * Wraps each method so that a gateway can forward the call upstream. The method runs only if
+ * `forward` declines.
+ */
 function withForwarding(methods: Methods, forward: Forward): Methods {
   const methodOf =
     <Name extends UnaryMethodName>(name: Name): Method<Name> =>

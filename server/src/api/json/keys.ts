@@ -33,7 +33,10 @@ export function requestBytes(wire: WireBytes, name: string, path = 'params'): By
   );
 }
 
-/** For large values, forty times as fast as the portable check in {@link bytesFromWire}. */
+/**
+ * A Node-only ASCII check. For large values, it is forty times faster than the portable one in
+ * {@link bytesFromWire}.
+ */
 function isAscii(text: string): boolean {
   return Buffer.byteLength(text) === text.length;
 }
@@ -74,7 +77,10 @@ export function requestRange(selector: KeySelector, path = 'params'): KeyRange {
   return start.length === 0 ? everyKey : { key: start, rangeEnd: prefixEnd(start) };
 }
 
-/** Returns the key after which a read in chunks continues. @throws TableError `invalid_params`. */
+/**
+ * Decodes `after`, the key from which a paginated read continues. @throws TableError
+ * `invalid_params`.
+ */
 export function requestAfter({ after }: { readonly after?: WireBytes | undefined }): ByteString {
   return after === undefined ? emptyBytes : requestBytes(after, 'after');
 }
@@ -85,15 +91,23 @@ export function wirePair(kv: KeyValue): WireKeyValue {
   return pairWith(kv, wireFromBytes(kv.value));
 }
 
-/** Smaller values are faster to send as JSON. */
+/**
+ * Values of at least this size can be sent as raw bytes after the JSON. Smaller ones are faster
+ * inline.
+ */
 const separateBytesMin = 1024;
 
-/** @param values if given, receives the large values, and their pairs have the length of the value instead [W-15]. */
+/**
+ * Converts key-value pairs to the wire format.
+ * @param values if given, collects large values to send as raw bytes; their pairs hold only the
+ * value's length [W-15].
+ */
 export function wirePairs(kvs: readonly KeyValue[], values?: ByteString[]): WireKeyValue[] {
   return kvs.map((kv) => {
     if (values === undefined || kv.value.length < separateBytesMin) return wirePair(kv);
     values.push(kv.value);
-    // The client's transport restores the value, so all other code sees this type.
+    // The cast is safe: the client's transport replaces the length with the value before other code
+    // sees it.
     return pairWith(kv, kv.value.length as unknown as WireBytes);
   });
 }
@@ -101,8 +115,8 @@ export function wirePairs(kvs: readonly KeyValue[], values?: ByteString[]): Wire
 function pairWith(kv: KeyValue, value: WireBytes): WireKeyValue {
   const { createRevision, modRevision, version, lease, writtenAt, author } = kv;
   const key = wireFromBytes(kv.key);
-  // Adding a field later costs more than building the rest of the object, so the most common shape
-  // has its own literal.
+  // Build the common case (no lease or author) as one object literal, since adding a field later
+  // costs more than creating the object.
   if (lease === noLease && author === '' && writtenAt > 0) {
     return { key, value, createRevision, modRevision, version, writtenAt };
   }

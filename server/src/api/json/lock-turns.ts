@@ -18,7 +18,10 @@ import type { Service } from '../../service/service.ts';
 import type { Stamped } from '../../store.ts';
 import { requestKey } from './keys.ts';
 
-/** Protocol [W-43] to [W-46]: the queue entries of one connection that wait for their turn. */
+/**
+ * Protocol [W-43] to [W-46]: tracks one connection's lock queue entries, and notifies the client
+ * when their turn comes.
+ */
 export class ConnectionTurns {
   readonly #service: Service;
   readonly #turns: WaitingEntries;
@@ -39,7 +42,10 @@ export class ConnectionTurns {
     });
   }
 
-  /** Runs `put`, and adds the turn of the new entry to its result. @throws TableError (rejects) */
+  /**
+   * Runs `put` to create a queue entry, and adds to the result whether it is that entry's turn.
+   * @throws TableError (rejects)
+   */
   async enter(
     { key }: ParamsOf<'kv.put'>,
     turn: TurnRule,
@@ -73,7 +79,11 @@ export class ConnectionTurns {
   }
 }
 
-/** Checks the params before the create revision is known. @throws TableError `invalid_params`, `request_too_large`. */
+/**
+ * Validates the turn params, and returns a function that describes the queue entry once its create
+ * revision is known.
+ * @throws TableError `invalid_params`, `request_too_large`.
+ */
 function placeOf(wireKey: TurnNotice['key'], given: TurnRule): (createRevision: number) => Place {
   const key = requestKey(wireKey, 'key');
   const prefixes = given.queues.map((prefix) => requestKey(prefix, 'queues', 'params.turn'));

@@ -3,7 +3,7 @@
  * between.
  */
 
-/** Converting this many items takes about a millisecond. */
+/** Items to convert before yielding to the event loop: about a millisecond of work. */
 const sliceItems = 2_000;
 
 async function inSlices<Item>(

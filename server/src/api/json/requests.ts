@@ -45,7 +45,10 @@ export function deleteRangeRequest(params: DeleteRangeParams, path?: string): De
   return deleteRangeMessage.of(params, requestRange(params, path));
 }
 
-/** @throws TableError `invalid_params` for invalid sequence numbers. */
+/**
+ * Validates the sequence numbers of an exactly-once write.
+ * @throws TableError `invalid_params`.
+ */
 export function checkedOnce(once: Once | undefined): Once | undefined {
   if (once === undefined) return undefined;
   if (once.sequence < 1) {

@@ -68,7 +68,8 @@ export function resultBuilder<Type extends OperationType>(
       return Math.min(bytes, limits.answerBytesMax);
     },
     result: (reply, values) => {
-      // An oversized read was already refused, and a put returns at most one pair.
+      // Only deletes and writing transactions need a size check here: an oversized read was already
+      // rejected, and a put returns at most one pair.
       const kvs = isWrite && type !== 'put' ? pairsIn(reply) : [];
       const isWhole = !isTooLarge(kvs, answerBytes(kvs));
       return withReply(
@@ -91,9 +92,9 @@ function tooLarge(pairs: number, bytes: number): TableError {
 }
 
 /**
- * Adds the fields of a reply to a result. Copying a result into another object would take longer than to build it.
- * @param isWhole false to leave out the pairs.
- * @param largeValues only for the reply to a range that is not part of a transaction.
+ * Adds a reply's fields to `result` in place, since copying a result takes longer than building it.
+ * @param isWhole false to omit the key-value pairs.
+ * @param largeValues collects values to send as raw bytes; only for a range outside a transaction.
  */
 function withReply(
   result: Record<string, unknown>,
@@ -117,7 +118,7 @@ function withReply(
     return result;
   }
   const values = reply as Readonly<Record<string, unknown>>;
-  // All messages in these replies are pairs.
+  // Copy the fields of a put or delete reply, whose only nested messages are key-value pairs.
   for (const { name, kind } of operations[type as Exclude<OperationType, 'txn'>].reply.fields) {
     const value = values[name];
     if (kind === 'messages') {

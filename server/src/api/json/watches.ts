@@ -25,7 +25,10 @@ export interface NotificationSink extends Pick<WatchSink, 'comparesHistory'> {
    * once it can.
    */
   ready(): boolean;
-  /** @param body the members `revision` and `events` of the notification, and `fragment` for a part of a revision. */
+  /**
+   * @param body the notification's JSON fields, without braces: `revision`, `events` and, for a
+   * partial revision, `fragment`.
+   */
   events(watchIds: readonly number[], revision: number, body: string): void;
   progress(watchIds: readonly number[], revision: number): void;
   ended(watchId: number, end: WatchEnd): void;
@@ -189,7 +192,10 @@ function watchRequest(params: WatchCreateParams): WatchRequest {
   return watchMessage.of(params, { ranges: requestRanges(params) });
 }
 
-/** Returns the range of the params' own selector, or the ranges in `ranges`. @throws TableError like {@link requestRange}. */
+/**
+ * Returns the key ranges to watch, from either `ranges` or a single key or prefix. @throws
+ * TableError like {@link decodeRange}.
+ */
 function requestRanges(params: WatchCreateParams): readonly KeyRange[] {
   const { ranges, key, rangeEnd, prefix } = params;
   if (ranges === undefined) return [requestRange(params)];

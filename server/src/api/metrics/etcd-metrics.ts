@@ -261,7 +261,7 @@ export const etcdMetrics: readonly Metric[] = [
   },
 ];
 
-/** Label names of grpc-prometheus. */
+/** Returns a method's labels, named as in go-grpc-prometheus. */
 function callLabels({ type, service, method }: GrpcCallReading): Labels {
   return { grpc_type: type, grpc_service: service, grpc_method: method };
 }

@@ -17,7 +17,7 @@ export interface MetricsPage {
   readonly body: string;
 }
 
-/** @param process omits the process metrics if undefined. */
+/** Returns the `/metrics` response. Process metrics are omitted if `process` is undefined. */
 export function metricsPage(readings: Readings, process: ProcessReadings | undefined): MetricsPage {
   const families = [
     ...collect(etcdMetrics, readings),

@@ -18,7 +18,7 @@ export class AuthState implements AuthRecords, AuthView {
   readonly secret: string;
   readonly users: ReadonlyMap<string, AuthUser>;
   readonly roles: ReadonlyMap<string, AuthRole>;
-  /** A cache, not part of the replicated state. */
+  /** Caches each user's combined permissions, by user name. Not part of the replicated state. */
   readonly #permissions = new Map<string, Permissions>();
 
   constructor({ enabled, revision, secret, users, roles }: AuthRecords) {

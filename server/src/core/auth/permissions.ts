@@ -28,7 +28,10 @@ export class Permissions implements AuthPermissions {
     return span.end === undefined || (end !== undefined && end <= span.end);
   }
 
-  /** Checks only one key per permission, because a lease may have a million keys. */
+  /**
+   * Returns true if the user may write every key in a sorted set. Checks only one key per permitted
+   * range, because a lease may have a million keys.
+   */
   mayWriteAll(keyFrom: (start: string) => string | undefined): boolean {
     if (this.isRoot) return true;
     for (let key = keyFrom(''); key !== undefined; ) {
@@ -42,7 +45,7 @@ export class Permissions implements AuthPermissions {
 
 export const noPermissions = new Permissions([], false);
 
-/** A permission needs a first key and a range that is not empty. */
+/** Returns true if the range is valid for a permission: it has a start key and isn't empty. */
 export function isGrantable({ key, rangeEnd }: KeyRange): boolean {
   return key !== '' && (rangeEnd === '' || rangeEnd === '\0' || key < rangeEnd);
 }

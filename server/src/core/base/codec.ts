@@ -2,7 +2,10 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { assert } from './assert.ts';
 import { decodeLatin1, encodeLatin1 } from './latin1.ts';
 
-/** Names, IDs and addresses are far shorter, so a longer string is corrupt or malicious. */
+/**
+ * The length limit for text fields. Names, IDs and addresses are far shorter, so a longer string is
+ * corrupt or malicious.
+ */
 const textLengthMax = 65_536;
 const leaseIdPattern = /^-?\d{1,20}$/;
 
@@ -60,7 +63,7 @@ export class Writer {
     return this;
   }
 
-  /** One byte per character. */
+  /** Writes a byte string, using one byte per character. */
   string(value: ByteString): this {
     const length = value.length;
     this.number(length);
@@ -70,14 +73,14 @@ export class Writer {
     return this;
   }
 
-  /** One varint per UTF-16 code unit; for names and addresses. */
+  /** Writes a name or an address, using one varint per UTF-16 code unit. */
   text(value: string): this {
     const { length } = value;
     this.number(length);
     this.#reserve(length);
     const bytes = this.#bytes;
     let index = 0;
-    // The varint of an ASCII character is its byte.
+    // Fast path: copy ASCII characters directly, since each is its own one-byte varint.
     for (; index < length; index++) {
       const unit = value.charCodeAt(index);
       if (unit >= 0x80) break;
@@ -190,7 +193,8 @@ export class Reader {
     let at = this.#at;
     while (at < end && (this.#bytes[at] ?? 0) < 0x80) at++;
     if (at === end) {
-      // ASCII. Concatenating one character at a time would leave the string fragmented in memory.
+      // The text is all ASCII, so decode it in one call. Appending one character at a time would
+      // leave the string fragmented in memory.
       this.#at = end;
       return decodeLatin1(this.#bytes, end - length, end);
     }

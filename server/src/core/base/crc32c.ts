@@ -7,8 +7,8 @@
 const reversedPolynomial = 0x82f63b78;
 const tables = makeTables();
 /**
- * Reading words is almost twice as fast as reading bytes, but creating the DataView only pays off
- * for longer inputs.
+ * Inputs of at least this size are read as 32-bit words. That is almost twice as fast as reading
+ * bytes, but creating the DataView only pays off for longer inputs.
  */
 const wordReadBytesMin = 512;
 
@@ -61,7 +61,7 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 
   return ~crc >>> 0;
 }
 
-/** @param words a multiple of 16 bytes. */
+/** Updates the running checksum with `words`, whose length must be a multiple of 16 bytes. */
 function addWords(before: number, words: DataView): number {
   let crc = before;
   for (let at = 0, end = words.byteLength; at < end; at += 16) {

@@ -26,7 +26,7 @@ export class LinkedList<Item> {
     return place;
   }
 
-  /** `place` must be in this list. */
+  /** Removes a node, which must belong to this list. */
   remove({ previous, next }: Place<Item>): void {
     if (previous === undefined) this.#first = next;
     else previous.next = next;

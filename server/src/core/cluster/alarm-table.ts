@@ -11,8 +11,9 @@ export class AlarmTable {
   #alarms: readonly Alarm[] = [];
 
   /**
-   * An alarm raised by an operator (`byHand`) replaces an automatic one, and is not cleared automatically. The origin is
-   * replicated: a member that replays the log later could not derive it from its free space.
+   * Raises an alarm. One raised by an operator (`byHand`) replaces an automatic one, and is not
+   * cleared automatically. `byHand` is replicated because a member that replays the log later
+   * couldn't derive it from its free space.
    * @returns false if the alarm was already raised.
    */
   raise(raised: Alarm): boolean {
@@ -25,7 +26,9 @@ export class AlarmTable {
     return before === undefined;
   }
 
-  /** Absent fields of `which` match all alarms. @returns the cleared alarms, sorted. */
+  /**
+   * Clears the alarms that match `which` and returns them, sorted. Omitted fields match any alarm.
+   */
   clear(which: AlarmSelector): Alarm[] {
     const cleared = this.#alarms.filter((alarm) => matches(which, alarm));
     if (cleared.length > 0) this.#alarms = this.#alarms.filter((alarm) => !matches(which, alarm));

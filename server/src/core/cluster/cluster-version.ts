@@ -7,7 +7,7 @@ import { versionOf } from '../messages/log-codec.ts';
  * members with different builds never interpret an entry differently.
  */
 
-/** Both ends are included; from 1 to 255. */
+/** An inclusive range of cluster versions, each from 1 to 255. */
 export interface VersionRange {
   readonly lowest: number;
   readonly highest: number;
@@ -20,7 +20,10 @@ export interface Build {
    * an old command needs a new version too.
    */
   firstVersionOf(command: Command): number;
-  /** The number of keys after which a command may pause. Must be the same in all builds of a cluster. */
+  /**
+   * How many keys a command processes before it may yield to the event loop. Must be the same for
+   * all builds in a cluster.
+   */
   readonly keysPerStep: number;
 }
 
@@ -30,7 +33,7 @@ export const promotionsSince = 2;
 /** Introduced auth: its table in the state, and the auth info of commands. */
 export const authVersion = 2;
 
-/** Introduced per-user shares of the stored replies. */
+/** From this version, a full reply table evicts clients of the user who has the most. */
 export const clientSharesSince = 4;
 
 /** Introduced per-user lease limits. Each lease records its user. */

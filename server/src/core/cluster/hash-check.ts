@@ -21,16 +21,17 @@ export class HashCheck {
   #check = 0;
   #reports = new Map<MemberId, HashReport>();
 
-  /** Cancels an unfinished check. */
+  /** Starts a check at log index `index`, discarding any unfinished one. */
   begin(index: number): void {
     this.#check = index;
     this.#reports.clear();
   }
 
   /**
+   * Records a member's hash.
    * @param members all current members.
-   * @returns the members whose hash differs from that of the majority. If all members have reported and no hash has a
-   * majority, returns all members.
+   * @returns the members whose hash differs from the majority's. If all members have reported and
+   * no hash has a majority, returns all members.
    */
   report(report: HashReport, members: readonly MemberId[]): MemberId[] {
     if (report.check !== this.#check) return [];

@@ -2,7 +2,7 @@ import type { History } from '../model.ts';
 
 export const newHistory: History = { id: '', formerClusterIds: [], epochs: [] };
 
-/** Limits the size of heartbeats, which contain the list. */
+/** How many former cluster IDs are kept. Heartbeats carry the list, so it must stay small. */
 const formerClustersMax = 8;
 
 /** Returns the history for a cluster restored from cluster `clusterId` ('' if unknown). */
@@ -12,7 +12,9 @@ export function restoredHistory(clusterId: string, { formerClusterIds }: History
   return { id: '', formerClusterIds: [...former].slice(0, formerClustersMax), epochs: [] };
 }
 
-/** A client that has missed more elections than this must resync from scratch. */
+/**
+ * How many recent terms are kept. A client that has missed more elections must resync from scratch.
+ */
 export const epochsMax = 32;
 
 /**

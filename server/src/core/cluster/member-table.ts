@@ -19,7 +19,10 @@ export interface MemberRecord {
   readonly promotion?: Promotion | undefined;
 }
 
-/** The member id is permanently bound to another data directory. */
+/**
+ * A registration that was rejected because the member ID is permanently bound to another data
+ * directory.
+ */
 export interface RegistrationRefusal {
   readonly registeredDirectory: string;
 }

@@ -7,7 +7,10 @@ import { noLease, type TxnRequest } from '../model.ts';
 import type { Command, Envelope } from './command.ts';
 import type { Reply } from './reply.ts';
 
-/** Only users propose these commands. Members may propose all others. */
+/**
+ * Commands that only come from users, and so must carry auth info while auth is enabled. Members
+ * may propose any other command themselves.
+ */
 const userCommands: ReadonlySet<Command['type']> = new Set([
   'put',
   'deleteRange',
@@ -70,7 +73,7 @@ function leasesOf(command: Command): ReadonlySet<LeaseId> {
   return leases;
 }
 
-/** Includes branches that are not executed. */
+/** Collects the leases of all puts in a transaction, even in branches that won't run. */
 function addLeases(txn: TxnRequest, leases: Set<LeaseId>): void {
   for (const operation of [...txn.success, ...txn.failure]) {
     if (operation.type === 'put') leases.add(operation.request.lease);

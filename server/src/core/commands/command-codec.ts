@@ -8,11 +8,14 @@ import type { AuthInfo } from '../model.ts';
 import { type Command, type CommandKind, commands, type Envelope, type Origin } from './command.ts';
 import { manualAlarmTag } from './reply-codec.ts';
 
-/** Added to the tag if the command has a `Once`. */
+/** A flag in the command's tag byte: it carries a `Once`, the ID used to deduplicate retries. */
 const onceTag = 128;
-/** Added to the tag if the command has an {@link AuthInfo}, from cluster version 2 on. */
+/** A flag in the tag byte: the command carries an {@link AuthInfo} (since cluster version 2). */
 const authInfoTag = 64;
-/** Added to the tag if the command has a checked revision, from cluster version 5 on. */
+/**
+ * A flag in the tag byte: the command carries the revision at which it passed schema validation
+ * (since cluster version 5).
+ */
 const checkedTag = 32;
 const alarms = ['', 'nospace', 'corrupt'] as const;
 const byTag = new Map(

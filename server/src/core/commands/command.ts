@@ -26,12 +26,15 @@ export interface Origin {
 
 export interface LeaseCheckpoint {
   readonly mark: LeaseMark;
-  /** In seconds. */
+  /** The lease's remaining TTL, in seconds. */
   readonly remaining: number;
 }
 
 export interface CommandKind {
-  /** Stored in the log: never reuse a tag. Below 32, because the higher bits are flags. */
+  /**
+   * Identifies the command type in the log, so a tag must never be reused. Must be below 32,
+   * because the higher bits are flags.
+   */
   readonly tag: number;
   /** The cluster version that introduced the command. */
   readonly since: number;
@@ -65,18 +68,18 @@ const declaredCommands = {
     }),
   ),
   compact: command(5, new Message({ revision: count() })),
-  /** The proposing member has already raised the TTL to the minimum. */
+  /** Creates a lease. The proposing member has already raised the TTL to the minimum. */
   leaseGrant: command(6, new Message<LeaseGrantRequest>({ id: text(), ttl: count() })),
   leaseRevoke: command(7, new Message({ id: text() })),
   /** All renewals that one member received in a tick. */
   leaseRenew: command(8, new Message({ ids: texts() })),
-  /** Leases that expired on the leader. Those that were renewed in the meantime are kept. */
+  /** Revokes leases that the leader saw expire, except those renewed in the meantime. */
   leaseExpire: command(9, new Message({ marks: list(0, markMessage) })),
   /** Records the remaining time of long leases, so that restarted and new members do not restart the full TTL. */
   leaseCheckpoint: command(10, new Message({ checkpoints: list(0, checkpointMessage) })),
   /** Registers a client id, which is needed to run mutations at most once. */
   registerClient: command(11, emptyMessage),
-  /** Empty fields match all members and all alarms. */
+  /** Clears the matching alarms. An empty field matches any member or alarm. */
   clearAlarm: command(
     13,
     new Message({ memberId: text(), alarm: choice(0, '', 'nospace', 'corrupt') }),
@@ -98,7 +101,10 @@ const declaredCommands = {
   archive: command(20, archiveRequestMessage, 5),
   /** Drops the archived versions that were replaced before a time, in seconds. */
   expireArchive: command(21, new Message({ time: count() }), 6),
-  /** Drops the archived versions of a range and the stored replies that have its keys, and makes members replace their files. */
+  /**
+   * Drops a range's archived versions and the stored replies that contain its keys. Members then
+   * replace their snapshots and WAL files to remove the values from disk.
+   */
   erase: command(22, new Message<KeyRange>({ key: bytes(), rangeEnd: bytes() }), 6),
 };
 

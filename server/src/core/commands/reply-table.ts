@@ -66,8 +66,8 @@ export class ReplyTable<Reply> {
   readonly #replyBytesMax: number;
   readonly #bytesMax: number;
   /**
-   * Unordered: maintaining LRU order would mean deleting a key on every mutation, which makes V8
-   * retain the replies in memory.
+   * Client records by client ID. They aren't kept in LRU order, because deleting and reinserting a
+   * key on every mutation makes V8 retain the replies in memory.
    */
   readonly #clients = new Map<string, ClientRecord<Reply>>();
   #bytes = 0;
@@ -174,7 +174,10 @@ export class ReplyTable<Reply> {
     this.#clients.set(clientId, { ...client, replies: replies.toSpliced(position, 0, kept) });
   }
 
-  /** Drops the selected replies. Their revisions stay, so that no mutation runs twice. */
+  /**
+   * Drops the stored replies that match `isSelected` but keeps their revisions, so that no mutation
+   * runs twice.
+   */
   *keepOnlyRevisions(
     isSelected: (reply: Reply) => boolean,
     pace: { visit(): boolean },
@@ -192,7 +195,7 @@ export class ReplyTable<Reply> {
     }
   }
 
-  /** Returns the longest idle client first. */
+  /** Returns all client records, least recently active first. */
   view(): ClientRecord<Reply>[] {
     return [...this.#clients.values()].sort((left, right) => left.lastActive - right.lastActive);
   }

@@ -28,7 +28,7 @@ export type Reply =
   | ({ readonly type: 'deleteRange' } & DeleteRangeReply)
   | ({ readonly type: 'txn' } & TxnReply)
   | ({ readonly type: 'leaseGrant' } & LeaseGrantReply)
-  /** In the order of the lease ids; 0 if a lease does not exist. */
+  /** `ttls` has the TTL of each requested lease, in order; 0 if the lease doesn't exist. */
   | { readonly type: 'leaseRenew'; readonly ttls: readonly number[] }
   | { readonly type: 'registerClient'; readonly clientId: string }
   | { readonly type: 'clearAlarm'; readonly alarms: readonly Alarm[] }
@@ -48,7 +48,8 @@ export function replyBytes(reply: Reply): number {
   for (const { type, reply: inner } of reply.results) {
     bytes += pairOverheadBytes;
     if (type === 'txn') bytes += replyBytes({ type, ...inner });
-    // A put with no previous key-value pair counts as smaller than an empty list.
+    // Count the key-value pairs in the result. A put that returns none skips even the list
+    // overhead.
     else if (type !== 'put' || pairsIn(inner).length > 0) bytes += pairsBytes(pairsIn(inner));
   }
   return bytes;

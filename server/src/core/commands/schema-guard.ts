@@ -27,7 +27,9 @@ export class SchemaGuard {
     this.#store = store;
   }
 
-  /** Must be called with the writes of each command. */
+  /**
+   * Invalidates the cached prefixes if a schema changed. Must be called with each command's writes.
+   */
   written(events: readonly KeyValue[]): void {
     for (const { key } of events) if (key.startsWith(schemaKeyStart)) this.#prefixes = undefined;
   }
@@ -40,7 +42,8 @@ export class SchemaGuard {
     if (prefixes.size === 0) return false;
     const { events, compactRevision } = this.#store;
     if (checkedRevision === 0 || checkedRevision < compactRevision) return true;
-    // The conditions decide which writes run, so their keys must be unchanged too.
+    // Revalidate if anything that validation read has changed since. That includes the keys in a
+    // transaction's conditions, which decide which writes run.
     const compares = operations.flatMap(({ type, request }) =>
       type === 'txn' ? request.compares : [],
     );
@@ -64,7 +67,7 @@ export class SchemaGuard {
   }
 }
 
-/** Runs on every write, so it avoids allocations. */
+/** Returns true if the command puts a schema key. Runs on every write, so it avoids allocations. */
 function putsSchema(write: Command): boolean {
   if (write.type === 'put') return write.key.startsWith(schemaKeyStart);
   return (

@@ -14,7 +14,7 @@ export interface LeaseClockOptions {
 
 export interface LeaseCheckpoint {
   readonly mark: LeaseMark;
-  /** Whole seconds, rounded up, at least 1. */
+  /** The remaining TTL in seconds, rounded up; at least 1. */
   readonly remaining: number;
 }
 
@@ -24,9 +24,9 @@ interface TrackedLease {
   deadline: number;
   /** The tick of the last grant, renewal or checkpoint. */
   since: number;
-  /** The tick of the next check, at or before the deadline; 0 if the lease is due. */
+  /** The tick of the next expiry check, at or before the deadline; 0 once the lease has expired. */
   wake: number;
-  /** Its node in the list of due leases, or in the list for its next check. */
+  /** The lease's node in the list of expired leases, or in the list for its next check. */
   place: Place<TrackedLease> | undefined;
   /** Its node in the list of leases that are overdue for a checkpoint. */
   overdue: Place<TrackedLease> | undefined;
@@ -50,7 +50,7 @@ export class LeaseClock implements LeaseObserver {
   readonly #checkpointTicks: number;
   readonly #leases: Leases = new BTree<LeaseId, TrackedLease>(undefined, compareStrings);
   readonly #waiting = new Map<number, LinkedList<TrackedLease>>();
-  /** Sorted by deadline. */
+  /** Leases that have expired but are not revoked yet, earliest deadline first. */
   readonly #due = new LinkedList<TrackedLease>();
   /** Leases that are overdue for a checkpoint, longest overdue first. */
   readonly #uncheckpointed = new LinkedList<TrackedLease>();
@@ -83,7 +83,9 @@ export class LeaseClock implements LeaseObserver {
     this.#scheduleCheck(known);
   }
 
-  /** Shortens the remaining time, but never extends it. */
+  /**
+   * Applies a checkpoint of the lease's remaining TTL, which can shorten it but never extend it.
+   */
   checkpointed(id: LeaseId, seconds: number): void {
     const lease = this.#leases.get(id);
     const deadline = this.#deadlineIn(seconds);
@@ -107,7 +109,7 @@ export class LeaseClock implements LeaseObserver {
     this.step();
   }
 
-  /** Checks some of the leases whose check is due. Returns true if more remain. */
+  /** Runs a batch of the expiry checks scheduled up to now. Returns true if more remain. */
   step(): boolean {
     let left = checksPerStep;
     for (; this.#nextTick <= this.#now; this.#nextTick++) {
@@ -127,7 +129,10 @@ export class LeaseClock implements LeaseObserver {
     return this.#due.first !== undefined;
   }
 
-  /** Returns up to `max` expired leases, earliest deadline first. A lease stays due until it is removed or renewed. */
+  /**
+   * Returns up to `max` expired leases, earliest deadline first. A lease is listed until it is
+   * removed or renewed.
+   */
   due(max: number): LeaseMark[] {
     const marks: LeaseMark[] = [];
     for (let place = this.#due.first; place !== undefined; place = place.next) {
@@ -137,7 +142,10 @@ export class LeaseClock implements LeaseObserver {
     return marks;
   }
 
-  /** Returns the remaining whole seconds, rounded down; 0 if the lease is due, undefined if it is unknown. */
+  /**
+   * Returns the remaining TTL in seconds, rounded down; 0 if the lease has expired, undefined if it
+   * is unknown.
+   */
   remainingSeconds(id: LeaseId): number | undefined {
     const lease = this.#leases.get(id);
     return lease && Math.floor(this.#secondsLeft(lease));
@@ -168,8 +176,8 @@ export class LeaseClock implements LeaseObserver {
   }
 
   #wakeUp(lease: TrackedLease): void {
-    // Compare with the tick being processed, which lags behind when many leases expire at once. Leases then become
-    // due in the order of their deadlines.
+    // Compare with the tick being processed rather than the current one. It lags when many leases
+    // expire together, which keeps the expired list in deadline order.
     if (lease.deadline <= this.#nextTick) {
       lease.wake = isDue;
       lease.place = this.#due.add(lease);
@@ -184,7 +192,8 @@ export class LeaseClock implements LeaseObserver {
 
   #scheduleCheck(lease: TrackedLease): void {
     const counted = this.#now - lease.since;
-    // A follower creates no checkpoints, so check the lease again after another interval.
+    // If a checkpoint is already overdue, check again one interval from now. This is normal on
+    // followers, which create no checkpoints.
     const start = counted > this.#checkpointTicks ? this.#now : lease.since;
     lease.wake = Math.min(lease.deadline, start + this.#checkpointTicks + 1);
     let leases = this.#waiting.get(lease.wake);

@@ -7,24 +7,28 @@ import type { LeaseMark, LeaseObserver, LeaseRecord } from './types.ts';
 // The package is CommonJS: its default import is the whole module.
 const BTree = sortedBtree.default;
 type Records = InstanceType<typeof BTree<LeaseId, LeaseRecord>>;
-/** A tree, because some leases have many keys: sorting a `Set` would take long. */
+/**
+ * The keys attached to a lease. A tree keeps them in order, since sorting a large `Set` is slow.
+ */
 type SortedKeys = InstanceType<typeof BTree<ByteString, undefined>>;
 type Keys = InstanceType<typeof BTree<LeaseId, ByteString | SortedKeys>>;
 
-/** Measured on Node 20 with 300,000 leases, including their countdown state. */
+/**
+ * Estimated memory per lease, including its expiry state. Measured on Node 20 with 300,000 leases.
+ */
 const leaseBytes = 340;
 const idsPerStep = 4_096;
 
 export interface LeaseGrant extends LeaseGrantRequest {
   /**
-   * The initial renewal count; default 0. The log index of the grant is used, so that a mark of a removed lease never
-   * matches a later lease with the same id.
+   * The initial renewal count; default 0. The state machine passes the grant's log index, so that a
+   * stale expiry never matches a later lease with the same ID.
    */
   readonly renewals?: number;
   readonly user?: string;
 }
 
-/** Later changes do not affect the view. */
+/** A snapshot of the lease table, unaffected by later changes. */
 export interface LeaseView {
   readonly size: number;
   /** Sorted by id as a string. */
@@ -34,7 +38,9 @@ export interface LeaseView {
 /** The replicated leases and their keys. The table does not measure time; {@link LeaseClock} does. */
 export class LeaseTable {
   readonly #records: Records = new BTree<LeaseId, LeaseRecord>(undefined, compareStrings);
-  /** A tree is only created for the second key: most leases have at most one. */
+  /**
+   * The attached keys, by lease ID. Most leases have at most one, which is stored without a tree.
+   */
   readonly #keys: Keys = new BTree<LeaseId, ByteString | SortedKeys>(undefined, compareStrings);
   readonly #observers: LeaseObserver[] = [];
   readonly #countByUser = new Map<string, number>();
@@ -104,7 +110,7 @@ export class LeaseTable {
     return typeof keys === 'string' ? 1 : keys.size;
   }
 
-  /** Sorted. */
+  /** Returns the keys attached to the lease, sorted. */
   keys(id: LeaseId): ByteString[] {
     const keys = this.#keys.get(id);
     if (keys === undefined) return [];
@@ -118,7 +124,7 @@ export class LeaseTable {
     return keys?.getPairOrNextHigher(start as ByteString)?.[0];
   }
 
-  /** @returns undefined if the id is in use. */
+  /** Creates a lease. Returns undefined if the ID is in use. */
   grant({ id, ttl, renewals = 0, user = '' }: LeaseGrant): LeaseRecord | undefined {
     if (this.#records.has(id)) return undefined;
     this.#count(user, 1);
@@ -150,14 +156,17 @@ export class LeaseTable {
     return this.#set({ ...record, remaining: 0, renewals: record.renewals + 1 });
   }
 
-  /** Like {@link revoke}, but also returns undefined if the lease was renewed since the mark. */
+  /**
+   * Like {@link revoke}, but keeps the lease and returns undefined if it was renewed after the
+   * expiry was proposed.
+   */
   expire(mark: LeaseMark): ByteString[] | undefined {
     return this.#findByMark(mark) === undefined ? undefined : this.revoke(mark.id);
   }
 
   /**
    * Records the remaining time, so that restarted and new members do not restart the full TTL.
-   * @returns false if the lease was removed or renewed since the mark.
+   * @returns false if the lease was removed or renewed after the checkpoint was proposed.
    */
   checkpoint(mark: LeaseMark, remaining: number): boolean {
     const record = this.#findByMark(mark);

@@ -26,7 +26,7 @@ export const userMessage = new Message({
   noPassword: flag(),
   /** The auth revision of the last password change. Older tokens of the user are invalid. */
   passwordRevision: count(),
-  /** Sorted. */
+  /** The names of the user's roles, sorted. */
   roles: texts(),
 });
 
@@ -54,7 +54,7 @@ export const authChanges = {
   userRevokeRole: new Message({ ...user, ...role }),
   roleAdd: new Message(role),
   roleDelete: new Message(role),
-  /** A change without a permission is refused. */
+  /** `permission` is optional in the encoding, but a grant without it is rejected when applied. */
   roleGrantPermission: new Message({
     ...role,
     permission: optional<AuthPermission>(0, permissionMessage),

@@ -15,11 +15,13 @@ import {
   type TxnRequest,
 } from './requests.ts';
 
-/** The order is that of the log, not that of etcd's enum. */
+/**
+ * The log stores a compare operator as its index in this list. etcd's enum has a different order.
+ */
 const operators = ['=', '!=', '<', '>'] as const;
 /**
- * Limits the recursion on corrupt input. Valid requests are less deeply nested, because their number of operations is
- * limited.
+ * The maximum nesting depth of a decoded transaction, which bounds recursion on corrupt input. The
+ * limit on operations keeps valid requests below it.
  */
 const depthMax = 256;
 

@@ -24,7 +24,7 @@ export interface Field<Value> {
   readonly empty: Value;
   /** The values of a `choice`, in the order used by etcd's enum and by the log. */
   readonly words: readonly string[];
-  /** Describes the value of a `message`, or each of the `messages`. */
+  /** The schema of the nested message, for fields of kind `message` or `messages`. */
   readonly inner: Message<object> | undefined;
   /** The cluster version that added the field to the log and snapshots. */
   readonly since: number;
@@ -41,7 +41,7 @@ function field<Value>(kind: FieldKind, number: number, empty: Value): Field<Valu
 }
 
 export const bytes = (number = 0): Field<ByteString> => field('bytes', number, '' as ByteString);
-/** For names and IDs. Has no protobuf encoding. */
+/** Declares a string field for a name or an ID. It has no protobuf encoding. */
 export const text = (): Field<string> => field('text', 0, '');
 export const texts = (): Field<readonly string[]> => field('texts', 0, []);
 export const count = (number = 0): Field<number> => field('count', number, 0);
@@ -49,7 +49,7 @@ export const flag = (number = 0): Field<boolean> => field('flag', number, false)
 export const bit = (number: number): Field<boolean> => field('bit', number, false);
 export const lease = (number: number): Field<LeaseId> => field('lease', number, '0');
 
-/** The first value is the default. */
+/** Declares an enum field. The first value is the default. */
 export function choice<const Word extends string>(
   number: number,
   ...words: readonly [Word, ...Word[]]
@@ -80,12 +80,18 @@ export function list<Value extends object>(
   return { ...field<readonly Value[]>('messages', number, []), inner };
 }
 
-/** A field that is undefined if it is missing, because 0 has a meaning. Not for the log. */
+/**
+ * Makes a missing field undefined, for cases where 0 is a meaningful value. The log can't encode
+ * such a field.
+ */
 export function withoutDefault<Value>(field: Field<Value>): Field<Value | undefined> {
   return { ...field, empty: undefined };
 }
 
-/** Adds a field to a message that older members know. A command with the field needs this cluster version. */
+/**
+ * Marks a field as added in cluster version `version`. A command that sets the field requires that
+ * version.
+ */
 export function since<Value>(version: number, added: Field<Value>): Field<Value> {
   return { ...added, since: version };
 }
@@ -99,7 +105,7 @@ export type Infer<Described> = Described extends Message<infer Value> ? Readonly
  */
 export class Message<Value extends object> {
   readonly shape: Fields<Value>;
-  /** In log order, with the bits last. */
+  /** The fields in the order in which the log stores them, with `bit` fields last. */
   readonly fields: readonly NamedField[];
   /** Sorted by protobuf field number. */
   readonly byNumber: readonly NamedField[];

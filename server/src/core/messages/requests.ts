@@ -109,10 +109,12 @@ export const watchMessage = new Message({
   credits: withoutDefault(count(0)),
 });
 
-/** Their order is that of the fields in etcd's RequestOp and ResponseOp, and of the log. */
+/** The operation types, in the order used by the log and by etcd's RequestOp and ResponseOp. */
 export const operationTypes = ['range', 'put', 'deleteRange', 'txn'] as const;
 
-/** The messages of each operation of a transaction. A nested transaction is a list of these. */
+/**
+ * The request and reply schemas for each type of transaction operation, except nested transactions.
+ */
 export const operations = {
   range: { request: rangeMessage, reply: rangeReplyMessage },
   put: { request: putMessage, reply: putReplyMessage },
@@ -137,7 +139,7 @@ export interface KeyRange {
   readonly rangeEnd: ByteString;
 }
 
-/** Their order is that of etcd's enum, and of the log. */
+/** The fields that a condition can compare, in the order used by the log and by etcd's enum. */
 export const compareTargets = ['version', 'create', 'mod', 'value', 'lease'] as const;
 
 /** A condition on every key of a range (etcd API, Compare). */
@@ -155,14 +157,17 @@ export type TxnOperation =
   | { readonly type: 'deleteRange'; readonly request: DeleteRangeRequest }
   | { readonly type: 'txn'; readonly request: TxnRequest };
 
-/** The service has already checked the number of operations, the keys and duplicate keys. */
+/**
+ * A transaction. The service has already validated its operation count and keys, and rejected
+ * duplicate keys.
+ */
 export interface TxnRequest {
   readonly compares: readonly Compare[];
   readonly success: readonly TxnOperation[];
   readonly failure: readonly TxnOperation[];
   /**
-   * Selects the limits that the service enforces. Not written to the log, so members of any version
-   * can apply the entry.
+   * Makes the service apply the higher limits for large transactions. Not written to the log, so
+   * members of any version can apply the entry.
    */
   readonly isLarge?: true | undefined;
 }

@@ -11,7 +11,7 @@ export const pageMessage = new Message({
   key: bytes(),
   /** The number of earlier pages for this key, including dropped ones. */
   index: count(),
-  /** Oldest first, each in the snapshot encoding but without its key. */
+  /** The packed versions, oldest first, each in the snapshot encoding but without its key. */
   versions: bytes(),
   count: count(),
   /** The revision and the time of the write that replaced or deleted the last value. */
@@ -37,11 +37,11 @@ const versionMessage = new Message<Omit<KeyValue, 'key'>>(versionFields);
 
 /** The cluster version whose encoding pages use. */
 const pageVersion = 5;
-/** A page is copied for each addition until it has this length. */
+/** A page is full at this size. Until then, each append copies the page. */
 const fullLength = 1024;
-/** Measured on Node 20: the object of a page, and the header of its string. */
+/** The memory taken by a page's object and string header, measured on Node 20. */
 const pageOverheadBytes = 104;
-/** The array of a key's pages. */
+/** The memory taken by the array that holds a key's pages. */
 const listOverheadBytes = 48;
 
 /** Reused for all pages. */
@@ -83,7 +83,10 @@ export function appendReplaced(pages: readonly Page[], writes: readonly Replacem
 
 export type PageEnd = Pick<Page, 'endRevision' | 'endTime'>;
 
-/** Returns the pages without the values that were replaced or deleted before a time, and the end of the last such value. */
+/**
+ * Drops the values that were replaced or deleted before `time`. Returns the remaining pages, and
+ * the revision and time at which the last dropped value was replaced.
+ */
 export function replacedSince(
   pages: readonly Page[],
   time: number,
@@ -106,7 +109,10 @@ export function replacedSince(
   };
 }
 
-/** Keeps only a trailing deletion. Without it, the key would appear never to have existed. */
+/**
+ * Drops all of a key's archived values. A final tombstone is kept, because without it the key would
+ * appear never to have existed.
+ */
 export function withoutValues(pages: readonly Page[]): Page[] {
   const last = pages.at(-1);
   if (last?.endsDeleted !== true) return [];

@@ -35,9 +35,9 @@ export const archiveMarksMessage = new Message({
    */
   completeRevision: count(),
   completeTime: count(),
-  /** A full archive drops the pages that end at or before this revision. */
+  /** The eviction cutoff: a full archive drops the pages that end at or before this revision. */
   oldRevision: count(),
-  /** The same cutoff, for deleted keys. */
+  /** The eviction cutoff for the pages of deleted keys. */
   oldDeletedRevision: count(),
   /** The key after which the search for old pages continues. */
   searchedKey: bytes(),
@@ -53,18 +53,25 @@ export interface ArchiveContent {
   pages(): Iterable<Page>;
 }
 
-/** Each key keeps this many versions, unless they take more than its share. */
+/** The number of versions kept per key, unless they exceed `shareOfOneKey`. */
 const versionsKept = 1_000;
 /**
- * These memory limits keep a busy counter or queue from evicting the history of configuration keys.
+ * The fractions of the archive's memory that one key, and all deleted keys together, may use. They
+ * keep a busy counter or queue from evicting the history of configuration keys.
  */
 const shareOfOneKey = 1 / 16;
 const shareOfDeletedKeys = 1 / 4;
 /** Each pass over a full archive evicts the pages for this fraction of its revisions. */
 const evictedShare = 1 / 8;
-/** Lets one eviction step drop as many keys as one archiving step can add. */
+/**
+ * The keys that eviction scans per unit of work, chosen so that it drops keys as fast as archiving
+ * can add them.
+ */
 const searchesPerStep = 1 / evictedShare;
-/** Copying this many bytes takes about as long as archiving an event. */
+/**
+ * The value bytes that count as one unit of work. Copying them takes about as long as archiving an
+ * event.
+ */
 export const bytesPerStep = 1024;
 const bytesPerPause = 1024 * bytesPerStep;
 const sliceKeys = 256;
@@ -106,7 +113,9 @@ export class Archive {
     return undefined;
   }
 
-  /** Archives whole revisions, until the steps are used up or the archive is full. */
+  /**
+   * Archives whole revisions until the work budget (`stepsMax`) is spent or the archive is full.
+   */
   *#add(store: MvccStore, request: ArchiveRequest, pace: Pace): Steps<void> {
     const { events } = store;
     const { bytesMax } = request;
@@ -138,12 +147,13 @@ export class Archive {
     return found.byKey.has(key) || this.#keys.has(key);
   }
 
-  /** Empties `found`. */
+  /** Appends the collected versions to their keys' pages, and empties `pending`. */
   #store(found: Replacements, bytesMax: number): void {
     for (const [key, writes] of found.byKey) {
       const old = this.#keys.get(key) ?? [];
       const pages = newestPages(appendReplaced(old, writes), bytesMax * shareOfOneKey);
-      // One revision can delete more than the archive holds.
+      // Drop the key if the archive is far over its limit, since a single revision can delete more
+      // than the archive holds.
       if (this.#bytes > bytesMax * (1 + evictedShare)) this.#forget(old, pages.at(-1) as Page);
       else this.#replace(key, old, pages);
     }
@@ -178,7 +188,9 @@ export class Archive {
     else if (first > 0) this.#replace(key, pages, pages.slice(first));
   }
 
-  /** Drops a key whose history ends with this page. */
+  /**
+   * Drops all of a key's pages, and records that the history is incomplete up to the end of `last`.
+   */
   #forget(pages: readonly Page[], last: Page): void {
     this.#replace(last.key, pages, []);
     this.#recordLoss(last);
@@ -223,7 +235,9 @@ export class Archive {
     }
   }
 
-  /** The caller may change the archive between two keys. */
+  /**
+   * Yields each key in the range with its pages. The caller may modify the archive while iterating.
+   */
   *#keysOf(range: KeyRange): Generator<readonly [ByteString, readonly Page[]]> {
     for (let after: ByteString | undefined = emptyBytes; after !== undefined; ) {
       const slice: (readonly [ByteString, readonly Page[]])[] = [];
@@ -270,7 +284,7 @@ export class Archive {
     return walkTree(this.#keys, range, after, visit);
   }
 
-  /** Copies nothing: the tree is copied on write. */
+  /** Returns a snapshot of the archive. This is cheap, because the tree is copy-on-write. */
   view(): ArchiveContent {
     const keys = this.#keys.clone();
     return {
@@ -312,7 +326,9 @@ class Replacements {
   }
 }
 
-/** Returns the pages that a key keeps: at least the last one. */
+/**
+ * Trims a key's pages to the newest ones within the version and size limits, keeping at least one.
+ */
 function newestPages(pages: readonly Page[], bytesMax: number): Page[] {
   let from = pages.length - 1;
   let versions = 0;

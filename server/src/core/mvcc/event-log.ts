@@ -17,7 +17,7 @@ export class EventLog {
   #droppedChunks = 0;
   #first = 0;
   #length = 0;
-  /** Includes the events that are not visible yet. */
+  /** The number of events appended so far, including those not yet published. */
   #written = 0;
 
   get firstPosition(): number {
@@ -69,8 +69,8 @@ export class EventLog {
       this.#chunks = this.#chunks.slice(whole);
       this.#droppedChunks += whole;
     }
-    // The rest of the chunk may stay alive for a long time, and each event can hold a megabyte or
-    // more.
+    // Clear the dropped events in the first chunk. The chunk may live on for a long time, and each
+    // event can hold a megabyte or more.
     const from = whole > 0 ? 0 : this.#first % chunkLength;
     this.#chunks[0]?.fill(undefined, from, first % chunkLength);
     this.#first = first;

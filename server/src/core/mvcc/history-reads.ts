@@ -83,8 +83,8 @@ export function* readAsOf(
       }
       if (pace.visit()) yield;
     }
-    // A version without a timestamp predates all timestamped ones, but may still be newer than the
-    // requested time.
+    // Decide whether the key's state at the requested point is certain. A version without a
+    // timestamp predates all timestamped ones, but may still be newer than the requested time.
     const isKnown =
       kv === undefined
         ? isComplete() && known.startsWithCreation(mayBeArchived)
@@ -96,14 +96,15 @@ export function* readAsOf(
     if (bytes >= bytesMax && !isOneKey)
       return { kvs, unknown, after: known.key, complete: isComplete() };
   }
-  // Only keys that the store has forgotten can be missing.
+  // A single-key read that found any history is complete, since only keys without a trace can be
+  // missing.
   return { kvs, unknown, after: undefined, complete: (isOneKey && keys > 0) || isComplete() };
 }
 
 /** The versions of a key, without gaps. Later writes and compactions do not affect them. */
 class KeyTimeline {
   readonly key: ByteString;
-  /** Oldest first. The first ones may also be in the archive. */
+  /** The versions still in the MVCC store, oldest first. The oldest may also be in the archive. */
   stored: readonly KeyValue[] = [];
   pages: readonly Page[] = [];
 
@@ -124,6 +125,7 @@ class KeyTimeline {
   }
 
   /**
+   * Returns true if the known versions go back to the key's creation.
    * @param isArchived whether earlier versions would be in the archive, which skips leased ones.
    */
   startsWithCreation(isArchived: boolean): boolean {
@@ -136,7 +138,8 @@ class KeyTimeline {
     for (let at = countAt(stored, revision) - 1; at >= 0; at--) yield stored[at] as KeyValue;
     const upTo = Math.min(revision, (stored[0]?.modRevision ?? Infinity) - 1);
     for (let at = pages.length - 1; at >= 0; at--) {
-      // A page starts where the one before it ends, or later.
+      // Skip a page that is entirely newer than `upTo`. It can't start before the previous page
+      // ends.
       if ((pages[at - 1]?.endRevision ?? 0) > upTo) continue;
       const versions = versionsOf(pages[at] as Page);
       yield* versions.slice(0, countAt(versions, upTo)).reverse();

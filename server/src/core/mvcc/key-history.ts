@@ -51,7 +51,7 @@ export function countAt(versions: readonly KeyValue[], revision: number): number
   return low;
 }
 
-/** Returns undefined if the key did not exist at `revision`. */
+/** Returns the key's version at `revision`, or undefined if the key didn't exist then. */
 export function liveAt(versions: Versions, revision: number): KeyValue | undefined {
   const version = versionAt(versions, revision);
   return version === undefined || isTombstone(version) ? undefined : version;

@@ -25,7 +25,10 @@ export class KeyIndex {
     return this.#existing.get(key) ?? this.#deleted.get(key);
   }
 
-  /** @param previous the latest version before the change. */
+  /**
+   * Stores a key's versions in the tree of existing or of deleted keys.
+   * @param previous the latest version before the change.
+   */
   set(key: ByteString, versions: Versions, previous: KeyValue | undefined): void {
     const to = this.#treeOf(latestOf(versions));
     const from = previous === undefined ? to : this.#treeOf(previous);
@@ -68,7 +71,7 @@ export class KeyIndex {
     return deleted.stoppedAt ?? stopped;
   }
 
-  /** Returns a walk over the keys that exist now. The tree is copied only where it is written. */
+  /** Returns a function that scans a copy-on-write snapshot of the keys that exist now. */
   freezeExisting(): FrozenWalk {
     const tree = this.#existing.clone();
     return (range, after, visit) => walkTree(tree, range, after, visit);

@@ -1,19 +1,22 @@
 /**
- * Determines when a request pauses. The first pause depends on the number of existing keys alone, so it is the same on
- * all members.
+ * Counts the keys that a request processes, and tells it when to yield to the event loop. The first
+ * pause depends only on the number of existing keys, so it is the same on all members.
  */
 export class Pace {
   readonly #keysPerStep: number;
   #untilPause: number;
   #keys = 0;
 
-  /** @param keysPerStep deleting 500 keys takes one to two milliseconds. */
+  /** @param keysPerStep the keys processed between pauses. Deleting 500 takes 1 to 2 ms. */
   constructor(keysPerStep: number, keysInFirstStep = keysPerStep) {
     this.#keysPerStep = keysPerStep;
     this.#untilPause = keysInFirstStep;
   }
 
-  /** True if the request visits so many keys that it may pause. The same on all members when the request is complete. */
+  /**
+   * True if the request has processed enough keys that it may have paused. All members agree on
+   * this once the request is complete.
+   */
   get isLong(): boolean {
     return this.#keys >= this.#keysPerStep;
   }

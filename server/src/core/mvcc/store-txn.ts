@@ -47,7 +47,7 @@ export class StoreTxn {
     this.#origin = origin;
   }
 
-  /** The new revision after the first write of the request. */
+  /** The revision that this transaction sees: its base revision, plus one once it has written. */
   get revision(): number {
     return this.events.length > 0 ? this.#before + 1 : this.#before;
   }
@@ -115,7 +115,8 @@ export class StoreTxn {
         ? frozen(range, after, visit)
         : this.#store.walk(range, after, revision, visit);
       if (isStopped || after === undefined) return;
-      // After a write, walking the live store would also visit every deleted key in the range.
+      // Take a snapshot of the index before pausing. After a concurrent write, scanning the live
+      // store would also go through every deleted key in the range.
       if (this.#mode === 'read') frozen ??= this.#store.freeze(revision);
       yield;
     }
@@ -129,7 +130,7 @@ export class StoreTxn {
 
 type SortOptions = Pick<RangeRequest, 'sortOrder' | 'sortTarget'>;
 
-/** With a small limit, the sorted list is cut to the limit when it reaches this length. */
+/** A sorted read with a small limit sorts and trims its buffer whenever it holds this many keys. */
 const sortedMax = 4_096;
 
 /**
@@ -186,12 +187,15 @@ class RangeCollector {
 
 type Comparison = (left: KeyValue, right: KeyValue) => number;
 
-/** Keys arrive in ascending order. As in etcd, a sort target without an order means ascending. */
+/**
+ * Returns true if the request wants an order other than ascending by key, in which keys already
+ * arrive. As in etcd, a sort target without an order means ascending.
+ */
 function isSorted({ sortOrder, sortTarget }: SortOptions): boolean {
   return sortTarget === 'key' ? sortOrder === 'descend' : true;
 }
 
-/** Keys with equal values keep their order in both directions. */
+/** Returns the comparator for the requested sort. Ties stay in key order, even when descending. */
 function comparison({ sortOrder, sortTarget }: SortOptions): Comparison {
   const property = {
     key: 'key',

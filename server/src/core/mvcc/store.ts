@@ -57,10 +57,10 @@ export class MvccStore {
   #revision = initialRevision;
   /** The revision of the latest complete request, which may not be visible yet. */
   #written = initialRevision;
-  /** Revision of the newest version. Higher than `#written` while a request writes. */
+  /** The revision of the newest key version. Higher than `#writtenRevision` during a write. */
   #newest = 0;
   #compactRevision = 0;
-  /** Events before this position are swept up to {@link #sweptRevision}. */
+  /** The event log position at which {@link sweep} resumes freeing compacted versions. */
   #sweepPosition = 0;
   #sweptRevision = 0;
   #live = 0;
@@ -81,7 +81,7 @@ export class MvccStore {
     return this.#written === initialRevision;
   }
 
-  /** Includes the writes of the log entry in progress. */
+  /** The latest revision, including unpublished writes of the log entry being applied. */
   get writtenRevision(): number {
     return this.#written;
   }
@@ -121,12 +121,12 @@ export class MvccStore {
     return this.#leases.has(id);
   }
 
-  /** Starts a request of the log entry in progress. */
+  /** Starts a write transaction for the log entry being applied. */
   begin(pace: Pace, origin?: WriteOrigin): StoreTxn {
     return new StoreTxn(this, 'write', this.#written, pace, origin);
   }
 
-  /** Completes a request. All its writes share one new revision. */
+  /** Ends a write transaction. All its writes share one new revision. */
   end({ events }: StoreTxn): readonly KeyValue[] {
     if (events.length > 0) this.#written++;
     return events;
@@ -161,7 +161,10 @@ export class MvccStore {
     return this.#index.walk(range, after, revision < this.#newest, visit);
   }
 
-  /** Returns a walk that later writes do not change; undefined if `revision` is already past. */
+  /**
+   * Returns a function that scans a snapshot of the existing keys, or undefined if there have been
+   * writes since `revision`.
+   */
   freeze(revision: number): FrozenWalk | undefined {
     return revision < this.#newest ? undefined : this.#index.freezeExisting();
   }

@@ -49,7 +49,8 @@ export function* runTxn(
   request: TxnRequest,
   keysReadMax: number,
 ): Steps<TxnOutcome> {
-  // During a read-only transaction, the store may be compacted.
+  // Capture the readable revisions now, because the store may be compacted while a read-only
+  // transaction is paused.
   const readable = { revision: txn.revision, compactRevision: store.compactRevision };
   try {
     const limit = new KeyLimit(keysReadMax);
@@ -59,7 +60,8 @@ export function* runTxn(
       firstRefusal(request, path, (operation) => rangeRefusal(operation, readable));
     if (refused !== undefined) return { refused };
     const ranges = rangesOf(request, path);
-    // Earlier revisions may have more keys.
+    // An upper bound on the keys per range. There is none for past revisions, which may have had
+    // more keys.
     const keysMax = ranges.every(({ revision }) => revision === 0) ? store.keys : Infinity;
     // The keys are counted only if the ranges could exceed the limit together.
     if (ranges.length * keysMax > limit.left) {
@@ -110,7 +112,7 @@ function rangeRefusal(
   return revisionRefusal(operation.request.revision, readable);
 }
 
-/** Returns the multi-key range requests along the path. */
+/** Returns the multi-key range requests in the chosen branches. */
 function rangesOf(request: TxnRequest, path: Path): RangeRequest[] {
   let child = 0;
   return branchOf(request, path).flatMap((operation) => {

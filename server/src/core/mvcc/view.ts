@@ -63,7 +63,10 @@ export class StoreView implements StoreContent {
     return this.#endOfEvents - this.#firstEvent;
   }
 
-  /** Lazy: the caller may pause between two versions. */
+  /**
+   * Yields the versions that predate the compaction point but are still visible at it. The caller
+   * may pause between versions.
+   */
   *base(): Generator<KeyValue> {
     let after: ByteString | undefined = emptyBytes;
     while (after !== undefined && this.compactRevision > 0) {

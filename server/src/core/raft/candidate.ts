@@ -87,8 +87,8 @@ export class Candidate implements Role {
   }
 
   /**
-   * After a disk rollback, a log can have a later term yet lack entries that the voter has
-   * committed.
+   * Returns true if this log lacks the voter's last committed entry. After a disk rollback, that
+   * can happen even to a log with a later term.
    */
   #lacksCommit({ committed }: VoteReply): boolean {
     const { log } = this.#state;

@@ -1,6 +1,6 @@
 import type { RaftState } from './state.ts';
 
-/** An election timeout takes over after this many rounds. */
+/** After this many rounds of attempts, members fall back to the normal election timeout. */
 const roundsMax = 25;
 
 /**

@@ -79,7 +79,7 @@ export class Follower implements Role {
         return;
       case 'transferRequest':
       case 'readIndexRequest':
-        // Sent to a former leader; the sender retries.
+        // Ignore requests sent to this member as a former leader. The sender retries.
         return;
       case 'appendReply':
       case 'heartbeatReply':
@@ -106,7 +106,8 @@ export class Follower implements Role {
     }
     const at = entries.findIndex((entry) => !log.matches(entry.index, entry.term));
     const first = at < 0 ? undefined : entries[at];
-    // Only these entries were compared with those of the leader.
+    // The last index verified against the leader's log. Later entries must not be committed or
+    // acknowledged.
     const last = prevIndex + entries.length;
     if (first !== undefined) {
       if (first.index <= log.committed) return this.#reportConflict(from, first.index);
@@ -114,7 +115,8 @@ export class Follower implements Role {
       if (first.index <= log.lastIndex) this.#state.truncate(first.index);
       this.#state.append(entries.slice(at));
     } else if (this.#hasDiverged && entries.length === 0) {
-      // The leader has compacted the next entry, and would send a snapshot.
+      // The logs have diverged and the leader has compacted the next entry. Report the conflict
+      // before a snapshot overwrites this log.
       return this.#reportConflict(from, last + 1);
     }
     log.commitTo(Math.min(commit, last));
@@ -126,19 +128,20 @@ export class Follower implements Role {
     const { log } = this.#state;
     const { knownFrom, committed, lastIndex } = log;
     if (at.index < knownFrom) {
-      // Terms never decrease within a log.
+      // Terms never decrease within a log, so a higher term at an earlier index proves a conflict.
       if (at.term > (log.termAt(knownFrom) ?? 0)) return this.#reportConflict(leader, at.index);
       return this.#refuse(leader, refused, committed);
     }
     if (at.index > lastIndex) return this.#refuse(leader, refused, lastIndex);
     if (at.index > committed) return this.#refuse(leader, refused, committed);
     if (at.index === knownFrom) return this.#reportConflict(leader, knownFrom);
-    // The leader goes back to the first entry that differs.
+    // A committed entry differs. Reject the append, so that the leader backs up to the first
+    // difference.
     this.#hasDiverged = true;
     this.#refuse(leader, refused, Math.max(knownFrom, log.lastIndexAtMost(at.index - 1, at.term)));
   }
 
-  /** @param hintIndex where the logs may match. */
+  /** Rejects an append. @param hintIndex the last index at which the logs may match. */
   #refuse(leader: MemberId, index: number, hintIndex: number): void {
     this.#state.sendAfterWrite(leader, {
       type: 'appendReply',
@@ -173,7 +176,10 @@ export class Follower implements Role {
     this.#state.send(message.from, { type: 'heartbeatReply', round: message.round });
   }
 
-  /** The leader never sends a commit index above the last index that this member has confirmed in this term. */
+  /**
+   * Adopts the leader's commit index. The leader never sends one above what this member has
+   * acknowledged in this term, so an index beyond the log means that entries were lost.
+   */
   #adoptCommit(commit: number): void {
     const { log, leader } = this.#state;
     if (commit <= log.lastIndex) log.commitTo(commit);
@@ -189,7 +195,8 @@ export class Follower implements Role {
       return this.#confirm(message.from, index);
     }
     if (index <= state.log.committed) {
-      // A snapshot before `knownFrom` is outdated, so the leader continues with an append.
+      // The snapshot conflicts with a committed entry, unless it predates `knownFrom`. In that case
+      // it is merely stale, and the leader continues with an append.
       if (index >= state.log.knownFrom) this.#reportConflict(message.from, index);
       return;
     }
@@ -204,8 +211,8 @@ export class Follower implements Role {
   propose(payloads: readonly Uint8Array[], batch: number): DropReason | undefined {
     const { leader } = this.#state;
     if (leader === noMember) return 'no_leader';
-    // Only the leader of this term accepts the proposal. So once an entry of a later term is applied, the host can
-    // rely on the proposal never being appended.
+    // Only this term's leader accepts the proposal. Once an entry from a later term is applied, the
+    // caller therefore knows that a pending proposal will never be appended.
     this.#state.send(leader, { type: 'forwardedProposal', batch, payloads });
     return undefined;
   }

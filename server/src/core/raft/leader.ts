@@ -100,7 +100,8 @@ export class Leader implements Role {
     for (const progress of this.#others) {
       this.#state.send(progress.member, {
         type: 'heartbeat',
-        // Entries of the follower after the match index may conflict.
+        // Cap the commit index at the match index, because the follower's later entries may
+        // conflict.
         commit: this.#announce(Math.min(progress.match, this.#state.log.committed)),
         round: this.#reads.round,
       });
@@ -264,8 +265,8 @@ export class Leader implements Role {
   }
 
   /**
-   * Returns an index that covers every command whose result a client may have seen. Followers
-   * withhold the result of a long command until a read index includes it; see
+   * Returns a read index that covers every command whose result a client may have seen. Followers
+   * withhold the result of a long-running command until a read index includes it; see
    * {@link Raft.applyingLong}.
    */
   #nextReadIndex(): number {
@@ -308,7 +309,7 @@ export class Leader implements Role {
     }
   }
 
-  /** Replication continues after `index`, the index of the snapshot. */
+  /** Records the index of the snapshot being sent, so that replication resumes after it. */
   snapshotSent(member: MemberId, index: number): void {
     const progress = this.#progress.get(member);
     if (progress?.state === 'snapshot') progress.snapshotIndex = index;
@@ -323,7 +324,9 @@ export class Leader implements Role {
     progress.probing = true;
   }
 
-  /** The connection is broken: appends in flight may be lost. */
+  /**
+   * Goes back to probing a follower whose connection broke, since in-flight appends may be lost.
+   */
   unreachable(member: MemberId): void {
     const progress = this.#progress.get(member);
     if (progress?.state === 'replicate') progress.becomeProbe();
@@ -379,7 +382,10 @@ export class Leader implements Role {
     return entries.length > 0 && progress.state === 'replicate';
   }
 
-  /** A lost notice is not repeated: the next heartbeat contains the commit index. */
+  /**
+   * Tells a follower about a new commit index. A lost notice isn't resent, because the next
+   * heartbeat carries the index too.
+   */
   #sendCommit(progress: Progress): false {
     const commit = Math.min(this.#state.log.committed, progress.match);
     if (commit > progress.sentCommit) {

@@ -1,7 +1,10 @@
 import { assert } from '../base/assert.ts';
 import { type Entry, entryBytes } from './types.ts';
 
-/** There is one term per election, so this limit is rarely reached. */
+/**
+ * How many terms of compacted entries are remembered. There is one per election, so the limit is
+ * rarely reached.
+ */
 const compactedTermsMax = 1_000;
 
 /**
@@ -60,7 +63,7 @@ export class RaftLog {
     return this.#bytes;
   }
 
-  /** The log can be compared with others from this index on. */
+  /** The lowest index whose term is known, and so can be compared with another member's log. */
   get knownFrom(): number {
     return this.#knownFrom;
   }

@@ -74,8 +74,8 @@ export interface HeartbeatReply extends Envelope {
 }
 
 /**
- * From the leader to a follower whose next entry is compacted. The host streams the state separately, and delivers
- * this message when the state is complete.
+ * From the leader to a follower whose next entry is compacted. The snapshot data is streamed
+ * outside the Raft core, and this message is delivered once it has all arrived.
  */
 export interface InstallSnapshot extends Envelope {
   readonly type: 'installSnapshot';
@@ -84,7 +84,7 @@ export interface InstallSnapshot extends Envelope {
 
 export interface ForwardedProposal extends Envelope {
   readonly type: 'forwardedProposal';
-  /** Chosen by the follower; unique across its restarts. */
+  /** The batch ID, chosen by the follower and unique across its restarts. */
   readonly batch: number;
   readonly payloads: readonly Uint8Array[];
 }

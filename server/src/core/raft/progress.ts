@@ -104,7 +104,9 @@ export class Progress {
     }
   }
 
-  /** Returns false if `index` was already acknowledged. */
+  /**
+   * Records that the follower acknowledged entries up to `index`. Returns false if it already had.
+   */
   confirm(index: number): boolean {
     while (this.#inflight[0] !== undefined && this.#inflight[0].lastIndex <= index) {
       this.#inflightBytes -= this.#inflight[0].bytes;
@@ -131,7 +133,8 @@ export class Progress {
       return true;
     }
     if (this.next - 1 !== refusedPrev) return false;
-    // A hint above the refused index is the first one at which the follower can compare the logs.
+    // Normally back up to the hint. A hint above the rejected index means that the follower can't
+    // compare earlier entries, so skip ahead to it.
     const next = hint > refusedPrev ? hint + 1 : Math.min(refusedPrev, hint + 1);
     if (next <= this.match) return false;
     this.next = next;

@@ -27,7 +27,7 @@ export function committedIndex(
   );
 }
 
-/** `vote` returns undefined for a member that has not voted. */
+/** Tallies the votes of `voters`. `vote` returns undefined for a member that hasn't voted. */
 export function majorityVote(
   voters: readonly MemberId[],
   vote: (member: MemberId) => boolean | undefined,

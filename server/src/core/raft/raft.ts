@@ -32,19 +32,21 @@ interface PendingWrite {
 }
 
 /**
- * The Raft core: consumes messages and ticks, and produces a {@link Ready}. It does no I/O, reads no clock, and
- * derives randomness from its seed, so the same inputs always produce the same outputs.
+ * The Raft core: consumes messages and ticks, and produces a {@link Ready}. It does no I/O, reads
+ * no clock, and derives randomness from its seed, so the same inputs always produce the same
+ * outputs.
  *
- * Loop of the host: pass inputs (tick, step, propose, ..., persisted), then call take() until it returns undefined,
- * and process each Ready by its rules. References: "paper" is Ongaro and Ousterhout, In Search of an Understandable
- * Consensus Algorithm (extended version); "thesis" is Ongaro's.
+ * The caller passes inputs (tick, step, propose, ..., persisted), then calls take() until it
+ * returns undefined, processing each Ready by its rules. References: "paper" is Ongaro and
+ * Ousterhout, In Search of an Understandable Consensus Algorithm (extended version); "thesis" is
+ * Ongaro's.
  */
 export class Raft {
   readonly #state: RaftState;
   readonly #transitions: Transitions;
   #role: Follower | Candidate | Leader;
   readonly #pending: PendingWrite[] = [];
-  /** The latest batches that were forwarded to this member, as `sender batch`. */
+  /** Recently received forwarded batches, as "<sender> <batch ID>", for detecting duplicates. */
   readonly #forwardedBatches = new Set<string>();
   #lastBatch = 0;
   #written: HardState;
@@ -101,19 +103,22 @@ export class Raft {
   entries(from: number, bytesMax: number): Entry[] {
     return this.#state.log.slice(from, bytesMax);
   }
-  /** If defined, the host must stop this member. */
+  /**
+   * Evidence that a disk was rolled back or lost writes. If set, the caller must stop this member.
+   */
   get conflict(): Conflict | undefined {
     return this.#state.conflict;
   }
-  /** Defined only on the leader. */
+  /** Each member's replication progress; undefined unless this member is the leader. */
   get progress(): Leader['progress'] | undefined {
     return this.#role.name === 'leader' ? this.#role.progress : undefined;
   }
 
   /**
+   * Advances the election and heartbeat timers.
    * @param termMin this member campaigns only with terms above this. If it grows with time, a
-   * leader that the others have forgotten has an older term than theirs, so it is the one that
-   * stops. Safety does not depend on it.
+   * leader that the other members forgot in a disk rollback has an older term than theirs, so it is
+   * the one that stops. Safety does not depend on it.
    */
   tick(termMin = 0): void {
     this.#state.termMin = termMin;
@@ -133,8 +138,8 @@ export class Raft {
   }
 
   /**
-   * A hint that the leader has died or frozen; safety does not depend on it. The host then calls
-   * {@link earlyStep} immediately and every few milliseconds.
+   * Starts an early election on a hint that the leader has died or frozen; safety does not depend
+   * on it. Then call {@link earlyStep} immediately and every few milliseconds.
    */
   leaderGone(): void {
     if (this.#role.name !== 'follower' || !this.#state.options.preVote) return;
@@ -142,7 +147,7 @@ export class Raft {
     this.#state.leader = noMember;
   }
 
-  /** Returns false if no further step is needed. */
+  /** Advances the early election started by {@link leaderGone}. Returns false once it is over. */
   earlyStep(termMin: number): boolean {
     if (this.#earlyElection?.isOver !== false || this.#state.conflict !== undefined) {
       this.#earlyElection = undefined;
@@ -168,15 +173,15 @@ export class Raft {
   }
 
   /**
-   * Requests a read index. Returns false without a leader. The result is part of a later {@link Ready}. If the leader
-   * changes or the result does not arrive, the host repeats the request with a new context.
+   * Requests a read index, which arrives in a later {@link Ready}. Returns false without a leader.
+   * If the leader changes or no result arrives, the caller must retry with a new context.
    */
   readIndex(context: number): boolean {
     return this.#role.readIndex(context);
   }
 
   /**
-   * Reports that the host is applying the command at `index` in many steps; pass 0 when done. Read
+   * Reports that the command at `index` is being applied in many steps; pass 0 when done. Read
    * indexes exclude the command meanwhile, so no member may expose its result before the leader has
    * applied it.
    */
@@ -205,8 +210,9 @@ export class Raft {
   }
 
   /**
-   * Every role must ignore a duplicate. A former leader would otherwise report a batch as dropped that it has appended,
-   * and the sender would propose the batch again.
+   * Returns false for a duplicate of a forwarded batch, which every role must ignore. A former
+   * leader would otherwise report a batch that it appended as dropped, and the sender would propose
+   * it again.
    */
   #isFirstDelivery({ from, batch }: ForwardedProposal): boolean {
     const known = this.#forwardedBatches;
@@ -292,7 +298,7 @@ export class Raft {
     return this.#role.name === 'leader' || (this.#role.name === 'follower' && this.#role.inLease);
   }
 
-  /** The host calls this when write `batch` and all earlier writes are durable. */
+  /** Call this when write `batch` and all earlier writes are durable. */
   persisted(batch: number): void {
     while (this.#pending[0] !== undefined && this.#pending[0].batch <= batch) {
       this.#release((this.#pending.shift() as PendingWrite).messages);
@@ -315,7 +321,10 @@ export class Raft {
     this.#state.log.compact(Math.min(index, this.#state.log.applying));
   }
 
-  /** The host calls this when it starts to stream the state at `index`, as requested by {@link Ready.snapshotsTo}. */
+  /**
+   * Call this when starting to stream the snapshot at `index`, as requested by
+   * {@link Ready.snapshotsTo}.
+   */
   snapshotSent(member: MemberId, index: number): void {
     if (this.#role.name === 'leader') this.#role.snapshotSent(member, index);
   }
@@ -328,7 +337,7 @@ export class Raft {
     if (this.#role.name === 'leader') this.#role.unreachable(member);
   }
 
-  /** The host calls this before the first message on a new connection. */
+  /** Call this before the first message on a new connection to `member`. */
   connected(member: MemberId): void {
     if (this.#role.name === 'leader') this.#role.connected(member);
   }

@@ -1,10 +1,13 @@
 import type { ReadState } from './ready.ts';
 import type { MemberId } from './types.ts';
 
-/** `context` identifies the read on the member that requested it. */
+/**
+ * A linearizable read that is waiting for a read index. `context` is its ID on the requesting
+ * member.
+ */
 export interface WaitingRead {
   readonly context: number;
-  /** '' for reads of this member. */
+  /** The follower that requested the read; '' for the leader's own reads. */
   readonly from: MemberId;
 }
 

@@ -2,7 +2,7 @@ import type { DropReason, Message } from './message.ts';
 import type { Entry, HardState, MemberId, SnapshotMeta } from './types.ts';
 
 /**
- * The work for the host, returned by {@link Raft.take}. Durability rules:
+ * The work that {@link Raft.take} hands to the member's event loop. Durability rules:
  *
  * 1. `messagesBeforeWrite` may be sent immediately, even during the write (thesis 10.2.1).
  * 2. `write`, if any, must become durable in batch order; then call `persisted(write.batch)`.
@@ -20,7 +20,10 @@ export interface Ready {
   readonly reads: readonly ReadState[];
   /** Forwarded batches that the leader did not append. */
   readonly droppedProposals: readonly { batch: number; reason: DropReason }[];
-  /** Followers whose next entry is compacted: the host streams the state to them, then reports the result. */
+  /**
+   * Followers whose next entry is compacted. The caller streams a snapshot to them, then reports
+   * the result.
+   */
   readonly snapshotsTo: readonly MemberId[];
   /** Followers that no longer have all entries that they had confirmed. They get the entries again. */
   readonly lostEntries: readonly LostEntries[];
@@ -35,7 +38,7 @@ export interface LostEntries {
 }
 
 export interface WriteBatch {
-  /** Consecutive; batches must become durable in this order. */
+  /** The batch's sequence number. Batches must become durable in this order. */
   readonly batch: number;
   readonly entries: readonly Entry[];
   readonly hardState: HardState | undefined;

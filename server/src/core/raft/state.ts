@@ -67,12 +67,14 @@ export interface Role {
   propose(payloads: readonly Uint8Array[], batch: number): DropReason | undefined;
   readIndex(context: number): boolean;
   transfer(target: MemberId): boolean;
-  /** Sends pending messages; called before each take. */
+  /** Sends pending messages. Called before each `Ready` is built. */
   flush(): void;
   membershipChanged(): void;
 }
 
-/** Implemented by `Raft`, so that the roles do not import each other. */
+/**
+ * Switches between the Raft roles. `Raft` implements it so that the roles don't import each other.
+ */
 export interface Transitions {
   becomeFollower(term: number, leader: MemberId): void;
   /** @param transfer whether the old leader requested the election. */
@@ -93,7 +95,7 @@ export class RaftState {
   membership: Membership;
   /** The newest snapshot on disk. A follower that lags too far gets the current state, which is newer. */
   snapshot: SnapshotMeta;
-  /** Index of the long command that the host is applying, while other work continues; 0 if there is none. */
+  /** The index of the long-running command that is being applied in steps; 0 if there is none. */
   longIndex = 0;
   /** Index of the first entry not yet included in a write batch. */
   writeFrom: number;
@@ -154,7 +156,7 @@ export class RaftState {
     this.messagesAfterWrite.push(this.#envelope(to, body, term));
   }
 
-  /** Changes `body` in place, to avoid a copy of every message. */
+  /** Adds the sender, recipient and term to `body`, in place to avoid copying every message. */
   #envelope(to: MemberId, body: Body, term: number): Message {
     const message = body as { from?: MemberId; to?: MemberId; term?: number };
     message.from = this.id;

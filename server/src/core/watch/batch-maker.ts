@@ -11,7 +11,10 @@ export class BatchMaker {
   readonly #revision: number;
   readonly #events: readonly KeyValue[];
   readonly #more: boolean;
-  /** Keyed by the positions of the events and the options that affect their content. */
+  /**
+   * The batches created so far, keyed by their event indexes and the options that affect their
+   * content.
+   */
   readonly #cache = new Map<string, WatchBatch>();
   #end: WatchBatch | undefined;
 
@@ -24,8 +27,8 @@ export class BatchMaker {
   }
 
   /**
-   * @param positions the indexes of the events that match the ranges of the watch.
-   * @returns undefined if the filters of the watch exclude all events.
+   * Returns the batch for watches with this spec, or undefined if its filters exclude all events.
+   * @param positions the indexes of the events that match the spec's ranges.
    */
   for(spec: WatchSpec, positions: readonly number[]): WatchBatch | undefined {
     const seen = positions.filter((at) => passesFilters(spec, this.#events[at] as KeyValue));
@@ -43,7 +46,10 @@ export class BatchMaker {
     return batch;
   }
 
-  /** Completes a revision for watches that received earlier parts of it. */
+  /**
+   * An empty final batch, which ends a split revision for watches that matched only its earlier
+   * parts.
+   */
   get end(): WatchBatch {
     this.#end ??= { revision: this.#revision, events: [], more: false };
     return this.#end;

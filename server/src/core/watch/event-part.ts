@@ -7,7 +7,7 @@ export interface WatchPosition {
   readonly part: number;
 }
 
-/** The events of a revision, or of one part of it. */
+/** The events of a revision, or one part of a revision that is too large for a single batch. */
 export interface EventPart {
   readonly at: WatchPosition;
   readonly events: readonly KeyValue[];

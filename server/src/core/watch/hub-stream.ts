@@ -32,15 +32,20 @@ export class Watch {
   state: WatchState = 'paused';
   /** The next revision to deliver; not updated while live. */
   next: number;
-  /** The number of parts of `next` that the watch has passed; not updated while live. */
+  /**
+   * If revision `next` is split into parts, how many are already processed; not updated while live.
+   */
   part = 0;
   /** True if the watch has received a part of a revision, but not the end. */
   isPartial = false;
   /** Number of batches that may still be delivered; undefined without a limit. (Infinity would need a heap object.) */
   credits: number | undefined;
-  /** The progress round of the latest event; only updated if `progressNotify` is set. */
+  /**
+   * The progress notification interval in which the watch last received an event; only updated if
+   * `progressNotify` is set.
+   */
   servedInRound = 0;
-  /** Set while live. */
+  /** The group of watches with the same spec; only set in the `live` state. */
   group: WatchGroup<HubStream, Watch> | undefined = undefined;
 
   constructor(stream: HubStream, id: number, request: WatchRequest, next: number) {
@@ -63,7 +68,10 @@ export interface StreamHost {
   readonly groups: WatchGroups<HubStream, Watch>;
   /** The number of the current interval between progress notifications. */
   readonly round: number;
-  /** Where live watches continue: after the latest revision, unless the hub is still delivering it. */
+  /**
+   * The position of up-to-date watches: after the latest revision, unless that is still being
+   * delivered.
+   */
   readonly livePosition: WatchPosition;
   batches(position: WatchPosition, events: readonly KeyValue[], more: boolean): BatchMaker;
   counted(change: number): void;
@@ -98,7 +106,8 @@ export class HubStream {
   }
 
   /**
-   * The caller must check that the id is free and the start revision is not compacted.
+   * Creates a watch. The caller must check that the ID is free and the start revision is not
+   * compacted.
    * @returns the first revision that the watch delivers.
    */
   create(watchId: number, request: WatchRequest): number {
@@ -179,7 +188,10 @@ export class HubStream {
     this.#host.forget(this);
   }
 
-  /** Has no effect on a watch without a limit. Returns false if the watch does not exist. */
+  /**
+   * Allows a flow-controlled watch to deliver `credits` more batches; other watches are unaffected.
+   * Returns false if the watch doesn't exist.
+   */
   credit(watchId: number, credits: number): boolean {
     const watch = this.#watches.get(watchId);
     if (watch === undefined) return false;
@@ -207,7 +219,10 @@ export class HubStream {
     for (const synced of this.#synced.splice(0)) synced(revision);
   }
 
-  /** Sends a progress notification for the watches that requested it and had no event in this round. */
+  /**
+   * Sends a progress notification to the watches that requested it and had no event in this
+   * interval.
+   */
   progress(): void {
     if (!this.sink.ready()) return;
     const { round } = this.#host;
@@ -255,14 +270,17 @@ export class HubStream {
     if (this.#behind.size > 0) this.#host.setWork(this, true);
   }
 
-  /** The start revision of a future watch is about to be delivered. */
+  /** Makes a `future` watch live, because its start revision is about to be delivered. */
   arrived(watch: Watch): void {
     watch.state = 'live';
     watch.group = this.#host.groups.add(watch.spec, watch);
     watch.spec = watch.group.spec;
   }
 
-  /** The start revision of a future watch already exists. */
+  /**
+   * Makes a `future` watch catch up from the event log, because the store has already reached its
+   * start revision.
+   */
   overtaken(watch: Watch): void {
     watch.state = 'behind';
     this.#behind.add(watch);
@@ -345,7 +363,7 @@ export class HubStream {
 
   #end(watch: Watch, end: WatchEnd): void {
     this.#remove(watch);
-    // Report the end first, because it may complete the sync of the remaining watches.
+    // Report that the watch ended before running the sync callbacks, which its removal may trigger.
     this.sink.ended(watch.id, end);
     this.settleSynced();
   }

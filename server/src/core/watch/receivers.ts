@@ -7,12 +7,17 @@ interface Candidates<Stream, Watch extends GroupMember<Stream>> {
   readonly groups: WatchGroups<Stream, Watch>;
   /** Includes all watches that have received earlier parts of the revision. */
   readonly partial: Iterable<Watch>;
-  /** Returns false for a watch that has passed the part or starts after it. */
+  /**
+   * Returns true if the watch still needs these events: it hasn't passed them, and doesn't start
+   * later.
+   */
   awaits(watch: Watch): boolean;
   batches(): BatchMaker;
 }
 
-/** Returns the batches of a part, each with the watches that receive it. */
+/**
+ * Matches events to watches. Returns each distinct batch with the watches that should receive it.
+ */
 export function receiversOf<
   Stream,
   Watch extends GroupMember<Stream> & { readonly isPartial: boolean },

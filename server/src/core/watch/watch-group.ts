@@ -11,7 +11,7 @@ class StreamWatches<Watch extends GroupMember<unknown>> {
   readonly watches = new Set<Watch>();
   #ids: readonly number[] | undefined;
 
-  /** The returned array is never modified, because a sink may still use it. */
+  /** The watch IDs. A returned array is never modified, because a sink may still be using it. */
   get ids(): readonly number[] {
     this.#ids ??= Array.from(this.watches, ({ id }) => id);
     return this.#ids;
@@ -25,7 +25,9 @@ class StreamWatches<Watch extends GroupMember<unknown>> {
 /** All watches with the same spec. Their events are matched and their batches created only once. */
 export class WatchGroup<Stream, Watch extends GroupMember<Stream>> {
   readonly spec: WatchSpec;
-  /** A map is only created for the second watch: most groups have one. */
+  /**
+   * The group's watch if it has just one, as most do. `#byStream` is only allocated for a second.
+   */
   #onlyWatch: Watch | undefined;
   #byStream: Map<Stream, StreamWatches<Watch>> | undefined;
 
@@ -78,10 +80,13 @@ export class WatchGroup<Stream, Watch extends GroupMember<Stream>> {
 }
 
 export class WatchGroups<Stream, Watch extends GroupMember<Stream>> {
-  /** Groups that watch a single key. An array is only created for the second group of a key. */
+  /**
+   * Groups that watch exactly one key, by that key. An array is only allocated for a key's second
+   * group.
+   */
   readonly #byKey = new Map<string, WatchGroup<Stream, Watch> | WatchGroup<Stream, Watch>[]>();
   readonly #ranges = new IntervalIndex<WatchGroup<Stream, Watch>>();
-  /** All other groups, keyed by {@link specKeyOf}. */
+  /** Groups that don't watch exactly one key, by {@link specKeyOf}. */
   readonly #bySpec = new Map<string, WatchGroup<Stream, Watch>>();
 
   add(spec: WatchSpec, watch: Watch): WatchGroup<Stream, Watch> {
@@ -163,7 +168,7 @@ function soleKey({ ranges }: WatchSpec): string | undefined {
   return ranges.length === 1 && first?.rangeEnd === '' ? first.key : undefined;
 }
 
-/** Equivalent specs have the same key. */
+/** Returns a map key that is equal for specs with the same ranges and options. */
 function specKeyOf(spec: WatchSpec): string {
   const ranges = spec.ranges.map(
     ({ key, rangeEnd }) => `${key.length},${rangeEnd.length},${key}${rangeEnd}`,

@@ -33,17 +33,20 @@ export class WatchHub {
   readonly #eventsPerPart: number;
   readonly #groups = new WatchGroups<HubStream, Watch>();
   readonly #streams = new Set<HubStream>();
-  /** Streams that have to read the event log, longest waiting first. */
+  /** Connections with watches that must catch up from the event log, longest waiting first. */
   readonly #catchingUp = new Set<HubStream>();
   readonly #notified = new Set<HubStream>();
   /** Watches that start in the future, by start revision. */
   readonly #futureWatches = new Map<number, Set<Watch>>();
-  /** Batches created while catching up, oldest first. */
+  /** A cache of the batches created while catching up, by "<revision>.<part>", oldest first. */
   readonly #batches = new Map<string, BatchMaker>();
   /** The compaction revision at which `#batches` was filled. */
   #batchesAt = 0;
   readonly #host: StreamHost;
-  /** Where live watches continue, while the hub delivers many events in slices. */
+  /**
+   * The next position to deliver to live watches while a large write is delivered in slices;
+   * undefined without such a backlog.
+   */
   #backlogAt: WatchPosition | undefined;
   /** Live watches that have received part of the revision at `#backlogAt`. */
   readonly #partial = new Set<Watch>();
@@ -171,7 +174,7 @@ export class WatchHub {
     const receivers = receiversOf(part, {
       groups: this.#groups,
       partial: this.#partial,
-      // A live watch may have been created after this revision.
+      // Skip live watches that were created after this revision.
       awaits: (watch) => watch.state === 'live' && watch.next <= at.revision,
       batches: () => new BatchMaker(this.#source, at.revision, events, more),
     });
@@ -341,7 +344,9 @@ export class WatchHub {
   }
 }
 
-/** Does not modify the lists, because sinks may still use them. */
+/**
+ * Concatenates lists of watch IDs without modifying them, because sinks may still be using them.
+ */
 function concatIds(lists: readonly (readonly number[])[]): readonly number[] {
   const [first] = lists;
   return lists.length === 1 && first !== undefined ? first : lists.flat();

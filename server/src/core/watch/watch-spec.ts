@@ -21,7 +21,10 @@ export function passesFilters({ noPut, noDelete }: WatchSpec, kv: KeyValue): boo
   return !(isTombstone(kv) ? noDelete : noPut);
 }
 
-/** @param before returns the previous version of the key, if it is not compacted. */
+/**
+ * Builds the watch event for a write, applying the `prevKv` and `keysOnly` options.
+ * @param before returns the previous version of the key, if it is not compacted.
+ */
 export function eventFor(
   { prevKv, keysOnly }: WatchSpec,
   kv: KeyValue,
@@ -32,7 +35,9 @@ export function eventFor(
   return { kv: withoutValue(kv), prevKv: previous && withoutValue(previous) };
 }
 
-/** The event log that the hub reads. Positions never change; compacted events are removed. */
+/**
+ * The store's event log, as watches read it. Positions never change; compacted events are removed.
+ */
 export interface WatchSource {
   readonly revision: number;
   readonly compactRevision: number;

@@ -7,7 +7,10 @@ export class NotSentError extends GrpcError {}
 /** The response is larger than the client accepts. */
 export class AnswerTooLargeError extends GrpcError {}
 
-/** etcd passes on this error of its Raft library, although it has one of its own with the same meaning. */
+/**
+ * An error that etcd leaks from its Raft library. It means the same as "etcdserver: server
+ * stopped".
+ */
 const raftStopped = 'raft: stopped';
 
 /** The gRPC status in the headers or trailers of a response. */
@@ -15,7 +18,7 @@ export class CallStatus {
   #code: number | undefined;
   #message = '';
 
-  /** Undefined if the call succeeded. */
+  /** The call's error, or undefined if it succeeded. */
   get error(): GrpcError | undefined {
     if (this.#code === grpcCodes.ok) return undefined;
     return this.#code === undefined
@@ -48,7 +51,10 @@ function percentDecode(message: string): string {
   }
 }
 
-/** @param error `reason` is OpenSSL's, such as "sslv3 alert bad certificate". */
+/**
+ * Returns a short description of a connection error.
+ * @param error its `reason` comes from OpenSSL, such as "sslv3 alert bad certificate".
+ */
 export function describeError(
   error: (Error & { code?: string; reason?: string }) | undefined,
 ): string {

@@ -34,10 +34,13 @@ import { withPrefix } from './messages.ts';
 import { OpenStreams } from './open-streams.ts';
 import { SharedWindow } from './shared-window.ts';
 
-/** etcd disconnects clients that ping more often than every 5 s. */
+/** Minimum interval between pings. etcd disconnects clients that ping more often than every 5 s. */
 const pingEveryMs = 10_000;
 
-/** The connection window is never exhausted, so an unread response stalls only its own stream. */
+/**
+ * The first bytes sent on a connection. They maximize its flow-control window, so that an unread
+ * response stalls only its own stream.
+ */
 const openingFrames = Buffer.concat([
   preface,
   settingsFrame([
@@ -49,8 +52,8 @@ const openingFrames = Buffer.concat([
 ]);
 
 /**
- * The remaining streams are reserved for unary calls, which would otherwise wait behind watches
- * forever.
+ * The fraction of a connection's streams that streaming calls may use. The rest are reserved for
+ * unary calls, which would otherwise wait behind watches forever.
  */
 const streamingShare = 3 / 4;
 
@@ -72,7 +75,10 @@ export interface ConnectionOptions {
 export class ClientConnection {
   /** The clock of the connection and its calls. */
   readonly clock: Clock;
-  /** Resolves when the server allows streams. Rejects with a NotSentError if the connection is closed before. */
+  /**
+   * Resolves when the server's SETTINGS arrive. Rejects with a NotSentError if the connection
+   * closes first.
+   */
   readonly established: Promise<void>;
   readonly #socket: Duplex;
   readonly #writer: FrameWriter;
@@ -82,7 +88,7 @@ export class ClientConnection {
   readonly #receiveWindow = new ReceiveWindow(windowMax);
   readonly #host: StreamHost;
   readonly #streams = new OpenStreams();
-  /** Streams that wait until the server allows more. */
+  /** Streams queued until the server's concurrent stream limit lets them start. */
   readonly #waiting = new Set<ClientStream>();
   readonly #liveness: LivenessCheck;
   readonly #probe: Buffer | undefined;
@@ -117,7 +123,7 @@ export class ClientConnection {
       this.#setEstablished = resolve;
       this.#setFailed = reject;
     });
-    // The streams that wait for the connection fail with the same error.
+    // Avoid an unhandled rejection. Waiting streams report the same error.
     this.established.catch(() => {});
     this.#probe = livenessProbe;
     this.#socket = socket;
@@ -171,8 +177,8 @@ export class ClientConnection {
   }
 
   /**
-   * Whether the server has accepted requests on this connection but accepts no more, as proxies do after many requests. It
-   * is likely to accept others on a new connection.
+   * Whether the server sent GOAWAY after accepting requests, as proxies do at their per-connection
+   * request limit. A new connection is likely to work.
    */
   get isUsedUp(): boolean {
     return this.#isUsedUp;
@@ -221,7 +227,10 @@ export class ClientConnection {
     }
   }
 
-  /** See {@link CheckedConnection}. */
+  /**
+   * Sends a liveness probe: a cheap call if possible, or else a ping. Returns false if neither can
+   * be sent yet.
+   */
   #sendProbe(): boolean {
     // No probe is needed while the server has yet to send its settings.
     if (!this.#hasSettings) return true;
@@ -301,7 +310,8 @@ export class ClientConnection {
 
   #frame(type: number, flags: number, id: number, payload: Buffer): void {
     if (this.#isClosed) return;
-    // A proxy answers pings and updates the connection window even if the server behind it hangs.
+    // Once connected, only stream frames count as a sign of life here: a proxy answers pings and
+    // updates the connection window even if the server behind it hangs.
     if (id !== 0 || !this.#hasSettings) this.#liveness.heard();
     if (!this.#hasSettings && type !== frameTypes.settings)
       throw protocolError('the first frame must be SETTINGS');
@@ -415,7 +425,7 @@ export class ClientConnection {
 }
 
 function resetError(code: number): GrpcError {
-  // The server has too many concurrent streams and did not run the call.
+  // REFUSED_STREAM means that the server has too many concurrent streams and didn't run the call.
   return code === errorCodes.refusedStream
     ? new GrpcError(grpcCodes.resourceExhausted, 'too many concurrent requests')
     : new GrpcError(grpcCodes.unavailable, `the server reset the call (HTTP/2 error ${code})`);

@@ -38,7 +38,7 @@ export class ClientStream {
   readonly #block: Buffer;
   readonly #listener: StreamListener;
   readonly #receiveWindow = new ReceiveWindow(streamWindowBytes);
-  /** 0 until the headers are sent. */
+  /** The HTTP/2 stream ID; 0 until the headers are sent. */
   #id = 0;
   #sendWindow = 0;
   #unsent: Buffer[] = [];
@@ -59,7 +59,7 @@ export class ClientStream {
     return this.#id;
   }
 
-  /** Sends the headers and the data that waits. */
+  /** Sends the request headers and any queued data. */
   start(id: number, sendWindow: number): void {
     this.#id = id;
     this.#sendWindow = sendWindow;
@@ -88,7 +88,8 @@ export class ClientStream {
       if (part.length > available) {
         if (available > 0) this.#sendData(part.subarray(0, available), false);
         this.#unsent[0] = part.subarray(available);
-        // The server widens the stream's own window for this stream alone.
+        // If the connection window is the limit, wait for it. If the stream window is, `widen`
+        // resumes sending.
         if (this.#sendWindow > 0) this.#host.window.wait(this);
         return;
       }
@@ -115,7 +116,7 @@ export class ClientStream {
   }
 
   receiveHeaders(headers: ResponseHeaders, isLast: boolean): void {
-    // Informational responses precede the actual response (RFC 9113, 8.1).
+    // Skip 1xx responses, which precede the final response (RFC 9113, 8.1).
     if (!isLast && headers[':status']?.startsWith('1')) return;
     this.#listener.headers(headers);
     if (isLast) this.#ended();
@@ -148,8 +149,8 @@ export class ClientStream {
   #ended(): void {
     if (this.#isClosed) return;
     if (!this.#hasSentEnd) {
-      // Servers treat resets of finished streams as an attack, so reset only if a message is
-      // incomplete.
+      // Close our side with END_STREAM, and reset only if data is still unsent: servers treat
+      // resets of finished streams as an attack.
       if (this.#unsent.length === 0) this.#sendData(emptyBuffer, true);
       else this.#reset();
     }

@@ -14,7 +14,7 @@ export interface EtcdTls {
 /** The client's injectable dependencies, which default to the operating system's. */
 export interface ClientPorts {
   readonly clock?: Clock | undefined;
-  /** Returns a stream that is connecting to a URL of {@link urlOf}. */
+  /** Starts connecting to a URL returned by {@link urlOf}, and returns the socket. */
   readonly dial?: ((url: string, tls: EtcdTls) => Duplex) | undefined;
 }
 
@@ -40,7 +40,7 @@ export function urlOf(endpoint: string, isTls: boolean): string {
   return `${url.protocol}//${url.hostname}:${hasPort ? port : '2379'}`;
 }
 
-/** Returns a socket that is connecting to a URL of {@link urlOf}. */
+/** Starts connecting to a URL returned by {@link urlOf}, and returns the socket. */
 export function dial(url: string, tls: EtcdTls): Duplex {
   const { protocol, hostname, port } = new URL(url);
   const isTls = protocol === 'https:';

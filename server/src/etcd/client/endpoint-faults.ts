@@ -1,4 +1,4 @@
-/** What the error of a call says about the endpoint that was called. */
+/** Classifies call errors to decide whether to fail over to another endpoint. */
 import { GrpcError, grpcCodes } from '../messages/status.ts';
 import { NotSentError } from './call-status.ts';
 
@@ -9,7 +9,10 @@ import { NotSentError } from './call-status.ts';
  */
 export type EndpointFault = 'refused' | 'silent' | 'failing';
 
-/** Returns undefined for an answer that the other members would give too. */
+/**
+ * Classifies an error. Returns undefined if the endpoint isn't at fault, so other members would
+ * return the same error.
+ */
 export function endpointFaultOf(error: unknown): EndpointFault | undefined {
   if (!(error instanceof GrpcError)) return undefined;
   if (error instanceof NotSentError || isLearnersRefusal(error)) return 'refused';
@@ -19,7 +22,10 @@ export function endpointFaultOf(error: unknown): EndpointFault | undefined {
   return error.code === grpcCodes.unavailable ? 'failing' : undefined;
 }
 
-/** Learners refuse watches and most requests: as unavailable, and since etcd 3.6 as a failed precondition. */
+/**
+ * Whether a learner rejected the call, as they do watches and most requests. Matches the message,
+ * because etcd 3.6 changed the code from unavailable to failed precondition.
+ */
 export function isLearnersRefusal(error: unknown): boolean {
   return error instanceof GrpcError && /rpc not supported for learner/.test(error.message);
 }
@@ -27,7 +33,7 @@ export function isLearnersRefusal(error: unknown): boolean {
 /** Returns true if the call may succeed later or with another member. */
 export function isTransient(error: unknown): error is GrpcError {
   if (!(error instanceof GrpcError)) return false;
-  // etcd's errors without a leader and under load.
+  // Match the errors that etcd returns when it has no leader or is overloaded.
   const isBusy = /request timed out|leader changed|no leader|too many requests/.test(error.message);
   return isBusy || endpointFaultOf(error) !== undefined;
 }

@@ -44,8 +44,8 @@ export interface EtcdClientOptions extends ClientPorts {
    */
   readonly checkMember?: ((status: StatusResponse, endpoint: string) => void) | undefined;
   /**
-   * Checks the token of a call when the member is known. If the result is a promise, the call waits for it, and fails if it
-   * rejects.
+   * Checks a call's token after `checkMember`, just before the call is sent. If it returns a
+   * promise, the call waits for it, and fails if it rejects.
    */
   readonly checkToken?: ((token: string | undefined) => Promise<void> | undefined) | undefined;
 }
@@ -56,27 +56,33 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** A decoded response must fit in the heap. */
+/** Limits responses to half the heap, so that they still fit once decoded. */
 const answerBytesMax = Math.floor(getHeapStatistics().heap_size_limit / 2);
-/** Enough for thousands of watches with the usual limits of proxies, which are about 100 streams a connection. */
+/**
+ * Maximum connections to an endpoint: enough for thousands of watches at a typical proxy's limit of
+ * 100 streams per connection.
+ */
 const connectionsMax = 32;
 const searchTimeoutMs = 1_000;
-/** Shorter than the interval at which a gateway reads the status. */
+/**
+ * Minimum time between searches for a healthy member. Shorter than a gateway's status polling
+ * interval.
+ */
 const searchPauseMs = 500;
 
 interface EndpointConnection {
   readonly endpoint: string;
   readonly connection: ClientConnection;
   readonly headers: CallHeaders;
-  /** Set while the member is checked. */
+  /** The pending `checkMember` check, which calls must wait for. */
   checking?: Promise<void> | undefined;
   /** The latest search for a healthier member. */
   search?: { readonly atMs: number; readonly hasLeft: Promise<boolean> } | undefined;
 }
 
 /**
- * A client for etcd's v3 API, which Lockstep also implements. Uses one endpoint at a time. Sends a call again only if no
- * member has run it: once to each endpoint.
+ * A client for etcd's v3 API, which Lockstep also implements. Uses one endpoint at a time. Retries
+ * a call only if no member has run it, trying each endpoint once.
  */
 export class EtcdClient {
   readonly endpoints: readonly string[];
@@ -195,7 +201,8 @@ export class EtcdClient {
     const reason = unhealthyReasonIn(status);
     if (reason === undefined) return status;
     const leaving = this.#leaveUnhealthy(connected);
-    // Don't report the problem of a member that is about to be left, but don't delay callers during an election.
+    // If we can fail over, return the new member's status instead. Don't wait for that during an
+    // election.
     if (reason === 'no_leader' || !(await leaving)) return status;
     return this.#checkedStatus(this.#getConnection(), timeoutMs);
   }
@@ -275,21 +282,24 @@ export class EtcdClient {
   }
 
   /**
-   * Uses the next endpoint if the error is a fault of this one. Returns whether the call can be sent there, because it has
-   * not run.
+   * Fails over to the next endpoint if this one caused the error. Returns whether the call is known
+   * not to have run, and can be resent.
    */
   #leaveFaulty(connected: EndpointConnection, error: unknown): boolean {
     const fault = endpointFaultOf(error);
     if (fault === undefined) return false;
     this.reasons.set(connected.endpoint, (error as GrpcError).message);
-    // Reconnecting to the same endpoint would not help, and the liveness check detects dead
-    // connections.
+    // After a timeout, keep the connection if there is only one endpoint. Reconnecting wouldn't
+    // help, and the liveness check detects dead connections.
     if (fault === 'silent' && this.#urls.length === 1) return false;
     this.#disconnect(connected, fault !== 'silent');
     return fault === 'refused';
   }
 
-  /** Resolves with false if the client stays, which keeps serializable reads working when no member is healthy. */
+  /**
+   * Fails over to a healthy member, and resolves with whether it did. If there is none, the client
+   * stays, which keeps serializable reads working.
+   */
   async #leaveUnhealthy(connected: EndpointConnection): Promise<boolean> {
     if (this.#options.checkMember === undefined) return false;
     if (!this.#connections.includes(connected)) return true;
@@ -299,17 +309,21 @@ export class EtcdClient {
     return connected.search.hasLeft;
   }
 
-  /** Also probes the current endpoint, which may be a proxy for several members. */
+  /**
+   * Probes all endpoints and switches to the first healthy one. That includes the current endpoint,
+   * which may be a proxy for several members.
+   */
   async #moveToHealthy(connected: EndpointConnection): Promise<boolean> {
     const { header } = await this.#statusOf(connected, searchTimeoutMs);
     const at = await Promise.any(
       this.#urls.map((url, at) => this.#requireHealthy(url, header?.clusterId).then(() => at)),
     );
-    // An election may have ended meanwhile.
+    // Recheck the current member, since an election may have ended during the search.
     const reason = unhealthyReasonIn(await this.#statusOf(connected, searchTimeoutMs));
     if (!this.#connections.includes(connected)) return true;
     if (reason === undefined) return false;
-    // Otherwise, calls in flight would wait for the member's timeout.
+    // Let in-flight calls finish only if the member still responds to them. Otherwise they would
+    // hang until it times out.
     const answersCalls = reason === 'corrupt' || reason === 'disk_full';
     this.#disconnect(connected, answersCalls);
     this.#endpointIndex = at;
@@ -387,14 +401,14 @@ export class EtcdClient {
       })
       .catch((error: unknown) => {
         this.#disconnect(connected);
-        // No request was sent, apart from the one for the status.
+        // Only the status request was sent, so the waiting calls are safe to retry.
         if (!(error instanceof GrpcError)) throw error;
         throw new NotSentError(error.code, error.message);
       })
       .finally(() => {
         connected.checking = undefined;
       });
-    // The requests that wait for the check handle its error.
+    // Avoid an unhandled rejection. The calls that await the check handle its error.
     checked.catch(() => {});
     connected.checking = checked;
   }
@@ -417,8 +431,9 @@ export class EtcdClient {
 }
 
 /**
- * A sentinel that sends no token and makes etcd ignore the name in the client certificate, as it
- * does for its own HTTP gateway. etcd logs a warning for each such request.
+ * A special token value for anonymous calls. It sends no token and makes etcd ignore the name in
+ * our client certificate, as etcd does for its own HTTP gateway. etcd logs a warning for each such
+ * request.
  */
 export const withoutCertificate = 'without certificate';
 
@@ -483,9 +498,11 @@ function needsUser(error: unknown): boolean {
 }
 
 /**
- * Returns the status of a member that reports it only to root, as etcd 3.5.30 does with authentication. Even a refused
- * watch has a header with the ids and the revision of the member.
- * @param stream a watch call with the metadata `hasleader`, which only a member with a leader answers.
+ * Derives a member's status from a watch response, for members that report it only to root (etcd
+ * 3.5.30 with authentication). Even a rejected watch has a header with the member's IDs and
+ * revision.
+ * @param stream a watch call with the `hasleader` metadata, which only a member with a leader
+ * answers.
  */
 async function statusFromWatch(
   stream: EtcdStream<typeof Watch.method.watch>,

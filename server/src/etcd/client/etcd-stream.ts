@@ -7,7 +7,10 @@ import type { ClientConnection } from './client-connection.ts';
 import type { ClientStream, StreamListener } from './client-stream.ts';
 import { decodeAnswer, encodeRequest, withPrefix } from './messages.ts';
 
-/** The responses of a call that its reader has not taken yet. The receive window of the stream limits them. */
+/**
+ * Buffers a streaming call's responses until they are read. The stream's receive window bounds the
+ * buffer.
+ */
 export class AnswerQueue implements StreamListener {
   readonly #reader: MessageReader;
   readonly #status = new CallStatus();
@@ -22,7 +25,7 @@ export class AnswerQueue implements StreamListener {
     this.#reader = new MessageReader(answerBytesMax);
   }
 
-  /** Undefined if the call succeeded. */
+  /** The call's error, or undefined if it succeeded. */
   get error(): GrpcError | undefined {
     return this.#failure ?? this.#status.error;
   }
@@ -44,7 +47,7 @@ export class AnswerQueue implements StreamListener {
     this.#wake?.();
   }
 
-  /** Resolves with the next encoded responses; with none if the call has ended. */
+  /** Resolves with the next encoded responses, or with an empty array once the call has ended. */
   async take(stream: ClientStream): Promise<readonly Uint8Array[]> {
     while (this.#messages.length === 0 && !this.#isClosed) {
       const bytes = this.#bytes;
@@ -127,7 +130,7 @@ export class EtcdStream<Method extends DescMethod> {
         }
       }
     } finally {
-      // Does nothing if the call has ended.
+      // Cancel the call if the consumer stopped early. This is a no-op if it has already ended.
       this.#reset();
     }
     const { error } = this.#answers;

@@ -14,10 +14,13 @@ import {
  * Buffered frames are flushed at this size, without waiting for the event loop iteration to end.
  */
 const writeBytesMax = 256 * 1024;
-/** Limit on acknowledgments that a server causes but does not read. */
+/**
+ * Limit on unsent PING and SETTINGS acknowledgments, in case a server keeps sending but never
+ * reads.
+ */
 const unreadRepliesMax = 10_000;
 
-/** A size update of the dynamic table to 0 (RFC 7541, 6.3). */
+/** The HPACK instruction that sets the dynamic table size to 0 (RFC 7541, 6.3). */
 const emptyTable = Buffer.from([0x20]);
 
 /**
@@ -77,7 +80,7 @@ export class FrameWriter {
     }
   }
 
-  /** Adds data, which must fit the windows. */
+  /** Queues DATA frames. The caller must ensure that they fit the flow-control windows. */
   data(stream: number, bytes: Buffer, isLast: boolean): void {
     let at = 0;
     do {
@@ -93,7 +96,7 @@ export class FrameWriter {
   /** Writes the collected frames and ends the socket. */
   end(): void {
     this.#write();
-    // A server that keeps its side open would otherwise keep the socket.
+    // Destroy the socket once it is flushed, since the server may never close its side.
     this.#socket.end(() => this.#socket.destroy());
   }
 

@@ -1,14 +1,17 @@
 import type { Cancel, Clock } from '../../ports.ts';
 
 /**
- * Silence is measured in checks rather than milliseconds, so that a pause of this process (a busy
- * event loop or a suspended machine) counts as only one check.
+ * The interval between liveness checks. Silence is measured in checks rather than milliseconds, so
+ * that a pause of this process (a busy event loop or a suspended machine) counts as only one check.
  */
 const checkEveryMs = 500;
 /** A server that has not answered a probe for this many checks is hung or unreachable. */
 const checksMin = 6;
 const checksMax = 48;
-/** A connection counts as good if it received data in this many check intervals. */
+/**
+ * A connection that received data in this many check intervals counts as good, and resets the
+ * backoff.
+ */
 const goodChecks = 10;
 
 /**
@@ -37,9 +40,9 @@ export class TimeoutBackoff {
 }
 
 export interface CheckedConnection {
-  /** Whether the server has something to answer: it must accept the connection, or streams are open. */
+  /** Whether we are waiting on the server, either to accept the connection or on open streams. */
   isUsed(): boolean;
-  /** Sends something that the server must answer. Returns false if that is not possible now. */
+  /** Sends a probe that the server must answer. Returns false if none can be sent yet. */
   ask(): boolean;
   /** Called if the server does not answer. */
   giveUp(): void;
@@ -84,7 +87,8 @@ export class LivenessCheck {
     } else if (!this.#isProbed) {
       this.#isProbed = this.#connection.ask();
     } else if (++this.#unanswered === this.#checksMax) {
-      // After a pause of this process, timers run before the answers that have arrived meanwhile are read.
+      // Read pending input before giving up: after this process was paused, timers fire before
+      // buffered replies are read.
       this.#clock.defer(() => this.#decide());
     }
   }

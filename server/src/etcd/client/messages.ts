@@ -1,4 +1,4 @@
-/** Messages of etcd's API as bytes. */
+/** Encodes requests and decodes responses for etcd's API. */
 import {
   create,
   type DescMethod,
@@ -29,7 +29,7 @@ export function decodeAnswer<Method extends DescMethod>(
   }
 }
 
-/** Returns an encoded message with its prefix. */
+/** Prepends the gRPC length prefix to an encoded message. */
 export function withPrefix(message: Uint8Array): Buffer {
   const bytes = Buffer.allocUnsafe(prefixBytes + message.length);
   writePrefix(bytes, message.length);

@@ -1,11 +1,12 @@
 import type { ClientStream } from './client-stream.ts';
 
-/** A power of two, above the usual number of concurrent calls. */
+/** The size of the stream array: a power of two, above the usual number of concurrent calls. */
 const slots = 1024;
 
 /**
- * The open streams of a connection by number. Calls are short, so most streams are in an array, at an index that a later
- * stream reuses. With a map alone, V8 would keep the streams of replaced hash tables until its next full collection.
+ * A connection's open streams by ID. Calls are short, so most streams live in a fixed array whose
+ * indexes later streams reuse. With only a Map, V8's discarded hash tables would retain closed
+ * streams until the next full garbage collection.
  */
 export class OpenStreams {
   readonly #recent: (ClientStream | undefined)[] = new Array(slots).fill(undefined);
@@ -37,7 +38,7 @@ export class OpenStreams {
     this.#size--;
   }
 
-  /** Returns the streams in the order of their numbers. */
+  /** Returns the streams, sorted by ID. */
   all(): ClientStream[] {
     const recent = this.#recent.filter((stream) => stream !== undefined);
     return [...this.#displaced.values(), ...recent].sort((a, b) => a.id - b.id);

@@ -27,7 +27,7 @@ export class SharedWindow {
     this.#waiting.delete(stream);
   }
 
-  /** Returns false if the window becomes too large. */
+  /** Grows the window and resumes waiting streams. Returns false if it exceeds HTTP/2's maximum. */
   widen(bytes: number): boolean {
     this.#bytes += bytes;
     if (this.#bytes > windowMax) return false;

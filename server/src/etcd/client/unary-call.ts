@@ -66,14 +66,18 @@ class UnaryCall implements StreamListener {
 
   data(bytes: Buffer, stream: ClientStream): void {
     const isBegun = this.#reader.held > 0;
-    // The connection reuses the buffer of `bytes`.
+    // Copy a message that arrived in one piece, since the connection reuses the buffer behind
+    // `bytes`.
     for (const message of this.#messagesIn(bytes))
       this.#answer = isBegun ? message : Buffer.from(message);
     this.#count(this.#reader.expected);
     stream.consumed(bytes.length);
   }
 
-  /** @throws GrpcError, which ends the call, if other large responses have used up the budget. */
+  /**
+   * Reserves budget for a large read response.
+   * @throws GrpcError, which ends the call, if other large responses have used it up.
+   */
   #count(bytes: number): void {
     const { reads, answerBytesMax } = this.#options;
     if (reads === undefined || this.#readBytes > 0 || bytes < largeBytes) return;

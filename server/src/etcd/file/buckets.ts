@@ -1,4 +1,4 @@
-/** The buckets of etcd's database, in the order of the file, and the keys of their entries. */
+/** The bucket names in etcd's bbolt database, in file order, and the well-known keys in them. */
 export const buckets = {
   alarm: 'alarm',
   auth: 'auth',
@@ -36,8 +36,8 @@ export interface Origin {
 }
 
 /**
- * A key of the bucket `key` is the revision as u64, "_", and the position within the revision as u64, both
- * big-endian, and for a deletion "t".
+ * The length of a key in the `key` bucket: the revision, "_" and the position within the revision,
+ * with both numbers as big-endian u64. Deletions append "t".
  */
 export const revisionBytes = 17;
 export const tombstoneMark = 't';

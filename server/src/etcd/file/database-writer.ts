@@ -15,7 +15,10 @@ import { type NewPage, PageCount, pageBytes, type Row, treePages } from './tree-
 const noFreeList = 0xffff_ffff_ffff_ffffn;
 const pagesPerStep = 16;
 
-/** The buckets in the order of their names. The rows are read twice, and sorted by key. */
+/**
+ * Maps bucket names, in sorted order, to functions that return their rows sorted by key. Each is
+ * called twice.
+ */
 export type Buckets = ReadonlyMap<string, () => Iterable<Row>>;
 
 /** Writes a bbolt database. The file begins with the number of its pages, so they are counted first. */
@@ -32,7 +35,7 @@ export class DatabaseWriter {
     return this.#bytes;
   }
 
-  /** Returns the parts of the file, and undefined where the caller may pause. */
+  /** Yields the file in chunks, and undefined wherever the caller may let other work run. */
   *parts(): Generator<Uint8Array | undefined, void, undefined> {
     const count = new PageCount();
     let [root, pages] = [0, 0];
@@ -52,7 +55,7 @@ export class DatabaseWriter {
   }
 }
 
-/** Returns all pages but the first two. The last one is the root. */
+/** Yields every page except the two meta pages, ending with the root. */
 function* databasePages(buckets: Buckets, count: PageCount): Generator<NewPage> {
   const rows: Row[] = [];
   for (const [name, rowsOf] of buckets) {
@@ -72,7 +75,8 @@ function metaPage(id: number, root: number, pages: number): Buffer {
   meta.writeBigUInt64LE(BigInt(root), 16);
   meta.writeBigUInt64LE(noFreeList, 32);
   meta.writeBigUInt64LE(BigInt(pages), 40);
-  // bbolt writes the transactions with even numbers to page 0, and the others to page 1.
+  // Use the page ID as the transaction ID, since bbolt writes even transactions to page 0 and odd
+  // ones to page 1.
   meta.writeBigUInt64LE(BigInt(id), 48);
   meta.writeBigUInt64LE(metaChecksum(meta), metaChecksumAt);
   return page;

@@ -40,7 +40,7 @@ interface Page {
   readonly bytes: Buffer;
 }
 
-/** etcd uses the page size of the system. */
+/** The possible page sizes. etcd uses that of the system that created the file. */
 const pageSizes = [4_096, 8_192, 16_384, 32_768, 65_536];
 const depthMax = 64;
 
@@ -92,7 +92,7 @@ export class Database {
     const page = root === 0 ? this.#parsed(value.subarray(bucketHeaderBytes), 0) : this.#page(root);
     let last: Buffer | undefined;
     for (const { key, value } of this.#elements(page)) {
-      // This also detects a page that is used twice.
+      // Require strictly ascending keys, which also detects a page that is referenced twice.
       if (last !== undefined && Buffer.compare(last, key) >= 0) {
         throw this.#fault(page.offset, `the keys in bucket "${bucket}" are out of order`);
       }

@@ -86,8 +86,9 @@ export function readEtcdSnapshot(
 }
 
 /**
- * Compares the content with the checksum at its end, if there is one.
- * @returns a secret that only readers of the file know, and that is the same for all members restored from it.
+ * Verifies the file's trailing checksum, if there is one.
+ * @returns a token signing secret derived from the content, so only readers of the file know it,
+ * and all members restored from it agree.
  */
 function verify(file: ReadableFile): string {
   const extra = file.bytes % blockBytes;
@@ -145,7 +146,7 @@ function leasesOf(database: Database) {
 /** Returns the names of the original members. A restored cluster has different members. */
 function membersOf(database: Database, origin: Origin) {
   const names = [...database.entries(buckets.members)].map(({ value }) => {
-    // An etcd wrote this entry; the name is empty until the member has started.
+    // etcd stores each member as JSON. The name is empty until the member has started.
     const { name = '' } = JSON.parse(value.toString()) as { readonly name?: string };
     return name;
   });

@@ -38,7 +38,10 @@ export class EtcdWriter {
     return this.#writer?.bytes;
   }
 
-  /** Returns the parts of the file, and undefined where the caller may pause. The caller must release the store. */
+  /**
+   * Yields the file in chunks, and undefined wherever the caller may let other work run. The caller
+   * must release the store.
+   */
   *parts(): Generator<Uint8Array | undefined, void, undefined> {
     this.#writer = new DatabaseWriter(yield* this.#buckets());
     yield* this.#writer.parts();
@@ -79,7 +82,8 @@ export class EtcdWriter {
     const names = members.map(({ name }) => name).sort();
     const { formerClusterIds } = history;
     const origin: Origin = { clusterId, memberId, formerClusterIds, members: names };
-    // The ids are above 2^53, so `JSON.stringify` cannot write them as numbers.
+    // Build the JSON by hand: member IDs exceed 2^53, so `JSON.stringify` can't write them as
+    // numbers.
     const voters = position.membership.voters.join();
     const compacted = revisionKey(store.compactRevision);
     return sortedRows([

@@ -80,7 +80,10 @@ class KeyRow implements Row {
   }
 }
 
-/** Returns all versions in the order of their revisions. @param base the versions of `store.base()`. */
+/**
+ * Yields a row for every version of every key, in revision order.
+ * @param base the versions from `store.base()`, sorted.
+ */
 export function* keyRows(base: SortedVersions, store: StoreContent): Generator<Row> {
   let revision = 1;
   let position = 0;
@@ -91,11 +94,11 @@ export function* keyRows(base: SortedVersions, store: StoreContent): Generator<R
       yield new KeyRow(kv, position);
     }
   }
-  // After a restore, the revision is higher than that of any key.
+  // After a restore, the store's revision is higher than any key's, so record it with an empty row.
   if (revision < store.revision) yield new BytesRow(revisionKey(store.revision, 0, true), '');
 }
 
-/** etcd's lease.proto. */
+/** The Lease message from etcd's lease.proto. */
 const leaseMessage = new Message({ id: lease(1), ttl: count(2), remaining: count(3) });
 
 export class LeaseRow implements Row {

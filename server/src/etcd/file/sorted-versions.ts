@@ -3,10 +3,13 @@ import type { KeyValue } from '../../core/model.ts';
 
 const listLength = 4_096;
 
-/** Versions in the order of their revisions, in short lists: a single array of millions would block while it grows. */
+/**
+ * Key versions sorted by revision and split into short lists, since growing one array of millions
+ * would block the event loop.
+ */
 export type SortedVersions = readonly (readonly KeyValue[])[];
 
-/** Versions of the same revision keep their order. */
+/** Sorts key versions by revision with a stable, incremental merge sort. */
 export function* sortVersions(versions: Iterable<KeyValue>): Steps<SortedVersions> {
   let runs: SortedVersions[] = [];
   let list: KeyValue[] = [];

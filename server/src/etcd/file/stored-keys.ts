@@ -7,13 +7,16 @@ import { readFields } from '../messages/proto-codec.ts';
 import { buckets, metaKeys, revisionBytes } from './buckets.ts';
 import type { Database, Entry } from './database.ts';
 
-/** The keys of an etcd and their history since the last compaction. */
+/** Reads the keys in an etcd database, and their history since the last compaction. */
 export class StoredKeys implements StoreContent {
   readonly revision: number;
   readonly compactRevision: number;
   readonly eventCount: number;
   readonly #database: Database;
-  /** The newest revision of each key at the compaction, if the file still has older ones. */
+  /**
+   * Maps each key to its newest revision as of the compaction. Set only if an unfinished compaction
+   * left older versions in the file.
+   */
   readonly #newest: ReadonlyMap<ByteString, number> | undefined;
 
   constructor(database: Database, meta: ReadonlyMap<string, Buffer>) {
@@ -23,7 +26,7 @@ export class StoredKeys implements StoreContent {
       return value === undefined ? 0 : revisionOf(value);
     });
     this.compactRevision = Math.max(finished, scheduled);
-    // A compaction was in progress.
+    // The file was saved during a compaction, so find the versions that it would have kept.
     if (scheduled > finished) this.#newest = this.#newestBefore(scheduled);
     let revision = Math.max(1, this.compactRevision);
     let eventCount = 0;
@@ -70,7 +73,10 @@ function revisionOf(key: Buffer): number {
   return Number(key.readBigUInt64BE(0));
 }
 
-/** An entry without a value only raises the revision. `etcdutl snapshot restore --bump-revision` writes one. */
+/**
+ * Whether an entry records a put or delete. An empty one, which `etcdutl snapshot restore
+ * --bump-revision` writes, only raises the revision.
+ */
 function isEvent(value: Buffer): boolean {
   return value.length > 0;
 }

@@ -15,7 +15,10 @@ export const permissionTypes = {
 } as const satisfies Readonly<Record<PermissionKind, Permission_Type>>;
 const kinds = ['read', 'write', 'readwrite'] as const;
 
-/** @param secret signs tokens. etcd keeps its signing key outside the database. */
+/**
+ * Reads the users, roles and authentication status from an etcd database.
+ * @param secret the token signing key, which etcd keeps outside the database.
+ */
 export function storedUsers(database: Database, secret: string): AuthState {
   let enabled = false;
   let revision = 1;

@@ -3,10 +3,10 @@ import { ProtoWriter } from '../messages/proto-writer.ts';
 import { elementBytes, isBucket, pageHeaderBytes, pageKinds } from './page-format.ts';
 
 export const pageBytes = 4_096;
-/** This many keys from etcd's largest bucket fill a branch page. */
+/** Maximum children per branch page. This many keys from etcd's largest bucket fill one. */
 const childrenMax = 120;
 
-/** A key with its value. The sizes are computed without writing it. */
+/** A key and value to write to a bucket. Their sizes are known without encoding them. */
 export interface Row {
   readonly keyBytes: number;
   readonly valueBytes: number;
@@ -27,7 +27,7 @@ export interface NewPage extends Child {
   encode(): Buffer;
 }
 
-/** Numbers the pages of a database in the order of the file. */
+/** Allocates page IDs in file order. */
 export class PageCount {
   /** The number of all pages so far. The first two are meta pages. */
   total = 2;
@@ -67,7 +67,7 @@ export function* treePages(rows: Iterable<Row>, count: PageCount): Generator<New
 
 class Tree {
   readonly #count: PageCount;
-  /** The pages without a parent, from the leaves up. */
+  /** For each tree level, from the leaves up, the pages that have no parent yet. */
   readonly #levels: Child[][] = [];
 
   constructor(count: PageCount) {
@@ -78,9 +78,10 @@ class Tree {
     yield page;
     this.#levels[level] ??= [];
     const siblings = this.#levels[level];
-    // Without the other rows of the page, so that they can be freed.
+    // Keep only the page's ID and first row, so that its other rows can be freed.
     siblings.push({ id: page.id, firstRow: page.firstRow });
-    // Hold back two pages, because bbolt requires at least two children when it deletes keys.
+    // Always leave two pages for the next parent, because bbolt needs at least two children per
+    // branch when it deletes keys.
     if (siblings.length < childrenMax + 2) return;
     yield* this.#addParent(siblings.splice(0, childrenMax), level);
   }

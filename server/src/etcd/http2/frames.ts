@@ -12,7 +12,7 @@ export const frameTypes = {
   continuation: 9,
 } as const;
 
-/** The meaning of a flag depends on the frame's type. */
+/** Frame flags. A bit's meaning depends on the frame type. */
 export const frameFlags = {
   ack: 0x1,
   endStream: 0x1,

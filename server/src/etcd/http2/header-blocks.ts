@@ -50,7 +50,8 @@ export class HeaderBlocks {
     }
     begun.parts.push(Buffer.from(payload));
     begun.bytes += payload.length;
-    // An encoded header list is never longer than the decoded one.
+    // Apply the size limit before decoding, since an encoded header list is never longer than the
+    // decoded one.
     if (begun.bytes > headerBytesMax || begun.parts.length > framesMax) {
       throw new Http2Error(errorCodes.enhanceYourCalm, 'the header block is too long');
     }

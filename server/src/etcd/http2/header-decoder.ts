@@ -17,7 +17,10 @@ const staticFields: readonly HeaderField[] = staticTable.map(([name, value]) => 
 interface DecodedBlock {
   readonly block: Buffer;
   readonly list: HeaderList;
-  /** The state of the dynamic table, which gives the block its meaning. */
+  /**
+   * The version of the dynamic table at decoding time. The cached list is valid only for that
+   * version.
+   */
   readonly generation: number;
 }
 
@@ -63,7 +66,8 @@ export class HeaderDecoder {
     this.#bytes = emptyBuffer;
     if (listBytes > this.#listBytesMax) return undefined;
     const list = new HeaderList(fields);
-    // Copied, because a view would keep the whole received chunk in memory.
+    // Cache the result unless the block changed the dynamic table. Copy the block, because a view
+    // would keep the whole received chunk in memory.
     if (generation === this.#generation) {
       this.#beforeLast = this.#last;
       this.#last = { block: Buffer.from(block), list, generation };

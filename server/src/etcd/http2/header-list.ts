@@ -90,7 +90,10 @@ function headersOf(
   return headers;
 }
 
-/** HTTP/2 forbids surrounding blanks, but some clients send them. HTTP/1.1 parsers remove them, too. */
+/**
+ * Trims spaces and tabs from a value, as HTTP/1.1 parsers do. HTTP/2 forbids them, but some clients
+ * send them.
+ */
 function trimBlanks(value: string): string {
   let begin = 0;
   let end = value.length;

@@ -39,11 +39,12 @@ export interface Http2ConnectionOptions {
 const unreadBytesMax = 16 * initialWindow;
 
 /**
- * SETTINGS frames that a client may send in a burst; each sweep allows one more. A frame can make every stream send.
+ * SETTINGS frames that a client may send in a burst; each sweep allows one more. They are limited
+ * because each can wake every stream.
  */
 const settingsMax = 100;
 
-/** Limit on unacknowledged pings of the member. */
+/** Limit on our pings that the client hasn't acknowledged yet. */
 const pingsMax = 100;
 
 const emptyBuffer = Buffer.alloc(0);
@@ -64,13 +65,16 @@ export class Http2Connection {
   #lastProcessedStream = 0;
   #prefaceBytes = 0;
   #hasSettings = false;
-  /** SETTINGS frames of the client, minus one per sweep. */
+  /** A leaky bucket for rate limiting: SETTINGS frames received, minus one per sweep. */
   #settingsCount = 0;
   /** Whether GOAWAY is sent and the connection closes after the open streams. */
   #isClosing = false;
   #isOver = false;
   #isClosed = false;
-  /** Sweeps since the last frame was queued; the client should close the connection now. */
+  /**
+   * How many sweeps we have waited for the client to close after our final frame; undefined before
+   * that frame.
+   */
   #closingSweeps: number | undefined;
 
   constructor(socket: Duplex, options: Http2ConnectionOptions) {
@@ -179,12 +183,13 @@ export class Http2Connection {
   }
 
   #read(chunk: Buffer): void {
-    // The client may have sent the chunk before it received GOAWAY.
+    // Ignore late data, which the client may have sent before it received GOAWAY.
     if (this.#isOver) return;
     try {
       const frames = this.#prefaceBytes === preface.length ? chunk : this.#readPreface(chunk);
       const waiting = this.#reader.push(frames);
-      // The sender has paused the socket by now.
+      // Put back the unparsed bytes. The sender has paused the socket, so they are read again when
+      // it resumes.
       if (waiting !== undefined) this.#socket.unshift(waiting);
     } catch (error) {
       if (!(error instanceof Http2Error)) throw error;
@@ -226,7 +231,7 @@ export class Http2Connection {
         return this.#ping(flags, id, payload);
       case frameTypes.goaway:
         if (id !== 0) throw protocolError('GOAWAY must be sent on stream 0');
-        // The client opens no more streams, and closes the connection itself.
+        // Nothing to do: the client opens no more streams, and closes the connection itself.
         return;
       case frameTypes.windowUpdate:
         return this.#windowUpdate(id, payload);
@@ -254,7 +259,7 @@ export class Http2Connection {
       );
     }
     if (stream === undefined) {
-      // The client sent the frame before it received the end of the stream.
+      // Discard data that the client sent before it learned that the stream was closed.
       this.#consumed(payload.length);
       return;
     }
@@ -290,7 +295,8 @@ export class Http2Connection {
   #open({ stream: id, isLast, list }: HeaderBlock): void {
     if (id % 2 === 0) throw protocolError('client-initiated streams must have odd IDs');
     this.#lastStream = id;
-    // GOAWAY named the last processed stream, so the client retries this request on another connection.
+    // Ignore new streams after GOAWAY. It named the last processed stream, so the client retries
+    // them on another connection.
     if (this.#isClosing) return;
     this.#lastProcessedStream = id;
     if (this.#streams.size >= this.#options.streamsMax) {

@@ -59,14 +59,17 @@ export class Http2Stream {
     this.#contentLength = headers['content-length'];
   }
 
-  /** Must be called synchronously in the request handler: body data may follow in the same chunk. */
+  /**
+   * Sets the reader for the request body. Must be called synchronously in the request handler,
+   * since body data may follow in the same chunk.
+   */
   read(reader: StreamReader): void {
     this.#reader = reader;
   }
 
   /** Enlarges the receive window after `bytes` of the body are processed. */
   consumed(bytes: number): void {
-    // Closing the stream has already released all held bytes.
+    // Release no more than is held, since closing the stream may already have released everything.
     const held = Math.min(bytes, this.#heldBytes);
     if (held === 0) return;
     this.#heldBytes -= held;
@@ -196,8 +199,9 @@ export class Http2Stream {
     const { sender } = this.#host;
     if (this.#trailers === undefined) sender.data(this.id, Buffer.alloc(0), true);
     else sender.headers(this.id, this.#trailers, true);
-    // Stops a client that is still sending the body (RFC 9113, 8.1). Some clients ignore the
-    // response if the reset follows immediately.
+    // Reset the stream if the client is still sending the body (RFC 9113, 8.1), but only once it
+    // has read the response. Some clients ignore a response that is followed immediately by a
+    // reset.
     if (!this.hasEnded) {
       const stop = numbersFrame(frameTypes.reset, this.id, errorCodes.noError);
       this.#host.whenRead(() => sender.add(stop));

@@ -1,6 +1,6 @@
 import { initialWindow } from './frames.ts';
 
-/** Flow-control window for data that the client sends on a stream or connection (RFC 9113, 5.2). */
+/** The flow-control window for incoming data on a stream or connection (RFC 9113, 5.2). */
 export class ReceiveWindow {
   readonly #size: number;
   #left: number;

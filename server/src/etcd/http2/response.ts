@@ -21,7 +21,7 @@ export class Http2Response extends Writable {
   readonly req: Http2Request;
   readonly socket: Socket;
   statusCode = 200;
-  /** Without effect: applies to HTTP/1.1 only. */
+  /** Ignored. It exists because the APIs set it on HTTP/1.1 responses. */
   shouldKeepAlive = true;
   readonly #stream: Http2Stream;
   readonly #stall: StallTimer;
@@ -76,7 +76,7 @@ export class Http2Response extends Writable {
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    // Without effect if the response is complete.
+    // Cancel the stream. This is a no-op if the response is complete.
     this.#stream.reset(errorCodes.cancel);
     done(error);
   }

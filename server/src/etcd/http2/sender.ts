@@ -9,12 +9,15 @@ import {
   windowMax,
 } from './frames.ts';
 
-/** With more unsent bytes, the member stops reading from the client: each frame may cause a response. */
+/**
+ * Above this many unsent bytes, we stop reading from the client, since each frame it sends may
+ * cause a response.
+ */
 const unsentBytesMax = 1024 * 1024;
 /** Size of a write, small enough that its duration shows whether the client reads. */
 const writeBytesMax = 256 * 1024;
 
-/** A size update of the dynamic table to 0 (RFC 7541, 6.3). */
+/** The HPACK instruction that sets the dynamic table size to 0 (RFC 7541, 6.3). */
 const emptyTable = Buffer.from([0x20]);
 
 type WriteCallback = () => void;
@@ -154,8 +157,9 @@ export class Sender {
   }
 
   /**
-   * Runs at most once per event loop iteration. Otherwise a client that raises the setting byte by
-   * byte would cause a frame for each byte.
+   * Resumes streams that were blocked on their own window. Runs at most once per event loop
+   * iteration, or a client that raises the initial window byte by byte would cause a frame per
+   * byte.
    */
   #resumeBlocked(): void {
     this.#isWidened = false;

@@ -7,7 +7,7 @@ export function alarmEntry({ memberId, alarm }: Alarm): string {
   return `memberID:${memberId} alarm:${alarm.toUpperCase()} `;
 }
 
-/** Only Lockstep members send this entry. */
+/** Formats an unhealthy reason for `errors`. Only Lockstep members report these, not etcd. */
 export function unhealthyEntry(reason: UnhealthyReason): string {
   return `unhealthy:${reason}`;
 }

@@ -10,7 +10,7 @@ import { countOf } from './scalars.ts';
 /** The etcd methods that a row in `plain-methods.ts` can refer to. */
 export const etcdAdministration = { ...Cluster.method, ...Maintenance.method, ...Auth.method };
 
-/** The type in etcd's messages to which a value of the store can be copied, and back. */
+/** Maps the type of a store field to the matching type in etcd's messages. */
 export type EtcdValue<Value> = Value extends string
   ? string
   : Value extends boolean
@@ -23,7 +23,7 @@ export type EtcdValue<Value> = Value extends string
           ? Member[]
           : never;
 
-/** etcd's name of each field of the store. */
+/** Maps the store's field names to etcd's. */
 export type FieldNames = Readonly<Record<string, string>>;
 
 type Fields = Record<string, unknown>;
@@ -46,7 +46,7 @@ export function fieldsForEtcd(
   return fields;
 }
 
-/** A negative number becomes 0. */
+/** Copies an etcd message's fields under the store's names. Negative numbers become 0. */
 export function fieldsFromEtcd(
   message: object,
   names: FieldNames,

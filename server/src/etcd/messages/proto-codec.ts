@@ -133,7 +133,10 @@ function readNested(reader: ProtoReader, described: Message<object>): object {
   return message;
 }
 
-/** Converts a message of the protobuf library. @throws RangeError for an unknown value of a `choice`. */
+/**
+ * Converts a message decoded by the protobuf library to the store's type. @throws RangeError for an
+ * unknown value of a `choice`.
+ */
 export function messageOf<Value extends object>(
   described: Message<Value>,
   decoded: { readonly [Name in keyof Value]?: unknown },

@@ -5,7 +5,7 @@
 export class ProtoReader {
   readonly #bytes: Buffer;
   #at = 0;
-  /** The end of the message, which may be nested in another one. */
+  /** The offset at which the current, possibly nested, message ends. */
   #end: number;
   #wireType = 0;
 

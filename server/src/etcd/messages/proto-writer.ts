@@ -5,7 +5,7 @@
 export class ProtoWriter {
   #buffer: Buffer;
   #length = 0;
-  /** The size of the last nested message's length. The next one probably takes as many bytes. */
+  /** Bytes to reserve for a nested message's length prefix: a guess, based on the previous one. */
   #lengthBytes: number;
 
   /** @param bytes the expected size of the message. */
@@ -30,18 +30,18 @@ export class ProtoWriter {
     this.#buffer = larger;
   }
 
-  /** The caller must have reserved the space. */
+  /** Writes a varint. The caller must have reserved the space. */
   #varint(value: number): void {
     let rest = value;
     while (rest > 0x7f) {
-      // Bit shifts would truncate the number to 32 bits.
+      // Use division, since bit shifts would truncate the number to 32 bits.
       this.#buffer[this.#length++] = (rest % 128) | 0x80;
       rest = Math.floor(rest / 128);
     }
     this.#buffer[this.#length++] = rest;
   }
 
-  /** An integer from 0 to 2^53-1. */
+  /** Writes an integer field, from 0 to 2^53-1. */
   number(field: number, value: number): void {
     if (value !== 0) this.operand(field, value);
   }
@@ -59,13 +59,13 @@ export class ProtoWriter {
     else this.big(field, value);
   }
 
-  /** A signed integer (int64); negative numbers take ten bytes. */
+  /** Writes an int64 field; negative numbers take ten bytes. */
   signed(field: number, value: number): void {
     if (value >= 0) this.number(field, value);
     else this.big(field, BigInt(value));
   }
 
-  /** A 64-bit integer, signed or not. */
+  /** Writes a 64-bit integer field, signed or unsigned. */
   big(field: number, value: bigint): void {
     if (value === 0n) return;
     this.#reserve(16);
@@ -82,7 +82,7 @@ export class ProtoWriter {
     if (value) this.operand(field, 1);
   }
 
-  /** A string with one character per byte. */
+  /** Writes a bytes field from a string with one character per byte. */
   bytes(field: number, value: string): void {
     if (value !== '') this.bytesOperand(field, value);
   }
@@ -117,7 +117,10 @@ export class ProtoWriter {
     return start;
   }
 
-  /** Writes the length of the nested message before its fields, which move if the length takes more or fewer bytes. */
+  /**
+   * Ends a nested message by filling in its length prefix, shifting its fields if the reserved size
+   * was wrong.
+   */
   end(start: number): void {
     const reserved = this.#buffer[start] ?? 0;
     const length = this.#length - start - reserved;

@@ -14,13 +14,13 @@ export function arrayOf(bytes: ByteString): Uint8Array {
 
 const safeIntegerMax = BigInt(Number.MAX_SAFE_INTEGER);
 
-/** For revisions and limits: negative values are treated as 0, as in etcd. */
+/** Converts a revision or limit to a number. Negative values become 0, as in etcd. */
 export function countOf(value: bigint): number {
   if (value <= 0n) return 0;
   return value > safeIntegerMax ? Number.MAX_SAFE_INTEGER : Number(value);
 }
 
-/** For revisions and watch ids, which may be negative. */
+/** Converts a revision or watch ID to a number, keeping its sign. */
 export function numberOf(value: bigint): number {
   if (value > safeIntegerMax) return Number.MAX_SAFE_INTEGER;
   return value < -safeIntegerMax ? -Number.MAX_SAFE_INTEGER : Number(value);

@@ -66,5 +66,7 @@ export function encodeMessage(message: string): string {
   ).join('');
 }
 
-/** Limit on the length of a message, since clients limit the size of headers. */
+/**
+ * Error messages are truncated to this many characters, since clients limit the size of headers.
+ */
 const messageMax = 1_000;

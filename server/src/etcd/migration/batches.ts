@@ -1,4 +1,4 @@
-/** Limits of the waiting items and their bytes, at which reading pauses. */
+/** Reading pauses once this many items, or this many bytes, are buffered. */
 const waitingMax = 256;
 const waitingBytesMax = 16 * 1024 * 1024;
 

@@ -45,8 +45,8 @@ export class ClusterClient {
   readonly signal: AbortSignal;
   readonly #report: (event: MigrationEvent) => void;
   /**
-   * If a cluster has never responded, its address may be wrong. Later, the migration waits for the end of an
-   * outage.
+   * Whether the cluster has ever responded. Until then we give up after a timeout, since the
+   * address may be wrong. Afterward, we wait out any outage.
    */
   #hasAnswered = false;
   #isSilent = false;
@@ -82,9 +82,9 @@ export class ClusterClient {
       maxTimeout: waitMsMax,
       signal: this.signal,
       onFailedAttempt: ({ error, attemptNumber }) => {
-        // Thrown errors end the retries.
+        // Stop retrying after a permanent error.
         if (!isTransient(error)) throw this.refusal(error);
-        // Try the other endpoints too: an unresponsive member may use up the time limit alone.
+        // Try every endpoint before giving up, since one hung member can use up the whole timeout.
         const hasTriedAll = attemptNumber >= endpoints.length;
         if (!this.#hasAnswered && hasTriedAll && performance.now() - begunAt > callTimeoutMs) {
           throw new SilentError(this.name, endpoints, error.message);
@@ -96,7 +96,7 @@ export class ClusterClient {
     return answer;
   }
 
-  /** Adds the name of the cluster to an error. */
+  /** Tags a gRPC error with the side it came from: source or target. */
   refusal(error: unknown): unknown {
     if (!(error instanceof GrpcError) || error instanceof SideError) return error;
     return new SideError(this.name, error);
@@ -115,7 +115,7 @@ export class ClusterClient {
   }
 
   #reportSilence(why: string): void {
-    // An interrupted migration cancels all calls, which is not an outage.
+    // Don't report an outage if the call failed only because the migration was interrupted.
     this.signal.throwIfAborted();
     if (this.#hasAnswered && !this.#isSilent) {
       this.#isSilent = true;

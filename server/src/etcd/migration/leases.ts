@@ -7,11 +7,11 @@ import type { Operation } from './marker.ts';
 const detachBatchSize = 120;
 const renewEveryMs = 1_000;
 /**
- * TTLs are in whole seconds and slightly stale, so a smaller difference does not indicate a
- * renewal.
+ * A lease counts as renewed if its expiry has moved by more than this. TTLs are in whole seconds
+ * and slightly stale, so smaller differences are noise.
  */
 const renewalMarginMs = 2_000;
-/** Time limit for a lease in its last second, which the source may revoke late. */
+/** How long to keep polling a lease whose TTL is 0, since the source may revoke it late. */
 const lastSecondMs = 5_000;
 const pollMs = 200;
 const concurrency = 16;
@@ -19,7 +19,7 @@ const concurrency = 16;
 export interface LeaseHost {
   readonly source: ClusterClient;
   readonly target: ClusterClient;
-  /** Writes to the target, together with the marker. */
+  /** Writes to the target, updating the migration marker in the same transaction. */
   write(operations: readonly Operation[]): Promise<void>;
   /** Called with the target's revision after a lease was revoked. */
   revoked(revision: number): void;
@@ -28,7 +28,7 @@ export interface LeaseHost {
 interface TrackedLease {
   /** The granted TTL in seconds. */
   readonly ttl: number;
-  /** When the lease would have expired at the source without a renewal, as of the first request. */
+  /** The lease's expiry at the source when we first saw it, by `performance.now()`. */
   readonly endsAt: number;
   renewAt: number;
 }
@@ -52,12 +52,13 @@ export class Leases {
     if (this.#tracked.has(id)) return true;
     const { source, target } = this.#host;
     const { TTL, grantedTTL } = await source.call(Lease.method.leaseTimeToLive, { ID: id });
-    // A TTL of 0 means that less than a second remains.
+    // Only a negative TTL means expired; 0 means that less than a second remains.
     if (TTL < 0n) return false;
     const endsAt = endOf(TTL);
     if (!(await this.#grant(id, grantedTTL))) {
       const there = await target.call(Lease.method.leaseTimeToLive, { ID: id });
-      // An earlier run was interrupted after it had shortened the lease for the handover.
+      // Restore the full TTL if an earlier run shortened it for the handover and was then
+      // interrupted.
       if (there.grantedTTL < grantedTTL) await this.#regrant(id, grantedTTL);
     }
     const ttl = Number(grantedTTL);
@@ -72,7 +73,8 @@ export class Leases {
       await this.#host.target.call(Lease.method.leaseGrant, { ID: id, TTL: ttl });
       return true;
     } catch (error) {
-      // Granted by an earlier run, or by a request whose response was lost.
+      // The lease may already exist, granted by an earlier run or by a request whose response was
+      // lost.
       if (!(error instanceof GrpcError) || !/lease already exists/.test(error.message)) throw error;
       return false;
     }
@@ -84,14 +86,14 @@ export class Leases {
     if (ids.length > 0) await this.#host.target.untilAnswered(() => this.#renew(ids));
   }
 
-  /** Renews the leases even while the source is down. */
+  /** Keeps renewing the copied leases at the target, even while the source is down. */
   async #renewDue(): Promise<void> {
     for (;;) {
       await pauseOrThrow(renewEveryMs, this.#stop.signal);
       const now = performance.now();
       const due = [...this.#tracked].filter(([, { renewAt }]) => renewAt <= now);
       if (due.length === 0) continue;
-      // Retried after a second. A longer outage is reported by other calls.
+      // A failed renewal is retried a second later. Other calls report a longer outage.
       await this.#renew(due.map(([id]) => id)).catch((error: unknown) => {
         this.#host.target.client.dropInvalidToken(error);
       });
@@ -135,8 +137,9 @@ export class Leases {
   }
 
   /**
-   * Returns the leases of the source. etcd 3.4.42, 3.5.28, 3.6.9 and later refuse the list to a user who may not read all
-   * keys with a lease. Then the result is empty, and each copied lease is requested, unless `all` leases are needed.
+   * Returns the source's lease IDs. etcd 3.4.42, 3.5.28, 3.6.9 and later deny this to a user who
+   * can't read every leased key. In that case, throws if `all` is set, and otherwise returns an
+   * empty set, so that each copied lease is checked individually.
    */
   async #listSource(all: boolean): Promise<ReadonlySet<string>> {
     try {
@@ -149,8 +152,8 @@ export class Leases {
   }
 
   /**
-   * The list of leases comes from one member and may be outdated. The request for a single lease is answered
-   * by the leader.
+   * Confirms that a lease has expired at the source. The leader answers this request, whereas the
+   * lease list comes from one member and may be stale.
    */
   async #hasEnded(id: string): Promise<boolean> {
     return (await this.#timeOf(id)).TTL < 0n;
@@ -194,8 +197,8 @@ export class Leases {
   }
 
   /**
-   * In its last second, a lease has a TTL of 0 but may still be renewed: repeats the request until the lease
-   * is renewed or gone.
+   * Returns a lease's TTL at the source. In its last second, the TTL is 0 but the lease may still
+   * be renewed, so this polls until it is renewed or gone.
    */
   async #remainingTtl(id: string): Promise<LeaseTimeToLiveResponse> {
     const until = performance.now() + lastSecondMs;
@@ -211,8 +214,8 @@ export class Leases {
   }
 
   /**
-   * A TTL cannot be shortened, so the lease is revoked and granted again. Its keys are detached before and
-   * attached after.
+   * Changes a lease's TTL at the target by revoking and granting it again, which is the only way.
+   * Its keys are detached meanwhile, so that they survive.
    */
   async #regrant(id: string, ttl: bigint): Promise<void> {
     const { target } = this.#host;

@@ -12,19 +12,19 @@ export type Operation = MessageInitShape<typeof RequestOpSchema>;
 
 export const markerPrefix = 'lockstep.migration/';
 
-/** Markers of migrations are not copied or compared. */
+/** Whether the key is a migration's {@link Marker}. These are never copied or compared. */
 export function isMarker(key: ByteString): boolean {
   return key.startsWith(markerPrefix);
 }
 
 export interface MarkerState {
   readonly from: string;
-  /** The target's revision is at least this high. */
+  /** The revision to which the migration has raised the target. */
   readonly raisedTo: number;
 }
 
 interface MarkerValue extends MarkerState {
-  /** Id of the last request, by which the request is recognized if its response was lost. */
+  /** The ID of the last write, which shows whether it was applied if its response was lost. */
   readonly request: string;
 }
 
@@ -65,7 +65,10 @@ export class Marker {
     return this.#state;
   }
 
-  /** Returns true if the other cluster contains the last write as well, because both are the same cluster. */
+  /**
+   * Whether `side` also has our latest marker write, which means that it is the target cluster
+   * itself.
+   */
   async isAt(side: ClusterClient): Promise<boolean> {
     const { kvs } = await side.call(KV.method.range, { key: arrayOf(this.key) });
     return kvs.some((kv) => stateOf(kv).request === `${this.#run}.${this.#requests}`);
@@ -126,7 +129,7 @@ export class Marker {
 
 function stateOf({ key, value }: KeyValue): MarkerValue {
   try {
-    // The value may come from another program: convert each field.
+    // Coerce each field, since another program may have written the value.
     const { from, raisedTo, request } = JSON.parse(Buffer.from(value).toString()) as MarkerValue;
     return { from: String(from), raisedTo: Number(raisedTo) || 0, request: String(request) };
   } catch {

@@ -81,7 +81,7 @@ export class Migration {
   constructor(options: MigrationOptions) {
     this.#options = options;
     this.#range = rangeOfPrefix(options.prefix);
-    // Each call that waits for a member adds a listener.
+    // Lift the listener limit, since every call that is waiting for a member adds one.
     setMaxListeners(0, this.#abort.signal);
     this.#clients = [new EtcdClient(options.source), new EtcdClient(options.target)];
     const sideOptions = { signal: this.#abort.signal, tell: options.tell };
@@ -140,7 +140,8 @@ export class Migration {
     const raisedTo = known?.from === source.clusterId ? known.raisedTo : 0;
     this.#marker.set({ from: source.clusterId, raisedTo });
     await this.#writer.write([]);
-    // Clusters that were bootstrapped with the same configuration may have the same id.
+    // Confirm equal cluster IDs with the marker: separate clusters bootstrapped with the same
+    // configuration may share an ID.
     if (source.clusterId === target.clusterId && (await this.#marker.isAt(this.#source))) {
       await this.#marker.remove();
       throw new MigrationError('the source and target are the same cluster');
@@ -150,7 +151,8 @@ export class Migration {
     this.#watchTarget(this.#marker.revision);
     if (known !== undefined) return;
     try {
-      // Another client may have written between the first check and the start of the watch.
+      // Check again, since another client may have written between the first check and the start of
+      // the watch.
       await this.#requireEmptyTarget();
     } catch (error) {
       await this.#marker.remove();
@@ -189,7 +191,10 @@ export class Migration {
     );
   }
 
-  /** A key that is newer than the last write of the interrupted migration was written by another client. */
+  /**
+   * Before resuming an interrupted migration, checks that no key is newer than its last write. Such
+   * a key would come from another client.
+   */
   async #requireUnchangedTarget(isSameSource: boolean): Promise<void> {
     if (this.#options.overwrite) return;
     if (!isSameSource) {
@@ -242,20 +247,22 @@ export class Migration {
       const followed = await this.#follow(revision);
       if (followed.why === 'again') continue;
       if (this.#options.locks === 'refuse') this.#refuseHeldLocks();
-      // Deletions do not show that clients are still active at the source: the leases of stopped services may
-      // be expiring.
+      // Only puts count as a sign that clients are still active at the source. Deletes may just be
+      // the leases of stopped services expiring.
       if (isFinal && followed.puts > 0) busy++;
       // Finish only if the last comparison found no difference and no change followed.
       if (compared.written + compared.deleted + followed.changes > 0) continue;
       const leases = await this.#handOver();
-      // Handing over many leases takes time, in which clients can still write to both clusters.
+      // Check for changes again, since clients can still write to both clusters while many leases
+      // are handed over.
       const since = await this.#changeSince(revision, compared);
       if (since !== undefined) {
         if (since === 'put') busy++;
         this.#reportRestart(`keys were ${since} on the source after both sides were compared`);
         continue;
       }
-      // The watch delivers earlier writes of other clients before this write.
+      // Write the marker as a barrier: once the watch reaches it, we have seen all earlier writes
+      // by other clients.
       await this.#writer.write([]);
       if (await this.#checkForeignChanges()) continue;
       const { changes } = this.#writer;
@@ -336,7 +343,8 @@ export class Migration {
 
   /** Copies the changes after `revision`, until {@link finish} was called and the target has all changes. */
   async #follow(revision: number): Promise<FollowResult> {
-    // The comparison has already copied earlier changes: applying them again would restore old values.
+    // Watch only after `revision`. The comparison has copied earlier changes, and replaying them
+    // would restore old values.
     const feed = new WatchFeed(this.#source, this.#range, revision);
     const before = { changes: this.#writer.changes, puts: this.#writer.puts };
     /** The source's revision when {@link finish} was called. */
@@ -514,16 +522,16 @@ class Locks {
       .sort();
   }
 
-  /** Call this before all keys are read again. */
+  /** Forgets all queue entries. Call this before rescanning the source. */
   clear(): void {
     this.#entries.clear();
   }
 
-  /** Returns true if the pair is a queue entry, which is then added. */
+  /** Records the key if it is a lock or election queue entry, and returns whether it is. */
   take(pair: Pair): boolean {
     const is = isQueueEntry(pair);
     if (is) this.#entries.add(pair.key);
-    // A queue entry may have been overwritten with other data.
+    // Forget a former queue entry that has been overwritten with other data.
     else this.#entries.delete(pair.key);
     return is;
   }

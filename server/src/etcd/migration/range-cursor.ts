@@ -10,7 +10,7 @@ export interface Pair {
   readonly value: Uint8Array;
   /** The revision of the last put. */
   readonly revision: number;
-  /** "0" if the key has no lease. */
+  /** The lease ID, or "0" if the key has no lease. */
   readonly lease: string;
 }
 
@@ -18,13 +18,14 @@ export interface Pair {
 const pageBytes = 2 * 1024 * 1024;
 const firstLimit = 64;
 /**
- * Limits the pairs per page. The server reads a whole page before its size is known: when large values follow
- * many small values, one page may contain up to this number of large values. On the other hand, etcd iterates
- * over all remaining keys for each page, so that a range should not have more than about fifty pages.
+ * Caps the keys per page at `share` of the range's keys, clamped between `least` and `most`. A cap
+ * is needed because the server reads a whole page before its size is known, and large values may
+ * follow many small ones. But etcd iterates over all remaining keys for each page, so a range
+ * should have at most about fifty pages.
  */
 const limitMax = { least: 500, most: 5_000, share: 0.02 };
 
-/** The history was compacted before it was read. */
+/** A revision was compacted before the migration could read it. */
 export class OvertakenError extends Error {
   override readonly name = 'OvertakenError';
 }
@@ -51,7 +52,7 @@ export class RangeCursor {
     this.#keysOnly = keysOnly;
   }
 
-  /** False after the last pair of a page: call {@link load} next. */
+  /** Whether {@link pair} can be read. If false, the page is exhausted: call {@link load}. */
   get isReady(): boolean {
     return this.#at < this.#page.length || this.#isLast;
   }
@@ -65,7 +66,10 @@ export class RangeCursor {
     this.#at++;
   }
 
-  /** Returns the first pair from the current pair on for which `wanted` returns true; undefined at the end. */
+  /**
+   * Advances to the first pair that satisfies `wanted`, starting with the current one. Returns
+   * undefined at the end.
+   */
   async next(wanted: (pair: Pair) => boolean): Promise<Pair | undefined> {
     for (;;) {
       if (!this.isReady) await this.load();
@@ -108,7 +112,7 @@ export class RangeCursor {
       if (!(error instanceof GrpcError)) throw error;
       if (error.code === grpcCodes.outOfRange) throw new OvertakenError(error.message);
       if (error.code !== grpcCodes.resourceExhausted || this.#limit === 1) throw error;
-      // The page exceeded the maximum size of a response.
+      // The page exceeded the maximum response size, so retry with fewer keys.
       this.#limit = Math.max(1, Math.floor(this.#limit / 8));
     }
   }

@@ -5,7 +5,7 @@ import { GrpcError, grpcCodes } from '../messages/status.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { MigrationError, type MigrationEvent } from './events.ts';
 
-/** The target is raised again when its revision is less than this above the source's revision. */
+/** The target's revision is raised again once it is less than this far ahead of the source's. */
 export const leadMin = 5_000;
 /**
  * How far the target's revision is raised above the source's. The lead starts at `firstLead` and
@@ -14,7 +14,10 @@ export const leadMin = 5_000;
  */
 export const firstLead = 10_000;
 export const leadMax = 160_000;
-/** The revision of etcd can only be raised by writes. This number of writes takes some minutes. */
+/**
+ * The most writes we make to raise an etcd cluster's revision, for which there is no other way.
+ * This many take several minutes.
+ */
 const writesMax = 1_000_000;
 const concurrentWrites = 100;
 const reportEveryWrites = 10_000;
@@ -63,7 +66,7 @@ export async function raiseByWriting(
   try {
     await etcd.call(KV.method.compact, { revision: BigInt(reached) });
   } catch (error) {
-    // Another client has already compacted this revision, or the first response was lost.
+    // Ignore "already compacted": another client got there first, or our first response was lost.
     if (!(error instanceof GrpcError) || error.code !== grpcCodes.outOfRange) throw error;
   }
   return reached;

@@ -4,7 +4,7 @@ import { isMarker } from './marker.ts';
 import { RangeCursor } from './range-cursor.ts';
 import { type Change, WatchFeed } from './watch-feed.ts';
 
-/** Limit of recorded changes. A message names only one of them. */
+/** The most changes by other clients that we record. The error message names only one. */
 const recordedMax = 100;
 
 /** Changes to the target's keys by other clients during the migration. */
@@ -16,8 +16,8 @@ export interface ForeignChanges {
 }
 
 /**
- * The type of a request by the migration. Revoking a lease without keys changes nothing, so that the revision
- * in the response belongs to the last write of any client.
+ * The kind of request that the migration made. A revoke accounts only for deletes: if the lease had
+ * no keys, the revision in its response belongs to the latest write by any client.
  */
 export type OwnRequest = 'write' | 'revoke';
 
@@ -34,8 +34,8 @@ export class TargetGuard {
   /** Revisions of the migration's own requests whose events may still arrive. */
   readonly #own = new Map<number, OwnRequest>();
   /**
-   * The first change in each revision. A pending response may still show that the migration made
-   * it.
+   * Suspected changes by other clients, one per revision. A pending response may still show that
+   * the migration made them.
    */
   readonly #seen = new Map<number, Change>();
   #isUnknown = false;
@@ -64,10 +64,13 @@ export class TargetGuard {
     }
   }
 
-  /** After a compaction, the revision of each key still shows the puts that were missed. */
+  /**
+   * After a compaction has ended the watch, finds the missed puts from each key's revision, and
+   * starts a new watch.
+   */
   async #checkKeys(): Promise<void> {
     const from = this.#feed.next;
-    // The next watch covers all later puts.
+    // Read the revision before scanning, so that the new watch covers all later puts.
     const now = await this.#side.revision(this.#range);
     const pages = new RangeCursor(this.#side, this.#range, 0, true);
     await pages.next((pair) => {
@@ -79,7 +82,7 @@ export class TargetGuard {
   }
 
   #check(change: Change): void {
-    // Events arrive in the order of revisions, so that earlier revisions are complete.
+    // Forget our earlier revisions. Events arrive in order, so none are left to come for them.
     for (const own of this.#own.keys()) {
       if (own >= change.revision) break;
       this.#own.delete(own);
@@ -96,11 +99,11 @@ export class TargetGuard {
     }
   }
 
-  /** Records the revision in the response to a request of the migration. */
+  /** Marks a revision as caused by the migration itself. */
   own(revision: number, request: OwnRequest): void {
     const seen = this.#seen.get(revision);
     if (seen !== undefined && isOf(request, seen)) this.#seen.delete(revision);
-    // Further changes of the same write may follow.
+    // Remember the revision, since more events from the same write may follow.
     if (this.#own.get(revision) !== 'write') this.#own.set(revision, request);
   }
 

@@ -8,11 +8,17 @@ import type { Leases } from './leases.ts';
 import type { Marker, Operation } from './marker.ts';
 import type { Pair } from './range-cursor.ts';
 
-/** A transaction may have 128 operations, including the update of the marker. */
+/** Changes per batch. A transaction is limited to 128 operations, including the marker update. */
 const operationsMax = 120;
-/** Below the request limit of 1.5 MiB, which includes the other fields. */
+/**
+ * Bytes of keys and values per batch, leaving space for other fields under the 1.5 MiB request
+ * limit.
+ */
 const batchBytesMax = 1024 * 1024;
-/** A larger pair does not fit into a request together with the marker. */
+/**
+ * A key and value larger than this are written alone, since the marker update wouldn't fit in the
+ * same request.
+ */
 const largePairBytes = 1_572_864 - 4_096;
 const leaseAttempts = 5;
 
@@ -45,7 +51,10 @@ export class TargetWriter {
     await this.#add(key, undefined);
   }
 
-  /** A transaction may write a key only once: the last change of a key replaces earlier changes in the batch. */
+  /**
+   * Adds a change to the batch, replacing any earlier one for that key, since a transaction may
+   * write a key only once.
+   */
   async #add(key: ByteString, pair: Pair | undefined): Promise<void> {
     const bytes = key.length + (pair?.value.length ?? 0);
     if (this.#batch.size >= operationsMax || this.#bytes + bytes > batchBytesMax)
@@ -69,7 +78,7 @@ export class TargetWriter {
         else await this.write([...batch].map(([key, pair]) => operationOf(key, pair)));
         return;
       } catch (error) {
-        // A lease expired at the target because it was not renewed in time.
+        // Retry if a lease expired at the target because it wasn't renewed in time.
         const isLease = error instanceof GrpcError && error.code === grpcCodes.notFound;
         if (!isLease || attempt === leaseAttempts) throw error;
         await this.#host.leases.check();
@@ -77,7 +86,10 @@ export class TargetWriter {
     }
   }
 
-  /** Deletes the keys whose leases have expired at the source. */
+  /**
+   * Copies the batch's leases to the target, and turns a put into a delete if its lease has expired
+   * at the source.
+   */
   async #dropEnded(batch: Map<ByteString, Pair | undefined>): Promise<void> {
     for (const [key, pair] of batch) {
       if (pair === undefined || pair.lease === '0') continue;

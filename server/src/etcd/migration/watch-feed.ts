@@ -32,9 +32,9 @@ const firstWaitMs = 50;
 const waitMsMax = 2_000;
 
 /**
- * The changes of a range after a revision that exists. Reconnects after lost connections, also to other members.
- * The changes of one revision may be delivered in parts, and again after a reconnect: they must be applied in the
- * order of delivery.
+ * Streams the changes to a key range after an existing revision, reconnecting to any member as
+ * needed. A revision's changes may arrive in parts, and again after a reconnect, so they must be
+ * applied in the order delivered.
  */
 export class WatchFeed {
   readonly #side: ClusterClient;
@@ -133,7 +133,8 @@ export class WatchFeed {
       const key = bytesOf(kv.key);
       const at = Number(kv.modRevision);
       if (at <= this.#after) continue;
-      // The next response may contain more changes of this revision, so that a new watch must start with this revision.
+      // After a reconnect, resume at this revision rather than the next, since it may have more
+      // changes to come.
       this.#start = Math.max(this.#start, at);
       if (type === EventType.DELETE) changes.push({ type: 'delete', revision: at, key });
       else changes.push({ type: 'put', revision: at, key, value: kv.value, lease: kv.lease });

@@ -30,7 +30,7 @@ function tokenSize(token = ''): number {
   return pairBytes + token.length;
 }
 
-/** The replies to reads of one range by one user. A watch reports each change of the range. */
+/** One user's cached replies for one key range. A watch on the range invalidates them. */
 export class CachedRange {
   readonly watchId: number;
   readonly #replies = new Map<string, CachedReply>();
@@ -50,7 +50,7 @@ export class CachedRange {
     return this.#bytes;
   }
 
-  /** @param revision the last one whose events the watch does not report. */
+  /** Records that the watch has started, and reports all events after `revision`. */
   started(revision: number): void {
     this.#changedAt ??= revision;
   }
@@ -75,7 +75,9 @@ export class CachedRange {
     return reply.revision === undefined ? { ...reply, stamp } : { ...reply, revision, stamp };
   }
 
-  /** Keeps a reply that the cluster has just sent, unless it is older than an event. */
+  /**
+   * Caches a reply from the cluster, unless the watch hasn't started or has seen a newer change.
+   */
   set(name: string, reply: Stamped<KeyReply>): void {
     if (this.#changedAt === undefined || reply.stamp.revision < this.#changedAt) return;
     this.#delete(name);
@@ -89,7 +91,7 @@ export class CachedRange {
       if (until > now) break;
       this.#dropToken(other);
     }
-    // Sorted by time, so that expired tokens are found first.
+    // Reinsert the token to keep the map sorted by expiry, so that expired tokens come first.
     this.#dropToken(token);
     this.#verifiedUntil.set(token, now + verifiedMs);
     this.#bytes += tokenSize(token);

@@ -14,7 +14,7 @@ export interface ReadCacheOptions {
 /** A serializable read of the current revision. */
 export interface CachedRead<Reply extends KeyReply> {
   readonly range: KeyRange;
-  /** Distinguishes the requests for the same range. */
+  /** The cache key, which distinguishes different requests for the same range. */
   readonly name: string;
   readonly user: UpstreamUser | undefined;
   readonly minRevision: number;
@@ -22,11 +22,14 @@ export interface CachedRead<Reply extends KeyReply> {
   run(): Promise<Stamped<Reply>>;
 }
 
-/** Larger replies would displace too many others. */
+/**
+ * The largest fraction of the cache that one reply may use. Larger ones would evict too many
+ * others.
+ */
 const shareMax = 1 / 8;
-/** Reads of ranges with longer keys are not cached. */
+/** A range isn't cached if its cache key (user, start and end) is longer than this. */
 const rangeNameMax = 1_000;
-/** The ranges that were read once. A range is watched from its second read on. */
+/** How many ranges to remember as read once. A range is watched only from its second read on. */
 const readOnceMax = 10_000;
 
 /** Answers repeated serializable reads from memory. A reply is valid until a watch reports an event in its range. */
@@ -34,7 +37,7 @@ export class ReadCache {
   readonly #bytesMax: number;
   readonly #clock: Clock;
   readonly #stream: UpstreamWatchStream;
-  /** Least recently used first. */
+  /** Cached ranges, keyed by user and key range, least recently used first. */
   readonly #ranges = new Map<string, CachedRange>();
   readonly #names = new Map<number, string>();
   readonly #readOnce = new Set<string>();
@@ -68,11 +71,14 @@ export class ReadCache {
     if (cached === undefined || known === undefined) return this.#fetch(rangeName, request);
     this.#ranges.delete(rangeName);
     this.#ranges.set(rangeName, cached);
-    // The name determines the type of the reply.
+    // The cast is safe: `name` includes the method, which determines the reply type.
     return known as Stamped<Reply>;
   }
 
-  /** Concurrent reads with the same token share a request. */
+  /**
+   * Handles a cache miss. Identical concurrent reads with the same token share one upstream
+   * request.
+   */
   async #fetch<Reply extends KeyReply>(
     rangeName: string,
     request: CachedRead<Reply>,
@@ -124,7 +130,8 @@ export class ReadCache {
       await this.#stream.prepare(watch, user);
       if (this.#names.has(watchId)) cached.started(this.#stream.create(watchId, watch, user) - 1);
     } catch {
-      // The reads themselves report the error, for instance a missing permission.
+      // Leave the range uncached. The reads themselves report the error, such as a missing
+      // permission.
       this.#forget(watchId);
     }
   }

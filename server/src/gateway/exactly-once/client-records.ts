@@ -16,7 +16,7 @@ interface ClientRecord {
    * key rejects it.
    */
   closedBelow: number;
-  /** The higher sequence numbers that have a receipt. */
+  /** Sequence numbers above `closedBelow` whose writes have a receipt. */
   closed: readonly number[];
   /** The latest token with which the client's user has written. */
   token: string | undefined;
@@ -31,7 +31,7 @@ const newRecord = { deletedBelow: 1, closedBelow: 1, closed: [], token: undefine
 export class ClientRecords {
   readonly newId: () => LeaseId;
   readonly #monotonicMs: () => number;
-  /** Ordered by last renewal. */
+  /** Records by client ID, least recently renewed first. */
   readonly #records = new Map<string, ClientRecord>();
 
   /** @param newId returns an id for a new client. */
@@ -94,7 +94,10 @@ export class ClientRecords {
     return true;
   }
 
-  /** Notes that the cluster refuses the writes below `ackedBelow`. */
+  /**
+   * Records that the receipts below `ackedBelow` were deleted, so the cluster now rejects those
+   * writes.
+   */
   noteDeletion({ clientId, ackedBelow }: Once): void {
     this.#close(clientId, ackedBelow, []);
   }
@@ -116,7 +119,10 @@ export class ClientRecords {
 /** The upper 32 bits of all client ids: "lkst". etcd chooses an id with these bits once in four billion leases. */
 const upperBits = 0x6c6b7374n;
 
-/** Returns an id for the lease of a new client, by which every gateway recognizes such leases. */
+/**
+ * Returns a random client ID, which is also its lease ID. Every gateway recognizes these leases by
+ * their upper bits.
+ */
 function newClientId(): LeaseId {
   const lower = BigInt(randomBytes(4).readUInt32LE());
   return String((upperBits << 32n) | lower);

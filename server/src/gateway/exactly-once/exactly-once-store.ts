@@ -159,7 +159,10 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
   }
 }
 
-/** A branch that only reads has no receipt, because it can run again. */
+/**
+ * Whether a transaction branch needs a receipt. A read-only one doesn't, since it can safely run
+ * again.
+ */
 function hasReceipt(branch: readonly TxnOperation[]): boolean {
   return !isReadOnly({ compares: [], success: branch, failure: [] });
 }
@@ -172,7 +175,10 @@ function withReceipt(
   return hasReceipt(branch) ? [...branch, receiptPut(once, value)] : branch;
 }
 
-/** The transaction that wraps the user's adds two conditions, and the branch adds the receipt. */
+/**
+ * Rethrows the error. For `too_many_operations`, explains that the gateway adds three: two
+ * conditions and the receipt.
+ */
 function explainOperations(error: unknown): never {
   if (!(error instanceof TableError) || error.code !== 'too_many_operations') throw error;
   throw new TableError(

@@ -77,7 +77,7 @@ export class ExactlyOnceWrites {
       this.#clients.renewed(clientId);
       return { clientId, stamp };
     } catch (error) {
-      // Without its key, the lease is unused. If this fails too, the lease expires.
+      // Revoke the lease, which is useless without the client's key. If that fails too, it expires.
       this.#store.run('lease.revoke', { id: clientId }).catch(() => {});
       throw isDenied(error) ? receiptsDenied() : explainNoSpace(error);
     }
@@ -116,7 +116,8 @@ export class ExactlyOnceWrites {
   async run(once: Once, operations: readonly TxnOperation[]): Promise<WriteOutcome> {
     checkOnce(once);
     const { clientId, ackedBelow } = once;
-    // Add at most one operation to the write, because etcd limits their number.
+    // The write may also claim the client for this user or delete old receipts, but not both,
+    // because etcd limits the number of operations.
     const claim = await this.#claim(clientId);
     const deletes = this.#clients.takeDeletion(clientId, ackedBelow);
     const deletion = deletes ? [deleteAcknowledged(once)] : [];
@@ -136,7 +137,7 @@ export class ExactlyOnceWrites {
   }
 
   /**
-   * Checks an idempotent write, which needs no receipt.
+   * Validates the client and sequence number of an idempotent write, which needs no receipt.
    * @throws TableError (rejects) `client_expired`, `reply_evicted`, `too_many_requests`.
    */
   async checkClient(once: Once): Promise<void> {
@@ -148,8 +149,8 @@ export class ExactlyOnceWrites {
   }
 
   /**
-   * Returns the operation that gives the client to this user, if the client has no user yet. Sends a request only before
-   * the first write with a token, because the user of a client never changes.
+   * Returns a put that records this user as the client's owner, if it has none yet. The owner never
+   * changes, so it is read only before the first write with each token.
    * @throws TableError (rejects) `client_expired` if the client belongs to another user.
    */
   async #claim(clientId: string): Promise<readonly TxnOperation[]> {
@@ -167,7 +168,7 @@ export class ExactlyOnceWrites {
 
   async #earlierOutcome(once: Once): Promise<WriteOutcome> {
     const { receipt, stamp } = await this.#read(once);
-    // The client has acknowledged the write.
+    // A missing receipt means that the client has already acknowledged this write.
     if (receipt === undefined) throw new TableError('reply_evicted');
     const { value, modRevision: revision } = receipt;
     return { isFirst: false, receipt: value, stamp: { revision, term: stamp.term } };
@@ -192,7 +193,9 @@ export class ExactlyOnceWrites {
     }
   }
 
-  /** Sends a transaction that needs permission for the receipts, but never writes. */
+  /**
+   * Tests whether the user may write receipts, with a transaction whose condition is never true.
+   */
   async #mayUseReceipts(): Promise<boolean> {
     const put = clientPut('0', 0);
     const request: TxnRequest = {
@@ -226,7 +229,7 @@ export class ExactlyOnceWrites {
 
 function checkOnce({ clientId, sequence, ackedBelow }: Once): void {
   if (!clientIdPattern.test(clientId)) throw new TableError('client_expired');
-  // Receipts below `ackedBelow` may be deleted, so at most this many are kept for a client.
+  // Limit a client's unacknowledged writes, since only receipts below `ackedBelow` can be deleted.
   if (sequence - Math.max(1, ackedBelow) < limits.onceRepliesMax) return;
   throw new TableError('too_many_requests');
 }
@@ -243,7 +246,10 @@ function receiptsDenied(): TableError {
   );
 }
 
-/** When etcd is out of space, it accepts deletes and compactions, but not their receipts. */
+/**
+ * Adds advice to a `no_space` error. A full etcd accepts deletes and compactions, but not the
+ * receipts that the gateway writes with them.
+ */
 function explainNoSpace(error: unknown): unknown {
   if (!(error instanceof TableError) || error.code !== 'no_space') return error;
   return new TableError(

@@ -5,8 +5,8 @@ import { hasCode, isDenied } from '../errors.ts';
 import { receiptPrefix } from './user-keys.ts';
 
 /**
- * Probes a lease with a put that changes nothing: etcd checks the lease before it finds that the
- * key has no value to keep.
+ * Tests whether a lease exists and the user may use it, with an `ignoreValue` put of a missing key.
+ * That always fails, but etcd checks the lease first.
  */
 export async function probeLease(
   etcd: Pick<Store, 'run'>,

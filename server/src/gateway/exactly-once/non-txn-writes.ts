@@ -49,7 +49,8 @@ export class NonTxnWrites {
   }
 
   async revoke({ id }: LeaseRequest, once: Once): Promise<Stamped<object>> {
-    // The marker can only be written if the lease exists, and is deleted with it. A later lease may have the same id.
+    // Attach a marker key to the lease, so that a retry can tell whether it is gone even if a new
+    // lease has the same ID. The put fails if the lease doesn't exist.
     const marker = `${receiptKey(once)}/lease` as ByteString;
     const intent = [
       receiptPut(once),
@@ -64,7 +65,8 @@ export class NonTxnWrites {
       return await this.#store.run('lease.revoke', { id });
     } catch (error) {
       if (!hasCode(error, 'lease_not_found')) throw error;
-      // The lease has ended since. The reply needs a revision at which its keys are deleted.
+      // The lease has ended meanwhile, so report success, with a revision at which its keys are
+      // gone.
       const { stamp } = await this.#read(marker);
       return { stamp };
     }
@@ -81,7 +83,10 @@ export class NonTxnWrites {
       : this.#grantChosen(request, once);
   }
 
-  /** Derives the id from the write, so that a repeated write finds its own lease and needs no receipt. */
+  /**
+   * Grants a lease whose ID is derived from the client ID and sequence number, so that a retry
+   * finds the same lease and needs no receipt.
+   */
   async #grantDerived(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
     await this.#writes.checkClient(once);
     return this.#grantOrRenew({ ...request, id: derivedLeaseId(once) });
@@ -94,12 +99,16 @@ export class NonTxnWrites {
     if (receipt !== intendedValue) return { id, ttl: Number(receipt), stamp };
     const reply = await this.#grantOrRenew(request);
     const granted = putOf(receiptKey(once), String(reply.ttl) as ByteString, once.clientId);
-    // Without this receipt, a repeated write grants the lease again if it has ended.
+    // Record the grant in the receipt. If that fails, a retry may grant the lease again after it
+    // has ended.
     await this.#store.run('kv.put', granted).catch(() => {});
     return reply;
   }
 
-  /** The receipt records whether the id was taken before the first attempt. */
+  /**
+   * Writes or fetches a lease grant's receipt, which records whether the ID was taken before the
+   * first attempt.
+   */
   async #grantReceipt(
     id: LeaseId,
     once: Once,
@@ -117,7 +126,8 @@ export class NonTxnWrites {
       if (!hasCode(error, 'lease_exists')) throw error;
       const { ttl, stamp } = await this.#store.run('lease.keepAlive', { id });
       if (ttl === 0) return this.#store.run('lease.grant', request);
-      // A store never grants less than requested, so this is the lease of another client.
+      // A shorter TTL means that this is another client's lease, since a store never grants less
+      // than requested.
       if (ttl < request.ttl) throw error;
       return { id, ttl, stamp };
     }
@@ -129,7 +139,10 @@ export class NonTxnWrites {
   }
 }
 
-/** Receipt values for a lease grant. Once the lease is granted, the receipt holds its TTL. */
+/**
+ * Receipt values for a lease grant: the ID was already taken, or the grant is pending. Once the
+ * lease is granted, the receipt holds its TTL.
+ */
 const takenValue = 'taken' as ByteString;
 const intendedValue = emptyBytes;
 
@@ -138,8 +151,8 @@ function receiptOf(outcome: WriteOutcome, written: ByteString) {
 }
 
 /**
- * Returns a positive 64-bit number. The chance of a collision among a million leases is about
- * 10^-7.
+ * Hashes the client ID and sequence number to a positive 64-bit lease ID. The chance of a collision
+ * among a million leases is about 10^-7.
  */
 export function derivedLeaseId({ clientId, sequence }: Once): LeaseId {
   const hash = createHash('sha256').update(`${clientId}/${sequence}`).digest();

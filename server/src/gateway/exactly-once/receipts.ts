@@ -25,7 +25,10 @@ export function clientKey(clientId: string): ByteString {
   return `${receiptPrefix}${clientId}` as ByteString;
 }
 
-/** Sorts after all receipts, which are deleted as a range. */
+/**
+ * Returns the key that names the client's user. It sorts after the receipts, so deleting them as a
+ * range spares it.
+ */
 export function ownerKey(clientId: string): ByteString {
   return `${clientKey(clientId)}/user` as ByteString;
 }
@@ -63,7 +66,10 @@ export function clientPut(clientId: string, ackedBelow: number): PutRequest {
   return putOf(clientKey(clientId), encodeSortable(ackedBelow), clientId);
 }
 
-/** True if the client exists, has not acknowledged this write, and the write has no receipt. */
+/**
+ * Returns the conditions for running a write: the client exists and hasn't acknowledged it, and it
+ * has no receipt.
+ */
 export function isNew(once: Once): readonly Compare[] {
   return [
     acknowledgesLessThan(once.clientId, once.sequence + 1),
@@ -71,7 +77,10 @@ export function isNew(once: Once): readonly Compare[] {
   ];
 }
 
-/** A value comparison is false for a missing key, and therefore for an expired client. */
+/**
+ * Returns the condition that the client's `ackedBelow` is less than `sequence`. It is false for an
+ * expired client, whose key is missing.
+ */
 function acknowledgesLessThan(clientId: string, sequence: number): Compare {
   return {
     key: clientKey(clientId),

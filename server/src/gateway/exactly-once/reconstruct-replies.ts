@@ -35,11 +35,12 @@ export async function reconstructReplies(
   return nestReplies(operations, replies[Symbol.iterator]());
 }
 
-/** Returns the operations of a nested transaction, if it always runs the same ones. */
+/** Flattens nested transactions into their operations. Throws if one has conditions. */
 function operationsIn(operation: TxnOperation, revision: number): readonly TxnOperation[] {
   if (operation.type !== 'txn') return [operation];
   const { compares, success } = operation.request;
-  // The branch that ran is not recorded.
+  // Give up on a nested transaction with conditions, since the receipt doesn't record which branch
+  // ran.
   if (compares.length > 0) throw evictedError(revision);
   return success.flatMap((inner) => operationsIn(inner, revision));
 }
@@ -138,7 +139,10 @@ function builderOf(
       throw evictedError(revision);
   }
 
-  /** A range sees the writes before it, but not those after it. */
+  /**
+   * Returns the revision that reproduces what a range saw: the transaction's earlier writes, but
+   * not its later ones.
+   */
   function readRevision(): number {
     const range = operation?.request as KeyRange;
     if (!writesTo(operations.slice(0, at), range)) return revision - 1;
@@ -147,7 +151,7 @@ function builderOf(
   }
 }
 
-/** @param revision 0 for the current one. */
+/** Returns a request to read a range at `revision`, or at the current revision if it is 0. */
 export function readAt({ key, rangeEnd }: KeyRange, revision: number): RangeRequest {
   return rangeMessage.of({ key, rangeEnd, revision });
 }

@@ -10,7 +10,10 @@ export interface Writer {
   name(): Promise<ByteString>;
 }
 
-/** Asks the cluster for the user if the name is from a token of another gateway: only root may read other users. */
+/**
+ * Returns the identity for a user's exactly-once writes. A name in another gateway's token is
+ * verified by reading that user from the cluster, which only the user and root may do.
+ */
 export function writerOf(calls: UpstreamCalls, user: UpstreamUser | undefined): Writer | undefined {
   if (user === undefined) return undefined;
   const { name, token, claimedName } = user;

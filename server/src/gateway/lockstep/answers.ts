@@ -1,4 +1,4 @@
-/** Converts responses of members to those of a gateway. */
+/** Converts responses from Lockstep members for the gateway's clients. */
 import {
   isErrorCode,
   type MemberHealth,
@@ -9,7 +9,7 @@ import {
 } from '@lockstep/client/protocol';
 import { withHealth } from '../member-connections.ts';
 
-/** Returns the error of a response with another status than 200. */
+/** Converts a non-200 response to a TableError. */
 export function errorOf(status: number, text: string): TableError {
   const { code, message, data } = wireErrorIn(text);
   if (isErrorCode(data.code)) {

@@ -22,7 +22,7 @@ export async function isLockstepMember(
   tls: EtcdTls | undefined,
 ): Promise<boolean | undefined> {
   const session = connect(url, url.startsWith('https:') ? secureOptions(tls) : {});
-  // The request fails as well.
+  // Ignore session errors, since they also fail the request.
   session.on('error', () => {});
   const timer = setTimeout(() => session.destroy(), answerMsMax);
   try {
@@ -76,8 +76,9 @@ export interface OpenMembersOptions extends Omit<LockstepMembersOptions, 'cluste
 }
 
 /**
- * Resolves with the members of a Lockstep cluster, or with undefined for an etcd cluster. The result holds for all
- * endpoints, also later, because only members with the same cluster id are used.
+ * Resolves with a call forwarder if the upstream cluster is Lockstep, or with undefined if it is
+ * etcd. Checking one endpoint once is enough, because only members with the same cluster ID are
+ * ever used.
  */
 export async function openMembers({
   cluster,

@@ -28,29 +28,43 @@ export interface LockstepMembersOptions {
   readonly urls: readonly string[];
   readonly tls?: EtcdTls | undefined;
   readonly clock: Clock;
-  /** Members of other clusters are not used. */
+  /** The expected cluster ID. Members of other clusters are not used. */
   readonly clusterId: string;
   /** Returns the state of the members for member lists. */
   readonly health: () => ReadonlyMap<MemberId, MemberHealth>;
-  /** Called when the cluster has another history than before, so that all revisions that the gateway knows are wrong. */
+  /**
+   * Called when the cluster was restored or replaced, which invalidates all revisions that the
+   * gateway knows.
+   */
   readonly replaced: () => void;
 }
 
-/** The leader transfers its leadership within an election timeout, or refuses. */
+/**
+ * Timeout for a leadership transfer, which the leader completes or rejects within an election
+ * timeout.
+ */
 const transferMsMax = 10_000;
 
-/** Members run these methods for callers without a user. A token could have expired, and would be refused. */
+/**
+ * Methods that are forwarded without a token. They need no user, and an expired token would be
+ * rejected.
+ */
 const anonymousMethods: ReadonlySet<UnaryMethodName> = new Set<UnaryMethodName>([
   ...(['auth.status', 'auth.login', 'maintenance.status'] as const),
 ]);
 
-/** Runs methods of the JSON protocol at the members of a Lockstep cluster, one of which is used until it fails. */
+/**
+ * Forwards JSON protocol calls to an upstream Lockstep cluster, using one member until it fails.
+ */
 export class LockstepMembers {
   readonly #options: LockstepMembersOptions;
   readonly #requests: MemberRequests;
   readonly #connection: MemberConnection;
   #heartbeat: HeartbeatParams | undefined;
-  /** The only history that this object serves. `#identity` fills in its id. */
+  /**
+   * The cluster and history IDs of the store that we forward to. `#identity` fills in the history
+   * ID.
+   */
   readonly #served: StoreHistory;
   readonly #identity: StoreIdentity;
   #epochs: readonly Epoch[] = [];
@@ -66,7 +80,10 @@ export class LockstepMembers {
     });
   }
 
-  /** Undefined until a member has reported the history; members of early 0.1 (f5000ef) do not. */
+  /**
+   * The store's lineage, by which clients detect a restore. Undefined until a member reports it;
+   * early 0.1 members (f5000ef) never do.
+   */
   get history(): History | undefined {
     const { historyId: id = '' } = this.#served;
     const { formerClusterIds = [] } = this.#heartbeat ?? {};
@@ -79,7 +96,10 @@ export class LockstepMembers {
     return this.#epochs;
   }
 
-  /** Revisions also arrive over other connections, so a later one may belong to a term that is not known yet. */
+  /**
+   * The last revision that `epochs` is known to cover. Later ones can arrive over other
+   * connections, and may belong to a term that we don't know yet.
+   */
   get epochsUntil(): number | undefined {
     return this.#epochs.length === 0 ? undefined : this.#heartbeat?.revision;
   }
@@ -121,7 +141,7 @@ export class LockstepMembers {
       name === 'maintenance.moveLeader'
         ? await this.#callLeader(post)
         : await this.#callMember(({ url }, started) => post(url, started), isIdempotent(name));
-    // The member speaks the protocol, whose types are those of this method.
+    // The cast is safe: a Lockstep member returns this method's result type.
     return rewriteMemberList(name, JSON.parse(text), this.#options.health()) as ResultOf<Name>;
   }
 
@@ -147,7 +167,7 @@ export class LockstepMembers {
     send: (link: MemberLink, started: (call: ClientRequest) => void) => Promise<Answer>,
     isRetryable: boolean,
   ): Promise<Answer> {
-    // A member that has just failed may be tried once more.
+    // Allow one extra attempt, so that the member that failed first can be tried again.
     for (let triesLeft = this.#options.urls.length + 1; ; triesLeft--) {
       const link = await this.#connection.link();
       try {
@@ -164,7 +184,9 @@ export class LockstepMembers {
     }
   }
 
-  /** Only the leader transfers its leadership; the other members refuse the call. */
+  /**
+   * Tries each member until one accepts the call, since only the leader can transfer leadership.
+   */
   async #callLeader(
     post: (url: string, started: (call: ClientRequest) => void) => Promise<string>,
   ): Promise<string> {

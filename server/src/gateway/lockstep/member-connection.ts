@@ -8,7 +8,7 @@ export interface MemberConnectionOptions {
   readonly tls?: EtcdTls | undefined;
   readonly clock: Clock;
   readonly clusterId: string;
-  /** Also receives the heartbeats of other clusters, whose members are not used. */
+  /** Called for every heartbeat, even from members of other clusters, which are never selected. */
   readonly heartbeat: (heartbeat: HeartbeatParams) => void;
 }
 
@@ -28,7 +28,7 @@ export class MemberConnection {
   #at = 0;
   #link: MemberLink | undefined;
   #choosing: Promise<MemberLink> | undefined;
-  /** The search in progress, or one that has just failed. */
+  /** The current or most recent search for a healthier member. */
   #search: Promise<void> | undefined;
   #searchAgainAtMs = 0;
   /** Resolvers for links that are waiting for their first heartbeat. */
@@ -43,7 +43,7 @@ export class MemberConnection {
   }
 
   #keep(): void {
-    // The next call reports the reason if no member answers.
+    // Ignore a failure here. If no member responds, the next call reports why.
     if (this.#link === undefined) this.link().catch(() => {});
   }
 
@@ -109,7 +109,7 @@ export class MemberConnection {
       else opened.link.close();
       this.#at++;
     }
-    // Serializable reads need no leader.
+    // Fall back to a member without a leader, which can still serve serializable reads.
     if (leaderless !== undefined) return this.#use(leaderless);
     throw new TableError('no_leader', `cannot reach any cluster member: ${reasons.join('; ')}`);
   }

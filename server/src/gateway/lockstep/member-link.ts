@@ -56,7 +56,7 @@ export class MemberLink {
     this.#socket.on('ping', () => {
       this.#silentTicks = 0;
     });
-    // The event 'close' always follows.
+    // Only record the reason, since 'close' always follows.
     this.#socket.on('error', (error) => {
       problem = error.message || String((error as NodeJS.ErrnoException).code);
     });
@@ -95,7 +95,10 @@ export class MemberLink {
       this.#suspect(blocksProgress(status.unhealthy));
   }
 
-  /** @param isStuck true if the calls in flight will not finish. They are given up only once another member has taken over. */
+  /**
+   * Requests a failover or, if another member has already taken over, aborts any stuck calls.
+   * @param isStuck true if the calls in flight will never finish.
+   */
   #suspect(isStuck: boolean): void {
     if (!this.#isRetired) this.#options.suspected();
     else if (isStuck) this.#giveUp();

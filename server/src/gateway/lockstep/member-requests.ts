@@ -13,7 +13,7 @@ import type { SnapshotStream, Stamp } from '../../store.ts';
 
 /** Members close a connection that is idle for 5 s; the gateway closes it earlier, so that no request is lost. */
 const idleMsMax = 4_000;
-/** Further requests wait for a connection. */
+/** Maximum HTTP connections per member. Further requests wait for a free one. */
 const connectionsMax = 256;
 
 /** The connection to the member broke before its response was complete. */
@@ -66,7 +66,8 @@ export class MemberRequests {
     return new Promise((resolve, reject) => {
       let isSent = false;
       call.on('socket', (socket) => {
-        // A listener on a connected socket would never run, and keep the request in memory.
+        // The request counts as sent once the socket is connected. Add no listener if it already
+        // is: that would never fire, and would keep the request in memory.
         if (call.reusedSocket || socket.bytesRead > 0) isSent = true;
         else
           socket.once(isTls ? 'secureConnect' : 'connect', () => {
@@ -88,7 +89,7 @@ export class MemberRequests {
 /** Reads the rest of a response. @throws LostCallError (rejects) */
 export function textOf(response: IncomingMessage): Promise<string> {
   return new Promise((resolve, reject) => {
-    // The connection broke before this call.
+    // Fail now if the connection is already broken, since no more events will fire.
     if (response.destroyed) reject(new LostCallError('the connection was lost', true));
     const chunks: Buffer[] = [];
     response.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -97,12 +98,15 @@ export function textOf(response: IncomingMessage): Promise<string> {
   });
 }
 
-/** A host name with several addresses has an error for each of them, and no message. */
+/**
+ * Returns the error's message or code. Failing to connect to a host with several addresses gives an
+ * AggregateError with no message.
+ */
 function reasonOf(error: NodeJS.ErrnoException): string {
   return error.message || (error.code ?? 'the connection was lost');
 }
 
-/** The backup of a member, as it arrives. */
+/** Streams a snapshot from a member's HTTP response. */
 export class MemberSnapshot implements SnapshotStream {
   readonly stamp: Stamp;
   readonly #response: IncomingMessage;

@@ -60,7 +60,7 @@ export class EtcdPermissions {
     this.#user = user;
   }
 
-  /** Calls `send` if a member would run the request. */
+  /** Calls `send` if a Lockstep member would authorize the request, and throws otherwise. */
   async run<Name extends StoreMethod>(
     name: Name,
     request: RequestOf<Name>,
@@ -68,7 +68,8 @@ export class EtcdPermissions {
     send: () => Promise<Stamped<ReplyOf<Name>>>,
   ): Promise<Stamped<ReplyOf<Name>>> {
     if (this.#user === undefined) {
-      // Authentication may just have been enabled.
+      // Always probe before a transaction that etcd wouldn't check, since authentication may have
+      // just been enabled.
       const isUnchecked =
         name === 'kv.txn' && bypassesEtcdAuth(request as TxnRequest, once !== undefined);
       const needsUser = this.#shared.cluster.isAuthEnabled && name !== 'auth.status';
@@ -76,12 +77,14 @@ export class EtcdPermissions {
       return send();
     }
     const needs = requiredPermissions(name, request);
-    // etcd rejects a JWT issued before a password change only in key requests.
+    // Verify the token with a key read: only there does etcd reject a JWT issued before a password
+    // change.
     if (needs.root || anonymousInEtcd.has(name)) await this.requireUser();
     if (needs.root && !name.startsWith('auth.') && !(await this.#probes.isRoot()))
       throw rootDenied();
     if (!isCheckedByEtcd(name, request, once !== undefined)) await this.#requireKeys(needs);
-    // etcd checks a revoke itself, but an exactly-once revoke first attaches a key to the lease.
+    // Check lease permissions, except for a plain revoke, which etcd checks itself. An exactly-once
+    // revoke first attaches a key to the lease.
     if (name !== 'lease.revoke' || once !== undefined)
       for (const id of needs.leases) await this.#requireLease(id, name);
     if (name === 'lease.timeToLive')
@@ -112,7 +115,8 @@ export class EtcdPermissions {
       if (!(await this.#mayUseLease(id))) throw leaseDenied(id);
       checkedLeases.set(entry, clock.monotonicMs());
     } catch (error) {
-      // etcd's clients renew with tokens that have expired, and a full etcd must keep its leases.
+      // Allow a renewal despite an expired token, which etcd's clients send, or a full etcd, which
+      // must keep its leases.
       const isExempt =
         name === 'lease.keepAlive' && hasCode(error, 'invalid_auth_token', 'no_space');
       if (!isExempt) throw error;

@@ -42,9 +42,13 @@ export class PermissionProbes {
     return second < 0 ? -1 : half + second;
   }
 
-  /** Also returns false if the probe exceeds etcd's request limits. */
+  /**
+   * Whether the user has all of these permissions. Also returns false if the probe exceeds etcd's
+   * request limits.
+   */
   async #hasAll(permissions: readonly KeyPermission[]): Promise<boolean> {
-    // Without conditions, this branch never runs.
+    // Put the operations in the failure branch, which etcd authorizes but, without conditions,
+    // never runs.
     const failure = permissions.map(
       ({ action, range }): TxnOperation =>
         action === 'read'
@@ -64,7 +68,7 @@ export class PermissionProbes {
   async mayAccess(action: KeyPermission['action'], keys: readonly ByteString[]): Promise<boolean> {
     const [first] = keys;
     if (first !== undefined && keys.length > limits.txnOperationsMax) {
-      // Usually one permission covers all keys.
+      // Try the whole range first, since one permission usually covers all of the keys.
       const range = { key: first, rangeEnd: `${keys.at(-1)}\0` as ByteString };
       if (await this.#hasAll([{ action, range }])) return true;
       const half = keys.length >> 1;
@@ -84,7 +88,8 @@ export class PermissionProbes {
     } catch (error) {
       if (!isDenied(error)) throw error;
     }
-    // Newer versions list the keys only for a user who may read them.
+    // Fall back to a probe, since newer etcd versions list a lease's keys only for users who may
+    // read them.
     return (await probeLease(this.#etcd, id)) !== 'denied';
   }
 }

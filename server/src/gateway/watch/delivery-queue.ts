@@ -38,7 +38,10 @@ export class DeliveryQueue {
     if (next !== undefined) this.add(next);
   }
 
-  /** Returns the number of events that were read; less than `eventsPerWatch` if the watch must not continue now. */
+  /**
+   * Delivers buffered events to one watch. Returns how many it read, or 0 if the watch has caught
+   * up or can't take more.
+   */
   #deliver(watch: GatewayWatch): number {
     let count = 0;
     while (count < eventsPerWatch) {

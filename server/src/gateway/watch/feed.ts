@@ -16,7 +16,10 @@ import { type CallItem, type TopicPlan, WatchCall } from './watch-call.ts';
 
 const retryMsMin = 100;
 const retryMsMax = 2_000;
-/** A member also ends its watches after a few seconds without a leader. */
+/**
+ * Client watches end after this long without an upstream watch, as they do on a member without a
+ * leader.
+ */
 const silentMsMax = 5_000;
 const idleMsMax = 5_000;
 
@@ -31,7 +34,7 @@ export interface FeedSetup {
   readonly waitingBytesMax: number;
 }
 
-/** The topic of a feed. */
+/** What a feed needs from the group of client watches that share it. */
 export interface FeedOwner {
   readonly plan: TopicPlan;
   readonly user: UpstreamUser | undefined;
@@ -56,9 +59,15 @@ export class Feed implements WatchFeed {
   #isClosed = false;
   #failures = 0;
   #retryAt = 0;
-  /** Since when no member has answered. */
+  /**
+   * Since when the feed has had no upstream watch, in monotonic milliseconds; undefined while it
+   * has one.
+   */
   #silentSince: number | undefined;
-  /** As on a member, losing the leader ends watches, except those created while there was none. */
+  /**
+   * Whether the upstream watch has worked since the last outage. As on a member, losing the leader
+   * ends watches, except those created while there was none.
+   */
   #hadLeader = false;
   #idleSince: number | undefined;
   #goal = 0;
@@ -119,9 +128,9 @@ export class Feed implements WatchFeed {
   }
 
   /**
-   * Closes the feed. Its watches continue with other feeds.
-   * @param loggedFrom the first revision in the log of the next feed. The watches read it again from there, in case an
-   * answer to a progress request was wrong.
+   * Closes the feed and moves its watches to other feeds.
+   * @param loggedFrom the first revision in the next feed's log. The watches reread from there, in
+   * case a progress response was premature.
    */
   dissolve(loggedFrom = Number.POSITIVE_INFINITY): void {
     this.close();
@@ -192,13 +201,15 @@ export class Feed implements WatchFeed {
       this.#call.reach(this.#goal);
       for await (const item of this.#call.items()) {
         if (this.#isClosed || !this.#take(item)) break;
-        // Slow clients apply backpressure to the upstream member instead of filling the log.
+        // Stop reading while no client is keeping up, so that backpressure reaches the upstream
+        // member instead of filling the log.
         if (this.#live.size === 0) await this.#waitForDemand();
       }
     } catch (error) {
       if (!(error instanceof TableError || error instanceof GrpcError)) throw error;
       if (isRefusal(error)) this.#owner.refused();
-      // Another gateway may have capacity. Clients that retry here are told the reason.
+      // At the upstream stream limit, end the watches so that clients can try another gateway.
+      // Those that retry here are told the reason.
       if (error instanceof TableError && error.code === 'too_many_requests') {
         this.endAll('server_stopped');
       }
@@ -236,7 +247,8 @@ export class Feed implements WatchFeed {
         return true;
       case 'revisions':
         this.#publish(item.revisions, item.complete);
-        // Without this, idle clients could resume at a compacted revision.
+        // Pass progress notifications on, or idle clients could later resume at a compacted
+        // revision.
         if (item.isNotification) this.#sendProgress(true);
         return true;
       case 'late':
@@ -298,7 +310,10 @@ export class Feed implements WatchFeed {
     if (ids.length > 0) owner.sink.events(ids, batch);
   }
 
-  /** The watch continues with the log, when its client is ready. */
+  /**
+   * Moves a watch from live delivery to the catch-up queue, which replays the log once its client
+   * is ready.
+   */
   #fallBehind(watch: GatewayWatch, revision: number): void {
     if (watch.isClosed) return;
     this.leave(watch);
@@ -338,7 +353,10 @@ export class Feed implements WatchFeed {
     this.dissolve();
   }
 
-  /** An answer to a progress request was wrong, so that the clients must read the missed revision again. */
+  /**
+   * Handles an event that arrived after a premature progress response: ends the watches, so that
+   * their clients resume from the missed revision.
+   */
   #endLate(revision: number): void {
     for (const watch of this.watches()) {
       if (watch.start > revision) continue;

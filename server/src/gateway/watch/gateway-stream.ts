@@ -25,7 +25,10 @@ export interface StreamHost {
   topicOf(request: WatchRequest, user: UpstreamUser | undefined): Topic;
   /** Called with 1 or -1 when a watch was created or removed. */
   counted(change: number): void;
-  /** Sets whether the stream must be settled when a feed has received events or progress. */
+  /**
+   * Sets whether the stream has pending `whenSynced` calls, which are rechecked whenever a feed
+   * advances.
+   */
   setSyncing(stream: GatewayStream, is: boolean): void;
   forget(stream: GatewayStream): void;
 }
@@ -127,7 +130,10 @@ export class GatewayStream implements UpstreamWatchStream, WatchOwner {
 
 interface SyncRequest {
   readonly synced: (revision: number) => void;
-  /** A revision that was current after the request. */
+  /**
+   * The revision that the watches must reach, read from the cluster after the request; undefined
+   * until then.
+   */
   goal: number | undefined;
   isAsking: boolean;
 }
@@ -170,7 +176,7 @@ class SyncRequests {
     try {
       request.goal = await this.#currentRevision();
     } catch {
-      // The next tick asks again.
+      // Ignore the failure; the next tick retries.
     } finally {
       request.isAsking = false;
     }
@@ -181,7 +187,7 @@ class SyncRequests {
     if (!this.#waiting.includes(request)) return;
     let isReached = true;
     let synced = Number.POSITIVE_INFINITY;
-    // Watches that start in the future do not show which revisions exist.
+    // Cap the result at the highest revision known to exist, since a watch may start in the future.
     let existing = goal;
     for (const { topic, feed, position } of this.#watches.values()) {
       if (topic.ranges.length === 0) continue;

@@ -2,14 +2,16 @@ import type { KeyRange, WatchEnd, WatchRequest, WatchSink } from '../../core/mod
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { RevisionLog } from './revision-log.ts';
 
-/** The stream of a watch. */
+/** The client connection that a watch belongs to. */
 export interface WatchOwner {
   readonly sink: WatchSink;
   /** Removes the watch and reports its end. */
   end(watch: GatewayWatch, end: WatchEnd): void;
 }
 
-/** The feed of a watch that is up to date. */
+/**
+ * An upstream watch, which delivers live events to the client watches that have caught up with it.
+ */
 export interface WatchFeed {
   readonly log: RevisionLog;
   /** All events up to this revision were received. */
@@ -22,14 +24,17 @@ export interface WatchFeed {
 
 /** The watches of one user for the same ranges. */
 export interface WatchTopic {
-  /** Empty if no key can match. */
+  /** The watched key ranges; empty if no key can match. */
   readonly ranges: readonly KeyRange[];
   readonly watches: Set<GatewayWatch>;
   /** Returns a feed that has the events from `next` on, or will soon have them. */
   feedAt(next: number): WatchFeed;
 }
 
-/** The position of a client's watch. It is a revision, so that the watch can continue with any feed of its topic. */
+/**
+ * A client's watch. Its position is just a revision, so it can continue on any upstream feed for
+ * the same user and ranges.
+ */
 export class GatewayWatch {
   readonly id: number;
   readonly owner: WatchOwner;
@@ -44,7 +49,7 @@ export class GatewayWatch {
   feed: WatchFeed | undefined;
   /** All events before this revision were delivered or did not match. May be outdated while `feed` is set. */
   next: number;
-  /** The number of parts of `next` that were delivered. */
+  /** How many batches of revision `next` have been delivered. Large revisions take several. */
   part = 0;
   /** The number of revisions that may still be delivered; undefined without a limit. */
   credits: number | undefined;
@@ -71,7 +76,7 @@ export class GatewayWatch {
     return !this.isClosed && (this.credits === undefined || this.credits > 0);
   }
 
-  /** The first revision of which the watch may have missed events. */
+  /** The revision to resume from: the first whose events may not all have been delivered. */
   get position(): number {
     return this.feed === undefined ? this.next : Math.max(this.next, this.feed.complete + 1);
   }

@@ -5,7 +5,7 @@ export interface LogLimits {
   readonly totalBytesMax: number;
 }
 
-/** Limits the memory of all logs together. */
+/** Limits the memory that the feeds' event logs use, individually and in total. */
 export class LogMemory {
   readonly #limits: LogLimits;
   readonly #logs = new Set<RevisionLog>();
@@ -28,7 +28,7 @@ export class LogMemory {
     this.#logs.delete(log);
   }
 
-  /** Call when a log has grown. */
+  /** Trims a log to its size limit. Call this after it has grown. */
   limit(log: RevisionLog): void {
     log.shrinkTo(this.#limits.logBytesMax);
   }

@@ -7,7 +7,7 @@ import type { Topic } from './topic.ts';
 
 /** Limit of the checks that run at the same time. Each costs the cluster a request that reads nothing. */
 const runningMax = 32;
-/** The response for any key tells whether a token is valid. */
+/** An arbitrary key to read when testing whether a token is still valid. */
 const anyKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
 
 type CheckResult = 'permitted' | 'denied' | 'token refused';
@@ -31,7 +31,7 @@ export class PermissionChecks {
     this.#authorize = authorize;
   }
 
-  /** Checks all topics, unless the previous check of all still runs. */
+  /** Rechecks the permissions of all watches, unless the previous round is still running. */
   async checkAll(topics: Iterable<Topic>): Promise<void> {
     if (this.#isChecking) return;
     this.#isChecking = true;
@@ -39,7 +39,10 @@ export class PermissionChecks {
     this.#isChecking = false;
   }
 
-  /** Must be called when the cluster has refused the upstream watch of a topic. */
+  /**
+   * Called when the cluster rejects a shared upstream watch. Finds out why, and ends the affected
+   * client watches.
+   */
   async refused(topic: Topic): Promise<void> {
     if (this.#refused.has(topic)) return;
     this.#refused.add(topic);
@@ -50,8 +53,8 @@ export class PermissionChecks {
   }
 
   /**
-   * Sends one request for each token and one for each topic, because the watches of a topic belong to one user. The
-   * requests also keep simple tokens of etcd valid.
+   * Checks each token once, and each topic (one user's watches on the same ranges) once. The
+   * requests also keep etcd's simple tokens from expiring.
    */
   async #check(topics: readonly Topic[]): Promise<void> {
     const byToken = new Map<string | undefined, GatewayWatch[]>();
@@ -80,7 +83,10 @@ export class PermissionChecks {
     });
   }
 
-  /** Without an answer of the cluster, watches continue until the next check. */
+  /**
+   * Asks whether the user may read the ranges. Returns undefined if the cluster doesn't respond, so
+   * watches continue until the next check.
+   */
   async #checkAccess(
     user: UpstreamUser | undefined,
     ranges: readonly KeyRange[],
@@ -91,7 +97,7 @@ export class PermissionChecks {
     } catch (error) {
       const code = error instanceof TableError ? error.code : undefined;
       if (code === 'permission_denied') return 'denied';
-      // The second code is for watches without a user, after authentication was enabled.
+      // Anonymous watches get `user_name_empty` once authentication is enabled.
       const isToken = code === 'invalid_auth_token' || code === 'user_name_empty';
       return isToken ? 'token refused' : undefined;
     }

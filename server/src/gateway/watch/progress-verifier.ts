@@ -1,6 +1,9 @@
-/** The longest time that an event waits in a member while the member sends other responses. */
+/** How long an event may be queued in an etcd member while other responses overtake it. */
 const queueMs = 50;
-/** A member looks for past events every 100 ms, and reads at least this many revisions per millisecond. */
+/**
+ * Time allowed for a member to send past events. It looks for them every 100 ms, and reads at least
+ * `revisionsPerMs`.
+ */
 const catchUpMs = 250;
 const revisionsPerMs = 50;
 
@@ -23,7 +26,10 @@ export class ProgressVerifier {
   #catchUpMs = catchUpMs;
   #latest: ProgressResponse | undefined;
   #hasEventSinceLatest = false;
-  /** An earlier answer, and the watches that had events since. */
+  /**
+   * The progress response that is waiting to be confirmed, and the watches that have had events
+   * since.
+   */
   #first: ProgressResponse | undefined;
   readonly #servedSinceFirst = new Set<number>();
 
@@ -62,9 +68,13 @@ export class ProgressVerifier {
     this.#behind.delete(watch);
   }
 
-  /** Calls `pass` for each watch that has received all events up to a revision. */
+  /**
+   * Handles a progress response. Calls `pass` for each watch that is now known to have all events
+   * up to a revision.
+   */
   answered(revision: number, now: number, pass: (watch: number, upTo: number) => void): void {
-    // The watches were created before their first revision existed, so that they had no past events.
+    // No watch is behind if the member's progress is reliable, or if the watches start at a future
+    // revision and so have no past events.
     if (revision < this.#start || this.#isExact) this.#behind.clear();
     if (this.#isExact) {
       for (const watch of this.#watches) pass(watch, revision);

@@ -6,7 +6,10 @@ const revisionsKept = 256;
 /** A revision with more events is delivered in parts, as by a member. */
 const eventsPerPart = 1_000;
 
-/** Creates the batches of a revision. Watches with the same events share them, so that an API encodes them once. */
+/**
+ * Splits a revision's events into batches. Watches with the same options share the batches, so an
+ * API encodes each only once.
+ */
 export class RevisionBatches {
   readonly #cache = new Map<FeedRevision, Map<string, readonly WatchBatch[]>>();
 

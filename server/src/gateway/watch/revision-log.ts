@@ -1,15 +1,15 @@
 import type { KeyValue, WatchEvent } from '../../core/model.ts';
 
-/** All events of one revision in the ranges of a topic. */
+/** All events of one revision in the watched ranges. */
 export interface FeedRevision {
   readonly revision: number;
   readonly events: readonly WatchEvent[];
   readonly bytes: number;
 }
 
-/** The latest revisions of a feed, in order. */
+/** A feed's recent events, grouped by revision, from which lagging watches catch up. */
 export class RevisionLog {
-  /** No event from this revision on is missing. */
+  /** The first revision that the log covers. It has every event from there on. */
   first: number;
   bytes = 0;
   #revisions: FeedRevision[] = [];
@@ -66,7 +66,8 @@ export class RevisionLog {
       this.first = oldest.revision + 1;
       this.bytes -= oldest.bytes;
     }
-    // Copying only long prefixes keeps the cost of each drop constant.
+    // Copy the array only once half of it has been dropped, which keeps the amortized cost
+    // constant.
     if (this.#dropped * 2 < this.#revisions.length) return;
     this.#revisions = this.#revisions.slice(this.#dropped);
     this.#dropped = 0;

@@ -32,7 +32,7 @@ export class RevisionMerger {
     }));
   }
 
-  /** All revisions up to this one are whole. */
+  /** The revision up to which every upstream watch has delivered all its events. */
   get complete(): number {
     return Math.min(...this.#parts.map(({ passed }) => passed));
   }

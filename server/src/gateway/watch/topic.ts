@@ -5,7 +5,10 @@ import { Feed, type FeedSetup } from './feed.ts';
 import type { GatewayWatch, WatchTopic } from './gateway-watch.ts';
 import type { TopicPlan } from './watch-call.ts';
 
-/** A watch joins a feed that reaches its start after at most this many revisions, which takes about a second. */
+/**
+ * A watch joins an existing feed that is at most this many revisions behind its start. Catching up
+ * that far takes about a second.
+ */
 const revisionsAheadMax = 10_000;
 
 /** A feed that starts at most this many revisions back begins reading immediately. */
@@ -20,12 +23,12 @@ export interface TopicSetup extends FeedSetup {
   advanced(): void;
 }
 
-/** One user's watches on the same ranges. They usually share a single feed. */
+/** One user's watches on the same ranges. They usually share a single upstream feed. */
 export class Topic implements WatchTopic {
-  /** Its ranges are sorted; none if no key can match. */
+  /** What to watch upstream. The ranges are sorted, and empty if no key can match. */
   readonly plan: TopicPlan;
   readonly watches = new Set<GatewayWatch>();
-  /** The user with the token for upstream watches. */
+  /** The user whose token is used to open upstream watches. */
   user: UpstreamUser | undefined;
   readonly #setup: TopicSetup;
   #feeds: Feed[] = [];
@@ -70,7 +73,8 @@ export class Topic implements WatchTopic {
   #open(next: number): Feed {
     const feed = new Feed(this.#setup, this, next);
     this.#feeds.push(feed);
-    // A feed of older events opens at the next tick, so that clients that reconnect together share it.
+    // Open the feed now only if it starts at a recent revision. Others wait for the next tick, so
+    // that clients reconnecting together share one.
     if (next > this.#setup.latest() - recentRevisionsMax) feed.open();
     return feed;
   }

@@ -108,7 +108,10 @@ export class UpstreamWatches {
     this.#stopTicks = clock.every(tickMs, () => this.#tick());
   }
 
-  /** Cheap, except for `behind` and `upstream`, which are counted when they are read. */
+  /**
+   * Returns watch statistics. `behind` and `upstream` are expensive, so they are computed only when
+   * read.
+   */
   counts(): WatchCounts {
     const [streams, topics] = [this.#streams, this.#topics];
     return {
@@ -135,8 +138,8 @@ export class UpstreamWatches {
   }
 
   /**
-   * Ends watches that would resume from a revision of an earlier history, as if it were compacted,
-   * so that their clients reread the keys. Other clients do so when they reconnect.
+   * After a restore, ends watches as if their revision were compacted, so that their clients reread
+   * the keys. Skips clients that detect a restore themselves when they reconnect.
    */
   endReplaced(): void {
     for (const { watches } of this.#topics.values()) {
@@ -187,14 +190,15 @@ export class UpstreamWatches {
   async #prepare(request: WatchRequest, user: UpstreamUser | undefined): Promise<void> {
     const ranges = this.#rangesOf(request);
     await Promise.all([this.#currentRevision(), this.#options.authorize(user, ranges)]);
-    // The logs of the feeds may belong to an earlier history.
+    // Rule out a restore first, since the feeds' event logs could predate it.
     await this.#options.history.confirm(user);
     const topic = this.#topicOf(request, user);
     if (topic.feeds.length === 0) this.#options.calls.checkCapacity?.();
     const { startRevision } = request;
     if (startRevision === 0 || startRevision > this.#latest) return;
     if (topic.ranges.length === 0) return;
-    // The logs of the feeds may hold values that the cluster has compacted or erased.
+    // Check that the cluster still has the start revision, since our event logs may hold values
+    // that it has compacted or erased.
     const check = (revision: number): Promise<void> =>
       checkHistory(this.#options.calls, user, { ranges: topic.ranges, startRevision: revision });
     await check(startRevision);
@@ -211,7 +215,8 @@ export class UpstreamWatches {
   }
 
   #topicOf({ ranges, prevKv }: WatchRequest, user: UpstreamUser | undefined): Topic {
-    // Previous values double the traffic, and etcd reads each from its disk, so only watches that need them pay for them.
+    // Group watches by `prevKv` too, so that only those that need previous values pay for them.
+    // They double the traffic, and etcd reads each from disk.
     const plan = { ranges: mergeRanges(this.#rangesOf({ ranges })), prevKv };
     const name = JSON.stringify([user?.name, plan]);
     let topic = this.#topics.get(name);
@@ -251,13 +256,13 @@ export class UpstreamWatches {
       const revision = await this.#currentRevision();
       for (const { feeds } of topics) for (const feed of feeds) feed.notify(revision);
     } catch {
-      // Watches without an answer end after some seconds, and the next notifications follow in any case.
+      // Skip this round. If the cluster stays unreachable, the watches end after a few seconds.
     }
   }
 }
 
 interface WatchStart {
-  /** At least one. */
+  /** The watched key ranges; never empty. */
   readonly ranges: readonly KeyRange[];
   readonly startRevision: number;
 }
@@ -274,7 +279,7 @@ async function checkHistory(
     await calls.call(KV.method.range, request, user);
   } catch (error) {
     if (!(error instanceof TableError)) throw error;
-    // The member that answers may be behind.
+    // A future revision isn't compacted; the responding member may just be behind.
     if (error.code === 'future_revision') return;
     if (error.code !== 'compacted' || error.compactRevision !== undefined) throw error;
     const compactRevision = await compactRevisionAt(calls, user, { ranges, startRevision });
@@ -284,10 +289,13 @@ async function checkHistory(
   }
 }
 
-/** No progress is requested. */
+/** A stub clock for a watch call that never requests progress, and so needs no timers. */
 const noClock = { monotonicMs: () => 0, every: () => () => {} };
 
-/** Only a watch returns the compact revision. Returns undefined if the member of the watch still has the events. */
+/**
+ * Finds the compact revision by opening a watch, the only call that reports it. Returns undefined
+ * if that member still has the events.
+ */
 async function compactRevisionAt(
   calls: UpstreamCalls,
   user: UpstreamUser | undefined,
@@ -302,7 +310,7 @@ async function compactRevisionAt(
       if (item.type !== 'created') return undefined;
     }
   } catch (error) {
-    // The client's watch ends with `compacted` later.
+    // Ignore a failed call: the client's watch will still end with `compacted` later.
     if (!(error instanceof GrpcError)) throw error;
   }
   return undefined;

@@ -9,14 +9,17 @@ import { ProgressVerifier } from './progress-verifier.ts';
 import type { FeedRevision } from './revision-log.ts';
 import { RevisionMerger } from './revision-merger.ts';
 
-/** Members since 3.4.25 and 3.5.8 do not answer a progress request while a watch is behind. */
+/**
+ * Backoff for repeating a progress request. Since 3.4.25 and 3.5.8, etcd ignores one while a watch
+ * is behind.
+ */
 const [askAgainMsMin, askAgainMsMax] = [10, 250];
 
 type CallClock = Pick<Clock, 'monotonicMs' | 'every'>;
 
 export type UpstreamStream = EtcdStream<typeof Watch.method.watch>;
 
-/** The ranges do not overlap. Each has an upstream watch of its own. */
+/** What to watch upstream. The ranges don't overlap, and each gets its own etcd watch. */
 export type TopicPlan = Pick<WatchRequest, 'ranges' | 'prevKv'>;
 
 export interface CallPlan extends TopicPlan {
@@ -47,7 +50,7 @@ export type CallItem =
   /** The cluster refused or canceled a watch, for instance because of a missing permission. */
   | { readonly type: 'canceled'; readonly reason: string };
 
-/** The watches of a feed in one call to a member. */
+/** One gRPC Watch call to an upstream member, with a watch for each of a feed's ranges. */
 export class WatchCall {
   readonly #stream: UpstreamStream;
   readonly #plan: CallPlan;
@@ -128,7 +131,7 @@ export class WatchCall {
       watchId: BigInt(watch + 1),
       prevKv: this.#plan.prevKv,
       progressNotify: true,
-      // Without fragments, up to 1,000 large revisions can come in one response.
+      // Ask for fragments, or up to 1,000 large revisions could arrive in one response.
       fragment: true,
     };
     this.#stream.send({ requestUnion: { case: 'createRequest', value } });
@@ -145,7 +148,8 @@ export class WatchCall {
     if (answer.created) return this.#created(watch, revision);
     if (answer.events.length > 0) return this.#received(watch, answer);
     if (watch >= 0) {
-      // A member sends these notifications only for watches that have received all events.
+      // Trust a per-watch progress notification, which a member sends only once that watch has all
+      // its events.
       this.#verifier.caughtUp(watch);
       this.#pass(watch, revision);
       return this.#takeRevisions(true);
@@ -165,8 +169,8 @@ export class WatchCall {
     if (this.#paused.delete(watch)) this.#verifier.restarted(watch);
     if (this.#createdAt.size < this.#plan.ranges.length) return undefined;
     this.#verifier.created(revision - this.#plan.start + 1);
-    // Each event needs a progress response. Check now whether the watches are behind, so that the
-    // first event waits for only one.
+    // With several ranges, an event is delivered only after a progress response. Check now whether
+    // the watches are behind, so that the first event waits for only one.
     if (this.#plan.ranges.length > 1) this.#requestProgress();
     else this.tick();
     return { type: 'created' };
@@ -179,14 +183,17 @@ export class WatchCall {
     this.#verifier.served(watch);
     const last = events.at(-1)?.kv.modRevision ?? 0;
     if (last > (this.#createdAt.get(watch) ?? 0)) this.#verifier.caughtUp(watch);
-    // The other watches may have events of the same revision.
+    // Request progress up to this revision, since the other ranges may have events in it too.
     if (this.#plan.ranges.length > 1) this.reach(last);
     const item = this.#takeRevisions();
     if (this.#merger.waitingBytes(watch) > this.#plan.waitingBytesMax) this.#pause(watch);
     return item;
   }
 
-  /** A member confirms the progress of the other watches only when all remaining watches have caught up. */
+  /**
+   * Pauses a watch that has buffered too much by canceling it. The member confirms the others'
+   * progress only once all remaining watches have caught up.
+   */
   #pause(watch: number): void {
     if (this.#paused.has(watch)) return;
     this.#paused.set(watch, 'canceling');
@@ -200,8 +207,8 @@ export class WatchCall {
   }
 
   /**
-   * A progress response doesn't cover a paused watch, even if it arrives before the watch is
-   * recreated.
+   * Marks a watch as complete up to `revision`, unless it is paused. A progress response doesn't
+   * cover a paused watch, even if it arrives before the watch is recreated.
    */
   #pass(watch: number, revision: number): void {
     if (!this.#paused.has(watch)) this.#merger.pass(watch, revision);

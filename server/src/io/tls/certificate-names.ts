@@ -26,7 +26,7 @@ export function commonNameOf(socket: Duplex): string | undefined {
   return name;
 }
 
-/** Cached because parsing is expensive; the certificate of a connection does not change. */
+/** Caches each connection's common name, which is expensive to parse and never changes. */
 const commonNames = new WeakMap<TLSSocket, { readonly name: string | undefined }>();
 
 /** Returns why a verified certificate is refused; undefined if the certificate is accepted. */

@@ -45,7 +45,10 @@ export function handshakeFailure(error: NodeJS.ErrnoException): string {
   }
 }
 
-/** For an IP address, Node's message omits the host names of the certificate. */
+/**
+ * Describes which names the certificate covers. Node's own message omits them when connecting to an
+ * IP address.
+ */
 function namesIn(error: Error & { host?: string; cert?: { subjectaltname?: string } }): string {
   const { host, cert, message } = error;
   if (cert?.subjectaltname === undefined) return message.replace(/^.*altnames?: /i, '');

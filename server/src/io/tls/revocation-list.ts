@@ -6,7 +6,7 @@
 import type { X509Certificate } from 'node:crypto';
 
 export interface RevocationList {
-  /** In the format of {@link nameOf}, or `anyIssuer`. */
+  /** The issuer's name as normalized by {@link nameOf}, or `anyIssuer`. */
   readonly issuer: string;
   /** Serial numbers in the format of {@link serialOf}. */
   readonly serials: readonly string[];
@@ -52,7 +52,7 @@ export function isRevoked(
 ): boolean {
   const seen = new Set<string>();
   let certificate = leaf;
-  // A self-signed certificate is its own issuer.
+  // Walk up the chain until a certificate repeats, since a self-signed one is its own issuer.
   while (certificate !== undefined && !seen.has(certificate.fingerprint256)) {
     const serial = serialOf(certificate.serialNumber);
     if (issuersOf(certificate).some((one) => revoked.has(`${serial} ${one}`))) return true;
@@ -79,7 +79,10 @@ function issuerIn(fields: readonly Element[]): string {
   return nameOf(contentOf(name, tags.sequence));
 }
 
-/** Keeps only the visible ASCII of a name, in lower case: one CA may encode its name in several ways (RFC 5280, 7.1). */
+/**
+ * Normalizes a distinguished name to lowercase printable ASCII, because a CA may encode its name in
+ * several ways (RFC 5280, 7.1).
+ */
 function nameOf(der: Buffer): string {
   const attributes = elementsOf(der).flatMap(({ content }) => elementsOf(content));
   const texts = attributes.map(({ content }) => {

@@ -43,7 +43,7 @@ export interface TlsIdentityEvents {
 }
 
 const checkMsDefault = 1_000;
-/** A check delays a connection by at most this time. */
+/** The longest that a new connection waits while the certificate files are checked for changes. */
 const waitMsMax = 500;
 const dayMs = 24 * 60 * 60 * 1_000;
 /** Warnings begin two weeks before a certificate expires, or in the last quarter of a shorter validity. */
@@ -58,7 +58,10 @@ export class TlsIdentity {
   readonly #options: TlsIdentityOptions;
   readonly #events: TlsIdentityEvents;
   readonly #checkMs: number;
-  /** The open connections that a later revocation list can end, with the certificates of their peers. */
+  /**
+   * Each open connection's peer certificate, kept so that the connection can be closed if a later
+   * CRL revokes it.
+   */
   readonly #revocable = new Map<TLSSocket, X509Certificate | undefined>();
   #loaded: LoadedFiles;
   #generation = 0;
@@ -120,7 +123,7 @@ export class TlsIdentity {
   admit(socket: TLSSocket): string | undefined {
     const { allowedNames, crlFile } = this.#options;
     if (crlFile === undefined && allowedNames === undefined) return undefined;
-    // On the side that has dialed, Node returns the certificate only once.
+    // Keep the certificate, because on an outgoing connection Node returns it only once.
     const certificate = socket.getPeerX509Certificate();
     if (isRevoked(certificate, this.#loaded.revoked)) return 'its certificate has been revoked';
     if (crlFile !== undefined) {
@@ -173,7 +176,10 @@ export class TlsIdentity {
     }
   }
 
-  /** A revocation must not wait until another file is repaired. An invalid list changes nothing. */
+  /**
+   * Reloads only the CRL, so that revocations take effect even while another file is invalid. An
+   * invalid CRL is ignored.
+   */
   async #applyRevocations(): Promise<void> {
     const { crlFile } = this.#options;
     if (crlFile === undefined) return;
@@ -191,8 +197,8 @@ export class TlsIdentity {
   }
 
   /**
-   * Loads only the new CAs and CRLs. The new certificate may become valid later, so each check
-   * rereads it.
+   * Keeps the current certificate and loads only the new CAs and CRLs. The new certificate may
+   * become valid later, so each check rereads it.
    */
   async #keepCertificate(stamp: string, problem: CertProblem): Promise<void> {
     if (this.#badCertStamp === stamp) return;
@@ -255,7 +261,10 @@ interface LoadedFiles {
   readonly revoked: ReadonlySet<string>;
 }
 
-/** @param pair a certificate and its key, in place of those in the files. */
+/**
+ * Reads and validates the TLS files.
+ * @param pair a certificate and key to use instead of those in the files.
+ */
 async function load(options: TlsIdentityOptions, pair?: LoadedFiles['pair']): Promise<LoadedFiles> {
   // Compute the stamp before reading: if a file is replaced in the meantime, the stamp differs and the files are read
   // again.
@@ -277,7 +286,8 @@ async function load(options: TlsIdentityOptions, pair?: LoadedFiles['pair']): Pr
     minVersion,
     maxVersion,
     ciphers,
-    // A resumed session does not expose the intermediate CAs, which a CRL may revoke.
+    // Disable session tickets if there is a CRL. A resumed session doesn't expose the intermediate
+    // CAs, which may be revoked.
     secureOptions: crlFile === undefined ? undefined : constants.SSL_OP_NO_TICKET,
     ca: ca === undefined ? undefined : trusted.map(trustAnchor).join(''),
   };

@@ -13,7 +13,7 @@ export interface HistoryState {
   readonly revision: number;
   /** 0 if never compacted. */
   readonly compactRevision: number;
-  /** The memory below this revision is freed. */
+  /** The revision up to which compacted versions have been freed from memory. */
   readonly sweptRevision: number;
   /** Estimated bytes that a compaction could free. */
   readonly historyBytes: number;
@@ -25,7 +25,10 @@ interface Sample {
   readonly revision: number;
 }
 
-/** Periodic compaction is accurate to this fraction of the retention period. */
+/**
+ * How often the revision is sampled per retention period, which sets the accuracy of periodic
+ * compaction.
+ */
 const samplesPerRetention = 10;
 
 /**
@@ -35,7 +38,10 @@ const samplesPerRetention = 10;
 export class AutoCompaction {
   readonly #options: AutoCompactionOptions;
   readonly #sampleTicks: number;
-  /** Oldest first. Of the samples older than the retention period, only the newest is kept. */
+  /**
+   * The store's revision at regular intervals, oldest first. Only the newest sample older than the
+   * retention period is kept.
+   */
   readonly #samples: Sample[] = [];
   #now = 0;
   #nextScheduled = 0;
@@ -77,7 +83,10 @@ export class AutoCompaction {
     return target;
   }
 
-  /** Returns the middle of the history if it exceeds its limit, or 0. */
+  /**
+   * If the history exceeds its size limit, returns the revision to compact at to halve it;
+   * otherwise 0.
+   */
   #overLimit(state: HistoryState): number {
     const { revision, compactRevision, sweptRevision, historyBytes, historyBytesMax } = state;
     if (historyBytes <= historyBytesMax) {

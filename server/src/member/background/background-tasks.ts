@@ -10,7 +10,7 @@ import { DeferredWrites } from './deferred-writes.ts';
 import { HashChecks, type HashResult } from './hash-checks.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 
-/** Sweeping this many revisions takes well under a millisecond. */
+/** How many compacted events are freed per loop iteration. That takes well under a millisecond. */
 const sweptPerIteration = 100;
 const watchProgressMs = 10_000;
 
@@ -35,7 +35,7 @@ export interface BackgroundEvents extends CompactionEvents {
 export class BackgroundTasks {
   readonly leases: LeaseKeeper;
   readonly compactions: Compactions;
-  /** Waits for the memory below a compacted revision to be freed. */
+  /** The callers waiting for the memory below a compacted revision to be freed. */
   readonly sweeps = new RevisionWaits();
   /** Called when roles, users or permissions have changed. */
   readonly authListeners = new Set<() => void>();
@@ -48,7 +48,10 @@ export class BackgroundTasks {
   readonly #inProgress = new Set<Command['type']>();
   #tick = 0;
   #wasCorrupt = false;
-  /** The result of the latest decided hash check. Clearing the alarm does not repair the data. */
+  /**
+   * True if this member's hash differed from the majority's in the last conclusive check. It
+   * outlasts the alarm, because clearing that doesn't repair the data.
+   */
   #isOutvoted = false;
   #alarms: readonly Alarm[];
   #clusterVersion: number;
@@ -115,7 +118,10 @@ export class BackgroundTasks {
     if (own !== undefined) this.#proposeOnce({ type: 'clearAlarm', ...own });
   }
 
-  /** One full disk must not stop writes while another member can lead. */
+  /**
+   * Raises the alarm for the leader's full disk only if no other member can take over, so that one
+   * full disk doesn't stop all writes.
+   */
   #decideForFullDisk(alarmed: boolean): 'raise' | undefined {
     return !alarmed && this.#events.hasNoSuccessor() ? 'raise' : undefined;
   }
@@ -139,7 +145,8 @@ export class BackgroundTasks {
   get #awaitsSpace(): boolean {
     const { disk } = this.#events;
     if (!disk.isExceeded || this.#isOutOfDisk) return false;
-    // If the leader hasn't raised an alarm by now, it has enough space for the writes.
+    // A follower defers writes for only two election timeouts. If the leader hasn't raised an alarm
+    // by then, it has enough space.
     return this.#events.leads() || disk.fullTicks < 2 * this.#options.raft.electionTicks;
   }
 
@@ -220,7 +227,7 @@ export class BackgroundTasks {
 
   #reportAlarms(alarms: readonly Alarm[]): void {
     const before = this.#alarms;
-    // The alarm table creates a new array for each change.
+    // Comparing references is enough, because the alarm table creates a new array for each change.
     if (alarms === before) return;
     this.#alarms = alarms;
     for (const alarm of alarms)

@@ -27,7 +27,9 @@ export interface CompactionEvents {
   propose(command: Command, done: (outcome: Outcome) => void): void;
 }
 
-/** Archiving this many events delays writes by a few milliseconds. */
+/**
+ * The minimum work per archive command, in events. This many delay writes by a few milliseconds.
+ */
 const stepsMin = 2_000;
 
 /** Proposes the commands of automatic compactions one after the other, and keeps the archive within its limit. */
@@ -50,15 +52,16 @@ export class Compactions {
   }
 
   /**
-   * Bytes that live keys leave free in a majority's quotas and disks. History may use half, and the
-   * archive half of that.
+   * The bytes left after live keys, by the quota or disk space of a majority of voters. History may
+   * use half of it, and the archive a quarter.
    */
   get #headroom(): number {
     return Math.min(this.#quotaHeadroom, this.#events.disk.headroom);
   }
 
   /**
-   * Infinity if keys and leases alone fill the quota, because discarding history would not help.
+   * The quota left after live keys and leases. Infinity if they alone fill it, because discarding
+   * history would not help.
    */
   get #quotaHeadroom(): number {
     const { store, leases } = this.#events.machine();
@@ -67,8 +70,8 @@ export class Compactions {
   }
 
   /**
-   * Followers propose compactions only if the leader can't tell that a majority is low on disk
-   * space.
+   * True if this member may propose compactions. A follower may only if a majority is low on disk
+   * space and the leader's version can't detect that.
    */
   get #mayPropose(): boolean {
     if (this.#events.leads()) return true;
@@ -86,7 +89,8 @@ export class Compactions {
       compactRevision: store.compactRevision,
       sweptRevision: store.sweptRevision,
       historyBytes: store.stateBytes - store.liveBytes,
-      // Otherwise the schedule would wait for a compaction that nobody has proposed.
+      // Disable the size limit if this member can't propose, or the schedule would wait for a
+      // compaction that never comes.
       historyBytesMax: this.#mayPropose ? bytesMax : Infinity,
     });
     this.#target = this.#mayPropose ? Math.max(this.#target, due ?? 0) : 0;
@@ -96,8 +100,8 @@ export class Compactions {
   }
 
   /**
-   * Expiry scans the whole archive, so it runs only ten times per retention period, but at least
-   * hourly.
+   * Proposes dropping archived versions older than the retention period. That scans the whole
+   * archive, so it runs only ten times per period, but at least hourly.
    */
   #expire(): void {
     const retention = Math.ceil(this.#options.archiveRetentionMs / 1000);
@@ -125,7 +129,8 @@ export class Compactions {
   }
 
   /**
-   * @param written the work added since the last command, in steps. The next command must archive
+   * Proposes the next compaction command, if one is needed.
+   * @param written the work added since the last command, in events. The next command must archive
    * more than that to catch up.
    */
   #proposeNext(written: number): void {

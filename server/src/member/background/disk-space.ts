@@ -22,18 +22,24 @@ export interface DiskSpaceHost {
   fail(error: Error): void;
 }
 
-/** A disk must hold the last snapshot, the next one, and the log between them. */
+/**
+ * A snapshot may take a third of the disk, which must hold the last snapshot, the next one, and the
+ * log between them.
+ */
 const snapshotsPerDisk = 3;
 /** A key takes at least this much more in memory than in a snapshot. */
 const memoryOnlyBytes = 112;
 /**
- * Thresholds for each action, as the number of WAL segments that still fit beside the next
- * snapshot.
+ * Free space thresholds, in WAL segments left after reserving space for the next snapshot: start
+ * reclaiming space, pause the WAL, and consider the disk full.
  */
 const segmentsLeft = { reclaim: 6, logWaits: 3, full: 1 } as const;
-/** Other programs may fill the disk of an idle member. */
+/** How often free space is measured even while idle, since other programs may fill the disk. */
 const measureMs = 5_000;
-/** A file system may report the space of a deleted file late. */
+/**
+ * The disk counts as full only after this many ticks, because a file system may be slow to report
+ * freed space.
+ */
 const fullAfterTicks = 3;
 /** By this long after startup, a member has heard from every running peer. */
 const startupGraceMs = 60_000;
@@ -95,7 +101,7 @@ export class DiskSpace {
     return this.#fullTicks > 0 || this.#snapshotBytes >= majorityBytes(this.limits);
   }
 
-  /** The largest snapshots that the disks of the voters allow. */
+  /** The largest snapshot size that each voter's disk allows. */
   get limits(): readonly Limit[] {
     const { voters } = this.#host.raft.membership;
     return voters.map((id) => ({
@@ -105,8 +111,8 @@ export class DiskSpace {
   }
 
   /**
-   * An unreachable voter that has never reported its disk size doesn't count toward a healthy
-   * majority.
+   * Returns true for an unreachable voter that never reported its disk size. It counts as having no
+   * space.
    */
   #isAbsent(memberId: MemberId): boolean {
     const { options, links } = this.#host;
@@ -116,8 +122,8 @@ export class DiskSpace {
   }
 
   /**
-   * An unknown disk size is no reason to discard history. Version 1.2 members trigger compaction
-   * for their own disks.
+   * Returns the largest snapshot that a member's disk allows, or Infinity if unknown, which is no
+   * reason to discard history. Version 1.2 members trigger compaction for their own disks.
    */
   #limitOf(memberId: MemberId): number {
     const { options, links } = this.#host;
@@ -139,7 +145,10 @@ export class DiskSpace {
     return bytes >= this.#limitOf(memberId) && bytes < majorityBytes(this.limits);
   }
 
-  /** Returns true unless that member may consider its own disk full. */
+  /**
+   * Returns true if the live data is far enough below a member's disk limit that it can't consider
+   * itself full.
+   */
   hasSpace(memberId: MemberId): boolean {
     return this.#liveBytes < clearThreshold * this.#limitOf(memberId);
   }
@@ -154,7 +163,10 @@ export class DiskSpace {
     return Math.max(0, bytes - 2 * this.#host.machine.store.repeatedKeyBytes);
   }
 
-  /** A snapshot from the leader must wait for the removal, because it may need the space. */
+  /**
+   * True while old snapshots and WAL segments are being deleted. A snapshot from the leader must
+   * wait, because it may need the space.
+   */
   get isRemoving(): boolean {
     return this.#isRemoving;
   }
@@ -203,7 +215,10 @@ export class DiskSpace {
     this.#host.links.announce();
   }
 
-  /** Must be called only between two commands. */
+  /**
+   * Reclaims disk space if it is running low. Must not be called while a command is partially
+   * applied.
+   */
   step(): void {
     const { wal } = this.#host;
     const hasGrown =
@@ -244,7 +259,10 @@ export class DiskSpace {
     return machine.store.liveBytes + machine.leases.bytes - this.#memoryOnlyBytes;
   }
 
-  /** Returns whether this many segments fit beside the unwritten part of the next snapshot. */
+  /**
+   * Returns true if this many WAL segments fit after reserving space for the rest of the next
+   * snapshot.
+   */
   #fitsSegments(segments: number): boolean {
     const rest = Math.max(0, this.#snapshotBytes - this.#host.snapshots.writtenBytes);
     return this.#capacity.freeBytes - rest >= segments * this.#capacity.segmentBytes;

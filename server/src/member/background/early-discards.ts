@@ -1,6 +1,6 @@
 import type { MemberId } from '@lockstep/client/protocol';
 
-/** How long `status` keeps reporting a discard. */
+/** How long `status` keeps reporting an early compaction. */
 const shownSeconds = 24 * 60 * 60;
 
 /** The resource that a majority of the voters is short of. */
@@ -11,7 +11,7 @@ export interface Shortage {
 
 /** Records when this member made the cluster discard history before its retention ended. */
 export class EarlyDiscards {
-  /** Number of discards since the start of this process. */
+  /** The number of early compactions since this process started. */
   count = 0;
   #latest: { readonly shortage: Shortage; readonly atSeconds: number } | undefined;
 

@@ -13,7 +13,10 @@ export type RenewCallback = (
   at: Outcome | undefined,
 ) => void;
 
-/** These limit how long an expiry entry delays other requests. */
+/**
+ * The most leases, and keys, that one log entry expires, so that it doesn't delay other requests
+ * for long.
+ */
 const expiredPerEntry = 256;
 const keysPerEntry = 1_000;
 const checkpointsPerEntry = 1_000;
@@ -38,7 +41,7 @@ export class LeaseKeeper {
   #clock: LeaseClock;
   /** Each step starts the countdown for one existing lease. */
   #starting: Iterator<void>;
-  /** Renewals for the next log entry, by lease. */
+  /** The callbacks of the renewals queued for the next log entry, by lease ID. */
   #next = new Map<LeaseId, RenewCallback[]>();
   #waiting = 0;
   #sentThisTick = false;
@@ -60,7 +63,10 @@ export class LeaseKeeper {
     this.#starting = table.observeInSteps(this.#clock);
   }
 
-  /** Does one slice of counting. Returns true if more can follow. */
+  /**
+   * Starts the countdown for a batch of leases, or checks a batch for expiry. Returns true if work
+   * may remain.
+   */
   step(): boolean {
     for (let left = startedPerStep; left > 0; left--) {
       if (this.#starting.next().done) return this.#clock.step();
@@ -103,7 +109,9 @@ export class LeaseKeeper {
     });
   }
 
-  /** Proposes one entry at a time, so that writes are not delayed. */
+  /**
+   * Proposes revoking the expired leases, one log entry at a time so that writes aren't delayed.
+   */
   #expire(): void {
     if (this.#expiring || !this.#clock.hasDue) return;
     this.#expiring = true;

@@ -17,7 +17,10 @@ export interface QuotaState {
   readonly alarmed: boolean;
 }
 
-/** The alarm is cleared below the quota, so that it does not toggle with every write. */
+/**
+ * The fraction of the limit at which the alarm clears. It is below 1 so that the alarm doesn't
+ * flap.
+ */
 export const clearThreshold = 0.9;
 const warnThreshold = 0.8;
 /**
@@ -26,7 +29,7 @@ const warnThreshold = 0.8;
  */
 const userLeaseShareMax = 0.25;
 
-/** The limit of the state: the largest quota that a majority of the voters has. */
+/** The cluster's effective quota: the largest state size that a majority of the voters allows. */
 export class Quota {
   readonly #host: QuotaHost;
   #limits: readonly Limit[];
@@ -117,7 +120,10 @@ export class Quota {
     ];
   }
 
-  /** Returns why this member must stop, if only the other members have the memory for the state. */
+  /**
+   * Returns an error message if the state has outgrown this member's memory while the cluster's
+   * quota still allows it.
+   */
   reasonToStop(stateBytes: number): string | undefined {
     const { quotaBytes, stateBytesMax = Infinity } = this.#host.options;
     if (quotaBytes >= this.bytes || stateBytes < Math.max(quotaBytes, stateBytesMax))

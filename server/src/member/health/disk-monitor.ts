@@ -8,7 +8,10 @@ export interface DiskMonitorHost {
   readonly wal: Pick<Wal, 'isIdle' | 'probe' | 'onWritten'>;
 }
 
-/** Leaves a client enough time to renew a lease with the default TTL on another member. */
+/**
+ * The minimum time that a write must lag behind the quorum to count as stalled. It leaves a client
+ * enough time to renew a lease with the default TTL on another member.
+ */
 const outpacedMsMin = 2_000;
 const probeAfterIdleMs = 15_000;
 
@@ -41,7 +44,10 @@ export class DiskMonitor {
     };
   }
 
-  /** Stays true until a write finishes in time, so that a disk on which every write stalls does not flap. */
+  /**
+   * True if the current or the last write stalled. It clears only when a write finishes in time, so
+   * that a disk on which every write stalls doesn't flap.
+   */
   get isStalled(): boolean {
     return this.#didLastWriteStall || this.#isWriteStalled;
   }

@@ -24,7 +24,10 @@ export class Health {
   readonly disk: DiskMonitor;
   readonly #member: Host;
   readonly #reports: EventReports;
-  /** Long enough for an ordinary election. */
+  /**
+   * How long the member may lack a responsive leader and still be healthy: enough for an ordinary
+   * election.
+   */
   readonly #graceTicks: number;
   #unansweredTicks = 0;
   #committed = 0;
@@ -40,7 +43,10 @@ export class Health {
     this.#graceTicks = 2 * member.options.raft.electionTicks;
   }
 
-  /** Undefined while the member is healthy. A cause takes precedence over its effects. */
+  /**
+   * Why the member is unhealthy; undefined if it is healthy. Root causes take precedence over their
+   * symptoms.
+   */
   get reason(): UnhealthyReason | undefined {
     const { isCorrupt, isAwaitingData, raft, leadership, disk, options } = this.#member;
     if (isCorrupt) return 'corrupt';
@@ -50,7 +56,8 @@ export class Health {
       return 'no_leader';
     if (this.#unansweredTicks >= this.#graceTicks || this.#uncommittedTicks >= options.callTicks)
       return 'no_quorum';
-    // If most disks are full, the members must stay in rotation so that clients can delete keys.
+    // A full disk is only unhealthy if a majority still has space. If most disks are full, the
+    // members must stay in rotation so that clients can delete keys.
     return disk.isFull && disk.isTooSmall(options.memberId) ? 'disk_full' : undefined;
   }
 
@@ -71,7 +78,10 @@ export class Health {
     return this.#announced;
   }
 
-  /** Leaves out the reasons that have more detailed entries in the status. */
+  /**
+   * Returns status messages about this member's and its peers' health, omitting reasons that the
+   * status reports in more detail elsewhere.
+   */
   problems(nameOf: (memberId: string) => string): string[] {
     const { reason } = this;
     const others = this.#member.links
@@ -92,13 +102,17 @@ export class Health {
     const { reason } = this;
     if (this.mayMissChanges) this.#member.hub.endAll('no_leader');
     this.#report(reason);
-    // Every new member starts without data.
+    // Tell peers about health changes, but not right after startup, since every new member starts
+    // without data.
     if (++this.#ticks < this.#graceTicks || reason === this.#announced) return;
     this.#announced = reason;
     this.#member.links.announce();
   }
 
-  /** Heartbeats prove neither that this member can reach its leader, nor that a quorum can write. */
+  /**
+   * Tracks how long the leader has been unresponsive and how long commits have stalled. Receiving
+   * heartbeats rules out neither.
+   */
   #trackQuorum(): void {
     const { raft, links } = this.#member;
     const hasLeader = raft.leader !== noMember;
@@ -109,7 +123,10 @@ export class Health {
     this.#committed = raft.committed;
   }
 
-  /** Skips the reasons that are part of a normal start. If they last, the `no_leader` event explains them. */
+  /**
+   * Logs a health change, except for the reasons that are normal at startup. If those persist, the
+   * `no_leader` event explains them.
+   */
   #report(reason: UnhealthyReason | undefined): void {
     if (reason === this.#reported || reason === 'no_leader' || reason === 'no_data') return;
     this.#reported = reason;

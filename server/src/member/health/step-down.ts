@@ -48,13 +48,19 @@ export class StepDown {
     this.#committed = raft.committed;
   }
 
-  /** In an idle cluster, it takes an empty entry to find out whether the others can still write. */
+  /**
+   * Proposes an empty entry if the cluster is idle, to find out whether the other members can still
+   * write.
+   */
   #testOtherDisks(): void {
     const { raft } = this.#member;
     if (raft.progress?.get(raft.id)?.match === raft.lastIndex) raft.propose([new Uint8Array(0)], 0);
   }
 
-  /** @param isBroken if true, even a member with a full disk makes a better leader. */
+  /**
+   * Returns the voters that could take over, most up to date first.
+   * @param isBroken if true, even a member with a full disk makes a better leader.
+   */
   #successors(isBroken: boolean): MemberId[] {
     const { raft, links, machine, disk } = this.#member;
     const matchOf = (id: MemberId): number => raft.progress?.get(id)?.match ?? 0;
@@ -71,7 +77,8 @@ export class StepDown {
     this.#ticksWithoutSuccessor = successor === undefined ? this.#ticksWithoutSuccessor + 1 : 0;
     if (--this.#ticksUntilAttempt > 0 || successor === undefined) return;
     this.#attempts++;
-    // A transfer that fails blocks writes for one election timeout, so let them through for another.
+    // Wait two election timeouts between attempts: a failed transfer blocks writes for one, which
+    // leaves the other for writes.
     this.#ticksUntilAttempt = 2 * options.raft.electionTicks;
     raft.transfer(successor);
   }

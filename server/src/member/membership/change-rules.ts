@@ -33,7 +33,10 @@ export interface Addition {
   readonly instead?: MemberId;
 }
 
-/** The id of a new member is derived from the log index when the change is proposed. */
+/**
+ * A rejection, or the membership change to propose. `add` has no member ID yet, because that is
+ * derived from the proposal's log index.
+ */
 export type Decision =
   | { readonly refused: ErrorCode }
   | { readonly add: Addition }
@@ -67,7 +70,7 @@ function decideAdd(
   const voters = votersAfterPromotions(view);
   const after = voters.length + 1;
   const started = voters.filter((id) => isStarted(view, id)).length;
-  // Otherwise a cluster of one member could never grow.
+  // Skip the quorum check when adding a second voter, or a single-member cluster could never grow.
   const isFirst = started === 1 && after === 2;
   if (!learner && !isFirst && started < quorumOf(after)) {
     return { refused: 'not_enough_started_members' };
@@ -87,7 +90,7 @@ function decideRemove(view: ClusterView, memberId: MemberId): Decision {
   const rest = voters.filter((id) => id !== memberId);
   const started = rest.filter((id) => isStarted(view, id)).length;
   if (started < quorumOf(rest.length)) return { refused: 'not_enough_started_members' };
-  // A member whose link is down is not part of the working quorum.
+  // Removing an unreachable member is always safe, because it isn't part of the working quorum.
   if (!view.isUp(memberId)) return { change };
   return keepsQuorum(voters, change, view.isUp) ? { change } : { refused: 'unhealthy_cluster' };
 }
@@ -149,7 +152,7 @@ function decideReplace(
   }
   const { voters } = view.membership;
   const { promotion } = old;
-  // A learner has no vote.
+  // A learner has no vote, so it can be replaced immediately without a quorum check.
   if (!voters.includes(memberId)) return { add: { peerAddress, promotion, instead: memberId } };
   const others = voters.filter((id) => id !== memberId && view.isUp(id)).length;
   if (others + 1 < quorumOf(voters.length)) return { refused: 'unhealthy_cluster' };
@@ -172,7 +175,7 @@ function waitingLearners({ membership, members }: ClusterView): number {
   ).length;
 }
 
-/** An added member has no name until its first start. */
+/** Returns true if the member has ever started. An added member has no name until then. */
 function isStarted(view: ClusterView, memberId: MemberId): boolean {
   return recordOf(view, memberId)?.name !== '';
 }

@@ -24,7 +24,10 @@ interface PendingChange {
   sentTo: MemberId;
   /** True if this leader, which the change removes, has already tried to transfer its leadership. */
   triedTransfer: boolean;
-  /** For each member that was pinged for this request, the bytes that it had sent until then. */
+  /**
+   * The bytes received from each member at the time it was pinged for this request. A higher count
+   * means that it has responded.
+   */
   readonly pinged: Map<MemberId, number>;
 }
 
@@ -92,7 +95,10 @@ export class MembershipChanges {
     this.#forward();
   }
 
-  /** Called in each loop iteration, after the committed entries are applied. */
+  /**
+   * Completes the change in progress and starts the next. Called in each loop iteration, after
+   * committed entries are applied.
+   */
   step(): void {
     this.#checkEntry();
     const { raft } = this.#host;
@@ -128,7 +134,8 @@ export class MembershipChanges {
   }
 
   /**
-   * The link to a hung member stays up for several seconds, so only a reply shows that it is alive.
+   * Pings the members, and returns true once enough have replied to form a quorum after the change.
+   * An open link isn't enough, since it stays up for several seconds after a member hangs.
    */
   #hasQuorumAnswered({ pinged }: PendingChange, change: readonly MemberChange[]): boolean {
     const { links, options, raft } = this.#host;
@@ -143,7 +150,10 @@ export class MembershipChanges {
     return keepsQuorum(raft.membership.voters, change, (id) => answered.has(id));
   }
 
-  /** A new cluster starts at the lowest version. The entry that raises the version may not be applied yet. */
+  /**
+   * Returns true if a `cluster_too_old` rejection is only temporary. A new cluster starts at the
+   * lowest version, and the entry that raises it may not be applied yet.
+   */
   #isUpgradePending(refused: ErrorCode): boolean {
     if (refused !== 'cluster_too_old') return false;
     const { raft, machine, links } = this.#host;

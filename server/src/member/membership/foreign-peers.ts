@@ -32,7 +32,10 @@ export class ForeignPeers {
     this.#host = host;
   }
 
-  /** Called for each link that was rejected because of an ID mismatch. */
+  /**
+   * Asks the process at `address` which cluster it belongs to. Called for each link rejected
+   * because of an ID mismatch.
+   */
   probe(address: string): void {
     this.#forgetSilent();
     const askedAtMs = this.#ports.clock.monotonicMs();
@@ -49,7 +52,10 @@ export class ForeignPeers {
     this.#byAddress.set(address, peer);
   }
 
-  /** This is how an empty member finds its cluster when all the peers in its settings are gone. */
+  /**
+   * Stops an empty member if the peer's cluster is waiting for it, so that it joins on restart.
+   * This is how it finds its cluster when all its configured peers are gone.
+   */
   #exitIfExpected(other: Presence): void {
     const self = this.#host.presence();
     if (self.stage !== 'empty' || !expectsMemberAt(other, self.address)) return;
@@ -88,8 +94,8 @@ export class ForeignPeers {
 }
 
 /**
- * A founding member that lost its disk derives the same cluster ID again, but a different history
- * ID.
+ * Returns true if two members serve different stores. History IDs are compared too, because a
+ * founding member that lost its disk derives the same cluster ID again.
  */
 function isOtherStore(one: Presence, other: Presence): boolean {
   if (one.clusterId !== other.clusterId) return true;

@@ -43,8 +43,8 @@ export class Joining {
     this.#voters = voters;
     this.#self = self;
     this.#isInOwnTable = isInOwnTable;
-    // A member with a log has its votes on disk, and a sole member has already probed for peers at
-    // startup.
+    // Skip the check for a member with a log, whose votes are on disk, and for a sole member, which
+    // already probed for peers at startup.
     const isAlone = voters.length === 1 && voters[0] === self.memberId;
     if (self.hasPast || isAlone) this.#state = 'joined';
   }

@@ -57,7 +57,9 @@ export class MembershipKeeper {
     this.#changes.step();
   }
 
-  /** @throws DecodeError if the forwarded request is invalid. */
+  /**
+   * Handles a membership change forwarded by another member. @throws DecodeError if it is invalid.
+   */
   requested(link: IncomingLink, { number, text }: PeerFrame & { type: 'changeRequest' }): void {
     if (this.#host.machine.members.get(link.memberId) === undefined) return link.close();
     const done = (outcome: ChangeOutcome): void =>
@@ -65,7 +67,7 @@ export class MembershipKeeper {
     this.#changes.request(decodeRequest(text), done, true);
   }
 
-  /** @throws DecodeError if the leader's reply to a forwarded request is invalid. */
+  /** Handles the leader's reply to a forwarded change. @throws DecodeError if it is invalid. */
   replied(peer: Peer, { number, text }: PeerFrame & { type: 'changeReply' }): void {
     this.#changes.replied(peer.id, number, decodeOutcome(text));
   }
@@ -157,7 +159,10 @@ class RemovalDetector {
     return this.#isReportedRemoved || (this.#host.appliedIndex > 0 && !this.#isInOwnState);
   }
 
-  /** Returns false while this member may be behind, or the others need its vote. */
+  /**
+   * True if a replacement for this member was added at its own address, so it must restart to
+   * become that member. False while it may be behind, or the cluster needs its vote.
+   */
   get #isReplacedInPlace(): boolean {
     const { machine, raft, options, leadership, links, appliedIndex } = this.#host;
     if (leadership.leaderlessTicks > 0 || appliedIndex < raft.lastIndex) return false;
@@ -187,7 +192,10 @@ class LearnerPromotion {
   readonly #host: MembershipContext;
   readonly #view: () => ClusterView;
   #ticks = 0;
-  /** The last log index of the leader at the previous check. */
+  /**
+   * The index that a learner must reach to be promoted: the leader's last index at the previous
+   * check.
+   */
   #mark: number | undefined;
 
   constructor(host: MembershipContext, view: () => ClusterView) {

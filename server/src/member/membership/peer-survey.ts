@@ -63,14 +63,14 @@ export interface SurveyPlan {
   readonly addresses: readonly string[];
   /** How long to also probe members that dial in; 0 ignores them. */
   readonly listenMs: number;
-  /** Returns true if the survey need not wait for further answers. */
+  /** Returns true if this response settles the matter, so that probing can end early. */
   isConclusive(other: Presence): boolean;
 }
 
 /**
- * Probes peer addresses before the member starts, and answers other surveys until the member takes
- * over the port. Each probe describes its sender, so if two processes start together, at least one
- * learns of the other.
+ * Probes peer addresses before the member starts, and answers other processes' probes until the
+ * member takes over the port. Each probe describes its sender, so if two processes start together,
+ * at least one learns of the other.
  */
 export class Survey {
   readonly #ports: SurveyPorts;

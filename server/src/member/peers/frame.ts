@@ -14,7 +14,7 @@ export const peerProtocolVersion = 1;
 export interface Introduction {
   readonly protocol: number;
   readonly clusterId: string;
-  /** For the error message when the cluster ids differ. */
+  /** The sender's member list, used in the error message when cluster IDs differ. */
   readonly initialCluster: string;
   readonly memberId: string;
   readonly directoryId: string;
@@ -73,7 +73,10 @@ export type PeerFrame =
       readonly type: 'welcome';
       readonly self: Introduction;
       readonly wallMs?: number;
-      /** Sent only after `wallMs`. Members before version 1.2 neither send nor read it. */
+      /**
+       * The sender's quota; requires `wallMs` to be set. Members before version 1.2 neither send
+       * nor read it.
+       */
       readonly quotaBytes?: number;
       /** The largest snapshot that the disk allows. Sent only after `quotaBytes`, and since version 1.3. */
       readonly diskBytes?: number;
@@ -121,7 +124,9 @@ export type PeerFrame =
       readonly clusterId: string;
       readonly members: readonly LookedUpMember[];
     }
-  /** Sent instead of a hello, and answered immediately. */
+  /**
+   * Asks which cluster the process belongs to. Sent instead of a hello, and answered immediately.
+   */
   | { readonly type: 'survey'; readonly self: Presence }
   | { readonly type: 'surveyReply'; readonly self: Presence }
   /** A membership change forwarded to the leader, and the outcome. */
@@ -158,7 +163,7 @@ const tags = {
   lookupReply: 14,
   changeRequest: 15,
   changeReply: 16,
-  // A lookup with more fields, so that older builds answer too.
+  // Shares the `lookup` tag and only appends fields, so that older builds answer it too.
   survey: 13,
   surveyReply: 17,
 } as const satisfies Record<PeerFrame['type'], number>;
@@ -223,7 +228,7 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       writer.number(frame.number).text(frame.text);
       break;
     case 'ping':
-      // Early 0.1 (f5000ef) ignores the rest.
+      // Append the request counts, which early 0.1 builds (f5000ef) ignore.
       if (frame.requests !== undefined) writeTotals(writer, frame.requests);
       break;
     case 'inquiry':

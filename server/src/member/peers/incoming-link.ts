@@ -35,8 +35,8 @@ export interface IncomingLinkEvents {
 }
 
 /**
- * The dialer pings every second. After this time without a frame, the link is dead, or the dialer did not
- * close a refused link.
+ * The link is closed after this long without a frame. The dialer pings every second, so either the
+ * link is dead or it was rejected and left open.
  */
 const silentTicksMax = 40;
 
@@ -64,7 +64,10 @@ export class IncomingLink {
     return this.#other?.peerAddress ?? '';
   }
 
-  /** Where the dialer connects from. Undefined unless it advertises a hostname, which can be stale. */
+  /**
+   * The IP address that the dialer connects from, as a fallback for stale DNS. Undefined unless it
+   * advertises a hostname.
+   */
   get source(): Source | undefined {
     const ip = this.#link.remoteIp;
     if (this.#other === undefined || ip === undefined) return undefined;
@@ -104,7 +107,7 @@ export class IncomingLink {
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
     }
-    // Invalid or out of order.
+    // The frame was invalid, or arrived before the handshake.
     this.close();
   }
 

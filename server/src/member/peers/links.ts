@@ -60,11 +60,14 @@ export class Links {
   readonly #incoming = new Set<IncomingLink>();
   /** Returns this member's request counts, which are sent to its peers with each ping. */
   requestTotals: (() => RequestTotals) | undefined;
-  /** Dialers outside the member table; at most `incomingLinksMax`. */
+  /**
+   * The IDs of peers that connected to this member but aren't in the member table; at most
+   * `incomingLinksMax`.
+   */
   readonly #unknownDialers = new Set<string>();
   /** Members in the table at the last `sync`. */
   readonly #listed = new Set<string>();
-  /** What each linked peer reported in its welcome or hello frame. */
+  /** The handshake that each connected peer sent, by member ID. */
   readonly #introductions = new Map<string, Introduction>();
 
   constructor(network: PeerNetwork, events: LinksEvents) {
@@ -116,7 +119,8 @@ export class Links {
     for (const peer of [...this.#peers.values()]) {
       // The removed member may still be needed for the quorum that leaves the joint configuration.
       if (wanted.has(peer.id) || this.#events.isInRaftConfiguration(peer.id)) continue;
-      // Do not notify other dialers: this member may not have applied their addition yet.
+      // Report a removal only to peers that were in the table. An unlisted one may be new, with its
+      // addition not yet applied here.
       if (this.#listed.delete(peer.id)) this.#notifyRemoved(peer.id);
       peer.close('it is no longer a member');
       this.#peers.delete(peer.id);
@@ -125,8 +129,8 @@ export class Links {
   }
 
   /**
-   * Returns the possible addresses of a member: the address in the member table, and the address in its own
-   * introduction. The two differ until an address change is applied.
+   * Returns a member's possible addresses: the one in the member table, and the one in its
+   * handshake. They differ until an address change is applied.
    */
   #addressesOf(memberId: string): string[] {
     const addresses = new Set<string>();
@@ -185,8 +189,8 @@ export class Links {
 
   #noteForeignPeer(address: string, refusal: Refusal | undefined, other: { fresh: boolean }): void {
     const isForeign = refusal?.kind === 'cluster' || refusal?.kind === 'wiped';
-    // The member IDs that an empty founding member derives from its settings may all have been
-    // replaced.
+    // For an empty founding member, a wrong member ID also warrants a probe, because all the
+    // members in its settings may have been replaced.
     const isOutdated = refusal?.kind === 'member' && this.#events.presence().stage === 'empty';
     if ((isForeign || isOutdated) && !other.fresh) this.#events.foreignPeerSeen(address);
   }
@@ -201,7 +205,8 @@ export class Links {
         sentence: `this is member ${self.name} (${self.memberId}), not ${to}; check the configured peer addresses`,
       };
     }
-    // Each member dials only one link to this member: an older link is dead or unused.
+    // Close any older link from the same member. Each member dials only one, so it is dead or
+    // unused.
     for (const incoming of [...this.#incoming])
       if (incoming.memberId === other.memberId) incoming.close();
     if (this.#events.members().get(other.memberId) === undefined) {
@@ -232,7 +237,8 @@ export class Links {
         sentence: `two processes are running as member ${self.name}; stop one of them`,
       };
     }
-    // A member outside the table may be new: the table of this member may lag.
+    // Check the data directory only for listed members. An unlisted one may be new, since the local
+    // table can lag.
     const record = this.#events.members().get(other.memberId);
     const isBound = record !== undefined && record.directoryId !== '';
     if (isBound && record.directoryId !== other.directoryId) {
@@ -297,7 +303,7 @@ export class Links {
     return [...this.#peers.values()];
   }
 
-  /** Yields the linked peers with their introductions. */
+  /** Yields each connected peer with its handshake. */
   *up(): Iterable<{ peer: Peer; other: Introduction }> {
     for (const peer of this.#peers.values()) {
       const other = this.#introductions.get(peer.id);

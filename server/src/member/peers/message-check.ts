@@ -5,11 +5,14 @@ import { decodeChange } from '../../core/raft/membership.ts';
 import type { AppendRequest, Message } from '../../core/raft/message.ts';
 import type { Entry, SnapshotMeta } from '../../core/raft/types.ts';
 
-/** Takes eight thousand years to reach at a thousand elections per second. */
+/**
+ * The highest term accepted from a peer outside the member table. Reaching it takes 8,000 years at
+ * a thousand elections per second.
+ */
 const termMax = 2 ** 48;
 /**
- * Higher than `termMax`, because an unknown dialer may have raised the members' term that far.
- * Numbers are exact up to twice this limit.
+ * The highest term accepted from a known member. It exceeds `termMax` because an unknown dialer may
+ * have raised the term that far. JavaScript numbers are exact up to twice this limit.
  */
 const memberTermMax = 2 ** 52;
 const actions: readonly unknown[] = ['addVoter', 'addLearner', 'remove'];

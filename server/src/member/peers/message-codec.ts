@@ -22,7 +22,10 @@ const messageTags = {
 
 const dropReasons = ['no_leader', 'too_many_requests', 'transferring'] as const;
 const entryKinds: readonly EntryKind[] = ['command', 'membership'];
-/** Well above the list length of any valid message. Limits the memory that a small invalid message can allocate. */
+/**
+ * The longest list that is decoded, far above that of any valid message. It limits the memory that
+ * a small invalid message can allocate.
+ */
 const listMax = 262_144;
 
 export function writeMessage(writer: Writer, message: Message): void {

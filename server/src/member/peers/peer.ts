@@ -127,7 +127,8 @@ export class Peer {
   }
 
   #untriedSource(): Source | undefined {
-    // A host that vanishes leaves its links open, so a missed ping counts as well.
+    // Probe only an unresponsive peer. That includes a missed ping, because a host that vanishes
+    // leaves its links open.
     if (this.isResponsive) return undefined;
     const source = this.#events.source();
     const dialedIp = this.#foundAt?.ip ?? this.#link?.remoteIp;
@@ -145,7 +146,7 @@ export class Peer {
   }
 
   ping(): void {
-    // With two pings in flight, it would be unknown which one a pong answers.
+    // Time only the oldest unanswered ping, because a pong doesn't say which ping it answers.
     this.#pingedAtMs ??= this.#events.monotonicMs();
     this.send({ type: 'ping', requests: this.#events.requestTotals() });
   }
@@ -157,7 +158,9 @@ export class Peer {
     this.#pingedAtMs = undefined;
   }
 
-  /** A timestamp delayed in transit would make the peer's clock look slow. */
+  /**
+   * Passes on the peer's wall time, unless the reply was so delayed that its clock would look slow.
+   */
   #reportTime(wallMs: number | undefined, askedAtMs: number): void {
     if (wallMs !== undefined && this.#events.monotonicMs() - askedAtMs < 2_000)
       this.#events.timeReported(this, wallMs);

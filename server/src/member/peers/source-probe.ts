@@ -2,7 +2,10 @@ import { DecodeError } from '../../core/base/codec.ts';
 import type { PeerLink, PeerNetwork } from '../../ports.ts';
 import { decodeFrame, encodeFrame, type Presence } from './frame.ts';
 
-/** Gives the advertised name a head start, so that a healthy peer is rarely probed. */
+/**
+ * The delay before the first probe. It gives the regular DNS-based dial a head start, so that a
+ * healthy peer is rarely probed.
+ */
 const headStartTicks = 2;
 const retryTicks = 10;
 const answerTicksMax = 40;
@@ -23,9 +26,10 @@ export interface SourceProbeEvents {
 }
 
 /**
- * Checks whether a peer listens at the IP address that it connects from, in case DNS is stale.
- * That address may be a NAT gateway or a proxy, so the probe runs alongside the regular dials and
- * its failure has no effect. It sends a survey, because a hello would displace the regular link.
+ * Checks whether a peer listens at the IP address that it connects from, in case DNS is stale. That
+ * address may be a NAT gateway or a proxy, so the probe runs alongside the regular dials and its
+ * failure has no effect. It sends a `survey` frame, because a `hello` would displace the regular
+ * link.
  */
 export class SourceProbe {
   readonly #network: PeerNetwork;

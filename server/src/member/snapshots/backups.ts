@@ -6,7 +6,10 @@ import { backupPadding } from '../../storage/snapshots/snapshot-format.ts';
 import type { SnapshotStream, Stamp } from '../../store.ts';
 import type { Member } from '../member.ts';
 
-/** Each open backup pins the data that has been overwritten and compacted since it started. */
+/**
+ * The limit on concurrent backups. Each keeps in memory the data overwritten and compacted since it
+ * started.
+ */
 const openMax = 8;
 
 export class Backups {
@@ -78,7 +81,7 @@ class Backup implements SnapshotStream {
     this.#isClosed = true;
     this.#tables.store.release();
     this.#closed();
-    // The memory that this backup pinned can be freed now.
+    // Wake the member, so that it frees the memory that this backup pinned.
     this.#member.wakeUp();
   }
 }

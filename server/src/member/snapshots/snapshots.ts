@@ -26,7 +26,10 @@ export interface SnapshotsSetup {
     readonly bytes: number;
     /** The size of the log up to this snapshot. */
     readonly logBytesAt: number;
-    /** The last entry of the log after it, which the member applies first. */
+    /**
+     * The index of the last WAL entry found at startup. Periodic snapshots wait until it is
+     * applied.
+     */
     readonly recoveredIndex: number;
   };
   readonly build: Build;
@@ -150,7 +153,7 @@ export class Snapshots {
     return this.#saving !== undefined || this.#received !== undefined;
   }
 
-  /** Must not be called while {@link isBusy}. */
+  /** Starts saving a snapshot. Must not be called while {@link isBusy}. */
   saveNow(machine: Machine, now: SavePoint): void {
     this.#logBytesAt = now.logBytes;
     const image = machine.image();
@@ -243,7 +246,7 @@ export class Snapshots {
   receive(link: IncomingLink, frame: PeerFrame): void {
     switch (frame.type) {
       case 'snapshotBegin':
-        // The previous snapshot is neither durable nor refused yet.
+        // Reject a new snapshot while the previous one is still being processed.
         if (this.#received !== undefined) return link.answer({ type: 'snapshotReply', ok: false });
         this.#receiving = {
           link,
@@ -259,7 +262,8 @@ export class Snapshots {
       case 'snapshotEnd': {
         const receiving = this.#receiving;
         if (receiving?.link !== link) return;
-        // The `snapshotBegin` of the later snapshot was lost.
+        // A different index means that the frame belongs to a later snapshot whose `snapshotBegin`
+        // was lost.
         if (receiving.meta.index !== frame.index) return this.#drop(receiving);
         if (frame.type === 'snapshotChunk') this.#chunk(receiving, frame);
         else if (receiving.chunks.length !== frame.count) return this.#drop(receiving);
@@ -291,7 +295,7 @@ export class Snapshots {
     try {
       if (chunk === undefined) this.#end(receiving);
       else receiving.restorer.push(chunk);
-      // Free the memory: the old and the new state are in memory, too.
+      // Free the restored chunk right away, since both the old and the new state are in memory too.
       if (chunk !== undefined) receiving.chunks[receiving.restored] = restoredChunk;
       receiving.restored++;
       return chunk !== undefined;
@@ -336,7 +340,7 @@ export class Snapshots {
   install(index: number, durable: () => void): Machine {
     const received = this.#received;
     assert(received?.meta.index === index, `snapshot ${index} was not received`);
-    // The snapshot that is being saved is older than the new state.
+    // Abort any snapshot being saved, since it is older than the new state.
     this.#abortSaving();
     this.#installing = true;
     const image = received.machine.image();

@@ -142,7 +142,8 @@ export class Authentication implements Authenticator, UserSecrets {
    * @throws TableError (rejects) `auth_failed`, `too_many_requests`.
    */
   async #checkPassword(view: AuthView, name: string, password: string): Promise<number> {
-    // Read before the check, so that a password change during the check invalidates the login.
+    // Read the auth revision first, so that a password change during the check invalidates the
+    // login.
     const { revision } = view;
     const isCorrect = await this.#passwords?.check(view.user(name), name, password);
     if (isCorrect !== true) throw new TableError('auth_failed');
@@ -184,7 +185,10 @@ function saltOf(view: AuthView, name: string): string | undefined {
   return view.user(name)?.passwordHash.slice(7, 18);
 }
 
-/** A separate secret means that a ticket cannot be used as a token or for another purpose. */
+/**
+ * Derives a signing secret for each purpose, so that a ticket can't be used as a token or for
+ * another purpose.
+ */
 function ticketSecret({ secret }: AuthView, purpose: string): string {
   return `${secret} ${purpose}`;
 }

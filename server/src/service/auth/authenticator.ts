@@ -56,8 +56,9 @@ export interface Authenticator {
    */
   ticketOf(caller: Caller, purpose: string): Ticket;
   /**
-   * Identifies the caller of a request with a ticket, which is ignored while authentication is disabled.
-   * @throws TableError `invalid_auth_token` also if the ticket has another purpose.
+   * Identifies the caller by a ticket, which is ignored while authentication is disabled.
+   * @throws TableError `invalid_auth_token` if the ticket is invalid or was issued for another
+   * purpose.
    */
   identifyByTicket(ticket: string, purpose: string): Caller;
   /** @throws TableError `auth_not_enabled`. */

@@ -30,7 +30,8 @@ export class PasswordChecks {
     const isShort = new TextEncoder().encode(password).length <= limits.passwordBytesMax;
     const matches = await this.#queue.run(
       isKnown ? name : unknownUsers,
-      // An earlier request in the queue may have had the same password.
+      // Check the cache again, since an earlier request in the queue may have had the same
+      // password.
       async () =>
         this.#cachedResult(fingerprint, hash) ?? this.#credentials.matches(password, hash),
     );
@@ -68,7 +69,7 @@ class HashCache {
   }
 }
 
-/** Each bcrypt check uses a core for a tenth of a second. */
+/** Maximum queued password checks. Each uses a core for a tenth of a second. */
 const waitingMax = 64;
 
 interface PendingCheck {
@@ -82,12 +83,16 @@ interface PendingCheck {
  * most one check.
  */
 class PasswordQueue {
-  /** Ordered by which name is served next. */
+  /** Queued checks by user name, in the order in which the names will be served. */
   readonly #waiting = new Map<string, PendingCheck[]>();
   #size = 0;
   #isRunning = false;
 
-  /** @throws TableError (rejects) `too_many_requests`, for the oldest request of the name with most of them. */
+  /**
+   * Queues `work` under a user name.
+   * @throws TableError (rejects) `too_many_requests` if the queue overflows, for the oldest request
+   * of the busiest name.
+   */
   async run<Outcome>(name: string, work: () => Promise<Outcome>): Promise<Outcome> {
     if (this.#isRunning) await this.#wait(name);
     this.#isRunning = true;

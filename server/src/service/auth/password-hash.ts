@@ -2,10 +2,12 @@ import { limits, TableError } from '@lockstep/client/protocol';
 
 /** The bcrypt cost of passwords hashed here, and the minimum for hashes from other systems. */
 const costMin = 10;
-/** A check with this cost takes two seconds and delays other checks. */
+/**
+ * The highest bcrypt cost accepted. Even at this cost, a check takes two seconds and delays others.
+ */
 const costMax = 14;
 
-/** bcrypt ignores the end of a long password. @throws TableError `invalid_params`. */
+/** Rejects a password that bcrypt would silently truncate. @throws TableError `invalid_params`. */
 export function refuseLong(password: string): void {
   const bytes = new TextEncoder().encode(password).length;
   if (bytes <= limits.passwordBytesMax) return;

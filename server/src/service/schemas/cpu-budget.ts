@@ -8,7 +8,10 @@ export type Attempt<Result> =
 
 export type Outcome<Result> =
   | { readonly kind: 'done'; readonly result: Result }
-  /** `busy`: the machine did not give the function its CPU time. */
+  /**
+   * `usedUp`: the CPU budget is exhausted. `busy`: the machine was too loaded to provide that much
+   * CPU time.
+   */
   | { readonly kind: 'usedUp' | 'busy' };
 
 export interface Processor {
@@ -17,9 +20,9 @@ export interface Processor {
 }
 
 const attemptsMax = 3;
-/** Allows for a machine that gets a little busier. */
+/** Extends a retry's timeout by 20%, in case the machine gets a little busier. */
 const margin = 1.2;
-/** An attempt takes at most this many times the whole budget. */
+/** An attempt's wall-clock timeout is at most this multiple of the whole CPU budget. */
 const slownessMax = 5;
 
 /** The CPU time that several functions share. */
@@ -35,8 +38,8 @@ export class CpuBudget {
   }
 
   /**
-   * An interrupted attempt shows which share of a CPU the function gets. The next attempt runs for as
-   * long as the rest of the budget lasts at that share.
+   * Runs `work` within the remaining budget. An attempt that times out shows what share of a CPU it
+   * gets, and the retry's timeout is scaled to let it use the remaining budget at that share.
    */
   run<Result>(work: () => Result, firstWallMs: number): Outcome<Result> {
     let wallMs = firstWallMs;

@@ -11,9 +11,12 @@ export interface SchemaJob {
    * If false, keys that already violate the schema don't cause writes to other keys to be rejected.
    */
   readonly isNewSchema: boolean;
-  /** Before the write: the keys of the folder, and the shapes above it. */
+  /**
+   * Values by key before the write: the folder's keys, plus the type metadata keys of its parent
+   * folders.
+   */
   readonly values: ReadonlyMap<ByteString, ByteString>;
-  /** Undefined for a delete. */
+  /** The written keys and their new values; undefined marks a delete. */
   readonly written: ReadonlyMap<ByteString, ByteString | undefined>;
 }
 
@@ -47,8 +50,8 @@ export function tooLarge(prefix: string): TableError {
 }
 
 /**
- * Resolves with remarks for people if the schema permits the write.
- * @param mayKnow returns whether the writer may be told of a problem with this subject.
+ * Validates a write against its folder's schema, and resolves with any warnings.
+ * @param mayKnow whether the writer may be told about a problem with this key or prefix.
  * @throws TableError (rejects) `schema_violation`; `too_many_requests` on a busy machine.
  */
 export async function checkJob(

@@ -95,7 +95,7 @@ class ValidatorThread {
     } catch (error) {
       this.#worker = undefined;
       if ((error as NodeJS.ErrnoException).code !== 'ERR_WORKER_OUT_OF_MEMORY') throw error;
-      // Earlier checks may have left the memory full.
+      // Retry in a fresh worker, since earlier jobs may have filled this one's heap.
       if (isUsed) return await this.run(job);
       return {
         refusal: `validating ${printableText(job.prefix)} requires more than ${limits.schemaHeapMiBMax} MiB of memory; simplify the schema`,
@@ -109,17 +109,18 @@ class ValidatorThread {
 
 function startWorker(): Worker {
   const { code, execArgv } = threadProgram();
-  // This flag would override the limit of the thread. The main thread keeps the heap that it has.
+  // Clear this flag, which would override the worker's heap limit. The main thread keeps its
+  // current limit.
   setFlagsFromString('--max-old-space-size=0');
   const resourceLimits = { maxOldGenerationSizeMb: limits.schemaHeapMiBMax };
   const worker = new Worker(code, { eval: true, execArgv, resourceLimits });
-  // The job in progress reports the error.
+  // Ignore 'error' events here; the job in progress reports them.
   return worker.on('error', () => {});
 }
 
 /**
- * This process's flags may not suit the thread. A flag and a loader are needed only when running
- * from source.
+ * Returns the worker's startup code and Node flags, since this process's flags may not suit it. A
+ * flag and a loader are needed only when running from source.
  */
 function threadProgram(): { readonly code: string; readonly execArgv: string[] } {
   const embedded = embeddedFile('schema-thread.js');
@@ -137,7 +138,7 @@ function threadProgram(): { readonly code: string; readonly execArgv: string[] }
   };
 }
 
-/** Runs in the thread. */
+/** The worker thread's entry point: validates each job that it receives and posts the result. */
 export async function answerSchemaJobs(): Promise<void> {
   const validator = new (await import('./schema-validator.ts')).SchemaValidator();
   parentPort?.on('message', (job: SchemaJob) => parentPort?.postMessage(validator.verdict(job)));

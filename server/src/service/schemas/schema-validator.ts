@@ -53,8 +53,8 @@ export class SchemaValidator {
 
   #compile({ schema: text, prefix }: SchemaJob, name: string): Schema {
     const budget = new CpuBudget(this.#thread, limits.schemaCompileMsMax);
-    // No short first attempt, because an interruption can leave the meta-schema validators half
-    // compiled.
+    // Allow the full time on the first attempt, because an interruption can leave the meta-schema
+    // validators half compiled.
     const schema = resultOf(
       budget.run(() => new Schema(arrayFromBytes(text), prefix), 1.25 * limits.schemaCompileMsMax),
       limits.schemaCompileMsMax,
@@ -82,8 +82,8 @@ function resultOf<Result>(outcome: Outcome<Result>, cpuMsMax: number, what: stri
 type Check = (values: SchemaJob['values'], reading?: Reading) => Problem[];
 
 /**
- * If a folder matches its stored schema only when names are split at "/", it continues to be
- * validated that way.
+ * Returns the schema violations that should reject the write. A folder that matches its stored
+ * schema only when names are split at "/" continues to be validated that way.
  */
 function findProblems(job: SchemaJob, check: Check): { problems: Problem[]; remarks: string[] } {
   const after = valuesAfter(job);
@@ -94,7 +94,8 @@ function findProblems(job: SchemaJob, check: Check): { problems: Problem[]; rema
   const remark = `${printableText(job.prefix)} matches its schema only if names containing "/" are split into nested names, but applications receive them unsplit; fix the schema or the values`;
   if (!job.isNewSchema && matchesSplit(job.values) && check(job.values).length > 0)
     return { problems: check(after, 'byKeys'), remarks: [remark] };
-  // An incomplete list cannot show that the write adds no problem.
+  // Count existing problems too if the schema is new, or if the list is truncated and so can't
+  // prove that the write adds none.
   const countsAll = job.isNewSchema || problems.length >= problemsMax;
   return {
     problems: countsAll ? problems : introducedProblems(problems, job, check),

@@ -17,7 +17,9 @@ import { previewWrite } from './write-preview.ts';
 const waitingMax = 1_000;
 /** A write that has waited longer is refused, because its client may have given up. */
 const waitMsMax = 3_000;
-/** The same deadline for a write that has already been validated. */
+/**
+ * Like {@link waitMsMax}, but for a write that has passed validation and is about to be proposed.
+ */
 const checkedMsMax = 10_000;
 /** Limit of attempts while other members write the same keys. */
 const attemptsMax = 16;
@@ -45,7 +47,7 @@ export class ValidatedWrites {
    * others' validation stale.
    */
   readonly #last = new Map<string, Promise<unknown>>();
-  /** Writes find their folders one after the other, so that they stay in order. */
+  /** The latest folder lookup. Lookups are chained, so that writes stay in order. */
   #lastLookup: Promise<unknown> = Promise.resolve();
   #waiting = 0;
 
@@ -70,7 +72,7 @@ export class ValidatedWrites {
     caller: Caller,
     propose: (checkedRevision: number) => Promise<Reply>,
   ): Promise<Reply> {
-    // Only these methods are refused with `schema_check_old`.
+    // The cast is safe: only puts, deletes and transactions fail with `schema_check_old`.
     const write = { type: writeTypes[name], request } as TxnOperation;
     const sinceMs = this.#monotonicMs();
     const refuseAfter = (msMax: number): void => {
@@ -117,7 +119,10 @@ export class ValidatedWrites {
   }
 }
 
-/** Returns the first of the outermost prefixes whose schemas the write may have to match. */
+/**
+ * Returns the prefix to queue a write under: the first, in sort order, whose schema may apply to
+ * it.
+ */
 async function outermostFolder(store: Store, write: TxnOperation): Promise<string> {
   const request = rangeMessage.of({ ...schemaKeys, keysOnly: true });
   const { kvs } = await store.run('kv.range', request, { serializable: true });

@@ -22,8 +22,8 @@ export interface WritePreview {
 }
 
 /**
- * The member has already applied the rejected write's log entry, so its local state is recent
- * enough.
+ * Local reads are fresh enough: this member has already applied the log entry in which the write
+ * was sent back for validation.
  */
 const local = { serializable: true } as const;
 
@@ -62,7 +62,8 @@ export async function previewWrite(store: Store, write: TxnOperation): Promise<W
       const values = await readValues(store, ranges);
       if (values === undefined) throw tooLarge(prefix);
       const written = writtenIn(values, ranges, writes);
-      // A prefix without keys matches every schema, so only a new schema must be compiled.
+      // Skip an empty prefix, which matches every schema, unless its schema is new and must be
+      // compiled.
       if (values.size + written.size === 0 && texts.has(schema)) continue;
       yield { prefix, schema, isNewSchema: stored.get(key) !== schema, values, written };
     }
@@ -70,13 +71,16 @@ export async function previewWrite(store: Store, write: TxnOperation): Promise<W
   return { revision: stamp.revision, folders: folders() };
 }
 
-/** Returns undefined if there are far more keys than a schema can have. */
+/**
+ * Reads all keys in the ranges. Returns undefined if they far exceed the limits for a prefix with a
+ * schema.
+ */
 async function readValues(
   store: Store,
   ranges: readonly KeyRange[],
 ): Promise<Map<ByteString, ByteString> | undefined> {
   const values = new Map<ByteString, ByteString>();
-  // Each key could have a shape beside it.
+  // Allow twice the key limit, since each key may come with a type metadata key.
   const limit = 2 * limits.schemaKeysMax;
   let bytes = 0;
   for (const range of ranges) {
@@ -99,7 +103,10 @@ function onlyConditions({ compares, success, failure }: TxnRequest): TxnRequest 
   return { compares, success: nested(success), failure: nested(failure) };
 }
 
-/** @param reply the reply to {@link onlyConditions} of the request. */
+/**
+ * Returns the operations in the branches that the transaction would take.
+ * @param reply the result of running {@link onlyConditions} of the request.
+ */
 function takenWrites(request: TxnRequest, reply: TxnReply): TxnOperation[] {
   let nested = 0;
   return (reply.succeeded ? request.success : request.failure).flatMap((operation) =>
@@ -123,7 +130,7 @@ function writtenIn(
   for (const key of values.keys())
     if (spanAt(spans, key) !== undefined) written.set(key, undefined);
   const own = mergeSpans(ranges.map(spanOf));
-  // A transaction cannot put and delete the same key.
+  // The order of puts and deletes doesn't matter, since a transaction can't do both to one key.
   for (const { type, request } of writes) {
     if (type !== 'put' || request.ignoreValue) continue;
     if (spanAt(own, request.key) !== undefined) written.set(request.key, request.value);

@@ -15,7 +15,10 @@ const snapshotsKept = 2;
 export class SnapshotFiles {
   /** The newest valid snapshot. The log must contain all later entries. */
   readonly newest: SnapshotReader | undefined;
-  /** Damaged snapshots that are newer. They are deleted once a new snapshot is durable. */
+  /**
+   * The errors of damaged snapshots newer than `newest`. Their files are deleted once a new
+   * snapshot is durable.
+   */
   readonly damaged: readonly CorruptionError[];
   readonly #disk: Disk;
   readonly #identity: StorageIdentity;
@@ -59,8 +62,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Log entries up to and including this index can be released. They are covered by the older snapshot, which is used
-   * if the newer one is damaged. 0 if there is no older snapshot.
+   * The index of the fallback snapshot, which is used if the newest is damaged; 0 if there is none.
+   * Log entries up to and including it can be deleted.
    */
   get oldestIndex(): number {
     return indexOf(this.#valid[snapshotsKept - 1]);

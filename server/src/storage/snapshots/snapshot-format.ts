@@ -7,11 +7,17 @@
  */
 export const snapshotKind = { header: 1, chunk: 2, trailer: 3 } as const;
 
-/** Enough for the largest chunk of an image, which ends with 256 recorded replies of 16 KiB to one client. */
+/**
+ * The size limit for a snapshot chunk. It fits the largest one, which ends with one client's 256
+ * stored replies of 16 KiB each.
+ */
 export const chunkBytesMax = 16 * 1024 * 1024;
-/** Enough for the membership of any realistic cluster. */
+/** The size limit for a snapshot header, enough for the membership of any realistic cluster. */
 export const headerBytesMax = 1024 * 1024;
-/** The chain covers the first bytes of each frame, which are its checksum. */
+/**
+ * The size of the checksum at the start of each frame. The trailer's chained checksum covers only
+ * these bytes.
+ */
 export const chainBytes = 4;
 
 const namePattern = /^snapshot-([0-9a-f]{16})-([0-9a-f]{16})\.snap$/;

@@ -36,7 +36,7 @@ export interface SnapshotReader {
 }
 
 /**
- * Verifies only the header.
+ * Opens a snapshot file, verifying only its header.
  * @throws CorruptionError if the header is damaged.
  * @throws DataDirectoryError for a snapshot of another member or in a newer format.
  */

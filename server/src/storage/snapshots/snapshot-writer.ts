@@ -51,7 +51,7 @@ export class SnapshotWriter {
   }
 
   /**
-   * Copies the chunk.
+   * Appends a copy of the chunk to the snapshot.
    * @param chunk 1 to `chunkBytesMax` bytes. Wait for `done` before the next call.
    */
   write(chunk: Uint8Array, done: Done): void {
@@ -130,7 +130,7 @@ export class SnapshotWriter {
     });
   }
 
-  /** Ignores errors: the next start removes the temporary file. */
+  /** Deletes the temporary file. Errors are ignored, because the next start removes it anyway. */
   #discard(done: () => void): void {
     this.#state = 'closed';
     if (this.#file === undefined) return done();

@@ -34,7 +34,7 @@ export class Batch implements FrameTarget {
   readonly onDurable: (() => void)[] = [];
   /** The last log entry after this batch. It may have a lower index than other entries of the batch. */
   last: LogPoint;
-  /** See {@link SegmentInfo}. */
+  /** The lowest and highest entry index in this batch, as in {@link SegmentInfo}. */
   indexMin = Infinity;
   indexMax = 0;
   startsSegment = false;

@@ -25,7 +25,7 @@ export interface RecoveredLog {
 
 const noState: HardState = { term: 0, vote: '', commit: 0 };
 
-/** @throws DataDirectoryError if the directory already contains a log. */
+/** Creates an empty WAL. @throws DataDirectoryError if the directory already contains one. */
 export function createWal(
   disk: Disk,
   identity: StorageIdentity,
@@ -104,7 +104,10 @@ export function openWal(
   });
 }
 
-/** Returns undefined if the log does not reach the snapshot. */
+/**
+ * Returns the entries after the snapshot, or undefined if the log ends before it or conflicts with
+ * it.
+ */
 function entriesAfter(disk: Disk, recovery: Recovery, snapshot: LogPoint): Entry[] | undefined {
   const { base, entries } = recovery;
   if (snapshot.index < base.index) {
@@ -120,7 +123,8 @@ function entriesAfter(disk: Disk, recovery: Recovery, snapshot: LogPoint): Entry
   const covered = snapshot.index - base.index;
   if (covered > entries.length) return undefined;
   const term = covered === 0 ? base.term : entries[covered - 1]?.term;
-  // A base term of 0 is unknown, because the log was written after this snapshot.
+  // The terms must match, unless the log's base term is 0 (unknown) because it was written after
+  // this snapshot.
   if (term !== snapshot.term && term !== 0) return undefined;
   return entries.slice(covered);
 }
@@ -152,8 +156,8 @@ function lastOf(recovery: Recovery): LogPoint {
 }
 
 /**
- * The commit index may be higher than the last recovered entry if the last batch was lost. Raft then commits the lost
- * entries again.
+ * Caps the commit index at the last recovered entry. It may be higher if the last batch was lost,
+ * in which case Raft commits those entries again.
  */
 function withCommitUpTo(state: HardState, lastIndex: number): HardState {
   return { ...state, commit: Math.min(state.commit, lastIndex) };

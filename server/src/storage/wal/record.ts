@@ -64,7 +64,10 @@ export function writeBatchRecord(
   return writeFrame(target, at, frame, seed);
 }
 
-/** Returns undefined if the record was not written at `position`. */
+/**
+ * Returns how far the log was durable according to a batch record; undefined if the frame isn't a
+ * batch record written at `position`.
+ */
 function durableOf(frame: Frame, position: Position): Position | undefined {
   if (frame.kind !== recordKind.batch || frame.payload.length !== batchPayloadBytes) {
     return undefined;
@@ -82,7 +85,10 @@ export function writeEntry(target: FrameTarget, at: number, entry: Entry, seed: 
   return writeFrame(target, at, { kind: recordKind[entry.kind], index, term, payload }, seed);
 }
 
-/** Returns undefined if the record is not an entry. Copies the payload. */
+/**
+ * Decodes a record as a log entry, copying its payload. Returns undefined for other kinds of
+ * record.
+ */
 export function entryOf(frame: Frame): Entry | undefined {
   const { index, term } = frame;
   switch (frame.kind) {
@@ -95,7 +101,10 @@ export function entryOf(frame: Frame): Entry | undefined {
   }
 }
 
-/** Most writes have a hard state, for its commit index, but the vote rarely changes. */
+/**
+ * Caches the encoded vote. Most writes include a hard state for its commit index, but the vote
+ * rarely changes.
+ */
 let lastVote = { vote: '', bytes: noBytes };
 
 export function hardStateBytesOf({ vote }: HardState): Uint8Array {

@@ -147,7 +147,7 @@ class LogReader {
     };
   }
 
-  /** The returned view is valid until the next call. */
+  /** Reads a whole segment file. The returned view is valid until the next call. */
   #bytesOf(sequence: number): Uint8Array {
     if (this.#lastRead?.sequence === sequence) return this.#lastRead.bytes;
     const file = this.#disk.open(segmentName(sequence), 'read');
@@ -225,7 +225,7 @@ class LogReader {
       this.#base = { index: index - 1, term: 0 };
       this.#entries = [];
     } else if (index <= last) this.#entries.length = index - this.#base.index - 1;
-    // Entries covered by the snapshot only need a term.
+    // Drop the payload of entries that the snapshot covers, since only their term is needed.
     const kept = index > this.#keepPayloadsAfter ? frame : { ...frame, payload: noPayload };
     const entry = entryOf(kept);
     if (entry !== undefined) this.#entries.push(entry);
@@ -240,7 +240,10 @@ class LogReader {
     return this.#headerOf(this.#bytesOf(next), next)?.previousEnd === end.offset;
   }
 
-  /** The whole previous segment was durable before the next one was started, so it must be complete. */
+  /**
+   * Throws unless a segment ends where the next one's header says. It was fully durable before the
+   * next was started, so a mismatch is corruption.
+   */
   #checkComplete(end: Position, next: SegmentHeader): void {
     if (end.offset !== next.previousEnd) {
       throw this.#lostDataError(end, { sequence: end.sequence, offset: next.previousEnd });

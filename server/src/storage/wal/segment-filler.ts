@@ -65,7 +65,7 @@ export class SegmentFiller {
     return taken;
   }
 
-  /** Does nothing if a segment is ready or being prepared. */
+  /** Starts preallocating segment `sequence`, unless a segment is already ready or in progress. */
   prepare(sequence: number): void {
     if (this.#filling || this.#ready !== undefined || this.#closed) return;
     this.#filling = true;
@@ -79,7 +79,7 @@ export class SegmentFiller {
         else this.#fill(file, sequence, 0);
       });
     };
-    // An earlier attempt failed or was interrupted.
+    // Remove the temporary file left by a failed or interrupted attempt.
     if (this.#disk.list().includes(temporary)) this.#disk.removeAll([temporary], create);
     else create();
   }

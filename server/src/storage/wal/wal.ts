@@ -142,7 +142,7 @@ export class Wal {
     else this.#filler.prepare(active.sequence + 1);
   }
 
-  /** The last appended entry may not be durable yet. */
+  /** The index of the last appended entry, which may not be durable yet. */
   get lastIndex(): number {
     return this.#last.index;
   }
@@ -247,9 +247,9 @@ export class Wal {
   }
 
   /**
-   * Starts a new segment if needed, so that all entries up to `index` can be released.
-   * @param ready called when that segment is durable, if the result is undefined.
-   * @returns the index to pass to {@link release}.
+   * Starts a new segment if needed, so that all entries up to `index` can be deleted.
+   * @param ready called once a segment started by this call is durable.
+   * @returns the index to pass to {@link release}, or undefined while a new segment is pending.
    */
   closeUpTo(index: number, ready: () => void): number | undefined {
     const open = [this.#active, ...this.#queue];
@@ -278,8 +278,8 @@ export class Wal {
   releasable(index: number): number {
     let count = 0;
     for (const { sequence, indexMax } of this.#olderSegments) {
-      // The hard state in this segment is still needed until the header of the next segment, which contains it, is
-      // durable.
+      // Keep a segment until the next one's header is durable, because that header carries its hard
+      // state forward.
       if (indexMax > index || sequence >= this.#durable.sequence) break;
       count++;
     }

@@ -11,7 +11,7 @@ interface Voter {
 }
 
 export interface LocalMember {
-  /** The name of the voter on this host, if the store can do without it. */
+  /** The name of the voting member on this host, if the store stays available without it. */
   readonly name?: string | undefined;
   /** Set if the store will be unavailable while this host reboots. */
   readonly warning?: string | undefined;

@@ -186,7 +186,10 @@ async function runText(line: string, { env }: LinuxHostOptions): Promise<string>
     : `would run ${line}, which would fail: program "${program}" not found`;
 }
 
-/** @returns why the checks are failing. */
+/**
+ * Yields the findings about the group's policy, its load balancers and the health checks.
+ * @returns why the checks are failing, if they are.
+ */
 async function* policyFindings(
   operator: Operator,
   host: LinuxHost,
@@ -219,7 +222,8 @@ async function balancerFinding(
   pages: readonly string[],
   name: string,
 ): Promise<Finding> {
-  // Only the running agent can respond to load balancer health checks.
+  // Use a host without a health port, because only the running agent can respond to load balancer
+  // health checks.
   const host = new LinuxHost({ serves });
   host.setBalancers(pages, name);
   const found = await host.inRotation(never);

@@ -24,7 +24,10 @@ export class StateDirectory {
     this.#claim = claim;
   }
 
-  /** @throws Error when another agent uses the directory, or the directory cannot be written. */
+  /**
+   * Creates the directory and its secret if needed, and locks it.
+   * @throws Error when another agent uses the directory, or the directory cannot be written.
+   */
   static async open(directory: string): Promise<StateDirectory> {
     try {
       await mkdir(directory, { recursive: true, mode: 0o700 });
@@ -47,7 +50,7 @@ export class StateDirectory {
     }
   }
 
-  /** Also returns false if this user can't access the directory. */
+  /** Returns whether the directory contains a secret; false if this user can't access it. */
   static hasSecret(directory: string): boolean {
     return existsSync(join(directory, secretFile));
   }
@@ -113,7 +116,7 @@ async function readOrCreateSecret(directory: string): Promise<string> {
   const there = await readSecret(directory);
   if (there !== undefined) return there;
   const secret = randomBytes(32).toString('hex');
-  // If the secret were lost, this host would be rejected as a different machine.
+  // Write the secret durably. If it were lost, this host would be rejected as a different machine.
   await writeSmallFile(join(directory, secretFile), `${secret}\n`);
   return secret;
 }

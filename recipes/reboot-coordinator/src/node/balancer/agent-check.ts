@@ -8,7 +8,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { plainAddress } from './connections.ts';
 
 export interface AgentCheckOptions {
-  /** Defaults to all interfaces. */
+  /** The address to listen on. Defaults to all interfaces. */
   readonly host?: string | undefined;
   readonly port: number;
   /** Whether to report the host as drained initially. */
@@ -20,7 +20,10 @@ export interface AgentCheckOptions {
 }
 
 export const agentCheckPort = 2382;
-/** HAProxy probes every two seconds by default. */
+/**
+ * A load balancer is forgotten after this long without a probe. HAProxy probes every two seconds by
+ * default.
+ */
 export const probedWithinMs = 30_000;
 const addressesMax = 1_000;
 const socketsMax = 1_000;
@@ -28,11 +31,11 @@ const closeMsMax = 5_000;
 
 interface ProbeSource {
   readonly probedAt: number;
-  /** The local address that it probes. */
+  /** The local address at which its probes arrive. */
   readonly at: string;
-  /** A single connection may just be a port scan. */
+  /** Whether this source has probed more than once. A single connection may just be a port scan. */
   readonly hasRepeated: boolean;
-  /** Whether it has received the current state. */
+  /** Whether this source has probed since the host was last drained or undrained. */
   readonly isInformed: boolean;
 }
 
@@ -58,7 +61,7 @@ export class AgentCheck {
     const server = createServer((socket) => this.#answer(socket));
     server.maxConnections = socketsMax;
     await once(server.listen({ host, port, signal }), 'listening');
-    // The load balancer will retry a connection that couldn't be accepted.
+    // Ignore errors in accepting a connection, because the load balancer will retry.
     server.on('error', () => {});
     // The address of a TCP server is always an AddressInfo.
     return (server.address() as AddressInfo).port;
@@ -77,7 +80,7 @@ export class AgentCheck {
     return this.#recentSources().map(([address]) => address);
   }
 
-  /** The addresses that those load balancers use to reach this host. */
+  /** The local addresses at which recent probes have arrived. */
   get ownAddresses(): string[] {
     return [...new Set(this.#recentSources().map(([, { at }]) => at))];
   }
@@ -101,7 +104,8 @@ export class AgentCheck {
   }
 
   #answer(socket: Socket): void {
-    // HAProxy resets the connection after the answer, and may send a line before it.
+    // Ignore errors and input: HAProxy may send a line before the response, and resets the
+    // connection after it.
     socket.on('error', () => {});
     const closing = setTimeout(() => socket.destroy(), closeMsMax).unref();
     socket.on('close', () => clearTimeout(closing));

@@ -27,7 +27,7 @@ export interface Balancer {
 
 /** An open request, or a connection that may carry one. */
 export interface OpenRequest {
-  /** Stable for as long as the request is open. */
+  /** An ID that stays the same for as long as the request is open. */
   readonly id: string;
   /** A description in the plural, such as `requests to web/web-1`. */
   readonly what: string;
@@ -36,7 +36,7 @@ export interface OpenRequest {
 /** A clock that tests can replace. */
 export interface PollClock {
   now(): number;
-  /** Also resolves when the signal aborts. */
+  /** Sleeps for `ms` milliseconds, or until the signal aborts. Never rejects. */
   pause(ms: number, signal: AbortSignal): Promise<unknown>;
 }
 
@@ -52,7 +52,7 @@ export interface PollOptions {
   readonly everyMs?: number;
 }
 
-/** Returns false on timeout or if the signal aborts. */
+/** Polls until `isMet` returns true. Returns false on timeout or if the signal aborts. */
 export async function pollUntil(
   isMet: () => boolean | Promise<boolean>,
   { time, withinMs, signal, everyMs = 500 }: PollOptions,

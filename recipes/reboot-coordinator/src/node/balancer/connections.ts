@@ -32,7 +32,10 @@ export async function connectionsTo(
   return openConnections(all.filter(({ port }) => ports.includes(port)));
 }
 
-/** @throws Error if the sockets cannot be listed. */
+/**
+ * Returns whether a local socket is listening on the port.
+ * @throws Error if the sockets cannot be listed.
+ */
 export async function isListening(port: number): Promise<boolean> {
   const all = await socketsOf('/proc/self');
   return all.some((socket) => socket.port === port && socket.state === listening);
@@ -43,10 +46,11 @@ export async function containerConnections(
   balancers: readonly string[],
   proc = '/proc',
 ): Promise<Connection[]> {
-  // Loopback connections inside a container come from its own processes.
+  // Ignore load balancers on loopback, because loopback connections inside a container come from
+  // its own processes.
   const remote = balancers.filter((address) => !isLoopback(address));
   const containers = remote.length === 0 ? [] : await otherNamespaces(proc);
-  // A process may end at any time.
+  // Ignore read errors, because a process may exit at any time.
   const lists = await Promise.all(containers.map((one) => socketsOf(one).catch(() => [])));
   return openConnections(lists.flatMap(acceptedIn).filter(({ from }) => remote.includes(from)));
 }
@@ -102,7 +106,10 @@ async function socketsOf(folder: string): Promise<TcpSocket[]> {
   }));
 }
 
-/** The kernel prints each 32 bits of an address as a number. */
+/**
+ * Decodes an IP address from `/proc/net/tcp` or `tcp6`, which print it as 32-bit words in host byte
+ * order.
+ */
 function addressOf(hex: string): string {
   const bytes = Buffer.from(hex, 'hex');
   if (endianness() === 'LE') bytes.swap32();

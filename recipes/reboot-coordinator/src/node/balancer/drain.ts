@@ -5,13 +5,16 @@ import { namesText } from '../host/format-text.ts';
 import { type OpenRequest, type PollClock, pollUntil } from './balancer.ts';
 
 export interface RequestWatch {
-  /** @throws Error if the requests cannot be listed. */
+  /** Lists the open requests. @throws Error if they cannot be listed. */
   readonly list: () => Promise<readonly OpenRequest[]>;
   readonly time: PollClock;
   readonly signal: AbortSignal;
 }
 
-/** A health check keeps a connection open for a moment, and HAProxy forgets the drain for two seconds after a reload. */
+/**
+ * How long to wait for stray traffic on a drained host to end. A health check keeps a connection
+ * open for a moment, and HAProxy forgets the drain for two seconds after a reload.
+ */
 const transientMs = 5_000;
 
 /**
@@ -37,7 +40,10 @@ export async function awaitRequests(
   return new Set(open.map(({ id }) => id).filter((id) => first.has(id)));
 }
 
-/** Returns undefined as soon as only the long-lived requests remain open. */
+/**
+ * Describes the traffic that a drained host still has. Returns undefined as soon as only the
+ * long-lived requests remain open.
+ */
 export async function whyInUse(
   { list, time, signal }: RequestWatch,
   longLived: ReadonlySet<string>,
@@ -53,7 +59,10 @@ export async function whyInUse(
     : `the host is still in use after the drain: ${requestsText(others)}`;
 }
 
-/** `2 requests to web/web-1, 1 connection to port 8080 from 10.0.0.1` */
+/**
+ * Summarizes open requests, as in `2 requests to web/web-1, 1 connection to port 8080 from
+ * 10.0.0.1`.
+ */
 function requestsText(all: readonly OpenRequest[]): string {
   const counts = new Map<string, number>();
   for (const { what } of all) counts.set(what, (counts.get(what) ?? 0) + 1);

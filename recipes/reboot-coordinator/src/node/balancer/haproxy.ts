@@ -19,8 +19,8 @@ import {
 } from './stats-rows.ts';
 
 /**
- * How the host takes itself out of rotation. With a drain command or the health port, the mechanism
- * is unknown.
+ * How the host takes itself out of rotation. `other` means a drain command or the health port,
+ * whose effect on HAProxy is unknown.
  */
 export type DrainMethod =
   | { readonly by: 'agent-check'; readonly port: number }
@@ -48,33 +48,44 @@ type StatsView =
   | { readonly kind: 'unreadable' | 'unlisted'; readonly why: string };
 
 interface OwnRow extends ServerRow {
-  /** The host and port of its page. */
+  /** The `host:port` of the stats page that lists this row. */
   readonly at: string;
   /**
-   * The row's backend, once for each name it goes by. Empty if the backend has no other host, since
-   * it then can't be kept serving.
+   * The row's backend, listed under both the stats page's hostname and its IP address. Empty if the
+   * backend has no other host, since it then can't be kept serving.
    */
   readonly shared: readonly Backend[];
 }
 
 /**
- * Every host reads the whole stats page, so larger pages are cached for longer. With 1,000 hosts,
- * HAProxy serves at most 20 pages a second.
+ * How long a stats page is cached, per row. Every host reads the whole page, so larger pages are
+ * cached for longer: with 1,000 hosts, HAProxy serves at most 20 pages a second.
  */
 const freshMsPerRow = 50;
 const freshMsMax = 50_000;
-/** HAProxy probes the agent every two seconds, unless `agent-inter` says otherwise. */
+/**
+ * How long to wait for HAProxy to notice a drain. It probes the agent every two seconds, unless
+ * `agent-inter` says otherwise.
+ */
 const noticesWithinMs = 60_000;
 const returnsWithinMs = 10_000;
-/** A stats page may be briefly unreachable while HAProxy restarts. */
+/**
+ * How long to retry reading a stats page, which may be briefly unreachable while HAProxy restarts.
+ */
 const readRetryMsMax = 3_000;
-/** Matches a typical `timeout server`. */
+/**
+ * How long a request that arrived during a drain counts as new rather than long-lived. Matches a
+ * typical `timeout server`.
+ */
 const recentRequestMs = 30_000;
 const agentFailures = ['L4CON', 'L4TOUT', 'L7TOUT', 'SOCKERR'];
 
 export class Haproxy implements Balancer {
   readonly #options: HaproxyOptions;
-  /** Each row's cumulative request count during a drain. */
+  /**
+   * Each row's cumulative request count and when it last grew during this drain, by stats page and
+   * row name.
+   */
   readonly #totals = new Map<string, { readonly total: number; readonly grewAt: number }>();
   #last: { readonly view: StatsView; readonly freshUntil: number } | undefined;
 
@@ -96,8 +107,8 @@ export class Haproxy implements Balancer {
   }
 
   /**
-   * Passes if the stats page is unreachable, which says nothing about an update, or if the host is
-   * drained, which may work by failing the health check.
+   * Fails if HAProxy shows this host as DOWN. Passes if the stats page is unreachable, which says
+   * nothing about an update, or if the host is drained, which may work by failing the health check.
    */
   async check({ signal }: CheckContext, isDrained: boolean): Promise<CheckResult> {
     const view = isDrained ? undefined : await this.#recent(signal);
@@ -128,13 +139,17 @@ export class Haproxy implements Balancer {
     );
   }
 
-  /** A backend's only host is drained from it only if HAProxy sends it agent checks anyway. */
+  /**
+   * Returns whether a drain must take this server out of rotation. If it is its backend's only
+   * host, that applies only when HAProxy sends it agent checks anyway.
+   */
   #mustDrain({ shared, agent }: OwnRow): boolean {
     const isProbed = agent !== '' && !agentFailures.includes(agent);
     return shared.length > 0 || (isProbed && this.#options.drainMethod.by === 'agent-check');
   }
 
   /**
+   * Reads the backends that this host shares with other hosts.
    * @param mustAnswer whether HAProxy is known to use the host, which makes an unreachable stats
    * page an error.
    */
@@ -167,7 +182,10 @@ export class Haproxy implements Balancer {
     return `HAProxy is still sending requests to ${namesText(inUse().map(rowName))}${advice}`;
   }
 
-  /** Never fails, because {@link rotation} keeps the host from counting as up. */
+  /**
+   * Waits briefly for the host to be back in rotation. A timeout is not an error, because
+   * {@link rotation} keeps the host from counting as up.
+   */
   async awaitReturn(signal: AbortSignal): Promise<undefined> {
     const isBack = async (): Promise<boolean> => (await this.rotation(signal, true)).isGreen;
     await pollUntil(isBack, { time: this.#options.time, withinMs: returnsWithinMs, signal });
@@ -194,12 +212,13 @@ export class Haproxy implements Balancer {
       );
       if (stateOfRow(row) !== 'serving') return open;
       if (!this.#mustDrain(row)) return [];
-      // A reload briefly forgets the drain. The ID keeps changing, so this never counts as
-      // long-lived.
+      // Treat a server that is back in rotation, as it briefly is after a reload, like an open
+      // request. Its ID keeps changing, so it never counts as long-lived.
       const what = `servers back in rotation in HAProxy (${rowName(row)})`;
       return [...open, { id: `${key} ${this.#options.time.now()}`, what }];
     });
-    // After a reload, the old process finishes its requests, which no page shows.
+    // Add the connections that no stats page shows. After a reload, the old HAProxy process is
+    // still finishing its requests.
     const isProbing = (address: string): boolean => this.#options.probeSources().includes(address);
     const isKnownSource = view.from.every(isProbing);
     const ofHaproxy = sockets.filter(({ from }) => !isKnownSource || view.from.includes(from));
@@ -209,8 +228,8 @@ export class Haproxy implements Balancer {
   }
 
   /**
-   * Changes the ID while sticky sessions bring new requests, so that they aren't mistaken for
-   * long-lived ones.
+   * Returns the ID prefix for a row's requests. It changes while sticky sessions bring new
+   * requests, so that they aren't mistaken for long-lived ones.
    */
   #generationOf(key: string, { total }: ServerRow): string {
     const now = this.#options.time.now();
@@ -293,7 +312,8 @@ function viewOf(
       return { kind: 'unlisted', why };
     }
     const at = new URL(reading.page).host;
-    // Two groups may have different URLs for one HAProxy, and one URL may lead to several addresses.
+    // Name each backend by both hostname and IP address: two groups may have different URLs for one
+    // HAProxy, and one URL may lead to several addresses.
     const address = formatAddress({ host: reading.from, port: portOfPage(reading.page) });
     const places = [...new Set([at, address])];
     for (const row of found) {
@@ -324,8 +344,8 @@ function failIfAny(bad: readonly OwnRow[]): CheckResult {
 }
 
 /**
- * HAProxy only reports counts, so if one of three requests remains open, it is assumed to be the
- * first.
+ * Creates `count` numbered requests. HAProxy only reports counts, so if one of three requests
+ * remains open, it is assumed to be the first.
  */
 function numberRequests(key: string, count: number, what: string): OpenRequest[] {
   return Array.from({ length: Math.max(0, count) }, (_, at) => ({ id: `${key} ${at}`, what }));

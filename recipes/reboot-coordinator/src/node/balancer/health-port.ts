@@ -12,8 +12,9 @@ import { NginxConfirmations, type Poll } from './nginx-confirmations.ts';
 import { type HealthAnswer, parseReport, reportHeader } from './nginx-report.ts';
 
 /**
- * The longest that a common balancer needs with its defaults: AWS takes a host back after five
- * checks, 30 seconds apart. Azure needs at most 90 seconds, Caddy and Traefik 30, and Google 10.
+ * The default for `--balancer-delay`: the longest that a common load balancer takes to react with
+ * its default settings. AWS takes a host back after five checks, 30 seconds apart. Azure needs at
+ * most 90 seconds, Caddy and Traefik 30, and Google 10.
  */
 export const balancerDelayMsDefault = 150_000;
 
@@ -29,16 +30,25 @@ export interface HealthPortOptions {
   readonly time: PollClock;
 }
 
-/** The last answer, and when that answer was first and last given. */
+/**
+ * The latest response to a health check, and when the current run of that status began and was last
+ * sent.
+ */
 interface LastAnswer {
   readonly status: 200 | 503;
   readonly firstAt: number;
   readonly lastAt: number;
 }
 
-/** Three times the longest default health check interval. */
+/**
+ * The minimum time without health checks after which they count as stopped: three times the longest
+ * default interval.
+ */
 const silenceMsMin = 90_000;
-/** Concurrent health checks from many load balancers share one check of the service. */
+/**
+ * How long the service's check result is cached, so that health checks from many load balancers
+ * share it.
+ */
 const checkCacheMs = 500;
 /** How long it takes a restarted agent to hear from every nginx. */
 const discoveryMs = 15_000;
@@ -76,7 +86,7 @@ export class HealthPort implements Balancer {
       remember(this.probedAddresses, socket.localAddress);
     });
     await once(server.listen({ port: this.#options.port, signal }), 'listening');
-    // The load balancer will retry a connection that couldn't be accepted.
+    // Ignore errors in accepting a connection, because the load balancer will retry.
     server.on('error', () => {});
   }
 
@@ -97,7 +107,7 @@ export class HealthPort implements Balancer {
   ): Promise<{ readonly status: LastAnswer['status']; readonly text: HealthAnswer }> {
     const { isDrained, time, onProbed } = this.#options;
     const isHealthy = !isDrained() && (await this.#cachedCheck()).isGreen;
-    // The drain may have begun during the check.
+    // Call `isDrained` again, because the drain may have begun during the check.
     const text = isDrained() ? 'drained' : isHealthy ? 'serving' : 'the service fails';
     const status = text === 'serving' ? 200 : 503;
     const [was, now] = [this.#recentAnswer(), time.now()];
@@ -126,7 +136,7 @@ export class HealthPort implements Balancer {
     return isRecent ? answer : undefined;
   }
 
-  /** Returns whether balancers have had this answer for the whole delay. */
+  /** Returns whether load balancers have been getting this status for at least `delayMs`. */
   #isSettledOn(status: LastAnswer['status']): boolean {
     const { time, delayMs } = this.#options;
     const answer = this.#recentAnswer();
@@ -179,7 +189,7 @@ export class HealthPort implements Balancer {
       ms: withinMs,
     });
     const isDecided = (): boolean => this.#isOutOfRotation() || this.#recentAnswer() === undefined;
-    // Right after an agent restart, no health check has arrived yet.
+    // First wait for a health check, because none has arrived yet right after an agent restart.
     await pollUntil(() => this.#recentAnswer() !== undefined, {
       time,
       withinMs: this.#silenceMs,

@@ -30,12 +30,18 @@ export interface InferredHaproxyOptions {
   readonly connections: () => Promise<readonly Connection[]>;
 }
 
-/** Whether balancers were sending requests before the last drain. */
+/**
+ * The name of the flag that records whether load balancers were sending requests before the last
+ * drain.
+ */
 const requestsFlag = 'had-requests';
 /** Sample often, because a request is only visible while it is open. */
 const sampleEveryMs = 50;
 const trafficMs = 3_000;
-/** Several load balancers may probe from the same address. */
+/**
+ * Extra time to wait once every address has been told of the drain, because several load balancers
+ * may probe from the same address.
+ */
 const settleMs = 3_000;
 
 export class InferredHaproxy implements Balancer {
@@ -69,12 +75,13 @@ export class InferredHaproxy implements Balancer {
   }
 
   /**
-   * The service may be listening only on loopback, rather than on the addresses that load balancers
-   * use.
+   * Checks that the service accepts connections at the addresses that load balancers use, and not
+   * only on loopback.
    */
   check(context: CheckContext): Promise<CheckResult> {
     const { check, port } = this.#options;
-    // A probe over loopback may use an address family that the service does not.
+    // Skip loopback addresses, because such a probe may use an address family that the service does
+    // not.
     const remote = check.ownAddresses.filter((host) => !isLoopback(host));
     const texts = remote.map((host) => `tcp:${formatAddress({ host, port })}`);
     return runChecks(texts.map(parseCheck), context);
@@ -93,9 +100,11 @@ export class InferredHaproxy implements Balancer {
       : `no agent checks received on port ${port}; add "agent-check agent-port ${port}" to the HAProxy configuration and open that port, or use --health-port for nginx and HTTP health checks`;
   }
 
-  /** Call this before draining a host that is serving. */
+  /**
+   * Records whether the host is getting traffic. Call this before draining a host that is serving.
+   */
   async noteTraffic(signal: AbortSignal): Promise<void> {
-    // HAProxy keeps one connection to an idle server.
+    // Require two connections, because HAProxy keeps one open even to an idle server.
     this.#hadRequests = await this.#seesConnections(2, trafficMs, signal);
     await this.#options.notes.keep(requestsFlag, this.#hadRequests);
   }
@@ -117,8 +126,8 @@ export class InferredHaproxy implements Balancer {
     if (!this.#mayHaveSeenDrain) return undefined;
     const why = await this.#untilInformed(signal);
     if (why !== undefined) return why;
-    // HAProxy keeps sending agent checks to a server that fails its health check, for example
-    // because of a firewall.
+    // Wait for real traffic, because HAProxy keeps sending agent checks to a server that fails its
+    // health check, for example behind a firewall.
     if (this.#awaitsRequest && !(await this.#seesConnections(1, probedWithinMs, signal)))
       return `traffic to port ${this.#options.port} has not resumed since the drain; check why HAProxy marks this server as down`;
     this.#awaitsRequest = false;
@@ -130,7 +139,7 @@ export class InferredHaproxy implements Balancer {
     const { check, time } = this.#options;
     const areInformed = (): boolean =>
       check.informed.length > 0 && check.informed.length === check.balancers.length;
-    // By then, every load balancer has either probed or been forgotten.
+    // Wait long enough for every load balancer to have either probed or been forgotten.
     if (await pollUntil(areInformed, { time, withinMs: probedWithinMs + settleMs, signal }))
       return undefined;
     return (await this.whyUndrainable()) ?? 'aborted';

@@ -1,6 +1,6 @@
 /**
- * Rebooting the host that runs a group's only working HAProxy takes the site down, whichever group
- * that host is in.
+ * Detects whether this host runs a load balancer itself. Rebooting a group's only working HAProxy
+ * takes the site down, whichever group its host is in.
  */
 
 import { lookup } from 'node:dns/promises';
@@ -32,14 +32,18 @@ function isOwnAddress(address: string, { addresses }: Network): boolean {
   return isLoopback(address) || addresses().includes(address);
 }
 
-/** Compares addresses, because this host may not be able to read another group's stats page. */
+/**
+ * Returns whether this host runs the HAProxy behind a stats page. Compares addresses, because it
+ * may not be able to read another group's page.
+ */
 async function runsHere(page: string, network: Network): Promise<boolean> {
   const name = hostOfPage(page);
   // A loopback URL means that each host runs its own HAProxy.
   if (name === 'localhost' || isLoopback(name)) return false;
   const found = await network.resolve(name);
   if (found.length > 0) return found.every((address) => isOwnAddress(address, network));
-  // The name may belong to another network, or have been deleted by mistake.
+  // An unknown name may belong to another network, or be ours and deleted by mistake. If the port
+  // is open here, we can't tell which.
   if (await network.isListening(portOfPage(page))) throw new Error(`cannot resolve ${name}`);
   return false;
 }
@@ -66,7 +70,8 @@ export async function otherBalancers(
       found.set(name, { name, spares: 0, isUsed: false });
       continue;
     }
-    // A stats page may deny access to its own host.
+    // Find out which load balancers work. For a local one, an open port is enough, because a stats
+    // page may deny access to its own host.
     const works = await Promise.all(
       pages.map(
         async (page, at) =>
@@ -74,7 +79,8 @@ export async function otherBalancers(
       ),
     );
     const worksAt = (place: boolean): boolean => isHere.some((is, at) => is === place && works[at]);
-    // Two other pages may be on one host, so the load balancers reboot one at a time.
+    // Count at most one spare, because two other stats pages may be on the same host. The load
+    // balancers therefore reboot one at a time.
     found.set(name, { name, spares: worksAt(false) ? 1 : 0, isUsed: worksAt(true) });
   }
   return [...found.values()];
@@ -98,8 +104,8 @@ export async function whyOnlyBalancer(
       return `it needs a reboot, but cannot determine whether it runs the only HAProxy: ${(unresolved.reason as Error).message}; ${advice}`;
     for (const page of valid) {
       const reading = await network.read(page, signal);
-      // A stats page may deny access to its own host. Without `stats show-legends`, any server may
-      // be another host.
+      // Assume that HAProxy serves other hosts unless its stats page shows otherwise. The page may
+      // deny access to its own host, or lack addresses without `stats show-legends`.
       if (
         reading.kind === 'unreadable' ||
         reading.rows.some(

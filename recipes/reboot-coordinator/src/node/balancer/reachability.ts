@@ -1,6 +1,7 @@
 /**
- * The health port vouches for the service, but `--serves` usually tests it on loopback. An update
- * may leave it listening only there, so the addresses that worked before a drain must work after it.
+ * Checks that the service is still reachable at the addresses that worked before a drain.
+ * `--serves` usually tests only loopback, so the health port would miss an update that leaves the
+ * service listening only there.
  */
 import { formatAddress } from '@lockstep/client/internal';
 import type { CheckResult } from '../../agent/host.ts';
@@ -19,14 +20,20 @@ export interface ReachabilityOptions {
 
 export class Reachability {
   readonly #options: ReachabilityOptions;
-  /** For a host without a state directory. */
+  /**
+   * The addresses that must be reachable. They are kept in memory too, in case the host has no
+   * state directory.
+   */
   readonly #recorded = new Set<string>();
 
   constructor(options: ReachabilityOptions) {
     this.#options = options;
   }
 
-  /** Call this before draining a host that is serving. */
+  /**
+   * Records the addresses at which the service is reachable now. Call this before draining a host
+   * that is serving.
+   */
   async record(): Promise<void> {
     const { probed, accepts, port } = this.#options;
     const recordOne = async (host: string): Promise<void> => {
@@ -35,7 +42,10 @@ export class Reachability {
     await Promise.all([...probed()].map(recordOne));
   }
 
-  /** Call this once the host is back in rotation, so that its owner can move the service later. */
+  /**
+   * Clears the recorded addresses, so that the service can be moved later. Call this once the host
+   * is back in rotation.
+   */
   async forget(): Promise<void> {
     for (const host of this.#required()) await this.#setRequired(host, false);
   }

@@ -194,7 +194,8 @@ export class Service {
       const why = await this.#whyInUse(state.longLived, signal);
       return why === undefined ? undefined : { cause: 'in-use', why };
     }
-    // A repeated drain does its own waiting for the load balancers.
+    // Check that a drain is possible only while serving. A resumed drain does its own waiting for
+    // the load balancers.
     const why = this.isServing
       ? await this.#firstReason((one) => one.whyUndrainable(signal))
       : undefined;
@@ -213,9 +214,9 @@ export class Service {
   }
 
   /**
-   * A host that serves requests may also appear on another group's stats page. Other hosts skip
-   * those pages, because a database primary is always the last server until its drain command hands
-   * over that role.
+   * Reads the host's backends from its own group's stats pages and, if it serves requests, from
+   * other groups' pages too. Other hosts skip those pages, because a database primary is always the
+   * last server until its drain command hands over that role.
    */
   async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {
     const serves = this.#options.served !== undefined || this.askedBy !== 'nobody';
@@ -247,7 +248,7 @@ export class Service {
       [page, ...(this.#pages?.urls ?? [])].map(addressesOf),
     );
     const unknown = this.#probeSources.filter((source) => !own.flat().includes(source));
-    // A page whose name does not resolve may belong to any of them.
+    // If the page's hostname doesn't resolve, any unidentified health check may come from it.
     return unknown.some((source) => there.length === 0 || there.includes(source));
   }
 
@@ -258,8 +259,8 @@ export class Service {
   /** Tells the balancers to send no requests, and waits for the open ones. */
   async drain(signal: AbortSignal, onWait: OnWait): Promise<HookResult> {
     const was = this.#state;
-    // The drain for a reboot may follow one for an installation, and must not wait for the same
-    // streams again.
+    // Return early if the host is still drained from an installation, so that the drain for the
+    // reboot doesn't wait for the same long-lived requests again.
     if (was.kind === 'drained' && (await this.#whyInUse(was.longLived, signal)) === undefined)
       return done;
     if (was.kind === 'serving')
@@ -272,7 +273,10 @@ export class Service {
     return why === undefined ? done : { isDone: false, why };
   }
 
-  /** Returns why the host is not drained. */
+  /**
+   * Waits for open requests to finish, then enters the `drained` state. Returns the reason if the
+   * host is still in use.
+   */
   async #awaitRequests(signal: AbortSignal, onWait: OnWait): Promise<string | undefined> {
     const { drainMs: withinMs, log } = this.#options;
     const longLived = await awaitRequests(this.#watch(signal), { withinMs, onWait, log });

@@ -12,15 +12,18 @@ import { plainAddress } from './connections.ts';
 export interface ServerRow {
   readonly backend: string;
   readonly name: string;
-  /** Undefined without `stats show-legends`. The port is 0 if HAProxy uses the port of the client. */
+  /**
+   * The server's address; undefined without `stats show-legends`. The port is 0 if HAProxy uses the
+   * port that the client connected to.
+   */
   readonly address: { readonly host: string; readonly port: number } | undefined;
   /** `UP`, `UP 1/3`, `no check`, `DOWN`, `NOLB`, `DRAIN (agent)`, `MAINT (resolution)` and so on. */
   readonly status: string;
   readonly weight: number;
   readonly isBackup: boolean;
-  /** The requests that are open or queued. */
+  /** The number of open or queued requests. */
   readonly requests: number;
-  /** The requests since HAProxy has started. */
+  /** The number of requests since HAProxy started. */
   readonly total: number;
   /** The current HAProxy process's connections to the server, including idle ones. */
   readonly connections: number;
@@ -31,18 +34,18 @@ export interface ServerRow {
 }
 
 export type PageResult =
-  /** `from` is the address that has answered. */
+  /** `from` is the IP address that served the page. */
   | { readonly kind: 'read'; readonly from: string; readonly rows: readonly ServerRow[] }
   | { readonly kind: 'unreadable'; readonly why: string };
 
 const answerMsMax = 5_000;
-/** Enough for 30,000 servers. */
+/** The maximum size of a stats page, which is enough for 30,000 servers. */
 const mebibytesMax = 16;
 
 /** @throws PolicyError unless the string is an HTTP or HTTPS URL. */
 export function pageUrl(text: string): URL {
   if (/^https?:\/\/[^/?#\s]\S*$/.test(text) && URL.canParse(text)) return new URL(text);
-  // A malformed URL may contain a password that masking would miss.
+  // Don't quote a malformed URL that may contain a password, because masking could miss it.
   const what = text.includes('@') ? 'it' : `"${oneLine(text, 200)}"`;
   throw new PolicyError(
     `${what} is not a valid stats page URL, such as http://10.0.0.1:8404/; percent-encode special characters in a password (/ as %2F, # as %23, ? as %3F, a space as %20)`,
@@ -59,7 +62,7 @@ export function portOfPage(page: string): number {
   return Number(port || (protocol === 'https:' ? 443 : 80));
 }
 
-/** Never rejects. */
+/** Fetches and parses a stats page. Returns `unreadable` on errors instead of rejecting. */
 export async function readPage(page: string, signal: AbortSignal): Promise<PageResult> {
   const limited = new LinkedController(signal);
   const late = setTimeout(() => limited.abort(), answerMsMax);
@@ -94,12 +97,18 @@ function authHeadersOf({ username, password }: URL): Record<string, string> {
   return { authorization: `Basic ${Buffer.from(credentials).toString('base64')}` };
 }
 
-/** HAProxy takes its options from the end of the URL, also after a query such as `?stats`. */
+/**
+ * Returns the URL of the page's CSV form. HAProxy reads options from the end of the URL, even after
+ * a query such as `?stats`.
+ */
 function csvUrl({ origin, pathname, search }: URL): URL {
   return new URL(`${origin}${pathname}${search};csv`);
 }
 
-/** @throws Error if the text is not the whole page. */
+/**
+ * Parses the server rows of a CSV stats page.
+ * @throws Error if the text is truncated or isn't a stats page.
+ */
 export function serversIn(csv: string): ServerRow[] {
   if (!csv.startsWith('# pxname,svname,')) throw new Error('not an HAProxy stats page');
   if (!csv.endsWith('\n')) throw new Error('the page is truncated');
@@ -110,7 +119,7 @@ export function serversIn(csv: string): ServerRow[] {
     const text = (column: string): string => cells[columns.get(column) ?? -1] ?? '';
     const sum = (...names: string[]): number =>
       names.reduce((total, name) => total + (Number(text(name)) || 0), 0);
-    // A star marks a check that is running again.
+    // Strip the asterisk with which HAProxy marks a check in progress.
     const result = (column: string): string => text(column).replace('* ', '');
     if (text('type') !== '2') return [];
     return [
@@ -132,7 +141,8 @@ export function serversIn(csv: string): ServerRow[] {
 }
 
 /**
- * Discards quoted cells, such as the description of a failed check, because none of them is needed.
+ * Splits a CSV line. Quoted cells, such as the description of a failed check, become empty because
+ * none of them is needed.
  */
 function cellsOf(line: string): string[] {
   return line.replace(/"[^"]*"/g, '').split(',');

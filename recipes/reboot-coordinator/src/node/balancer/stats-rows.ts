@@ -74,13 +74,15 @@ export function capacityOf(
   const others = rows.filter((row) => row.backend === backend && !mine.includes(row));
   if (others.length === 0) return undefined;
   const active = others.filter(({ isBackup }) => !isBackup);
-  // A backup is often just an apology page, so it only stands in for a single active host.
+  // Count backup servers only if this host is a backup itself or the only active one, because a
+  // backup is often just an error page.
   const isAmongActive = active.length > 0 && mine.some(({ isBackup }) => !isBackup);
-  // `UP 2/3` still gets requests, but has failed its last check.
+  // Exclude servers in a state such as `UP 2/3`, which still get requests but have failed their
+  // last check.
   const serving = (isAmongActive ? active : others).filter(
     (row) => stateOfRow(row) === 'serving' && !/^UP \d/.test(row.status),
   );
-  // A host may have a row for each of its ports.
+  // Count hosts rather than rows, because a host may have a row for each of its ports.
   const spares = new Set(serving.map(({ address, name }) => address?.host ?? name)).size;
   return { spares, isUsed: mine.some((row) => stateOfRow(row) === 'serving') };
 }
@@ -89,7 +91,10 @@ export function rowName({ backend, name }: ServerRow): string {
   return `${backend}/${name}`;
 }
 
-/** `web/web-1 in MAINT`. Leaves out what changes with each check. */
+/**
+ * Describes a server that is out of rotation, as in `web/web-1 in MAINT`. Omits details that change
+ * with each check.
+ */
 export function rowText(row: ServerRow): string {
   const [word = ''] = row.status.split(/[ (]/);
   if (word === 'DOWN') return `${rowName(row)} DOWN${row.check === '' ? '' : ` (${row.check})`}`;

@@ -17,14 +17,17 @@ type NameMatcher = Pick<RegExp, 'test'>;
 
 /** Which alerts of a Prometheus server must not fire. */
 export interface AlertFilter {
-  /** The address of the list of alerts. */
+  /** The URL of the server's `/api/v1/alerts` endpoint. */
   readonly url: string;
   /** Only alerts with these names count. Default: all. */
   readonly only: NameMatcher | undefined;
   readonly ignore: NameMatcher | undefined;
 }
 
-/** The time for two scrapes at the default interval. A rule with `rate()` finds nothing in fewer samples. */
+/**
+ * How long a restarted Prometheus needs before its rules can be trusted: two scrapes at the default
+ * interval, the minimum for `rate()`.
+ */
 const warmUpMs = 120_000;
 
 const passed: CheckResult = { isGreen: true };
@@ -73,7 +76,11 @@ function patternIfValid(source: string): RegExp[] {
   }
 }
 
-/** @throws Error if the server cannot be queried. */
+/**
+ * Runs an `alerts:` check, which passes if no matching alert is firing and the matching rules are
+ * being evaluated.
+ * @throws Error if the server cannot be queried.
+ */
 export async function alertsCheck(
   { url, only, ignore }: AlertFilter,
   signal: AbortSignal,

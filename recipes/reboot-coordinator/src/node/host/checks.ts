@@ -64,7 +64,10 @@ const failed = (why: string): CheckResult => ({ isGreen: false, why });
 /** The result of an inconclusive check, which counts as failing. */
 const cannotTell = (why: string): CheckResult => failed(`cannot tell: ${why}`);
 
-/** Shorter than for drain commands: a check has no state to save. */
+/**
+ * The time from SIGTERM to SIGKILL for a check. It is shorter than for drain commands, because a
+ * check has no state to save.
+ */
 const commandGraceMs = 1_000;
 
 /**
@@ -185,11 +188,14 @@ async function commandCheck(line: string, context: CheckContext): Promise<CheckR
   return ranToCompletion(end) ? failed(failureOf(end)) : cannotTell(failureOf(end));
 }
 
-/** Bypasses any proxy, which might reach a different server than this host does. */
+/**
+ * Passes if the URL responds with a 2xx status. Bypasses any proxy, which might reach a different
+ * server than this host does.
+ */
 async function httpCheck(url: string, signal: AbortSignal): Promise<CheckResult> {
   const response = await httpRequest(new URL(url), { signal });
   response.destroy();
-  // A redirect does not prove that its target works.
+  // A redirect counts as a failure, because it doesn't prove that its target works.
   return isSuccess(response) ? passed : failed(`answers ${response.statusCode}`);
 }
 

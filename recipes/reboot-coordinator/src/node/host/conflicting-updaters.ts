@@ -99,7 +99,7 @@ async function needrestart({ root }: UpdaterContext): Promise<string | undefined
   const modes = texts
     .join('\n')
     .matchAll(/^\s*\$nrconf\{['"]?restart['"]?\}\s*=\s*(?:q\(|['"])(\w)/gm);
-  // Since Ubuntu 24.04, this option of the hook makes "automatic" the default.
+  // Since Ubuntu 24.04, the apt hook passes `-m u`, which makes automatic restarts the default.
   const hook = await textOf(root, 'etc/apt/apt.conf.d/99needrestart');
   const mode = [...modes].at(-1)?.[1] ?? (/^[^#\n]*apt-pinvoke -m u/m.test(hook) ? 'a' : 'i');
   return mode === 'a'
@@ -153,7 +153,10 @@ async function zincati(context: UpdaterContext): Promise<string | undefined> {
   return 'zincati also reboots this host; configure it to use FleetLock instead of running an agent, or run "systemctl mask --now zincati.service"';
 }
 
-/** kured runs in a Kubernetes pod, so only its log files are visible on the host. */
+/**
+ * Detects kured by its log files. It runs in a Kubernetes pod, so nothing else of it is visible on
+ * the host.
+ */
 async function kured({ root }: UpdaterContext): Promise<string | undefined> {
   const folders = ['var/log/pods', 'var/log/containers'];
   const names = (await Promise.all(folders.map((folder) => namesIn(root, folder)))).flat();

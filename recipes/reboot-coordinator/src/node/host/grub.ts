@@ -51,7 +51,8 @@ function itemNamed(items: readonly MenuItem[], name: string): MenuItem | undefin
 
 /** Returns the name of the menu entry that starts a kernel, as `saved_entry` takes it; undefined if the menu has none. */
 export function entryOf(config: string, kernel: string): string | undefined {
-  // The first entry of the menu starts whichever kernel is the newest, but those of the submenu name their kernel.
+  // Match only entries whose name includes the kernel version. The menu's generic first entry boots
+  // whichever kernel is the newest.
   const pathsIn = (items: readonly MenuItem[]): string[] =>
     items.flatMap((item) => {
       const name = item.names.at(-1) ?? '';
@@ -62,7 +63,7 @@ export function entryOf(config: string, kernel: string): string | undefined {
 }
 
 export async function readConfig(root: string): Promise<string> {
-  // RHEL 8 keeps the file on the EFI partition, and has this link to it.
+  // RHEL 8 keeps `grub.cfg` on the EFI partition, with a symlink to it in `/etc`.
   const ofEfi = (await hasPath(root, '/sys/firmware/efi')) ? ['/etc/grub2-efi.cfg'] : [];
   for (const path of [...ofEfi, '/boot/grub/grub.cfg', '/boot/grub2/grub.cfg']) {
     const text = await textOf(root, path, configBytesMax);
@@ -92,7 +93,7 @@ export function defaultIn(config: string): string {
 
 function menuIn(config: string, bootEntries: readonly MenuItem[]): MenuItem[] {
   const menu: MenuItem = { names: [], items: [] };
-  // The blocks that contain the line, the innermost last. Functions are blocks too.
+  // The stack of open `{ }` blocks, including function bodies, with the innermost last.
   const open = [menu];
   for (const line of config.split('\n')) {
     const [command = '', ...words] = wordsOf(line);

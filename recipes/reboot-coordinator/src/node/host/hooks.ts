@@ -55,8 +55,8 @@ export class Hooks {
     const line = systemReboot.join(' ');
     if (dryRun) return this.#logDryRun('reboot', line, facts);
     this.#log(`reboot: ${line}`);
-    // Check this ourselves, because `systemctl --check-inhibitors=yes` also refuses if any user is
-    // logged in.
+    // Check for inhibitor locks ourselves, because `systemctl --check-inhibitors=yes` also refuses
+    // if any user is logged in.
     const why = await whyInhibited(this.#system(signal));
     if (why !== undefined) return { isDone: false, why };
     const env = {

@@ -7,7 +7,10 @@ import { whyInhibited } from './inhibitors.ts';
 import { drainedFile, readyFile, type StateFiles } from './state-files.ts';
 import { hasSystemd, isStopping, type SystemContext } from './systemd.ts';
 
-/** systemd gives the agent 30 seconds to stop. */
+/**
+ * How long undoing a drain may take when the agent shuts down. systemd gives it 30 seconds in
+ * total.
+ */
 const leaveMsMax = 15_000;
 
 interface DrainParts {
@@ -68,7 +71,8 @@ export class HostDrain {
         'this host is still drained; HAProxy will not send it traffic until the agent is running again',
       );
     this.#parts.log('drain canceled');
-    // The next agent must still run the undrain command.
+    // With a drain command, keep the drained flag so that the agent runs the undrain command when
+    // it restarts.
     if (this.#options.drainCommand === undefined) await this.#setDrained(false);
   }
 
@@ -135,7 +139,10 @@ export class HostDrain {
     await this.#parts.files.set(readyFile, isGreen);
   }
 
-  /** Without a reboot, whatever the drain command stopped stays down until the undrain. */
+  /**
+   * Returns whether the drain command may have stopped the service in this boot, in which case it
+   * stays down until the undrain.
+   */
   async mayHaveStoppedService(): Promise<boolean> {
     const { files } = this.#parts;
     if (this.#options.drainCommand === undefined || files.has(readyFile)) return false;

@@ -119,7 +119,10 @@ const defaultDurations = {
 } as const;
 export type Durations = { readonly [name in keyof typeof defaultDurations]: number };
 
-/** Node's timers fire immediately if the delay is more than 2^31 ms. */
+/**
+ * The longest allowed duration, 24 days. Node's timers fire immediately if the delay is more than
+ * 2^31 ms.
+ */
 const msMax = 24 * 24 * 3_600_000;
 
 /**

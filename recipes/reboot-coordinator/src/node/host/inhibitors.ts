@@ -30,20 +30,29 @@ export async function whyInhibited(context: SystemContext): Promise<string | und
   return found && `an inhibitor lock is blocking the reboot: ${oneLine(found.text, 200)}`;
 }
 
-/** Programs take the locks over D-Bus, which a minimal system may lack. */
+/**
+ * Returns whether the host can have inhibitor locks at all. They need systemd and D-Bus, which a
+ * minimal system may lack.
+ */
 async function canHaveInhibitors(context: SystemContext): Promise<boolean> {
   if (!(await hasPath(context.root, '/run/systemd/system'))) return false;
   const bus = await showUnits(['dbus.socket'], ['LoadState'], context);
   return 'fault' in bus || bus.value[0]?.LoadState !== 'not-found';
 }
 
-/** Parses the list of systemd 239 and earlier, which has four lines for each lock. */
+/**
+ * Parses `systemd-inhibit --list` from systemd 239 and earlier, which prints four lines for each
+ * lock.
+ */
 function paragraphsIn(list: string): Inhibitor[] {
   const found = list.matchAll(/^ *Who: .*\n *What: (.*)\n[\s\S]*?^ *Mode: (.*)$/gm);
   return [...found].map(([text, what = '', mode = '']) => ({ what, mode, text }));
 }
 
-/** Parses the table of later versions. If a row does not fit its columns, any word of the row counts as an operation. */
+/**
+ * Parses the table that systemd 240 and later print. If a row isn't aligned with the header, the
+ * whole row is used as its `what`.
+ */
 function rowsIn(list: string): Inhibitor[] {
   const [head = ''] = /^WHO .*$/m.exec(list) ?? [];
   const column = head.indexOf(' WHAT ');

@@ -5,8 +5,8 @@ import { compareLikeDpkg, compareLikeRpm } from './version-order.ts';
 const rpmSuffix = /\.(?:x86_64(?:_v\d)?|aarch64|ppc64le|s390x|riscv64|i686)(?:[+.]\w+)*$/;
 
 /**
- * Returns what a kernel shares with its updates: `cloud-amd64` for `6.1.0-57-cloud-amd64`. A host may have kernels of
- * several flavors, and a newer one of another flavor is no update.
+ * Returns a kernel's flavor: `cloud-amd64` for `6.1.0-57-cloud-amd64`. A host may have several
+ * flavors installed, and only a newer kernel of the same flavor is an update.
  */
 export function flavorOf(kernel: string): string {
   const [ending] = rpmSuffix.exec(kernel) ?? [];

@@ -11,7 +11,10 @@ export interface Kernels {
   readonly next: string;
 }
 
-/** A container runs its host's kernel, regardless of what it has installed. */
+/**
+ * Files that identify a container, which runs its host's kernel regardless of what it has
+ * installed.
+ */
 const containerMarkers = ['/run/systemd/container', '/run/.containerenv', '/.dockerenv'];
 
 /** Backups and signatures that packages or administrators leave next to a kernel. */
@@ -21,7 +24,10 @@ export async function runningKernel(root: string): Promise<string> {
   return (await textOf(root, '/proc/sys/kernel/osrelease')).trim() || release();
 }
 
-/** Returns undefined if the host doesn't boot a kernel from its own `/boot`, as in a container. */
+/**
+ * Returns the running, newest and next kernels; undefined if the host doesn't boot from its own
+ * `/boot`, as in a container.
+ */
 export async function readKernels(root: string): Promise<Kernels | undefined> {
   for (const mark of containerMarkers) if (await hasPath(root, mark)) return undefined;
   const running = await runningKernel(root);

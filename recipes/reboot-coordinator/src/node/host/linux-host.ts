@@ -228,7 +228,8 @@ export class LinuxHost implements Host {
     const { bootIdFile, hardwareIdFile } = this.#options;
     const [hardware, ...hardwareAliases] = await readHardwareIds(this.#root, hardwareIdFile);
     const lastReboot = await this.#files.lastReboot();
-    // The boot ID of a container changes without a reboot of the kernel.
+    // Omit the uptime with a custom boot ID file, because a container's boot ID changes without a
+    // kernel reboot.
     const uptimeMs = bootIdFile === undefined ? await readUptimeMs(this.#root) : undefined;
     const isDrained = this.#files.has(drainedFile);
     const wasStoppedCleanly = this.#files.has(stoppedFile);
@@ -331,7 +332,10 @@ export class LinuxHost implements Host {
     return (await this.nextVersion(signal)).target;
   }
 
-  /** Also returns true if the command cannot be run. */
+  /**
+   * Returns whether this host must reboot after the rest of its group, according to `lastCommand`.
+   * Assumes so if the command cannot be run.
+   */
   async isLast(signal: AbortSignal): Promise<boolean> {
     const { lastCommand } = this.#options;
     if (lastCommand === undefined) return false;

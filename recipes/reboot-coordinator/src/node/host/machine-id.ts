@@ -137,9 +137,11 @@ export interface BootTimes {
   readonly uptime: string | undefined;
   /** The text of `/proc/1/stat`. */
   readonly init: string | undefined;
-  /** systemd-nspawn and LXC mount a boot ID over that of the kernel. */
+  /**
+   * Whether a container's own boot ID is mounted over the kernel's, as in systemd-nspawn and LXC.
+   */
   readonly isBootIdMounted: boolean;
-  /** lxcfs mounts the uptime of the container, too. */
+  /** Whether a container's own uptime is mounted over the kernel's, as with lxcfs. */
   readonly isUptimeMounted: boolean;
 }
 
@@ -160,7 +162,7 @@ export function uptimeMsIn(times: BootTimes): number | undefined {
 /** The unit of times in `/proc/PID/stat`, on all architectures on which Node runs. */
 const msPerTick = 10;
 
-/** Returns whether another file system provides this file of `/proc`. */
+/** Returns whether another file is mounted over this `/proc` entry. */
 async function isMountedOver(root: string, name: string): Promise<boolean> {
   const folder = join(root, 'proc');
   const [file, proc] = await Promise.all([stat(join(folder, name)), stat(folder)]).catch(() => []);

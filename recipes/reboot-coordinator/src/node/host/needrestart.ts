@@ -9,16 +9,16 @@ import type { Source, SourceContext } from './source.ts';
 export const needrestartName = 'needrestart';
 
 /**
- * Restarts those services, except the ones that needrestart's configuration excludes, such as
- * D-Bus.
+ * The command that restarts outdated services, except those that needrestart's configuration
+ * excludes, such as D-Bus.
  */
 export const restartServices = 'needrestart -l -r a';
 
 /** Upgrading Lockstep has its own restart sequence, and must not reboot the fleet. */
 const ownUnits = ['lockstep.service', 'lockstep-reboot-agent.service', 'lockstep-nginx.service'];
 /**
- * Results expire because an operator may restart the services manually, and errors may be
- * transient.
+ * How long a result other than `no` is cached. An operator may restart the services manually, and
+ * errors may be transient.
  */
 const cacheMs = 10 * 60_000;
 const outputBytesMax = 1024 * 1024;
@@ -40,7 +40,8 @@ export function needrestartSource(now: () => number = () => performance.now()): 
     name: needrestartName,
     async ask(context) {
       const changedAt = await packagesChangedAt(context.root);
-      // Anything that needrestart reports without an update would reappear after every reboot.
+      // Skip needrestart unless packages have changed in this boot. Anything that it reports
+      // without an update would reappear after every reboot.
       if (!(await isSinceBoot(context.root, changedAt))) return { needed: 'no' };
       if (last?.changedAt === changedAt && now() < last.until) return last.need;
       const obstacle = await packageObstacle(context.root);
@@ -68,9 +69,9 @@ async function runNeedrestart(context: SourceContext): Promise<Need> {
 }
 
 /**
- * needrestart lists services under `systemd --user` as sessions: "user manager service" in 3.6, and
- * "user service" or "user manager" in 3.11. Every login starts such a manager, so only those of
- * lingering users count; the others end at logout.
+ * Lists the users whose `systemd --user` services need a restart. needrestart shows them as
+ * sessions: "user manager service" in 3.6, and "user service" or "user manager" in 3.11. Only
+ * lingering users count, because other users' services end at logout.
  */
 async function userServicesIn(output: string, root: string): Promise<string[]> {
   const users: readonly string[] =

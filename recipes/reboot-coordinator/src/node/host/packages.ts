@@ -24,7 +24,9 @@ const databases = ['/var/lib/dpkg/status', '/var/lib/rpm/Packages', '/var/lib/rp
 /** The files that change during an installation, but not during a query. */
 export const packageFiles: readonly string[] = ['/boot/', ...databases];
 
-/** The states of dpkg(1) between "not installed" and "installed". */
+/**
+ * Matches a package in dpkg's status file whose state is between "not installed" and "installed".
+ */
 const unfinishedPackage =
   /^Package: (.*)\n(?:.+\n)*?Status: \S+ \S+ (?:half-installed|unpacked|half-configured|triggers-\w+)$/gm;
 
@@ -44,12 +46,14 @@ export async function packageObstacle(root: string): Promise<Obstacle | undefine
   if (installing !== undefined) return installing;
   const why = await whyUnfinished(root);
   if (why === undefined) return undefined;
-  // An installation may have begun meanwhile.
+  // Check the locks again, because the packages may be unfinished only because an installation has
+  // just begun.
   return (await runningInstallation(root)) ?? { cause: 'half-installed', why };
 }
 
 async function runningInstallation(root: string): Promise<Obstacle | undefined> {
-  // A container that has the files of the host may lack the host's /proc.
+  // Fall back to our own /proc, because a container that mounts the host's files may lack the
+  // host's /proc.
   const locks = await resolveInRoot(root, '/proc/locks')
     .then((path) => readFile(path, 'utf8'))
     .catch(() => readFile('/proc/locks', 'utf8'))
@@ -77,7 +81,8 @@ async function holderOf(
   for (const [, pid = '', major, minor, inode] of rows) {
     if (inode !== String(file.ino)) continue;
     if (deviceNumber(BigInt(`0x${major}`), BigInt(`0x${minor}`)) === file.dev) return pid;
-    // On Btrfs and overlayfs, `/proc/locks` reports a different device than `stat` does.
+    // Look through the process's open files too: on Btrfs and overlayfs, `/proc/locks` reports a
+    // different device than `stat` does.
     for (const descriptor of await namesIn(root, `/proc/${pid}/fd`)) {
       const folder = await resolveInRoot(root, `/proc/${pid}/fd`);
       const open = await stat(`${folder}/${descriptor}`, { bigint: true }).catch(() => undefined);

@@ -1,7 +1,10 @@
 /** Reads the API of Prometheus, and the parts of it that Thanos, Mimir and vmalert have. */
 import { httpRequest, isSuccess, textOf } from '../http-request.ts';
 
-/** All times are milliseconds by the server's clock. A time that the server does not give is NaN. */
+/**
+ * An alerting rule. Times are in milliseconds on the server's clock, and NaN if the server doesn't
+ * report them.
+ */
 export interface Rule {
   readonly name: string;
   readonly state: 'firing' | 'failing' | 'not evaluated' | 'evaluated';
@@ -89,7 +92,7 @@ function stateOf({ state, health }: ListedRule, evaluatedAt: number): Rule['stat
   return health === 'unknown' || evaluatedAt <= 0 ? 'not evaluated' : 'evaluated';
 }
 
-/** Returns undefined if the server does not say when it has started, like Mimir. */
+/** Returns when the server started; undefined if, like Mimir, it doesn't report that. */
 export async function readStart(
   alertsUrl: string,
   signal: AbortSignal,
@@ -98,7 +101,8 @@ export async function readStart(
   const { data } = answerIn<{ startTime?: string; lastConfigTime?: string }>(info);
   if (data?.startTime !== undefined) {
     const startedAt = Date.parse(data.startTime);
-    // Prometheus loads its configuration after it has read its data, and again at each reload.
+    // Use the time at which the configuration was loaded, which happens after the data is read,
+    // unless it is so late that it must be a reload.
     const loadedAt = Date.parse(data.lastConfigTime ?? '');
     const isOfStart = loadedAt > startedAt && loadedAt - startedAt <= replayMsMax;
     return { startedAt, readyAt: isOfStart ? loadedAt : startedAt };
@@ -112,8 +116,8 @@ export async function readStart(
 }
 
 /**
- * Returns an empty string if the server lacks the route or a proxy hides it. @throws Error if the
- * route fails.
+ * Fetches an optional endpoint. Returns an empty string if the server lacks it or a proxy hides it.
+ * @throws Error if the endpoint fails.
  */
 async function optionalText(url: URL, signal: AbortSignal): Promise<string> {
   const response = await httpRequest(url, { signal });

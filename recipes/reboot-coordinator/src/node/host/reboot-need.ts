@@ -13,7 +13,7 @@ import {
 } from './sources.ts';
 
 export interface NeedOptions extends Omit<SourceContext, 'signal'> {
-  /** Default: see `autoSources`. */
+  /** The sources to poll. Defaults to the result of `autoSources`. */
   readonly sources: readonly Source[] | undefined;
   readonly trials: GrubTrials | undefined;
   /** Whether the boot ID changes without a reboot of this machine. */
@@ -24,7 +24,7 @@ const mutedSource: Source = { name: debianSource.name, ask: async () => ({ neede
 
 export class RebootNeed {
   readonly #options: NeedOptions;
-  /** Caches its last result, so it must persist across polls. */
+  /** One needrestart source for all polls, because it caches its last result. */
   readonly #needrestart: Source = needrestartSource();
 
   constructor(options: NeedOptions) {
@@ -66,7 +66,7 @@ export class RebootNeed {
   /** Returns whether `/run/reboot-required` exists for kernels that a reboot would not start. */
   async #isOnlyForBlockedKernels(): Promise<boolean> {
     const { root, trials } = this.#options;
-    // Ubuntu lists this package beside each kernel.
+    // Ignore `linux-base`, which Ubuntu lists along with each kernel.
     const names = (await debianPackages(root)).filter((name) => name !== 'linux-base');
     const isStopped = (name: string): boolean =>
       trials?.isStopped(/^linux-\D+-(\d.*?)(?:-unsigned)?$/.exec(name)?.[1]) === true;

@@ -1,7 +1,7 @@
 import { readlink } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 
-/** The same limit as in Linux. */
+/** The maximum number of symlinks to follow, as in Linux. */
 const linksMax = 40;
 
 /**
@@ -19,7 +19,7 @@ export async function resolveInRoot(root: string, path: string): Promise<string>
     // `join` doesn't let `..` escape the root.
     const next = join(found, name);
     const isName = name !== '' && name !== '.' && name !== '..';
-    // Whoever opens the file gets the error, if it matters.
+    // Treat any error as "not a symlink". If it matters, the caller gets it when opening the file.
     const target = isName ? await readlink(join(root, next)).catch(() => undefined) : undefined;
     if (target === undefined) {
       found = next;

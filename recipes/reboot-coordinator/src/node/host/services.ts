@@ -57,8 +57,8 @@ export async function checkServices(
 }
 
 /**
- * Generators re-enable the services for init scripts, containers and PostgreSQL clusters at every
- * boot.
+ * Returns whether a unit is enabled. That includes units that a generator enables at every boot,
+ * such as init scripts, containers and PostgreSQL clusters.
  */
 function isEnabled({ LoadState: load, UnitFileState: state = '' }: Unit): boolean {
   return load !== 'not-found' && ['enabled', 'enabled-runtime', 'generated'].includes(state);
@@ -75,7 +75,8 @@ function isRunning(unit: Unit): boolean {
 
 function faultOf(unit: Unit): string | undefined {
   const { Id: name, ActiveState: state, SubState: step } = unit;
-  // A one-shot may take long, and a condition may skip it once its work is done.
+  // A oneshot service passes unless it has failed, because it may still be running or be skipped
+  // once its work is done.
   if (unit.Type === 'oneshot')
     return state === 'failed' || step === 'auto-restart' ? `${name} (failed)` : undefined;
   if (step === 'running' || state === 'reloading') {
@@ -86,7 +87,7 @@ function faultOf(unit: Unit): string | undefined {
 }
 
 function hasJustRestarted(unit: Unit): boolean {
-  // systemd counts microseconds on the same clock.
+  // systemd's timestamp is in microseconds, on the same monotonic clock as `hrtime`.
   const nowMs = Number(process.hrtime.bigint() / 1_000_000n);
   const activeMs = nowMs - Number(unit.ActiveEnterTimestampMonotonic) / 1_000;
   return Number(unit.NRestarts) > 0 && activeMs < settleMs;

@@ -22,9 +22,15 @@ export interface CommandResult {
    * or `signal`.
    */
   readonly code: number | undefined;
-  /** `signaled`: another process has ended the command. `stopped`: `timeoutMs` or `signal` has. */
+  /**
+   * How the command ended. `signaled` means that another process killed it, and `stopped` that we
+   * did because of `timeoutMs` or `signal`.
+   */
   readonly kind: 'exited' | 'signaled' | 'stopped' | 'missing' | 'not started';
-  /** "exit code 3", "signal SIGKILL", "timeout after 10 min", "aborted", `there is no program "x"`. */
+  /**
+   * The outcome in words, such as "exit code 3", "signal SIGKILL", "timeout after 10 min" or
+   * "aborted".
+   */
   readonly how: string;
   /** The beginning of standard output. */
   readonly output: string;
@@ -95,7 +101,10 @@ export function failureOf({ how, outputTail }: CommandResult): string {
   return lastOutput === '' ? how : `${how}: ${lastOutput}`;
 }
 
-/** The shell exits with 126 or higher if the command couldn't be run or was killed. */
+/**
+ * Returns whether the command ran and exited on its own. The shell exits with 126 or higher if it
+ * couldn't be run or was killed.
+ */
 export function ranToCompletion({ code }: CommandResult): boolean {
   return code !== undefined && code < 126;
 }

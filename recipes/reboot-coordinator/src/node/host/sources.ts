@@ -149,7 +149,8 @@ export async function autoSources({
 }: Pick<SourceContext, 'root' | 'env'>): Promise<readonly Source[]> {
   const files = [debianSource, suseSource];
   if (await hasPath(root, '/run/ostree-booted')) return [...files, rpmOstreeSource];
-  // These systems write neither file, so without the program nothing would ever ask for a reboot.
+  // Always use needs-restarting on RHEL-like systems, so that its absence is reported. They write
+  // neither marker file, so nothing else would request a reboot.
   const isLikeRhel = /^ID(?:_LIKE)?=.*\b(?:rhel|fedora)\b/m.test(
     await textOf(root, '/etc/os-release'),
   );

@@ -35,7 +35,7 @@ export class StateFiles {
     if (stateDirectory === undefined || dryRun) return;
     const path = join(stateDirectory, flag);
     const bootId = await this.#bootId().catch(() => '');
-    // The file is only needed if the agent is restarted meanwhile.
+    // Just log a failure, because the flag only matters if the agent restarts.
     await (isSet ? writeSmallFile(path, bootId) : rm(path, { force: true })).catch((error: Error) =>
       log?.(`cannot update ${path}: ${error.message}`),
     );
@@ -45,7 +45,10 @@ export class StateFiles {
     return (await this.#read(flag)) === (await this.#bootId().catch(() => 'unknown'));
   }
 
-  /** Returns undefined if the agent has not rebooted this host yet, or the file is damaged. */
+  /**
+   * Returns the slot ID and boot ID saved before the last reboot; undefined if there was none or
+   * the file is corrupt.
+   */
   async lastReboot(): Promise<MachineFacts['lastReboot']> {
     try {
       const found: unknown = JSON.parse((await this.#read(lastRebootFile)) ?? '');
@@ -66,7 +69,8 @@ export class StateFiles {
       const text = JSON.stringify({ grant, bootId: await this.#bootId() });
       await writeSmallFile(join(stateDirectory, lastRebootFile), `${text}\n`);
     } catch (error) {
-      // The file is only needed if the motherboard is replaced during this reboot.
+      // Just log the failure, because the file is only needed if the motherboard is replaced during
+      // this reboot.
       log?.(`cannot record the last reboot in ${stateDirectory}: ${(error as Error).message}`);
     }
   }

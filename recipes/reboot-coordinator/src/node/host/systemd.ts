@@ -18,7 +18,10 @@ export type QueryResult<Value> = { readonly value: Value } | { readonly fault: s
 
 export type Unit = Readonly<Record<string, string | undefined>>;
 
-/** Longer than the 25 s after which a call over D-Bus fails with its own reason. */
+/**
+ * The timeout for systemd's tools. It exceeds D-Bus's own 25 s timeout, which gives a more useful
+ * error.
+ */
 const timeoutMs = 30_000;
 const outputBytesMax = 4 * 1024 * 1024;
 
@@ -81,7 +84,7 @@ export async function reachesSystemd(context: SystemContext): Promise<boolean> {
   return (await hasSystemd(context)) && !/^offline$/m.test(await systemState(context));
 }
 
-/** Also returns true if systemd doesn't respond. */
+/** Returns whether the host is shutting down. Assumes so if systemd doesn't respond. */
 export async function isStopping(context: SystemContext): Promise<boolean> {
   return !/^(running|degraded|starting)$/m.test(await systemState(context));
 }

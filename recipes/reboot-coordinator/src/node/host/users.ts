@@ -32,10 +32,12 @@ async function logindSessions(options: CommandOptions): Promise<string[]> {
   const listed = linesOf(await runProgram(['loginctl', 'list-sessions', '--no-legend'], options));
   if (listed.length === 0) return [];
   const ids = listed.map((line) => line.split(' ')[0] ?? '');
-  // The columns of the list depend on the version of systemd.
+  // Query the sessions' properties, because the columns of `list-sessions` vary between systemd
+  // versions.
   const properties = ['Id', 'Name', 'TTY', 'Class', 'State'].map((name) => `--property=${name}`);
   const shown = await runProgram(['loginctl', 'show-session', ...properties, ...ids], options);
-  // A session may have just ended. Treat them all as users until the next poll.
+  // The query fails if a session has just ended. Treat all listed sessions as users until the next
+  // poll.
   if (shown.code !== 0) return listed;
   return shown.output.split(/^(?=Id=)/m).flatMap((text) => {
     const property = (name: string): string =>

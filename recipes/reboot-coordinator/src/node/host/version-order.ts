@@ -1,6 +1,9 @@
 /** The order of versions in dpkg and in rpm. Each comparison returns a negative number if `a` is older than `b`. */
 
-/** Follows deb-version(7): compares runs of other characters and runs of digits in turn. */
+/**
+ * Compares versions as deb-version(7) specifies, alternating between runs of non-digits and runs of
+ * digits.
+ */
 export function compareLikeDpkg(a: string, b: string): number {
   const [runsOfA, runsOfB] = [a.split(/(\d+)/), b.split(/(\d+)/)];
   for (let at = 0; at < Math.max(runsOfA.length, runsOfB.length); at++) {

@@ -21,7 +21,7 @@ export async function watchFiles(
       });
       watcher.on('error', () => watcher.close());
     } catch {
-      // The next poll finds the change.
+      // The folder can't be watched, so rely on polling.
     }
   }
 }

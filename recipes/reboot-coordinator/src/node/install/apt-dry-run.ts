@@ -4,7 +4,10 @@ import { namesText } from '../host/format-text.ts';
 import { type CommandResult, failureOf } from '../host/shell-command.ts';
 import { packageName } from './package-system.ts';
 
-/** Packages are given as `name=version`, or as `name:architecture=version` if they are foreign. */
+/**
+ * What a dry run would install. Packages are `name=version`, or `name:architecture=version` for a
+ * foreign architecture.
+ */
 export interface DryRun {
   readonly upgrades: readonly string[];
   /** The packages that the upgrades bring in, such as a new kernel. */
@@ -22,10 +25,16 @@ export const dryRunSettings = `DPkg::Pre-Install-Pkgs { "sed -n '/^APT::Architec
 DPkg::Tools::Options::sed::Version "3";
 `;
 
-/** The name; the old version, architecture and multiarch type; the same for the new one; the file. */
+/**
+ * Matches apt's line for a package to unpack: the name; the old version, architecture and multiarch
+ * type; the same for the new version; and the file.
+ */
 const unpackLine = /^(\S+) (\S+) \S+ \S+ [<=>] (\S+) (\S+) \S+ \//gm;
 
-/** @throws Error unless the output says what would be installed, or that nothing would. */
+/**
+ * Parses the output of a dry run.
+ * @throws Error unless it says what would be installed, or that nothing would.
+ */
 export function readDryRun(end: CommandResult): DryRun {
   const { output } = end;
   if (/^Skipping update check/m.test(output)) throw new Error(updateDaysText);

@@ -26,8 +26,8 @@ const nonInteractiveEnv = {
 };
 
 /**
- * After a power failure, apt refuses to run until dpkg has finished and broken dependencies are
- * fixed.
+ * Finishes any interrupted dpkg run and fixes broken dependencies, then installs the updates. After
+ * a power failure, apt refuses to run without that repair.
  */
 const installScript = `if ls /var/lib/dpkg/updates | grep -q '^[0-9]' || dpkg --audit | grep -q .; then
   dpkg --force-confold --configure -a
@@ -42,7 +42,10 @@ interface Plan extends DryRun {
 
 const skippedFile = 'skipped';
 
-/** @param folder stores the extra apt settings, and the packages skipped in the last listing. */
+/**
+ * Returns the package system for `--install apt`.
+ * @param folder stores the extra apt settings, and the packages skipped in the last listing.
+ */
 export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   const env = { ...given, ...nonInteractiveEnv };
   const run = (
@@ -69,7 +72,8 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
     const more = { APT_CONFIG: await save('dry-run.conf', settings) };
     const line = 'unattended-upgrade --dry-run --debug --no-minimal-upgrade-steps';
     const end = await run(line, signal, more);
-    // Without minimal steps, unattended-upgrade crashes on a conffile prompt instead of skipping the package.
+    // Repeat the dry run without any packages that have a conffile prompt. Without minimal steps,
+    // unattended-upgrade crashes on them instead of skipping them.
     const prompting = promptsIn(end.output).filter((name) => !skipped.includes(name));
     if (prompting.length === 0) return { ...readDryRun(end), prompting };
     const rest = await dryRun([...skipped, ...prompting], signal);
@@ -77,7 +81,10 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
     return { ...rest, kept, prompting: [...prompting, ...rest.prompting] };
   };
 
-  /** The blacklist takes only names, so a package goes on it once a dry run has chosen its blocked version. */
+  /**
+   * Lists the pending updates, skipping blocked versions. apt's blacklist takes only names, so a
+   * package goes on it once a dry run has chosen its blocked version.
+   */
   const list = async (blocked: readonly string[], signal: AbortSignal): Promise<PendingUpdates> => {
     const skipped: string[] = [];
     const unrestricted = await dryRun(skipped, signal);
@@ -101,7 +108,7 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
 
   return {
     async refresh(signal) {
-      // By default, an unreachable repository is only a warning.
+      // Fail if a repository is unreachable, which by default is only a warning.
       const end = await run('apt-get -qq -o APT::Update::Error-Mode=any update', signal);
       return end.code === 0 ? undefined : `apt-get update: ${failureOf(end)}`;
     },
@@ -109,7 +116,8 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
     list: (blocked, signal) =>
       list(blocked, signal).catch((error: Error) => ({ packages: [], fault: error.message })),
     async installation(packages, blocked) {
-      // A restarted agent cannot repeat the dry run while dpkg is running or has been interrupted.
+      // Read the skipped packages from disk, because a restarted agent cannot repeat the dry run
+      // while dpkg is running or has been interrupted.
       const text = await readSmallFile(join(folder, skippedFile), listBytesMax);
       const skipped = [
         ...(text?.match(/\S+/g) ?? []),
@@ -124,9 +132,12 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
       const hasBegun = (await changedAt(database)) >= end.startedAt;
       const audit = await run('dpkg --audit', signal);
       const isConsistent = audit.code === 0 && audit.output.trim() === '';
-      // The program also exits with 1 for packages that it keeps back, and with 0 if its settings say "not now".
+      // Look at which packages are still missing, because the exit code is unreliable:
+      // unattended-upgrade exits with 1 if it keeps packages back, and with 0 if its settings skip
+      // the run.
       const left = missing?.filter((one) => !blockedPackages.includes(one));
-      // Even a dry run would repair half-installed packages.
+      // List the updates only if dpkg is consistent, because even a dry run would repair
+      // half-installed packages.
       if (hasBegun && isConsistent && left?.length === 0) {
         if (end.code === 0 || (await this.list(blockedPackages, signal)).heldBack !== undefined)
           return { isDone: true };
@@ -141,7 +152,10 @@ function blockedIn({ upgrades, additions }: DryRun, blocked: readonly string[]):
   return [...upgrades, ...additions].filter((one) => blocked.includes(one));
 }
 
-/** apt reads the `APT_CONFIG` file first, and its own files then append to the lists. */
+/**
+ * Returns an `APT_CONFIG` file that blacklists the skipped packages. apt reads it first, so the
+ * host's own blacklist is appended to it.
+ */
 function settingsFor(skipped: readonly string[], usersFile: string | undefined): string {
   const patterns = skipped
     .map(packageName)
@@ -166,11 +180,12 @@ function heldBackText(
   const ofKept = `unattended-upgrade is holding back ${namesText(kept)}`;
   if (skipped.length > 0) {
     const ofSkipped = `the update to ${namesText(skipped)} is blocked, so the host is waiting for a newer one`;
-    // The others may depend on the blocked packages, so a manual upgrade would install those too.
+    // Don't suggest a manual upgrade: the kept-back packages may depend on the blocked ones, and
+    // would pull them in.
     return kept.length === 0 ? ofSkipped : `${ofSkipped}; ${ofKept}`;
   }
   if (kept.length === 0) return undefined;
-  // A dry run reports no version for a package that it keeps back.
+  // Match by name, because a dry run reports no version for a package that it keeps back.
   const blocked = blockedPackages.filter((one) => kept.includes(packageName(one)));
   const warning = blocked.length === 0 ? '' : `, but not to the blocked ${namesText(blocked)}`;
   return `${ofKept}; upgrade manually${warning}`;

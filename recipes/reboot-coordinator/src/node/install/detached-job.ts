@@ -12,8 +12,8 @@ export interface JobOptions {
   readonly folder: string;
   readonly bootId: () => Promise<string>;
   /**
-   * systemd kills all of a service's processes when it stops, so under systemd the job gets its own
-   * scope.
+   * Returns whether the host runs systemd. The job then gets its own scope, because systemd kills
+   * all of a service's processes when it stops.
    */
   readonly hasSystemd: () => Promise<boolean>;
 }
@@ -26,7 +26,7 @@ export interface Job {
 }
 
 export interface JobResult {
-  /** Undefined if the job was killed. */
+  /** The exit code; undefined if the job was killed. */
   readonly code: number | undefined;
   /** The end of its output, and the path of the full log. */
   readonly outputTail: string;
@@ -44,7 +44,10 @@ const pollMs = 500;
 const logBytes = 600;
 const logLines = 3;
 
-/** The agent's own umask would make installed files unreadable to other users. */
+/**
+ * Returns the wrapper script that records the job's PID and exit code. It resets the umask, because
+ * the agent's would make installed files unreadable to other users.
+ */
 function scriptOf({ afterSuccess = ':' }: Job): string {
   return `umask 022
 folder=$1
@@ -90,7 +93,8 @@ export class DetachedJob {
   async isRunning(): Promise<boolean> {
     const [started, pid] = [await this.#readStart(), await this.#readNumber('pid')];
     if (pid === undefined || started?.bootId !== (await this.#options.bootId())) return false;
-    // The PID may have been reused, and a process that has exited has no command line.
+    // Check the command line, because the PID may have been reused. A process that has exited has
+    // none.
     const line = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
     return line.includes(join(this.#options.folder, 'run'));
   }
@@ -109,7 +113,7 @@ export class DetachedJob {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     for (const name of ['code', 'pid']) await rm(join(folder, name), { force: true });
     await writeSmallFile(join(folder, 'started'), JSON.stringify(started));
-    // On the command line, systemd-run would expand the variables of the script.
+    // Put the script in a file, because systemd-run would expand its variables on the command line.
     await writeSmallFile(join(folder, 'run'), scriptOf(job));
     const scope = [
       'systemd-run',

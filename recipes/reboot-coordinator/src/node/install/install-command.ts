@@ -28,7 +28,8 @@ export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSys
       const fault = `the update list contains a line that is not NAME=VERSION: ${oneLine(wrong, 100)}`;
       return { packages: [], fault };
     },
-    // systemd-run would expand the variables in an argument.
+    // Pass the command through the environment, because systemd-run would expand the variables in
+    // an argument.
     installation: async () => ({
       words: ['sh', '-c', 'eval "`printenv LOCKSTEP_INSTALL`"'],
       env: { LOCKSTEP_PHASE: 'install', LOCKSTEP_INSTALL: line },

@@ -55,7 +55,7 @@ interface InstalledPackage {
   readonly isComplete: boolean;
 }
 
-/** A line of the file. */
+/** A recently installed package version, stored as one line of the versions file. */
 interface VersionRecord {
   /** The package as `name=version`, spelled as in the list of updates. */
   readonly listed: string;
@@ -80,7 +80,10 @@ export class InstalledVersions {
     this.#options = options;
   }
 
-  /** Notes the versions after an installation of these packages. @throws Error if it cannot write. */
+  /**
+   * Records the installed versions of these packages after an installation.
+   * @throws Error if the file cannot be written.
+   */
   async note(packages: readonly string[], signal: AbortSignal): Promise<void> {
     const installed = await this.#installed(signal);
     const notes = packages.flatMap((listed): VersionRecord[] => {
@@ -124,7 +127,7 @@ export class InstalledVersions {
     }
     if (downgraded.length + removed.length === 0 || !(await report({ downgraded, removed })))
       return;
-    // If the disk is full, the next check reports the packages again.
+    // Ignore a write error, such as a full disk. The next check then reports the packages again.
     await this.#write(kept).catch(() => {});
   }
 

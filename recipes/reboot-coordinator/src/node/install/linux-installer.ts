@@ -34,8 +34,8 @@ export interface InstallerOptions {
 const refreshEveryMs = 3_600_000;
 const retryMs = 5 * 60_000;
 /**
- * Checking for updates acquires the dpkg lock, which could make a running script's next command
- * fail.
+ * How long the package manager must have been idle before we check for updates. Checking acquires
+ * the dpkg lock, which could make a running script's next command fail.
  */
 const quietMs = 2 * 60_000;
 
@@ -123,10 +123,11 @@ export class LinuxInstaller implements Installer {
     try {
       const blockedPackages = this.#blocked;
       const { words, env: own } = await system.installation(packages, blockedPackages);
-      // The restart is part of the job, because it may kill the agent.
+      // Restart the services inside the detached job, because doing so may kill the agent.
       const afterSuccess = (await restartsServices?.()) ? restartServices : undefined;
       const program = { words, env: { ...env, ...own }, afterSuccess };
-      // Slot IDs can repeat after the store is restored.
+      // Include the packages in the job's name, because slot IDs can repeat after the store is
+      // restored.
       const end = await job.run(`${grant} ${packages}`, program, signal);
       if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
       this.#ownChangeAt = await system.changedAt();
@@ -152,7 +153,7 @@ export class LinuxInstaller implements Installer {
   async #recentActivity(): Promise<Obstacle | undefined> {
     const { system, root } = this.#options;
     const changedAt = await system.changedAt();
-    // A clock that jumps backward must not make the wait endless.
+    // Use the absolute difference, so that a clock that jumps backward can't make the wait endless.
     const isRecent = Math.abs(Date.now() - changedAt) < quietMs;
     if (!isRecent || changedAt === this.#ownChangeAt || !(await isSinceBoot(root, changedAt)))
       return undefined;

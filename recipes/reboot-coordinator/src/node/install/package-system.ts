@@ -24,7 +24,7 @@ export interface PackageSystem {
   resultOf(end: JobResult, outcome: InstallOutcome, signal: AbortSignal): Promise<InstallResult>;
 }
 
-/** A download may take long. */
+/** The timeout for listing updates, which includes downloading them. */
 export const listMsMax = 30 * 60_000;
 export const listBytesMax = 4 * 1024 * 1024;
 

@@ -43,7 +43,7 @@ export class Deduplicator {
 }
 
 function keyOf({ kind, host, group, version, reason }: HistoryEntry): string {
-  // Drain errors often contain a timestamp or a process ID.
+  // Ignore numbers in drain errors, which often contain a timestamp or a process ID.
   const cause = kind === 'given back' ? reason?.replace(/\b\d+\b/g, '') : reason;
   return JSON.stringify([kind, host, group, version, cause]);
 }

@@ -31,7 +31,10 @@ export class DeliveryRecord {
     return kv ? ifValid(() => readUndelivered(recordText(kv))) : undefined;
   }
 
-  /** @param from the name of this process. */
+  /**
+   * Records a failed delivery.
+   * @param from the name of this process.
+   */
   async failed(fault: PostFailure, from: string, call: CallOptions = {}): Promise<void> {
     const was = await this.read(call);
     const { since = this.#client.clock.wall() } = was ?? {};

@@ -32,10 +32,10 @@ export interface FleetLockHandlerOptions {
 }
 
 export interface FleetLockAnswered {
-  /** `other` for an unknown path. */
+  /** The FleetLock endpoint that was called, or `other` for an unknown path. */
   readonly call: FleetLockEndpoint | 'other';
   readonly status: number;
-  /** `ok` for status 200. */
+  /** The response's error kind, or `ok` for status 200. */
   readonly kind: string;
 }
 
@@ -115,8 +115,8 @@ async function respond(fleetLock: FleetLock, context: CallContext): Promise<Flee
     const value = `FleetLock does not support ${request.method}; use POST`;
     return { status: 405, kind: 'method_not_allowed', value };
   }
-  // Browsers add this header to every POST. A web page's hostname may resolve to this server, in
-  // which case the page could send any other header too.
+  // Reject requests from browsers, which add `Origin` to every POST. Through DNS rebinding, a web
+  // page could otherwise send the FleetLock header too.
   if (request.headers.origin !== undefined) {
     const value =
       'the request came from a web page (it has an "origin" header); only FleetLock clients may request or release slots';
@@ -228,7 +228,7 @@ function certificateRefusal(
   });
   if (!('getPeerCertificate' in socket))
     return wrong('there is no client certificate because the connection does not use TLS');
-  // Only a TLSSocket has this method.
+  // The cast is safe because only a TLSSocket has `getPeerCertificate`.
   const secure = socket as TLSSocket;
   if (!secure.authorized) return wrong('the client did not present a trusted certificate');
   const { subject } = secure.getPeerCertificate();

@@ -5,7 +5,10 @@ export type ParseResult<Value> = { readonly value: Value } | { readonly refusal:
 
 export interface FleetLockRefusal {
   readonly status: number;
-  /** Also a metric label, so the set must stay small. */
+  /**
+   * The error kind in the response body. It is also a metric label, so keep the set of values
+   * small.
+   */
   readonly kind: string;
   readonly value: string;
 }

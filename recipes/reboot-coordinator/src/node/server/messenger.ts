@@ -20,12 +20,15 @@ export interface MessengerOptions {
 }
 
 const pollMs = 15_000;
-/** Longer than the reboot of a host that runs the only member. */
+/**
+ * How long the store must be unavailable before webhooks are notified: longer than the reboot of a
+ * host that runs the only member.
+ */
 const outageMs = 5 * 60_000;
 /**
- * Without the store, a process can't tell whether another has reported the outage. The first two
- * report immediately, because one may have died with the store. Each of the others waits this much
- * longer than the previous one.
+ * The delay between outage reports from successive coordinator candidates, which can't see each
+ * other's reports without the store. The first two have no delay, because one may have died with
+ * the store.
  */
 const staggerMs = 30 * 60_000;
 
@@ -37,7 +40,10 @@ interface LastContact {
    * candidates.
    */
   readonly rank: number;
-  /** Identifies the coordinator's term, and with it the next outage. */
+  /**
+   * The coordinator's fencing token, which gives every process the same ID for the next outage
+   * notification.
+   */
   readonly term: string;
 }
 
@@ -68,7 +74,7 @@ export class Messenger {
     this.#options = { ...options, fleet, identity };
   }
 
-  /** Undefined if no webhook is configured. */
+  /** The notification counts across all webhooks; undefined if none is configured. */
   get counts(): NotificationCounts | undefined {
     return this.#webhooks.size === 0
       ? undefined
@@ -112,7 +118,8 @@ export class Messenger {
       return undefined;
     } catch (error) {
       if (!(error instanceof LockstepError) || isClosed(error)) throw error;
-      // The coordinator already reports an unreachable store.
+      // Log only missing permissions and invalid settings. The coordinator already reports an
+      // unreachable store.
       if (error instanceof DeniedError)
         this.#reportError(
           `cannot send notifications because the user is not allowed to read ${this.#keys.webhooks}`,
@@ -157,7 +164,10 @@ export class Messenger {
     };
   }
 
-  /** Tries each webhook once per poll until all of them have accepted the message. */
+  /**
+   * Notifies the webhooks of a prolonged store outage. Each is tried once per poll until it accepts
+   * or rejects the message.
+   */
   async #reportOutage(fault: string, signal: AbortSignal): Promise<void> {
     const contact = this.#contact;
     if (contact === undefined) return;

@@ -93,7 +93,7 @@ export function fleetMetrics(readings: FleetReadings): string {
   return page.text;
 }
 
-/** Counts the hosts of each group that have such a problem. */
+/** Returns one sample per group, with the number of host problems that match the predicate. */
 function hostsWith(
   found: readonly GroupDiagnosis[],
   isChosen: (one: HostProblem) => boolean,
@@ -207,7 +207,7 @@ function addUnpatchedMetrics(page: Page, found: readonly GroupDiagnosis[]): void
 }
 
 function addIncidents(page: Page, incidents: readonly Incident[]): void {
-  // The metric exists, and sums to 0, even in a healthy fleet.
+  // Start with one zero sample, so that the metric exists even in a healthy fleet.
   const counts = new Map([['kind="version-stopped"', 0]]);
   for (const { kind, group } of incidents) {
     const labels = metricLabels(group === undefined ? { kind } : { kind, group });

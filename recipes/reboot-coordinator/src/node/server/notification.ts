@@ -40,7 +40,10 @@ export interface Notification {
   readonly reason?: string | undefined;
 }
 
-/** @param key the key of the history row, which becomes the ID of the notification. */
+/**
+ * Converts a history entry to a webhook notification.
+ * @param key the entry's key in the store, which becomes the notification's ID.
+ */
 export function notificationOf(fleet: string, key: string, entry: HistoryEntry): Notification {
   const { kind, by, host, name, group, grant, version, reason, at } = entry;
   return {

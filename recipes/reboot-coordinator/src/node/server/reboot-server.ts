@@ -53,7 +53,10 @@ export interface RebootServerTls {
   readonly clientCertGroups?: boolean | undefined;
 }
 
-/** Higher than the priority of the coordinators within agents, which is 0. */
+/**
+ * This server's election priority. It outranks the coordinators within agents, which have priority
+ * 0.
+ */
 const serverPriority = 10;
 const stopMsMax = 5_000;
 /** `/healthz` returns 503 if the store has not responded for this time. */
@@ -112,7 +115,7 @@ export class RebootServer {
     const fleetLock = new FleetLock(client, {
       fleet,
       holdMs,
-      // The client is connected, since it has sent the request.
+      // Skip the `absent` reason: the client has just sent a request, so it is connected.
       whyNot: (id) => this.#view.whyNot(id)?.find(({ kind }) => kind !== 'absent'),
     });
     this.#notifier =
@@ -199,7 +202,7 @@ export class RebootServer {
     await this.#work;
   }
 
-  /** @returns false for paths other than `/metrics` and `/healthz`. */
+  /** Serves `/metrics` and `/healthz`. @returns false for any other path. */
   #handleOwnPath({ method = '', url = '' }: IncomingMessage, response: ServerResponse): boolean {
     const path = url.split('?')[0];
     if (path !== '/metrics' && path !== '/healthz') return false;
@@ -274,7 +277,10 @@ function addressIn(text: string): Address {
   );
 }
 
-/** Clients use 127.0.0.1, but many hosts resolve `localhost` to ::1 first. */
+/**
+ * Resolves a hostname, preferring IPv4. Clients use 127.0.0.1, but many hosts resolve `localhost`
+ * to ::1 first.
+ */
 async function ipv4First(host: string): Promise<string> {
   const found = await lookup(host, { verbatim: false }).catch(() => undefined);
   return found?.address ?? host;

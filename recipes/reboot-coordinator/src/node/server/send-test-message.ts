@@ -26,7 +26,7 @@ export async function tryWebhooks(
   set: () => Promise<void>,
 ): Promise<string[]> {
   const keys = new FleetKeys();
-  // The user may not have permission to read them.
+  // Ignore errors, because the user may not have permission to read the stored webhooks.
   const stored = await readWebhooks(client, keys, {}).catch(() => undefined);
   const results = await Promise.all(
     urls.map(webhookUrl).map(async (url) => {

@@ -4,8 +4,9 @@ import type { Notification } from './notification.ts';
 const discordCharactersMax = 2_000;
 
 /**
- * Returns the JSON body for a webhook. Chat services are recognized by the path of the URL, also behind a proxy. Slack,
- * Discord and Teams ignore the other fields; Google Chat refuses them.
+ * Returns the JSON body for a webhook, adapted to the chat service that the URL's path identifies,
+ * even behind a proxy. Google Chat gets only the text, because it rejects the extra fields that
+ * Slack, Discord and Teams ignore.
  */
 export function webhookBody({ pathname }: URL, message: Notification): object {
   const { text } = message;
@@ -31,8 +32,8 @@ function slackText(text: string): string {
 }
 
 /**
- * Substitutes lookalikes, because Google Chat and Teams can't escape the angle brackets that mark
- * mentions and links.
+ * Replaces angle brackets with lookalikes. They mark mentions and links in Google Chat and Teams,
+ * and can't be escaped there.
  */
 function withoutTags(text: string): string {
   return text.replaceAll('<', '‹').replaceAll('>', '›');

@@ -10,7 +10,10 @@ export type Post = (
   signal: AbortSignal,
 ) => Promise<PostFailure | undefined>;
 
-/** Discord's unversioned API reports `Retry-After` in milliseconds rather than seconds. */
+/**
+ * The cap on `Retry-After`, which Discord's unversioned API reports in milliseconds rather than
+ * seconds.
+ */
 const retryAfterMsMax = 60_000;
 
 export const httpPost: Post = async (url, message, signal) => {
@@ -23,7 +26,8 @@ export const httpPost: Post = async (url, message, signal) => {
     response.destroy();
     if (isSuccess(response)) return undefined;
     const { statusCode: status = 0 } = response;
-    // A redirect is permanent too, because the operator has not configured its target.
+    // Don't retry redirects or most 4xx errors. We never follow a redirect, because the operator
+    // has not configured its target.
     const isPermanent = status < 500 && ![408, 425, 429].includes(status);
     const retryAfterMs = retryAfterIn(response.headers['retry-after']);
     return { why: `status ${status}`, isPermanent, retryAfterMs };

@@ -34,7 +34,10 @@ export interface WebhookSettings {
   readonly post?: Post | undefined;
 }
 
-/** More than the maximum number of rows in a transaction, so that each page completes a revision. */
+/**
+ * The page size for reading the history. It exceeds the number of rows in any transaction, so that
+ * each page completes a revision.
+ */
 const pageRows = 200;
 /** The delay after an event, to read further events in the same request. */
 const batchDelayMs = 100;
@@ -240,7 +243,7 @@ export class Webhook {
       const end = kvs.at(-1)?.modRevision;
       if (end === undefined) return cursor;
       for (const [at, kv] of kvs.entries()) {
-        // The last revision of a page may continue on the next page: send it from there.
+        // Leave the page's last revision for the next page, because more of its rows may follow.
         if (more && kv.modRevision === end) break;
         await this.#send(kv, signal);
         if (kvs[at + 1]?.modRevision === kv.modRevision) continue;
@@ -299,7 +302,8 @@ export class Webhook {
         return true;
       }
       this.#failed++;
-      // An unreachable store must not cause a duplicate message.
+      // Record a permanent or prolonged failure. Ignore store errors, which would otherwise cause a
+      // duplicate message.
       if (fault.isPermanent || clock.now() >= startedAt + lateMs)
         await this.#record.failed(fault, this.#identity, { signal }).catch(() => {});
       const where = `"${message.kind}" notification to ${this.#url.origin}`;
@@ -316,7 +320,10 @@ export class Webhook {
     }
   }
 
-  /** Returns undefined if the receiver has accepted the message. */
+  /**
+   * Makes one attempt to send the message, with a timeout. Returns undefined if the receiver
+   * accepted it.
+   */
   async #post(message: Notification, signal: AbortSignal): Promise<PostFailure | undefined> {
     const { timeoutMs, post = httpPost } = this.#settings;
     const ending = new AbortController();

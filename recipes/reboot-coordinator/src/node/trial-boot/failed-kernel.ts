@@ -8,7 +8,10 @@ import { runningKernel } from '../host/kernels.ts';
 import { writeSmallFile } from '../host/small-file.ts';
 import { environmentPath, type GrubVariables, readEnvironment } from './grub-environment.ts';
 
-/** GRUB reads this file before the trial boot settings, which override it. */
+/**
+ * The file that pins the last good kernel. GRUB reads it before the trial boot settings, which
+ * override it.
+ */
 const pinPath = '/etc/default/grub.d/zz-before-lockstep.cfg';
 
 /** Returns the kernel whose trial boot ended with the host running a different one. */
@@ -18,7 +21,8 @@ export function failedTrialKernel(variables: GrubVariables, running: string): st
 }
 
 /**
- * Returns the bad kernel if it is first in the menu, where GRUB would boot it without trial boots.
+ * Returns the failed or blocked kernel if it is first in the menu, where GRUB would boot it without
+ * trial boots.
  */
 export async function badFirstKernel(root: string): Promise<string | undefined> {
   const path = join(root, environmentPath);

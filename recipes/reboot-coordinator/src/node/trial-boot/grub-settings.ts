@@ -27,7 +27,10 @@ case " $GRUB_CMDLINE_LINUX " in
 esac
 `;
 
-/** GRUB writes only to plain blocks, and not to file systems with checksums. */
+/**
+ * The file systems on which GRUB can write its environment block. It only overwrites plain blocks,
+ * which rules out those with checksums.
+ */
 const writableSystems = ['ext2', 'xfs', 'fat'];
 const programMsMax = 10 * 60_000;
 
@@ -80,7 +83,7 @@ export async function switchTrialsOn(context: SystemContext): Promise<boolean> {
   if (why !== undefined) throw new Error(`this host does not support trial boots because ${why}`);
   const running = await runningKernel(root);
   try {
-    // Do this first, because it marks the other changes as Lockstep's.
+    // Set `lockstep_newest` first, because it marks the following changes as Lockstep's.
     const { lockstep_newest: newest = running } = await readEnvironment(environment);
     await changeEnvironment(environment, { lockstep_newest: newest });
     await mkdir(dirname(path), { recursive: true });
@@ -127,7 +130,10 @@ async function newConfig(context: SystemContext): Promise<string> {
   return config;
 }
 
-/** `update-grub` overwrites the file in place, so a power failure or a full disk could leave half of it. */
+/**
+ * Validates and atomically replaces `grub.cfg`. `update-grub` overwrites it in place, so a power
+ * failure or a full disk could leave half of it.
+ */
 async function replaceConfig(config: string, context: SystemContext): Promise<void> {
   const path = join(context.root, configPath);
   if ((await readFile(path, 'utf8')) === config) return;
@@ -139,7 +145,7 @@ async function replaceConfig(config: string, context: SystemContext): Promise<vo
   } finally {
     for (const left of [next, `${next}.new`]) await rm(left, { force: true });
   }
-  // GRUB does not read the journal of the file system.
+  // Flush the whole file system, because GRUB does not replay its journal.
   await run(['sync', '--file-system', path], context);
 }
 

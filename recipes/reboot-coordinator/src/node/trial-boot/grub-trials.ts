@@ -67,7 +67,10 @@ export class GrubTrials implements TrialBoot {
     return kernel !== undefined && this.#blocked.includes(kernel);
   }
 
-  /** A kernel that an operator has rolled back from doesn't count as new. */
+  /**
+   * Returns the newest installed kernel if it is newer than both the running one and any that was
+   * ever kept. One that an operator has rolled back from therefore doesn't count.
+   */
   async #newKernel(): Promise<string | undefined> {
     const [kernels, { lockstep_newest: kept }] = [
       await readKernels(this.#root),
@@ -75,7 +78,8 @@ export class GrubTrials implements TrialBoot {
     ];
     if (kernels === undefined) return undefined;
     const { running } = kernels;
-    // Without trials GRUB would start this kernel, which may have another flavor.
+    // Consider the menu's first kernel too, even if it has another flavor, because GRUB would boot
+    // it without trial boots.
     const first = kernelOfEntry(await readConfig(this.#root), '0') ?? running;
     const isInstalled = await this.#isInstalled(first);
     const newest =
@@ -109,14 +113,16 @@ export class GrubTrials implements TrialBoot {
         return { next_entry: undefined };
       }
       const newest = await this.untried();
-      // Without a trial, an operator may have chosen the default, or the next entry.
+      // With no kernel to test, only cancel the trial of a blocked one. An operator may have chosen
+      // the default or the next entry.
       if (newest === undefined)
         return this.isStopped((await this.#variables()).lockstep_trial) ? noTrial : {};
       const [running, config] = [await runningKernel(this.#root), await readConfig(this.#root)];
       const [saved, next] = [entryOf(config, running), entryOf(config, newest)];
       if (next === undefined)
         throw new Error(`${newest} is missing from the GRUB menu; run update-grub`);
-      // An operator has requested the reboot even though the running kernel is no longer installed.
+      // With nothing to fall back to, make the new kernel the default. An operator has requested
+      // the reboot even though the running kernel is no longer installed.
       if (saved === undefined) return { ...noTrial, saved_entry: next };
       return { saved_entry: saved, next_entry: next, lockstep_trial: newest };
     });
@@ -138,7 +144,7 @@ export class GrubTrials implements TrialBoot {
       const isNew = compareKernels(running, kept) > 0;
       const isChosen = !isNew && (await this.#canStart(was.saved_entry));
       return {
-        // Outside a trial boot, `next_entry` was set by an operator.
+        // Clear `next_entry` only after a trial boot. At other times, an operator has set it.
         ...(was.lockstep_trial && noTrial),
         saved_entry: isChosen ? was.saved_entry : entry,
         lockstep_newest: isNew ? running : kept,

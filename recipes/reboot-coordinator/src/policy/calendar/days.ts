@@ -60,7 +60,7 @@ function weekdayOf(day: Day): number {
   return (((day + 4) % 7) + 7) % 7;
 }
 
-/** `length` is the number of days in the month. */
+/** Returns the day of the month (`date`) and the number of days in that month (`length`). */
 function inMonth(day: Day): { readonly date: number; readonly length: number } {
   const date = new Date(day * dayMs);
   const end = new Date(Date.UTC(date.getUTCFullYear(), date.getUTCMonth() + 1, 0));

@@ -3,7 +3,10 @@ import { weekdayNames } from './days.ts';
 import { parseWindow } from './window.ts';
 import { Zone } from './zone-time.ts';
 
-/** A long duration in a policy can exceed the range of a `Date`. */
+/**
+ * Later times are clamped to this one, because a long duration in a policy can exceed the range of
+ * a `Date`.
+ */
 const lastShownAt = Date.UTC(9999, 11, 30);
 
 /** Returns `Mon 2026-12-21 02:00 Europe/Berlin`. */

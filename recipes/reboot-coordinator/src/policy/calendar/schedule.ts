@@ -43,7 +43,10 @@ interface ClosedReason {
  * of blackouts. Results are cached, so reuse the instance while the calendar is unchanged.
  */
 export class Schedule {
-  /** All entries must be open. A composed schedule has one entry for each schedule that has windows. */
+  /**
+   * The window sets that must all be open. A composed schedule has one for each of its parts that
+   * has windows.
+   */
   readonly #windows: readonly WindowSet[];
   readonly #blackouts: WindowSet;
   #cachedOpening: CachedOpening | undefined;
@@ -70,7 +73,10 @@ export class Schedule {
     this.#blackouts = blackouts;
   }
 
-  /** @throws {RangeError} if `now` is not between the years 1970 and 9000. */
+  /**
+   * Returns whether the schedule is open at `now`, and when that changes.
+   * @throws {RangeError} if `now` is not between the years 1970 and 9000.
+   */
   at(now: number): Opening {
     if (!(now >= 0 && now <= timeMsMax)) {
       throw new RangeError(
@@ -103,7 +109,10 @@ export class Schedule {
     return opening;
   }
 
-  /** Advances `from` to the next boundary of a window or blackout until nothing is closed. */
+  /**
+   * Finds the current or next open period, by skipping past closed windows and blackouts until none
+   * applies.
+   */
   #search(now: number, limit: number): Span | undefined {
     let from = now;
     while (from < limit) {

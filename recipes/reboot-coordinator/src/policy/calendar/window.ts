@@ -209,7 +209,8 @@ function datesBetween(item: string): Days {
 function dateOf(text: string): Day {
   const [, year, month, date] = /^(\d{4})-(\d{2})-(\d{2})$/.exec(text) ?? [];
   const at = Date.UTC(Number(year), Number(month) - 1, Number(date));
-  // `Date.UTC` converts 02-30 to 03-02. Years before 1970 are typing errors.
+  // Reject nonexistent dates, which `Date.UTC` rolls over (02-30 to 03-02), and years before 1970,
+  // which must be typos.
   if (at >= 0 && new Date(at).toISOString().startsWith(text)) return at / dayMs;
   throw new PolicyError(`${JSON.stringify(text)} is not a valid date; use the format 2026-12-24`);
 }

@@ -8,7 +8,7 @@ export const minuteMs = 60_000;
 export const hourMs = 60 * minuteMs;
 export const dayMs = 24 * hourMs;
 
-/** More than any UTC offset, including historical offsets across the date line. */
+/** An upper bound for any UTC offset, including historical offsets across the date line. */
 const offsetMsMax = 16 * hourMs;
 
 /** The maximum number of cached days: about 20 years. */
@@ -66,7 +66,7 @@ export class Zone {
   private constructor(name: string) {
     const known = dstZones.get(name.toUpperCase());
     const unknown = `${JSON.stringify(name)} is not a valid time zone; use ${known ?? 'an IANA name, such as Europe/Berlin or UTC'}`;
-    // Some JavaScript engines accept offsets such as +02:00, others do not.
+    // Reject offsets such as +02:00, because only some JavaScript engines accept them.
     if (!/^[A-Za-z]/.test(name)) throw new PolicyError(unknown);
     try {
       this.#format = new Intl.DateTimeFormat('en-US', {
@@ -111,7 +111,10 @@ export class Zone {
     return [change, change];
   }
 
-  /** Assumes that no zone changes its offset twice within one UTC day. */
+  /**
+   * Returns the UTC offset in milliseconds. The cache assumes that no zone changes its offset twice
+   * within one UTC day.
+   */
   #offsetAt(at: number): number {
     const day = Math.floor(at / dayMs);
     const offset = this.#offsetAtDay(day);

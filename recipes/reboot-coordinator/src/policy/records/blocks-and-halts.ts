@@ -43,8 +43,8 @@ export function retestablePackages({ packages = [], isFallback }: FailureRecord)
 }
 
 /**
- * Returns whether a block only keeps hosts from switching to its kernel, and exempts those that
- * already run it.
+ * Returns whether a version block only keeps hosts from switching to that kernel, and exempts those
+ * that already run it.
  */
 export function isOnlyForNewKernel({ failures = [] }: Stop): boolean {
   return failures.length > 0 && failures.every((one) => decodeUpdate(one).kind === 'kernel');
@@ -58,8 +58,8 @@ export function widenBlock(stop: Stop, later: Iterable<FailureRecord>): Stop {
   let result = stop;
   for (const failure of later) {
     const { failures } = result;
-    // Blocks from before 1.2 list no failures, and a failure that is already listed may since have
-    // had packages unblocked.
+    // Skip a failure that is already listed, because some of its packages may have been unblocked
+    // since. Blocks from before 1.2 list none and never widen.
     if (failures?.every(({ host, at }) => host !== failure.host || at !== failure.at) !== true)
       continue;
     const held = new Set(blockedPackagesOf(result));
@@ -71,7 +71,10 @@ export function widenBlock(stop: Stop, later: Iterable<FailureRecord>): Stop {
   return result;
 }
 
-/** The key's existence opens the circuit breaker, even if its value is invalid. */
+/**
+ * Parses the record of a halted rollout. The key's existence halts it, even if the value is
+ * invalid.
+ */
 export function breakerIn(text: string): Stop {
   return ifValid(() => readStop(text)) ?? { at: 0, reason: 'unknown failures' };
 }
@@ -88,7 +91,10 @@ export function decodeVersionPause({ stop: stored, ...order }: VersionPauseRecor
   return { pause, stop };
 }
 
-/** Drops a temporary pause, which adds nothing to a block because the same command lifts both. */
+/**
+ * Returns the stored form of a blocked version. A temporary pause is dropped: it adds nothing,
+ * because the same command lifts both.
+ */
 export function encodeBlock(stop: Stop, given: Order | undefined): VersionPauseRecord {
   const pause = given?.until === undefined ? given : undefined;
   return { by: 'coordinator', reason: stop.reason, at: stop.at, stop: { ...stop, pause } };

@@ -14,7 +14,7 @@ export const texts: Field<readonly string[]> = listOf(text);
 export const flag: Field<boolean> = (value) => typeof value === 'boolean';
 export const duration: Field<number> = (value): value is number =>
   Number.isFinite(value) && Number(value) >= 0;
-/** Limited to the range of a `Date`. */
+/** A timestamp in milliseconds, within the range of a `Date`. */
 export const time: Field<number> = (value): value is number => duration(value) && value <= 8.64e15;
 export const count: Field<number> = (value): value is number =>
   Number.isSafeInteger(value) && Number(value) >= 0;
@@ -36,12 +36,15 @@ export function listOf<Value>(is: Field<Value>): Field<readonly Value[]> {
   return (value): value is readonly Value[] => Array.isArray(value) && value.every(is);
 }
 
-/** Accepts further fields, which later versions may write. */
+/** Returns a validator for an object. It accepts unknown fields, which later versions may write. */
 export function record<Value>(fields: FieldsOf<Value>): Field<Value> {
   return (value): value is Value => isObject(value) && invalidField(fields, value) === undefined;
 }
 
-/** @throws PolicyError for an invalid record, because ignoring the record could permit a reboot. */
+/**
+ * Parses and validates a stored record.
+ * @throws PolicyError if it is invalid, because ignoring the record could permit a reboot.
+ */
 export type Reader<Value> = (json: string) => Value;
 
 export function reader<Value>(what: string, fields: FieldsOf<Value> | Fields): Reader<Value> {

@@ -23,7 +23,10 @@ export class FleetKeys {
   readonly coordinator: string;
   /** The prefix of the webhooks' cursors: the revisions up to which the history was sent. */
   readonly allNotified: string;
-  /** The URLs of the webhooks. Not below `root`, which each agent may read. The console masks a key with such a name. */
+  /**
+   * The key for the webhook URLs. It is outside `root`, which every agent may read, and is named so
+   * that the console masks it.
+   */
   readonly webhooks: string;
   readonly #name: string;
 
@@ -40,7 +43,9 @@ export class FleetKeys {
   notified(webhook: string): string {
     return this.allNotified + encodePart(webhook);
   }
-  /** The number of history rows that were trimmed before the webhook sent them. */
+  /**
+   * The key that counts the history rows that were trimmed before they could be sent to a webhook.
+   */
   untold(webhook: string): string {
     return `${this.#name}.untold/${encodePart(webhook)}`;
   }
@@ -125,7 +130,7 @@ export class FleetKeys {
   get breakers(): string {
     return `${this.root}breakers/`;
   }
-  /** Exists while the group's breaker is open. */
+  /** Exists while the group's rollout is halted. */
   breaker(group: string): string {
     return this.breakers + encodePart(group);
   }

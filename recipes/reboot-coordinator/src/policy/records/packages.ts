@@ -1,6 +1,6 @@
 /** Updates that a host installs inside its slot. Each package is written as `name=version`. */
 
-/** Bounds the size of a host's record. */
+/** The maximum length of a package list, which bounds the size of a host's record. */
 export const packagesMax = 500;
 const namedMax = 3;
 

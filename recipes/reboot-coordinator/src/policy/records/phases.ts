@@ -14,7 +14,7 @@ export interface Request extends Omit<RebootRequest, 'isOfSource'> {
   readonly origin: Origin;
 }
 
-/** The part of a grant that lasts from the grant to the release. */
+/** The fields of a `Grant` that aren't specific to one phase. */
 export type Slot = Omit<Grant, 'wait' | 'drained' | 'verdict' | 'isInstalling' | 'isFallingBack'>;
 
 export type Drain = NonNullable<Grant['drained']>;
@@ -81,7 +81,10 @@ export type Health =
   | SoakState
   | (HealthFailure & {
       readonly kind: 'unhealthy';
-      /** Unknown for agents before 1.1, and for checks that ran during a slot. */
+      /**
+       * When the checks started failing. Unknown for agents before 1.1, and for checks that ran
+       * during a slot.
+       */
       readonly since: number | undefined;
       readonly soak: SoakState;
     });
@@ -96,7 +99,10 @@ export interface RegisteredHost extends Omit<HostRecord, PhaseField | HealthFiel
 
 export type SlotHolder = RegisteredHost & { readonly phase: SlotPhase };
 
-/** Returns the phase of a drain: the first of a slot, or the one after its installation. */
+/**
+ * Returns the phase for a drain: `draining` for the slot's first one, or `installed` for the one
+ * after an installation.
+ */
 export function drainPhaseOf({ installed }: Slot, wait?: Grant['wait']): SlotStep {
   return { kind: installed === undefined ? 'draining' : 'installed', wait };
 }

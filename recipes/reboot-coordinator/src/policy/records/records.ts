@@ -28,13 +28,19 @@ export interface SharedBackend {
   readonly spares: number;
   /** Whether the host is serving in it. */
   readonly isUsed: boolean;
-  /** Set for the load balancers of a group. They cannot be drained, so they serve until they reboot. */
+  /**
+   * Set if this entry stands for a group's load balancers rather than a real backend. They cannot
+   * be drained, so they serve until they reboot.
+   */
   readonly isOfBalancers?: boolean | undefined;
 }
 
 /** The backends as an agent has read them from the load balancers. */
 export interface BackendReport {
-  /** The report is only valid in this session, because older agents keep it without updating it. */
+  /**
+   * The agent session that made the report. It is invalid in any other, because older agents keep
+   * it without updating it.
+   */
   readonly session: string;
   readonly at: number;
   readonly shared: readonly SharedBackend[];
@@ -90,7 +96,7 @@ export interface RebootRequest {
    * known afterward.
    */
   readonly packages?: readonly string[] | undefined;
-  /** Set if the host shares a backend. Added in 1.4. */
+  /** The load balancer backends that the host shares with other hosts, if any. Added in 1.4. */
   readonly backends?: BackendReport | undefined;
   /** Whether the host must wait until no other host in its group holds or is waiting for a slot. */
   readonly isLast?: boolean | undefined;
@@ -191,9 +197,9 @@ export interface Failure {
 }
 
 /**
- * `in-use`: a drained host is still receiving requests. `no-fallback`: the kernel that a trial boot
- * would fall back to is missing. `only-balancer`: rebooting the host would take the site down;
- * installations are still allowed.
+ * What keeps a host from rebooting. `in-use`: a drained host is still receiving requests.
+ * `no-fallback`: the kernel that a trial boot would fall back to is missing. `only-balancer`:
+ * rebooting the host would take the site down; installations are still allowed.
  */
 export type ObstacleCause =
   | 'installing'
@@ -205,8 +211,8 @@ export type ObstacleCause =
   | 'only-balancer';
 
 /**
- * `unanswered`: the sources are still running. `outdated`: no source requests a reboot, even though
- * a newer version is installed.
+ * Why a host may be unpatched. `unanswered`: the sources are still running. `outdated`: no source
+ * requests a reboot, even though a newer version is installed.
  */
 export type PatchIssueCause = ObstacleCause | 'unanswered' | 'outdated';
 
@@ -347,14 +353,20 @@ export interface HostRecord {
     | undefined;
   /** The kernel packages that the agent has installed but not yet booted successfully. Added in 1.4. */
   readonly newKernels?: readonly string[] | undefined;
-  /** The blocked packages from the host's own failures that it still has, and since when. Added in 1.4. */
+  /**
+   * The packages that were blocked after this host's failures but are still installed, and when it
+   * began retesting them. Added in 1.4.
+   */
   readonly retesting?: { readonly since: number; readonly packages: readonly string[] } | undefined;
   /**
    * The services that must stay running during the canary period or, if it fails, until the host is
    * repaired.
    */
   readonly services?: readonly string[] | undefined;
-  /** The previously booted versions, newest first. Agents up to 1.3 also keep their healthy time. */
+  /**
+   * The previously booted versions, newest first. Agents up to 1.3 store how long the host was
+   * healthy on each in `ms`.
+   */
   readonly earlier?: readonly { readonly version: string; readonly ms: number }[] | undefined;
   /** Added in 1.5. */
   readonly lastRun?: LastRun | undefined;
@@ -369,12 +381,18 @@ export interface HostRecord {
   readonly repeats?: { readonly since: number; readonly boots: number } | undefined;
 }
 
-/** `alive/<id>`, attached to the lease of the agent's session. */
+/**
+ * Shows that a host's agent is connected, and what it supports. Stored at `alive/<id>` and attached
+ * to the lease of the agent's session.
+ */
 export interface AliveRecord {
   readonly bootId: string;
   /** Identifies one run of the agent. */
   readonly instance: string;
-  /** Missing for agents of 0.1.0, whose hosts count as up as soon as they are connected. */
+  /**
+   * The lease ID of the agent's session. Missing for 0.1.0 agents, whose hosts count as up as soon
+   * as they are connected.
+   */
   readonly session?: string | undefined;
   /** Whether the agent reports failing sources. Missing before 1.1. */
   readonly tellsFaults?: boolean | undefined;
@@ -384,7 +402,10 @@ export interface AliveRecord {
   readonly hasChecks?: boolean | undefined;
   /** Set if the agent does not run its group's `command:` checks. Missing before 1.3. */
   readonly refusesCommands?: boolean | undefined;
-  /** Whether the agent reboots into a blocked kernel that it already runs. Missing before 1.4. */
+  /**
+   * Whether the agent knows that a blocked kernel exempts hosts that already run it. Missing before
+   * 1.4.
+   */
   readonly knowsNewKernel?: boolean | undefined;
   /**
    * How load balancers health-check the agent. Missing if the agent cannot read stats pages, as
@@ -475,7 +496,10 @@ export interface CanaryPass {
   readonly healthyMs: number;
 }
 
-/** `paces/passes/<group>`. The agents' role from 1.3 can write under `paces/`, and older versions ignore this key. */
+/**
+ * The updates that have passed a group's canary period. Stored at `paces/passes/<group>`, because
+ * the 1.3 agent role can already write under `paces/`. Older versions ignore this key.
+ */
 export interface PassesRecord {
   readonly passes: readonly CanaryPass[];
 }
@@ -554,7 +578,7 @@ export interface HistoryEntry {
   readonly reason?: string | undefined;
 }
 
-/** Records require a reason, but user code may not supply one. */
+/** Returns the reason, or a placeholder if user code supplied none, because records require one. */
 export function reasonOrDefault(reason: string | undefined): string {
   return reason === undefined || reason === '' ? 'no reason given' : String(reason);
 }
@@ -564,7 +588,7 @@ export function quoteVersion(version: string): string {
   return /^[\w.+:~@/=-]+$/.test(version) ? version : `'${version.replaceAll("'", "'\\''")}'`;
 }
 
-/** `ann: the sale is on`, or `ann` without a reason. */
+/** Formats who made a pause or reboot request and why: `ann: the sale is on`, or just `ann`. */
 export function orderText({ by, reason }: Pick<Order, 'by' | 'reason'>): string {
   return reason === '' ? by : `${by}: ${reason}`;
 }

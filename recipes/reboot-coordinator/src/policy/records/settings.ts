@@ -132,8 +132,8 @@ export const policyDefaults = {
   bootsMax: 3,
   canaryForMs: 24 * 3_600_000,
   /**
-   * The longest that a host waits for its canary group to get an unversioned update. apt's timers
-   * run daily.
+   * The longest that a host waits for its canary group to get a package update or an unnamed one.
+   * apt's timers run daily.
    */
   headStartMsMax: 24 * 3_600_000,
   /** How long a request to reboot outside the maintenance windows lasts. */
@@ -141,15 +141,15 @@ export const policyDefaults = {
   retryAfterMs: 5 * 60_000,
   /** How long an approval to run the reboot command stays valid. */
   decisionAgeMs: 15_000,
-  /** The time within which reboots without a new version are counted. */
+  /** The period over which reboots that don't change the version count toward quarantine. */
   repeatsWithinMs: 24 * 3_600_000,
   /** The minimum wait for a host that must reboot last, counted from its request. */
   lastAfterMs: 2 * 60_000,
   /** While hosts wait, the coordinator checks unmet conditions again after this time. */
   conditionRetryMs: 60_000,
   /**
-   * Older condition results are ignored, since their age means that no host has been waiting on
-   * them.
+   * How long a condition's result stays valid. An older one means that no host has been waiting on
+   * it.
    */
   conditionAgeMs: 5 * 60_000,
   /**
@@ -163,7 +163,8 @@ export const policyDefaults = {
 } as const;
 
 /**
- * A group that is its own canary halts after one failure, which also catches unversioned updates.
+ * Returns how many failed hosts halt a group's rollout. The default is 1 for a group that is its
+ * own canary, which also catches unnamed updates.
  */
 export function breakAfterOf(group: string, policy: GroupPolicy | undefined): number {
   return policy?.breakAfter ?? (policy?.canary === group ? 1 : policyDefaults.breakAfter);
@@ -181,7 +182,7 @@ interface SettingValues {
   readonly checks: readonly string[];
   /** Checks that the coordinator runs. */
   readonly conditions: readonly string[];
-  /** URLs, which may have a password. */
+  /** Stats page URLs, which may contain a password. */
   readonly pages: readonly string[];
   readonly events: 'all' | 'incidents';
   readonly zone: string;

@@ -35,7 +35,10 @@ import {
 type StoredPhase = Pick<HostRecord, PhaseField>;
 type StoredHealth = Pick<HostRecord, HealthField>;
 
-/** Keeps the fields of later versions, so that a write does not remove them. */
+/**
+ * Decodes a stored host. Unknown fields from later versions are kept, so that a write does not
+ * remove them.
+ */
 export function decodeHost(record: HostRecord): RegisteredHost {
   const { state, since, request, grant, overdueIn, failure, ...others } = record;
   const { unfit, unfitSince, unfitCause, provenIn, askedIn, ...rest } = others;
@@ -46,7 +49,10 @@ export function encodeHost({ phase, health, ...rest }: RegisteredHost): HostReco
   return { ...rest, ...encodePhase(phase), ...encodeHealth(health) };
 }
 
-/** Every version counts slots by `grant`, so that field wins if a record is inconsistent. */
+/**
+ * Derives the phase from the stored fields. If they are inconsistent, `grant` wins, because every
+ * version counts slots by it.
+ */
 export function decodePhase(record: StoredPhase): Phase {
   const { state, since, grant, failure } = record;
   if (grant !== undefined) {
@@ -163,8 +169,8 @@ export function decodeHealth(record: StoredHealth): Health {
 }
 
 /**
- * A rerun request removes `provenIn`. A 1.0 agent responds by writing it again, but doesn't clear
- * `askedIn`.
+ * Derives the soak state. `provenIn` takes precedence, because a 1.0 agent answers a rerun request
+ * by writing it again without clearing `askedIn`.
  */
 function decodeSoakState({ provenIn, askedIn }: StoredHealth): SoakState {
   if (provenIn !== undefined) return { kind: 'healthy', session: provenIn };

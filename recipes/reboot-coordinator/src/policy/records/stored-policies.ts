@@ -27,7 +27,7 @@ import {
 } from './settings.ts';
 import { order } from './stored-records.ts';
 
-/** Uses `parseLimit` for its error messages. */
+/** Validates a stored limit. Lets `parseLimit` throw, because it has better error messages. */
 function limit(value: unknown): value is Limit {
   if (!isObject(value)) return false;
   const amount = 'percent' in value ? value.percent : value.count;
@@ -60,7 +60,7 @@ const pastLimits: Field<PastLimits> = record({
   writeOff: optional(count),
 });
 
-/** All settings are optional, except for the limit of a group. */
+/** Returns an optional validator for each setting. The group reader then makes `limit` required. */
 function policyFields(rows: Rows): Fields {
   const fields = Object.entries(rows).map(([name, { kind }]) => [
     name,
@@ -78,8 +78,8 @@ const readStoredGroup: Reader<GroupPolicy> = reader('group policy', {
 });
 
 /**
- * Makes versions before 1.2 treat an unconfirmed count as 1. Version 1.1 does the same for 1.0,
- * using the year 9999.
+ * A `past` value that never expires, which makes versions before 1.2 treat an unconfirmed limit as
+ * 1. Version 1.1 does the same for 1.0, using the year 9999.
  */
 export const legacyUnconfirmedLimits: PastLimits = {
   by: 'a limit that nobody has confirmed',

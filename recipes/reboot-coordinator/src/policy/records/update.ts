@@ -31,7 +31,7 @@ export function namesPackages(name: string): boolean {
   return name.includes('=');
 }
 
-/** The form in a failure record and in a host's canary period. */
+/** How an update is stored in a failure record and in `HostRecord.trying`. */
 type StoredUpdate = Pick<FailureRecord, 'version' | 'packages' | 'isNewKernel'>;
 
 export function decodeUpdate({ version: name, packages, isNewKernel }: StoredUpdate): Update {

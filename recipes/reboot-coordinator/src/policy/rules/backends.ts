@@ -25,10 +25,16 @@ interface DrainCandidate {
   readonly readAt?: number | undefined;
 }
 
-/** A deploy often keeps the other servers out of rotation for this long. */
+/**
+ * How long a host may be a backend's last server before its wait needs an operator. A deploy often
+ * keeps the other servers out of rotation for this long.
+ */
 const deployGraceMs = 5 * 60_000;
 
-/** @param ahead the hosts whose slots come first. */
+/**
+ * Returns the first backend that could be left without a server if this host drained too.
+ * @param ahead the hosts whose slots come first.
+ */
 export function shortageOf(
   own: DrainCandidate,
   ahead: readonly OtherHost[],
@@ -50,7 +56,8 @@ function mayLeave(
 ): boolean {
   if (!holdsSlot(phase)) return false;
   const isNamed = phase.slot.backends?.includes(backend.name);
-  // 1.3 agents report their backends only when they start to drain, and older ones never do.
+  // Guess if the slot lists no backends: 1.3 agents report them only when they start to drain, and
+  // older ones never do.
   if (phase.kind === 'granted') return isNamed ?? true;
   if (phase.kind === 'draining') return isNamed ?? record.group === own.group;
   const hasLeftSince = phase.slot.at >= (own.readAt ?? Infinity) && !('failure' in phase);

@@ -21,7 +21,8 @@ export function canaryDownReason(host: FleetHost): Block {
   const { health, phase, record } = host;
   const why = health.kind === 'unhealthy' && !holdsSlot(phase) ? ` (${health.why})` : '';
   const message = `in group ${record.group}, canary ${downSentence([host])}${why}`;
-  // A host that has left is removed automatically.
+  // The wait needs no operator if the canary was stopped permanently, because it will be removed
+  // automatically.
   if (hasLeft(host)) return { kind: 'canary', message };
   return { ...lastingReason('canary', message), canary: record.id };
 }

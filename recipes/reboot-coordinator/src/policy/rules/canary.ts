@@ -1,6 +1,6 @@
 /**
- * A host goes ahead if its update has passed the canary period, waits while another host is testing
- * an update, and otherwise becomes the canary itself.
+ * The canary rule: a host goes ahead if its update has passed the canary period, waits while
+ * another host is testing an update, and otherwise becomes the canary itself.
  */
 
 import { healthyMsOf, passesOf } from '../canary-passes.ts';
@@ -54,8 +54,8 @@ export function canaryWaitReason(given: HostContext): Block | undefined {
 }
 
 /**
- * An update reaches hosts at different times, and some updates never reach the canary group. A host
- * therefore waits for that group only for a while, and then tests the update itself.
+ * Holds a host back for a limited time, so that the canary group can get the update first. Some
+ * updates never reach that group, so the host then tests it itself.
  */
 function headStart(what: CanaryContext, requestedAt: number): Block | undefined {
   const { group, canary, forMs, now } = what;
@@ -111,8 +111,8 @@ function versionWaitReason(what: CanaryContext, target: string): Block | undefin
 }
 
 /**
- * An update such as a new libc has no name. It has passed if a host that rebooted for an update
- * after the request has stayed healthy.
+ * Returns the canary result for unnamed updates, such as a new libc. A request counts as tested if
+ * a host that rebooted for an update after it was made has stayed healthy.
  */
 function unnamedResult(what: CanaryContext): CanaryResult {
   const passes = passesIn(what, [what.canary, what.group.name], 'unnamed');
@@ -129,13 +129,17 @@ function packageResult(what: CanaryContext): CanaryResult {
   const testedSince = ({ installed, trying }: HostRecord): number | undefined => {
     if (installed === undefined || installed.packages.every((one) => packages.has(one)))
       return undefined;
-    // A host that has been down for months must not hold up today's updates.
+    // Ignore an installation from before the latest pass unless it is still being tested, so that a
+    // host that has been down for months can't hold up today's updates.
     return trying !== undefined || installed.at > lastPassedAt ? installed.at : undefined;
   };
   return downCanary(what) ?? { packages, block: testInProgress(what, testedSince) };
 }
 
-/** One canary's pass does not excuse another that is down during its canary period. */
+/**
+ * Returns a wait if a host in the canary group is down during its canary period, even if another
+ * one has passed.
+ */
 function downCanary(what: CanaryContext): CanaryResult | undefined {
   const down = separateCanaries(what).find(
     (host) => host.record.trying !== undefined && availabilityOf(host) === 'lost',

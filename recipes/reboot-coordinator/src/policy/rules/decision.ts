@@ -31,12 +31,12 @@ export interface Decision {
   readonly wakeAt: number | undefined;
 }
 
-/** Limits the size of the transaction that writes the grants. */
+/** The maximum number of grants per decision, which limits the size of their transaction. */
 export const grantsMax = 16;
 
 /**
- * Used for wait reasons shared by all hosts, because which unavailable hosts count depends on the
- * requesting host.
+ * Counts only `busy` hosts against the limits. Used for wait reasons shared by all hosts, because
+ * which down hosts count depends on the requesting host.
  */
 const busyOnly: IgnoredHosts = { allDown: true };
 
@@ -157,7 +157,7 @@ function firstEligible(
     for (const { until } of ofZone) what.wake(until);
     if (ofZone.length > 0) continue;
     for (const one of queue) {
-      // Manual reboots are at the front of the queue.
+      // Only manual reboots can bypass a closed window, and they are all at the front of the queue.
       if (isClosed && !one.isOrdered) break;
       const host = group.hosts.get(one.host);
       if (host === undefined || (isClosed && !ignoresWindows(host, what.now))) continue;
@@ -196,7 +196,10 @@ function goesBefore(a: Candidate, b: Candidate): boolean {
   return of(a) === of(b) ? compareEntries(a.one, b.one) < 0 : of(a) > of(b);
 }
 
-/** An unmet condition applies only until it is due to be checked again. */
+/**
+ * Returns false for an unmet condition that is due to be checked again, and true for any other wait
+ * reason.
+ */
 function stillApplies({ kind, until = Infinity }: Block, { now }: Circumstances): boolean {
   return kind !== 'condition' || now < until;
 }
@@ -267,7 +270,10 @@ export interface WaitReasons {
   positionOf(host: FleetHost): number | undefined;
 }
 
-/** Computes the group's and the fleet's wait reasons once for all hosts. */
+/**
+ * Returns lookups for the wait reasons and queue positions of a group's hosts. The reasons that
+ * they share are computed only once.
+ */
 export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances): WaitReasons {
   const shared = sharedWaitReasons({ ...what, fleet, group });
   const queue = [...group.queues.values()].flatMap((one) => [...one]).sort(compareEntries);
@@ -279,7 +285,8 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
       const { record } = host;
       if (host.phase.kind !== 'waiting') return [];
       const ignored = ignoredBy(host);
-      // An unhealthy host doesn't count against itself.
+      // Recompute the shared reasons for an unhealthy host, because it doesn't count against its
+      // own limits.
       const known = host.health.kind === 'unhealthy' ? undefined : shared;
       const blocks = waitReasonsOf(
         { ...what, fleet, group, host, ignored, canaryResults },

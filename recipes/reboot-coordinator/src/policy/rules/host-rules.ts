@@ -105,7 +105,8 @@ export function disconnected({ host, group }: HostOnlyContext): Block | undefine
     return { kind: 'absent', message: 'its FleetLock client is not currently requesting a slot' };
   const removalAt = removalTimeOf(host, group.policy);
   if (removalAt !== undefined) {
-    // Don't set `until`, or the host would be queued at that time.
+    // Put the removal time only in the message. With `until` set, the host would be queued at that
+    // time.
     const time = localTimeText(removalAt, 'UTC');
     return {
       kind: 'absent',
@@ -125,7 +126,10 @@ export function soakingText(policy: GroupPolicy | undefined): string {
   return `its agent has just started, and its checks must first pass for ${seconds} s`;
 }
 
-/** Someone may be working on an unhealthy host, so it reboots only at an operator's request. */
+/**
+ * Holds back an unhealthy host unless an operator has requested its reboot, because someone may be
+ * working on it.
+ */
 export function unhealthy({
   host: { health, ordered, record },
 }: HostOnlyContext): Block | undefined {
@@ -187,7 +191,10 @@ export function storeMember({ fleet, host, memberFault, ignored }: HostContext):
   );
 }
 
-/** A cluster with one or two voters loses quorum if any of them goes down. */
+/**
+ * Returns why no voter may go down if the cluster has only one or two, because it would lose
+ * quorum.
+ */
 export function voterFault(voters: number): string | undefined {
   if (voters >= 3) return undefined;
   return `the cluster has only ${voters} ${voters === 1 ? 'voter' : 'voters'}, so it would lose quorum without this one`;

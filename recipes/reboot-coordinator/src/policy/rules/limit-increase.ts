@@ -10,12 +10,14 @@ export type Limits = Pick<PastLimits, 'limit' | 'zoneLimit' | 'writeOff'>;
  * time.
  */
 export interface LimitIncrease {
-  /** For example, `group "db"`. */
+  /** The group, zone or fleet as it appears in messages, such as `group "db"`. */
   readonly what: string;
   readonly hosts: number;
-  /** 0 for a group that was not declared. */
+  /** How many hosts could be down before the change; 0 for a group that was not declared. */
   readonly before: number;
-  /** Can exceed `hosts`, for example because of a typo. */
+  /**
+   * How many hosts may be down after the change. Can exceed `hosts`, for example because of a typo.
+   */
   readonly after: number;
   /**
    * Whether the change allows two or more additional hosts to go down, in which case it can be
@@ -56,14 +58,14 @@ export function limitIncreases(
 ): LimitIncrease[] {
   return scopesOf(fleet, group).flatMap(({ what, usage, limitOf, writeOffOf }) => {
     const { hosts } = usage;
-    // A group without a limit is not declared.
+    // Without a limit, a fleet lets every host go down, but a group is undeclared and lets none.
     const unlimited = group === undefined ? hosts : 0;
     const most = (limits: Limits): number =>
       downMax(usage, { limit: limitOf(limits), writeOff: writeOffOf(limits) }, unlimited);
     const was = most(before ?? {});
     const is = most(after);
     const down = Math.min(hosts, is);
-    // Every group allows at least one host to go down.
+    // A limit of one never counts as an increase, because every declared group allows that.
     if (down <= Math.max(1, Math.min(hosts, was))) return [];
     return [{ what, hosts, before: was, after: is, isByMany: is > was + 1 }];
   });

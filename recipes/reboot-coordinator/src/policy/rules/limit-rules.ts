@@ -12,10 +12,10 @@ import type { IgnoredHosts, SlotUsage } from '../slot-usage.ts';
 import type { FleetContext, GroupContext, ZoneContext } from './rule-context.ts';
 import type { Block } from './wait-reason.ts';
 
-/** Hosts that share a limit. */
+/** The limit of a group, a zone or the fleet, with the usage that counts against it. */
 export interface SlotBudget {
   readonly kind: 'full' | 'zone_full' | 'fleet_full';
-  /** For example, `group "db"`. */
+  /** The group, zone or fleet as it appears in messages, such as `group "db"`. */
   readonly what: string;
   readonly usage: SlotUsage;
   readonly limit: Limit;
@@ -124,7 +124,7 @@ export function budgetAtRisk(
   });
 }
 
-/** `web-2 has not yet rerun its checks` */
+/** Names the hosts that a decision is waiting for, as in `web-2 has not yet rerun its checks`. */
 export function pendingRerunsText({ usage }: SlotBudget, ignored: IgnoredHosts): string {
   const asked = usage.entries('asked', ignored);
   const who = asked.length > namedMax ? `${asked.length} hosts` : namesText(asked);
@@ -144,7 +144,7 @@ export function raisedGroupLimit({ group, now }: GroupContext): Block | undefine
     now,
     cure: `lockstep reboot groups set ${name} --yes`,
     holders: () => holders.values(),
-    // Without a limit, the group was not declared.
+    // A group without a previous limit was undeclared, so it had no slots.
     wasFull: (past) => past.limit === undefined || usage.isFull(past.limit, past.writeOff ?? 0),
   });
 }

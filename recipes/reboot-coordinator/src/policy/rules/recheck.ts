@@ -16,9 +16,15 @@ export interface RecheckInput {
   readonly isLate: boolean;
 }
 
-/** Bounded because each of these hosts is asked to rerun its checks. */
+/**
+ * The maximum number of newly unhealthy hosts to consider, because each is asked to rerun its
+ * checks.
+ */
 const unhealthyMax = 100;
-/** A failure that recurs later than this may come from a nightly job rather than the drain. */
+/**
+ * How long the suspects from a rejected attempt stay valid. A failure that recurs later may come
+ * from a nightly job rather than the drain.
+ */
 const suspectsValidMs = 3_600_000;
 
 /**
@@ -41,7 +47,8 @@ export function recheckAfterDrain(
   const amongDown = unhealthy.filter((one) => isGroupDown(fleet, one));
   const suspects = [...new Set([...amongDown.map(groupText), ...unmet])];
   const isExcused = (suspect: string): boolean => previousSuspects(host).includes(suspect);
-  // A machine may have died since it became unhealthy.
+  // Excuse a host only once it has rerun its checks, because it may have died since it became
+  // unhealthy.
   const excused = amongDown.filter((one) => isExcused(groupText(one)) && !isRerunPending(one));
   const ignored = { ...ignoredBy(host), ids: [host, ...excused].map((one) => one.record.id) };
   const budgets = budgetsOf(fleet, record);
@@ -86,7 +93,7 @@ function reasonsAgainst(
   ignored: IgnoredHosts,
 ): string[] {
   const group = fleet.group(host.record.group);
-  // The agent checks the store's members directly.
+  // Leave out member health, which the agent checks itself after the drain.
   const known = { ...what, memberFault: undefined };
   const waitReasons = waitReasonsOf(
     { ...known, fleet, group, host, ignored, canaryResults: new Map() },
@@ -121,8 +128,8 @@ export function newlyUnhealthy(fleet: Fleet, { phase }: FleetHost): FleetHost[] 
 }
 
 /**
- * A cluster-wide check fails on every host in a group. A lone failure is more likely due to the
- * extra load.
+ * Returns whether no host in this host's group is up, as happens when a cluster-wide check fails. A
+ * lone failure is more likely due to the extra load.
  */
 function isGroupDown(fleet: Fleet, { record }: FleetHost): boolean {
   const { usage } = fleet.group(record.group);
@@ -133,7 +140,10 @@ function groupText({ record }: FleetHost): string {
   return `group ${record.group}`;
 }
 
-/** Agents before 1.1 don't respond while unhealthy, and don't record `since` either. */
+/**
+ * Returns whether an unhealthy host has yet to rerun its checks. Agents before 1.1 never respond
+ * while unhealthy, and are recognized by the missing `since`.
+ */
 function isRerunPending({ health, alive }: FleetHost): boolean {
   return (
     health.kind === 'unhealthy' &&

@@ -31,7 +31,10 @@ export interface HostOnlyContext extends Pick<GroupContext, 'fleet' | 'group' | 
 
 /** What the canaries have shown about one kind of update. */
 export interface CanaryResult {
-  /** For an unnamed update: requests made by this time have passed. */
+  /**
+   * For unnamed updates: reboot requests made by this time count as having passed the canary
+   * period.
+   */
   readonly coversUntil?: number | undefined;
   /** The packages that have passed. */
   readonly packages?: ReadonlySet<string> | undefined;
@@ -40,6 +43,6 @@ export interface CanaryResult {
 }
 
 export interface HostContext extends GroupContext, HostOnlyContext {
-  /** A cache that the hosts of a group share while no record changes. */
+  /** Cached canary results by update, which the hosts of a group share while no record changes. */
   readonly canaryResults: Map<string, CanaryResult>;
 }

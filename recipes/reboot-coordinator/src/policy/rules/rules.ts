@@ -21,7 +21,10 @@ import type {
 import * as runs from './run-rules.ts';
 import { type Block, isWindowReason } from './wait-reason.ts';
 
-/** The second stage is the recheck of a host that has drained. */
+/**
+ * When a rule applies: before granting a slot (`grant`), or in the recheck during and after the
+ * drain (`verdict`).
+ */
 export type Stage = 'grant' | 'verdict';
 
 interface Rule<Case> {
@@ -66,7 +69,8 @@ const rules: {
     { stages: both, find: limits.fullGroup },
     { stages: grant, find: limits.raisedGroupLimit },
     { stages: grant, find: group.drainInProgress },
-    // The coordinator reruns the conditions for the recheck.
+    // Only for the grant, because the recheck runs the conditions afresh instead of using the
+    // stored result.
     { stages: grant, find: group.unmetCondition },
   ],
   zone: [

@@ -59,8 +59,8 @@ export function withoutCure({ message, cure }: Block): string {
 }
 
 /**
- * `db-1 has failed on 6.1.0-32, so db-2 and db-3 are waiting`. Other reasons come last, because
- * they may end with a remedy.
+ * Says who is waiting and why, as in `db-1 has failed on 6.1.0-32, so db-2 and db-3 are waiting`.
+ * Most reasons go at the end of the sentence instead, because they may end with a remedy.
  */
 export function waitSentence(
   names: readonly string[],
@@ -72,13 +72,17 @@ export function waitSentence(
 }
 
 /**
- * An operator can override these reasons by requesting a reboot outside the maintenance windows.
+ * Returns whether a wait reason comes from the maintenance windows, which an operator's request can
+ * override.
  */
 export function isWindowReason({ kind }: Block): boolean {
   return kind === 'window_closed' || kind === 'clock';
 }
 
-/** @param scope the options of `lockstep reboot resume` that end the pause. */
+/**
+ * Returns the wait reason for a pause.
+ * @param scope the options of `lockstep reboot resume` that end the pause.
+ */
 export function pausedReason(what: string, order: Order, scope: string, timeZone: string): Block {
   const { until } = order;
   const end = until === undefined ? '' : `, until ${localTimeText(until, timeZone)}`;

@@ -25,7 +25,10 @@ import type { Step } from './step.ts';
 export interface StartEvent {
   readonly kind: 'started';
   readonly booted: string | undefined;
-  /** `manual`: the host was shut down gracefully, or an operator has requested its reboot. */
+  /**
+   * Whether and why the host has rebooted. `manual` means that it was shut down gracefully, or that
+   * an operator requested its reboot.
+   */
   readonly reboot: 'none' | 'planned' | 'manual' | 'unexplained';
   /** Set if the host uses trial boots. */
   readonly trialBoot?: { readonly failedKernel: string | undefined } | undefined;
@@ -127,7 +130,10 @@ function blameRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame
   return failure?.version === undefined ? undefined : failure;
 }
 
-/** Without this failure, the next host would become the canary for the same update. */
+/**
+ * Blames the update if its canary is removed while unhealthy, unresponsive or suspect. Otherwise
+ * the next host would become the canary for the same update.
+ */
 function blameRemoval(host: RegisteredHost, isAlive: boolean, at: number): Blame {
   const { id, name = id, trying, stoppedAt } = host;
   if (trying === undefined || isSlotBlamed(host)) return undefined;
@@ -157,16 +163,19 @@ function blameStart(host: RegisteredHost, event: StartEvent, at: number): Blame 
   const { booted, reboot, trialBoot } = event;
   const slot = slotOf(phase);
   const failedKernel = trialBoot?.failedKernel;
-  // An operator has released the slot, so no verification will report the failed trial.
+  // Record a failed trial boot here if an operator has released the slot, because no verification
+  // will report it.
   if (failedKernel && slot === undefined && reboot !== 'none') {
     const reason = `it failed to boot ${failedKernel}`;
     return { id: `trial-${at}-${id}`, at, reason, ...fallbackFrom(kernelUpdate(failedKernel)) };
   }
-  // A crash during a trial ends in the previous kernel, which the verification reports.
+  // Leave a crash during a trial boot to the verification, which will find the host on the previous
+  // kernel.
   if (trialBoot !== undefined && slot !== undefined && slot.version !== version) return undefined;
   const update = recentUpdate(host, at);
   if (update === undefined) return undefined;
-  // If the host was meant to boot a third version, verification fails and blames that one instead.
+  // Booting an older version counts as a rollback, unless the host was meant to boot a third one.
+  // Verification then fails and blames that version instead.
   const target = phase.kind === 'rebooting' ? phase.request.target : undefined;
   if (isOlder(host, booted, version) && [undefined, booted, version].includes(target)) {
     const reason = `it was rolled back to ${booted}`;

@@ -42,12 +42,16 @@ export function withCanaryPeriod(
   return { ...withUpdateUnderTest(host, update, canaryForMs), services: slot.services };
 }
 
-/** An update that arrives during another's canary period shares the blame for any failure. */
+/**
+ * Returns the update that the new canary period tests. It is merged with any earlier update still
+ * under test, because either could cause a failure.
+ */
 function updateUnderTest(earlier: Update | undefined, slot: Slot, boot: NewBoot): Update {
   const all = new Set([...(slot.installed ?? []), ...(earlier?.packages ?? [])]);
   const packages = all.size === 0 ? undefined : [...all].slice(0, packagesMax);
   if (boot.version !== slot.version) return kernelUpdate(boot.version, packages);
-  // After another reboot, an unnamed library update could be the cause of a failure.
+  // Keep testing the earlier kernel only if the host hasn't rebooted again. After another reboot,
+  // an unnamed library update could be the cause of a failure.
   if (earlier?.kind === 'kernel' && boot.bootId === slot.bootId)
     return kernelUpdate(earlier.name, packages);
   const update = packages === undefined ? unnamedUpdate(boot.version) : packageUpdate(packages);
@@ -76,7 +80,10 @@ export function withUntested(
   return [...packages, ...untested].slice(0, packagesMax);
 }
 
-/** A manual reboot counts against a recent update only if the host does not come back healthy. */
+/**
+ * Puts a recent update back under test after someone has rebooted the host by hand, so that it is
+ * blamed only if the host doesn't come back healthy.
+ */
 export function withProbation(host: RegisteredHost, at: number): RegisteredHost {
   const { trying } = host;
   if (trying?.redSince !== undefined)

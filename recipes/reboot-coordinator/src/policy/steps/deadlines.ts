@@ -56,7 +56,8 @@ function expiryStepOf(fleet: Fleet, host: FleetHost, now: number): Step {
   if (step === undefined) return expireUnusedSlot(late, now);
   const waitsForBalancer =
     step === 'verifying' && host.alive !== undefined && isOutOfRotation(host);
-  // A slow installation may still succeed. An agent that cannot read its records cannot finish.
+  // Don't blame the update if an unreadable record or the load balancer is holding the host up, or
+  // if a slow installation may still succeed.
   const isExcused =
     fleet.unreadable.size > 0 ||
     host.phase.kind === 'installing' ||

@@ -5,8 +5,8 @@ import { cloneAdvice, cloneSilenceMs, type HostFacts, whyOtherMachine } from './
 import type { Step } from './step.ts';
 
 /**
- * Beyond this many machines, the oldest is replaced, but at most once an hour because each one
- * retries every few seconds.
+ * The maximum number of rejected machines in a host's record. Beyond it, the oldest is replaced,
+ * but at most once an hour because each one retries every few seconds.
  */
 const machinesMax = 5;
 const replaceAfterMs = 3_600_000;
@@ -19,7 +19,10 @@ export function refusedMachines({
   return refusedAt !== undefined && refused.at(-1)?.at === refusedAt ? refused : [];
 }
 
-/** @param option selects the machine if several were refused. */
+/**
+ * Returns the commands that resolve a conflict over a host ID.
+ * @param option selects the machine if several were rejected.
+ */
 export function replacementHint(id: string, option = ''): string {
   return (
     'if it is the host or its replacement, run: lockstep reboot ' +
@@ -78,7 +81,10 @@ function withRefused(
   };
 }
 
-/** A copy with the host's secret and hardware ID can only be told apart by its boot ID. */
+/**
+ * Returns whether two rejections are of the same machine. Copies with the host's secret and
+ * hardware ID can only be told apart by their boot IDs.
+ */
 function isSameMachine(host: RegisteredHost, one: RefusedMachine, other: RefusedMachine): boolean {
   if (one.credential !== other.credential || one.hardware !== other.hardware) return false;
   const isCopy = one.credential === host.credential && one.hardware === host.hardware;

@@ -62,7 +62,10 @@ export function recordCheck(host: RegisteredHost, found: HealthFailure | undefin
   };
 }
 
-/** Like {@link recordCheck}, but a failure is blamed on the update. */
+/**
+ * Like {@link recordCheck}, but a failing check also counts against the update that the host is
+ * testing.
+ */
 export function recordUpdateCheck(
   host: RegisteredHost,
   found: HealthFailure | undefined,

@@ -1,6 +1,6 @@
 /**
- * Measures how long a host has been healthy on what it runs. Failures reset this clock, while
- * routine work only pauses it.
+ * Measures how long a host has been healthy on its current version. Failures reset this clock,
+ * while routine work only pauses it.
  */
 import type { RegisteredHost } from '../records/phases.ts';
 
@@ -11,7 +11,10 @@ export function withClockRestarted(host: RegisteredHost, since: number): Registe
   return version === undefined ? host : { ...host, running: { version, since } };
 }
 
-/** Also discards the healthy time that an older agent kept from previous boots of this version. */
+/**
+ * Restarts the host's healthy time, and discards any that an older agent kept from previous boots
+ * of this version.
+ */
 export function withHealthyTimeReset(host: RegisteredHost, at: number): RegisteredHost {
   const earlier = host.earlier?.map((one) =>
     one.version === host.version ? { ...one, ms: 0 } : one,
@@ -28,7 +31,10 @@ export function withClockPaused(host: RegisteredHost, at: number): RegisteredHos
   return running === undefined ? host : { ...host, running: { pausedAt: at, ...running } };
 }
 
-/** Moves the start times forward by the length of the pause, which older coordinators understand too. */
+/**
+ * Resumes the healthy time by moving its start times forward by the length of the pause, a form
+ * that older coordinators understand too.
+ */
 export function withClockResumed(host: RegisteredHost, at: number): RegisteredHost {
   const { running, installed, retesting } = host;
   if (running?.pausedAt === undefined) return host;

@@ -19,7 +19,7 @@ interface Rule {
 const hourMs = 3_600_000;
 
 const rules: Readonly<Record<PatchIssueCause, Rule>> = {
-  // A source that never answers fails at its timeout.
+  // Never alerts, because a source that hangs times out and is then reported as failing.
   unanswered: { holdsBack: 'no', quietMs: Number.POSITIVE_INFINITY },
   installing: { holdsBack: 'always', quietMs: hourMs },
   booting: { holdsBack: 'unless ordered', quietMs: hourMs },
@@ -40,7 +40,7 @@ export const unanswered: PatchIssue = {
 };
 
 function ruleOf({ cause, why }: PatchIssue): Rule {
-  // Version 1.1 writes no cause.
+  // Version 1.1 writes no cause, so recognize `unanswered` by its message.
   if (cause === undefined) return why === unanswered.why ? rules.unanswered : ruleDefault;
   return Object.hasOwn(rules, cause) ? rules[cause] : ruleDefault;
 }

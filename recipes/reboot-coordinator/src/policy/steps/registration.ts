@@ -41,13 +41,16 @@ export interface StartContext
   readonly wasStoppedCleanly?: boolean | undefined;
 }
 
-/** systemd fills an empty /etc/machine-id from D-Bus's copy. */
+/**
+ * How to give a clone its own ID. D-Bus's copy must go too, because systemd restores
+ * /etc/machine-id from it.
+ */
 export const cloneAdvice =
   "delete /etc/machine-id, /var/lib/dbus/machine-id and the agent's state directory, then run systemd-machine-id-setup (or set --id instead)";
 
 /**
- * A clone's agent tries to register every few minutes, and refreshes `seenAt` after a third of this
- * time.
+ * A clone counts as gone after this long without being seen. Its agent tries to register every few
+ * minutes, and refreshes `seenAt` after a third of this time.
  */
 export const cloneSilenceMs = 15 * 60_000;
 
@@ -97,7 +100,8 @@ export function registerHost(
     hardware,
   };
   const hasRebooted = host.bootId !== undefined && bootId !== host.bootId;
-  // The slot doesn't cover a second boot during the soak period.
+  // A reboot is planned if the host holds a slot, unless it comes before the drain or is a second
+  // one during verification.
   const isPlanned = holdsSlot(host.phase) && !['granted', 'verifying'].includes(host.phase.kind);
   const isGraceful =
     (wasStoppedCleanly === true || stoppedAt !== undefined) && version === host.version;

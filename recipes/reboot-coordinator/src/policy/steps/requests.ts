@@ -79,8 +79,8 @@ export function latestReport(
 }
 
 /**
- * Delays the next grant of a host that has failed: otherwise a single host could open the breaker of its group within
- * seconds.
+ * Delays the next grant for a host that has just failed, so that a single host can't halt its
+ * group's rollout within seconds.
  */
 function withRetryDelay(request: Request, failure: Failure | undefined): Request {
   if (failure === undefined) return request;
@@ -146,9 +146,9 @@ export function newVersionOf(
 }
 
 /**
- * Counts the reboots that haven't helped. The reason may vanish briefly after each boot or change
- * its wording, so unless a new version is pending, every reboot that day that didn't change the
- * version counts.
+ * Counts the reboots that haven't helped, which lead to quarantine. Unless a new version is
+ * pending, this includes every reboot that day that didn't change the version, because the reason
+ * may vanish briefly after each boot or change its wording.
  */
 function rebootLoopOf(host: RegisteredHost, request: Request): NonNullable<RegisteredHost['loop']> {
   const cause = causeOf(host, request);
@@ -163,7 +163,10 @@ function repeatsAt({ repeats }: RegisteredHost, at: number): RegisteredHost['rep
   return repeats && at < repeats.since + policyDefaults.repeatsWithinMs ? repeats : undefined;
 }
 
-/** Returns `repeats` after a reboot. */
+/**
+ * Returns the updated count of the day's reboots that didn't change the version, for
+ * `HostRecord.repeats`.
+ */
 export function repeatsAfter(
   host: RegisteredHost,
   { slot, request }: { readonly slot: Slot; readonly request: Request },

@@ -72,7 +72,9 @@ export interface ReturnedSlot {
   readonly suspects?: Verdict['suspects'];
 }
 
-/** Returns the slot of a host that has not gone down, and moves the host to the end of the queue. */
+/**
+ * Gives back the slot of a host that has not gone down, and moves the host to the end of the queue.
+ */
 export function returnSlot(host: RegisteredHost, back: ReturnedSlot): Step {
   const { slot, request: was } = requireSlot(host, back.grant, [
     'granted',
@@ -87,7 +89,7 @@ export function returnSlot(host: RegisteredHost, back: ReturnedSlot): Step {
   return { host: { ...resumed, phase }, kind: 'given back', reason, releases: slot };
 }
 
-/** Returns an unused slot because a backend needs the host. This is not a failed attempt. */
+/** Gives back an unused slot because a backend needs the host. This is not a failed attempt. */
 export function returnUnusedSlot(
   host: RegisteredHost,
   { grant, at, reason }: Pick<ReturnedSlot, 'grant' | 'at' | 'reason'>,
@@ -98,7 +100,7 @@ export function returnUnusedSlot(
   return { host: { ...host, phase }, kind: 'given back', reason, releases: slot };
 }
 
-/** See {@link Grant.services} and {@link Grant.backends}. */
+/** Starts the drain, and records the host's {@link Grant.services} and {@link Grant.backends}. */
 export function markDraining(
   host: RegisteredHost,
   grant: string,
@@ -131,7 +133,7 @@ export function withWait(host: RegisteredHost, grant: string, wait: Grant['wait'
 }
 
 /**
- * Requests the recheck.
+ * Marks the host as drained, which asks the coordinator for the recheck.
  * @param target the version that the host would boot now, which may have changed during the drain.
  */
 export function markDrained(
@@ -265,7 +267,8 @@ export function markVerifying(host: RegisteredHost, boot: NewBoot): Step {
   const isSameBoot = bootId === was.slot.bootId;
   if (isSameBoot && !hasInstalled)
     throw new PolicyError('the boot ID is unchanged: the host has not rebooted');
-  // A canceled reboot has no target version to compare with.
+  // If the host only installed packages, drop the target version so that verification doesn't
+  // expect it.
   const phase = isSameBoot ? { ...was, request: { ...was.request, target: undefined } } : was;
   const booted = withVersion({ ...(hasInstalled ? host : withAttempt(host)), bootId }, version, at);
   const back = withCanaryPeriod(booted, was, boot);
@@ -330,7 +333,8 @@ export function markFailed(host: RegisteredHost, what: SlotFailure): Step {
   const { at, reason, isInService } = what;
   const counted = countedFailure(host, what);
   const failure = { at, reason, version: counted?.version };
-  // Blame an update only once, so that an operator can unblock it.
+  // End the canary period once the update is blamed, so that it isn't blamed again after an
+  // operator unblocks it.
   const trying = counted === undefined ? host.trying : undefined;
   const phase: Phase = isInService
     ? { kind: 'failed', since: at, failure }
@@ -404,7 +408,8 @@ export function releaseSlot(host: RegisteredHost, release: ForcedRelease): Step 
   const phase = { kind: 'idle', since: at, lastFailure: failureOf(was) } as const;
   // The host may still be drained, and its agent may be disconnected: let the agent undrain the host later.
   const isDrained = host.via === 'agent' || undefined;
-  // Otherwise, removing the host would also blame the update that it was testing before this slot.
+  // End the canary period if this slot's update has been blamed. Otherwise, removing the host would
+  // also blame the update that it was testing before.
   const trying = failure !== undefined || isSlotBlamed(host) ? undefined : host.trying;
   const idle = withSoakState({ ...host, phase, isDrained, trying }, { kind: 'unproven' });
   return {

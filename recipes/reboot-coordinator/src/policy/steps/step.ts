@@ -7,7 +7,10 @@ export interface Step {
   /** The kind of the history row. If undefined, no row is written. */
   readonly kind?: HistoryKind | undefined;
   readonly reason?: string | undefined;
-  /** A failure that counts for the breaker and against its version. It replaces one with the same `id`. */
+  /**
+   * A failure to record, which counts toward halting the rollout and blocking its version. It
+   * replaces one with the same `id`.
+   */
   readonly failure?: (Omit<FailureRecord, 'host' | 'group'> & { readonly id: string }) | undefined;
   readonly releases?: Slot | undefined;
   /** Whether to delete the operator's reboot request. An agent does that itself after booting. */

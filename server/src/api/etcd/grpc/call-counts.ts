@@ -28,13 +28,14 @@ class MethodCounts {
 }
 
 export interface CallTally {
-  /** Must be called once. @param code the gRPC status. */
+  /** Records the call's gRPC status code and duration. Must be called exactly once. */
   ended(code: number): void;
 }
 
 /**
- * Counts calls and message bytes for the metrics. Each method begins with 0, so that dashboards can subtract completed
- * calls from started ones. Calls of unknown methods are not counted, which limits the number of time series.
+ * Counts gRPC calls and message bytes for the metrics. Every method is reported from the start,
+ * with a count of 0, so that dashboards can subtract completed calls from started ones. Unknown
+ * methods aren't counted, which limits the number of time series.
  */
 export class CallCounts {
   receivedBytes = 0;

@@ -10,13 +10,17 @@ import { limits } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { EncodedResponse, frameOf } from './encoded-response.ts';
 
-/** Two levels for each nested transaction, of which the store permits 128. */
+/**
+ * Maximum protobuf nesting depth. The store allows 128 nested transactions, and each takes two
+ * levels.
+ */
 export const recursionLimit = 300;
 
 /** @throws GrpcError `internal` for a malformed message, with the text of grpc-go. */
 export function decodeRequest(input: DescMessage, bytes: Uint8Array): never {
   try {
-    // The caller passes the message to the method whose request type `input` describes.
+    // Cast to `never` so that any handler accepts the message. The caller passes it only to the
+    // method whose request type is `input`.
     return fromBinary(input, bytes, { recursionLimit }) as never;
   } catch (error) {
     const why = messageOf(error);
@@ -34,7 +38,10 @@ export function encodeAnswer(output: DescMessage, answer: unknown): Buffer {
   return frameOf(toBinary(output, message));
 }
 
-/** Returns the size of the largest message: that of the largest request plus an allowance for gRPC (etcd: grpcOverheadBytes). */
+/**
+ * Returns the gRPC message size limit: the request size limit plus overhead (etcd:
+ * grpcOverheadBytes).
+ */
 export function messageBytesFor(requestBytesMax: number): number {
   return requestBytesMax + 512 * 1024;
 }

@@ -4,7 +4,7 @@ import { prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.
  * Encodes a large response over many event loop iterations, so that other requests run in between.
  */
 export interface IncrementalEncoder {
-  /** The estimated number of bytes. */
+  /** The estimated size of the encoded response, in bytes. */
   readonly size: number;
   /** Returns the length-prefixed message. */
   frame(): Promise<Buffer>;
@@ -16,7 +16,7 @@ export interface IncrementalEncoder {
 export class EncodedResponse {
   readonly #write: () => Uint8Array;
   readonly incremental: IncrementalEncoder | undefined;
-  /** The estimated number of bytes. */
+  /** The estimated size of the encoded response, in bytes. */
   readonly size: number;
   #frame: Buffer | undefined;
 

@@ -21,7 +21,8 @@ export interface GrpcCallSetup {
   failure(thrown: unknown): GrpcError;
   readonly counts: CallCounts;
   /**
-   * Counts the bytes of large replies that await encoding, unless they share memory with a store.
+   * Total bytes of large replies waiting to be encoded. Undefined if replies only reference the
+   * store's data, and so take no extra memory.
    */
   readonly waitingReplies?: { bytes: number } | undefined;
 }
@@ -37,7 +38,7 @@ export interface CallHost {
 }
 
 const responseHeaders = { ':status': 200, 'content-type': 'application/grpc' } as const;
-/** Encoded headers of a response with messages. */
+/** The pre-encoded HTTP/2 headers that precede a call's response messages. */
 export const responseHead = encodeHeaders(responseHeaders);
 export const okTrailers = encodeHeaders({ 'grpc-status': grpcCodes.ok });
 
@@ -102,7 +103,10 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
     }
   }
 
-  /** Fails the call if its request takes longer than `requestMs`. @param now by `performance.now()`. */
+  /**
+   * Fails the call if its request is still incomplete after `requestMs`.
+   * @param now the current `performance.now()`.
+   */
   sweep(now: number, requestMs: number): void {
     if (!this.#isAwaited) return;
     this.#awaitedSince ??= now;
@@ -152,7 +156,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   /** Runs the method. Thrown errors become the call's status. */
   protected abstract begin(method: Method): void;
 
-  /** Sends the responses that must precede the status. */
+  /** Sends any buffered responses, which must precede the call's final status. */
   protected abstract flush(): void;
 
   protected abstract release(): void;
@@ -190,7 +194,8 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
       for (const message of only.reader.push(bytes)) {
         if (only.request !== undefined) throw extraRequestError(only.method);
         this.host.setup.counts.receivedBytes += message.length;
-        // A copy, since the message is a view of the received chunk and may wait long for the end of the stream.
+        // Copy the message if the stream is still open. It is a view that would keep the whole
+        // chunk in memory until the stream ends.
         only.request = this.stream.hasEnded ? message : Buffer.from(message);
       }
       this.hold(only.reader.held + (only.request?.length ?? 0));

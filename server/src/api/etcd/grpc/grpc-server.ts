@@ -18,13 +18,16 @@ export interface GrpcServerOptions {
   readonly methods: readonly Method[];
   /** Concurrent streams per connection; further streams are refused. */
   readonly streamsMax: number;
-  /** Idle time after which a client gets a ping, and time limit for the reply; milliseconds. */
+  /** Milliseconds of silence before a client is pinged. It then has as long again to reply. */
   readonly silenceMs: number;
-  /** Time limit from the start of a connection to the first request or ping reply; milliseconds. */
+  /** Milliseconds that a new connection has to send its first request or answer a ping. */
   readonly firstRequestMs: number;
   /** Unread response bytes per connection; above this limit, responses wait. */
   readonly answerBytesMax: number;
-  /** Unread response bytes of all connections and APIs; above its limit, the responses of ranges are refused. */
+  /**
+   * The budget for unread response bytes, shared by all connections and APIs. Range calls are
+   * rejected while it is exhausted.
+   */
   readonly unsent: UnreadBytes;
   readonly requestMs: number;
   /** Bytes of incomplete requests per connection; above this limit, requests are refused. */
@@ -61,7 +64,7 @@ export class GrpcServer {
 
   /**
    * Takes over a new HTTP/2 connection.
-   * @param begunAt when the connection began, by `performance.now()`.
+   * @param begunAt `performance.now()` when the connection was accepted.
    */
   accept(socket: Socket, begunAt: number): void {
     const { streamsMax, silenceMs, firstRequestMs } = this.#options;
@@ -143,7 +146,7 @@ export class GrpcServer {
   }
 }
 
-/** Uses the two error texts of grpc-go. */
+/** Returns the error for an unknown method or service, worded as in grpc-go. */
 function unknownMethod(path: string, methods: ReadonlyMap<string, Method>): GrpcError {
   const [, service = '', method = ''] = path.split('/');
   const isKnown = [...methods.values()].some((one) => one.service === service);
@@ -155,7 +158,7 @@ function unknownMethod(path: string, methods: ReadonlyMap<string, Method>): Grpc
 
 /** Minimum interval between pings of a client (etcd, --grpc-keepalive-min-time). */
 const pingGapMs = 5_000;
-/** Early pings that are tolerated, as in grpc-go; the next one closes the connection. */
+/** How many too-frequent pings are tolerated, as in grpc-go. One more closes the connection. */
 const strikesMax = 2;
 /** Size of a PING acknowledgment. If more was written between two pings, the client has received other data. */
 const pingAnswerBytes = 17;
@@ -184,7 +187,8 @@ class Keepalive {
   sweep(): void {
     const bytes = this.#socket.bytesRead;
     const now = performance.now();
-    // While reading is paused, {@link Http2Connection.sweep} detects a stalled client.
+    // Reset the idle time if data arrived or we have paused reading. While paused,
+    // {@link Http2Connection.sweep} detects a stalled client.
     if (bytes !== this.#readBytes || this.#connection.isFull) {
       this.#readBytes = bytes;
       this.#receivedAt = now;
@@ -196,7 +200,7 @@ class Keepalive {
       this.#connection.cut();
     } else if (!this.#isPinged) {
       this.#isPinged = true;
-      // The reply changes `bytesRead`.
+      // No callback is needed: the next sweep sees the reply in `bytesRead`.
       this.#connection.ping(() => {});
     }
   }
@@ -205,7 +209,8 @@ class Keepalive {
     const now = performance.now();
     const isEarly = now - this.#pingedAt < pingGapMs;
     this.#pingedAt = now;
-    // Clients may send extra pings while they receive data, to measure the bandwidth.
+    // Forgive frequent pings while we are sending data, since clients use them to measure
+    // bandwidth.
     const written = this.#socket.bytesWritten;
     const isAnswered = written - this.#written > pingAnswerBytes;
     this.#written = written;
@@ -233,7 +238,7 @@ class FirstRequestTimer {
   #readBytes = 0;
   #hasRequest = false;
 
-  /** @param begunAt when the connection began, by `performance.now()`. */
+  /** @param begunAt `performance.now()` when the connection was accepted. */
   constructor(connection: Http2Connection, socket: Socket, begunAt: number, limitMs: number) {
     this.#connection = connection;
     this.#socket = socket;

@@ -14,7 +14,7 @@ export interface Call {
   readonly caller: Caller;
   /** Aborts when the client cancels or disconnects, or at the deadline. */
   readonly signal: AbortSignal;
-  /** Returns the metadata value of a lower-case name, if any. */
+  /** Returns the value of a gRPC metadata field, if present. `name` must be lowercase. */
   metadata(name: string): string | undefined;
 }
 
@@ -58,7 +58,10 @@ interface MethodInfo {
   readonly output: DescMessage;
 }
 
-/** A method without its message types, which {@link methodsOf} has checked. */
+/**
+ * A gRPC method and its handler. The message types are erased, since {@link methodsOf} has checked
+ * them.
+ */
 export type Method = MethodInfo &
   (
     | { readonly kind: 'unary'; readonly run: Unary<never, unknown> }
@@ -83,7 +86,7 @@ const kinds = {
   unary: 'unary',
   server_streaming: 'streaming',
   bidi_streaming: 'duplex',
-  // Not used by etcd.
+  // etcd has no client-streaming methods.
   client_streaming: undefined,
 } as const;
 
@@ -96,7 +99,7 @@ export function methodsOf<Service extends DescService>(
     const run = (handlers as Record<string, unknown>)[method.localName];
     if (kind === undefined || run === undefined) throw new Error(`${method.name} has no handler`);
     const { name, input, output } = method;
-    // The type of the handler was checked against the descriptor of the same method.
+    // The cast is safe: `Handlers` matched this handler's type to the method's descriptor.
     return { kind, run, service: service.typeName, name, input, output } as Method;
   });
 }

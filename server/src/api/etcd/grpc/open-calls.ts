@@ -4,8 +4,9 @@ export interface Indexed {
 }
 
 /**
- * An unordered collection of calls. A Set that changes this often leaves old hash tables behind, which keep ended calls
- * in memory until the next full garbage collection; that took a sixth of all CPU time.
+ * The open calls, in an unordered array. A Set that changes this often leaves old hash tables
+ * behind, which keep finished calls in memory until the next full garbage collection. That cost a
+ * sixth of all CPU time.
  */
 export class OpenCalls<Call extends Indexed> {
   readonly #calls: Call[] = [];
@@ -15,7 +16,7 @@ export class OpenCalls<Call extends Indexed> {
     this.#calls.push(call);
   }
 
-  /** Must be called once per call. The last call in the array moves to the free index. */
+  /** Removes a call by moving the last one into its index. Must be called exactly once per call. */
   remove(call: Call): void {
     const last = this.#calls.pop();
     if (last === undefined || last === call) return;

@@ -1,7 +1,9 @@
 import type { UnreadBytes } from '../../unread-bytes.ts';
 
 export interface SendQuotaOptions {
-  /** Limit for one connection, above which responses wait. A waiting response is not encoded yet. */
+  /**
+   * Limit on one connection's unread bytes. Above it, responses are queued without being encoded.
+   */
   readonly bytesMax: number;
   /** The budget shared by all connections. At its limit, range responses are refused. */
   readonly all: UnreadBytes;
@@ -19,7 +21,7 @@ export class SendQuota {
     this.#options = options;
   }
 
-  /** False if the limit for all connections is reached. */
+  /** Whether the budget shared by all connections still has capacity. */
   get isOpen(): boolean {
     return !this.#options.all.isUsedUp;
   }
@@ -34,7 +36,10 @@ export class SendQuota {
     return this.#heldBytes < this.#options.bytesMax && this.#waiting.size === 0;
   }
 
-  /** Queues `write`, which must call {@link hold} synchronously. */
+  /**
+   * Queues `write` until the connection is under its limit. It must call {@link hold}
+   * synchronously.
+   */
   whenFree(write: () => void): void {
     this.#waiting.add(write);
   }
@@ -43,7 +48,10 @@ export class SendQuota {
     this.#waiting.delete(write);
   }
 
-  /** @param now by `performance.now()`. */
+  /**
+   * Counts bytes as unread.
+   * @param now the current `performance.now()`.
+   */
   hold(bytes: number, now: number): void {
     if (this.#heldBytes === 0) this.#progressAt = now;
     this.#heldBytes += bytes;

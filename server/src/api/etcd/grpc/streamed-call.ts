@@ -16,7 +16,7 @@ export class StreamedCall extends GrpcCall {
   /** Response bytes that the client has not read yet. */
   #heldBytes = 0;
   readonly #onWritable = new Set<() => void>();
-  /** Set if the call is bidirectional. */
+  /** The incoming requests of a bidirectional call; undefined for a server-streaming call. */
   #requests: RequestStream | undefined;
 
   protected override begin(method: Method & { kind: 'streaming' | 'duplex' }): void {
@@ -79,7 +79,7 @@ export class StreamedCall extends GrpcCall {
       hasEnded: false,
       isBusy: false,
     };
-    // A client may wait for the response headers before it sends a request.
+    // Send the headers now, since a client may wait for them before sending a request.
     this.stream.respond(responseHead);
   }
 
@@ -93,7 +93,7 @@ export class StreamedCall extends GrpcCall {
   async #pump(requests: RequestStream): Promise<void> {
     const { method, handler, reader, unread } = requests;
     const { counts } = this.host.setup;
-    // Bytes that are held after the call has closed would never be released.
+    // Stop once the call is over, since receive quota reserved after that would never be released.
     while (unread.length > 0 && !this.isOver) {
       const bytes = unread.take();
       const messages = reader.push(bytes);
@@ -123,7 +123,7 @@ export class StreamedCall extends GrpcCall {
     });
   }
 
-  /** Returns false if the client must read before more responses are sent. */
+  /** Queues a response. Returns false if the client must catch up before more are sent. */
   #send(frame: Buffer): boolean {
     if (this.isOver) return false;
     this.#add(frame);

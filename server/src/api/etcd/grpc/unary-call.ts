@@ -13,10 +13,10 @@ import type { Method } from './method.ts';
 const pieceBytes = 256 * 1024;
 
 export class UnaryCall extends GrpcCall {
-  /** Writes the response; set while the response waits for the quota. */
+  /** The deferred write of the response, while it is waiting for send quota. */
   #waiting: (() => void) | undefined;
   #quota = this.host.smallQuota;
-  /** This call's share of `waitingReplies`. */
+  /** The bytes that this call has added to `waitingReplies`. */
   #keptBytes = 0;
 
   protected override begin(method: Method & { kind: 'unary' }): void {
@@ -53,8 +53,8 @@ export class UnaryCall extends GrpcCall {
     const isFull =
       !sendQuota.isOpen ||
       (bytes >= largeBytes && kept > 0 && kept + bytes > sendQuota.all.bytesMax);
-    // Other methods either have small responses or have already changed keys and must not be
-    // retried.
+    // When the buffers are full, reject only Range. Other methods either have small responses or
+    // have already changed keys and must not be retried.
     if (method.name === 'Range' && isFull) {
       this.fail(new TableError('too_many_requests'));
       return;
@@ -85,7 +85,8 @@ export class UnaryCall extends GrpcCall {
 
   #write(method: Method, answer: unknown): void {
     this.#waiting = undefined;
-    // When a connection closes, its first closed stream releases quota to other streams of the same connection.
+    // Check the stream too: when a connection closes, the first stream to close releases quota and
+    // wakes calls that don't know yet.
     if (this.isOver || this.stream.isOver) return;
     if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
       void this.#writeLarge(method, answer);
@@ -94,7 +95,7 @@ export class UnaryCall extends GrpcCall {
 
   async #writeLarge(method: Method, answer: EncodedResponse): Promise<void> {
     const sendQuota = this.#quota;
-    // Other responses of the connection must not be encoded meanwhile.
+    // Reserve quota while encoding, so that the connection's other responses wait to be encoded.
     sendQuota.hold(answer.size, performance.now());
     try {
       await answer.prepare();

@@ -30,7 +30,10 @@ export interface GatewayCallSetup {
   readonly counts: CallCounts;
 }
 
-/** A call with JSON messages. Methods never throw; errors are passed to {@link CallSink.fail}. */
+/**
+ * Runs one gRPC method with JSON messages, over HTTP or a WebSocket. Never throws; errors go to
+ * {@link CallSink.fail}.
+ */
 export class GatewayCall implements Call {
   readonly metadata: (name: string) => string | undefined;
   readonly #method: Method;
@@ -210,7 +213,11 @@ function deadlineError(): GrpcError {
   return new GrpcError(grpcCodes.deadlineExceeded, 'context deadline exceeded');
 }
 
-/** @throws GrpcError `invalidArgument` instead of `internal`, since HTTP clients set the header by hand. */
+/**
+ * Parses the `grpc-timeout` header.
+ * @throws GrpcError `invalidArgument` instead of `internal`, since HTTP clients set the header by
+ * hand.
+ */
 function timeoutMs(header: string | undefined): number | undefined {
   try {
     return timeoutMsOf(header);

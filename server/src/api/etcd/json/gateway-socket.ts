@@ -8,7 +8,7 @@ import { type CallSink, GatewayCall, type GatewayCallSetup } from './gateway-cal
 import { errorBody, errorLine } from './http-status.ts';
 import { type JsonLimits, JsonReader } from './json-reader.ts';
 
-/** RFC 6455, 7.4.1. */
+/** WebSocket close codes (RFC 6455, 7.4.1). */
 const closeCodes = { normal: 1000, goingAway: 1001, internal: 1011 } as const;
 /** Limit on the close reason; the protocol allows 123 bytes. */
 const reasonMax = 100;
@@ -16,11 +16,11 @@ const reasonMax = 100;
 export interface SocketTimeouts {
   /** A client that reads none of its pending responses for this long is disconnected; milliseconds. */
   readonly stallMs: number;
-  /** Idle time after which a client gets a ping, and time limit for the reply; milliseconds. */
+  /** Milliseconds of silence before a client is pinged. It then has as long again to reply. */
   readonly silenceMs: number;
 }
 
-/** A call over one WebSocket; as in etcd's gateway, each frame contains a message. */
+/** One call over a WebSocket. As in etcd's JSON gateway, each frame contains one message. */
 export class SocketCall implements CallSink {
   readonly #webSocket: WebSocket;
   readonly #socket: Duplex;
@@ -53,7 +53,8 @@ export class SocketCall implements CallSink {
       this.#call.closed();
       this.#unread.close();
     });
-    // For a malformed or too large frame, ws sends the right close code (1009, 1002, 1007).
+    // Only end the call: for a malformed or oversized frame, `ws` itself sends the close code
+    // (1009, 1002, 1007).
     webSocket.on('error', () => this.#call.closed());
     this.#call.begin();
   }
@@ -100,7 +101,8 @@ export class SocketCall implements CallSink {
     if (this.#webSocket.bufferedAmount === 0 || written !== this.#written) this.#takenAt = now;
     else if (now - this.#takenAt > stallMs) this.terminate();
     this.#written = written;
-    // While reading is paused, a silent client cannot be detected.
+    // Reset the idle time if data arrived, or if reading is paused, which makes any client look
+    // silent.
     if (read !== this.#read || this.#webSocket.isPaused) {
       this.#read = read;
       this.#receivedAt = now;
@@ -144,7 +146,9 @@ export class SocketCall implements CallSink {
   }
 }
 
-/** `socket` is a net.Socket in production; other streams have no counters. */
+/**
+ * Returns the bytes read and written so far. Only a net.Socket, which production uses, counts them.
+ */
 function bytesOf(socket: Duplex): { readonly read: number; readonly written: number } {
   const { bytesRead: read = 0, bytesWritten: written = 0 } = socket as Partial<
     Record<'bytesRead' | 'bytesWritten', number>

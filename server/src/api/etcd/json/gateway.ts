@@ -30,7 +30,10 @@ export interface EtcdGatewayOptions extends IncompleteMessageLimits {
 
 const closeTimeoutMs = 1_000;
 
-/** etcd's JSON gateway: the methods of the gRPC API by HTTP POST and over WebSocket. */
+/**
+ * Serves etcd's gRPC methods as JSON, over HTTP POST and WebSockets. etcd calls this its gRPC
+ * gateway; it is unrelated to a Lockstep gateway.
+ */
 export class EtcdGateway {
   readonly #options: EtcdGatewayOptions;
   readonly #methods = new Map<string, Method>();
@@ -47,14 +50,16 @@ export class EtcdGateway {
     for (const method of methods) this.#methods.set(`${method.service}/${method.name}`, method);
     this.#failure = (thrown) =>
       thrown instanceof GrpcError ? thrown : grpcErrorOf(service.failure(thrown));
-    // A variable avoids the check for excess properties: the published types lack closeTimeout.
+    // Not passed inline, because the `ws` types lack closeTimeout and would fail the excess
+    // property check.
     const settings = {
       noServer: true,
       clientTracking: false,
       perMessageDeflate: false,
       maxPayload: limits.frameBytesMax,
       closeTimeout: closeTimeoutMs,
-      // The second subprotocol is the token, which must not be echoed.
+      // Browsers offer the subprotocols `Bearer, TOKEN`. Select `Bearer`, so the token is never
+      // echoed.
       handleProtocols: (offered: Set<string>) => (offered.has('Bearer') ? 'Bearer' : false),
     } as const;
     this.#webSockets = new WebSocketServer(settings);
@@ -146,7 +151,7 @@ export class EtcdGateway {
       failure: this.#failure,
       counts: this.#options.counts,
       unread: this.#options.unsent,
-      // Values are in base64.
+      // Allow twice the request size limit, since base64 makes values larger.
       jsonBytesMax: Math.max(limits.frameBytesMax, 2 * this.#options.service.limits.bytesMax),
       unfinished: this.#options.unfinished,
     };

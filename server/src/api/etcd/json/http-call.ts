@@ -53,9 +53,10 @@ export class HttpCall implements CallSink {
     this.#response = response;
     this.#waits = method.kind !== 'unary' || waitingMethods.has(method.name);
     if (this.#waits) {
-      // The connection may be idle for hours. Node restores the timeout for the next request.
+      // Disable the idle timeout, since the call may wait for hours. Node restores it for the next
+      // request.
       request.setTimeout(0);
-      // HTTP/2 connections have their own pings.
+      // Detect dead HTTP/1.1 clients with TCP keep-alive. HTTP/2 uses pings instead.
       if (request.httpVersionMajor === 1) request.socket.setKeepAlive(true, keepAliveMs);
     }
     this.#reader = new JsonReader(setup);
@@ -74,7 +75,7 @@ export class HttpCall implements CallSink {
     const reading = method.kind === 'duplex' ? this.#pump() : this.#collect();
     reading.catch((error: unknown) => {
       if (error instanceof GrpcError) this.#call.fail(error);
-      // Otherwise the client has aborted the request.
+      // Any other error means that the client aborted the request.
       else this.#call.closed();
     });
   }
@@ -166,7 +167,10 @@ export class HttpCall implements CallSink {
     });
   }
 
-  /** Runs a unary call with the first value of the body. The rest is ignored, as in etcd. */
+  /**
+   * Runs a single-request call with the first JSON value in the body. The rest is ignored, as in
+   * etcd.
+   */
   async #collect(): Promise<void> {
     let value: string | undefined;
     let wrong: unknown;
@@ -198,7 +202,9 @@ export class HttpCall implements CallSink {
     await this.#call.ended();
   }
 
-  /** The stream stays open after the loop, so that {@link #ended} can discard the rest. */
+  /**
+   * Iterates over the request body, leaving it open so that {@link #discardBody} can read the rest.
+   */
   #chunks(): AsyncIterable<Buffer> {
     return this.#request.iterator({ destroyOnReturn: false });
   }

@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import { type GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 
-/** HTTP status for each gRPC code, as in the gateway of etcd 3.4. */
+/** HTTP status for each gRPC code, as in etcd 3.4's JSON gateway. */
 const statuses: ReadonlyMap<number, number> = new Map([
   [grpcCodes.ok, 200],
   [grpcCodes.canceled, 408],

@@ -44,7 +44,8 @@ export function decodeJson(input: DescMessage, text: string): never {
     );
   }
   try {
-    // The caller passes the message to the method whose request type `input` describes.
+    // Cast to `never` so that any handler accepts the message. The caller passes it only to the
+    // method whose request type is `input`.
     return fromJson(input, knownFields(input, json), { recursionLimit }) as never;
   } catch (error) {
     throw invalidRequest(messageOf(error));
@@ -62,8 +63,8 @@ export function jsonOfBytes(output: DescMessage, bytes: Uint8Array): string {
 }
 
 /**
- * Like the library's `toJson`, which takes over ten times as long for a value of a megabyte. Supports no maps and
- * floats, which etcd's messages do not have.
+ * Converts a message to JSON. Replaces the protobuf library's `toJson`, which is over ten times
+ * slower for a 1 MB value. Maps and floats aren't supported, since etcd's messages have none.
  */
 function jsonOf(message: ReflectMessage): JsonObject {
   const json: JsonObject = {};

@@ -7,12 +7,12 @@ const quote = 0x22;
 const backslash = 0x5c;
 const openers: ReadonlySet<number> = new Set([0x7b, 0x5b]);
 const closers: ReadonlySet<number> = new Set([0x7d, 0x5d]);
-/** White space, and the bytes of a byte order mark. */
+/** Bytes to skip between values: whitespace and the byte order mark. */
 const spaces: ReadonlySet<number> = new Set([0x20, 0x09, 0x0a, 0x0d, 0xef, 0xbb, 0xbf]);
 
 export interface JsonLimits {
   readonly jsonBytesMax: number;
-  /** The bytes of incomplete values, over all connections. */
+  /** The budget for partially received JSON values, shared by all connections. */
   readonly unfinished: ByteBudget;
 }
 
@@ -56,7 +56,7 @@ export class JsonReader {
     if (from < chunk.length) this.#keep(chunk.subarray(from));
   }
 
-  /** Returns true for the last byte of the value. */
+  /** Tracks nesting and strings for one byte. Returns true if the byte ends the top-level value. */
   #step(byte: number): boolean {
     if (this.#isInString) {
       if (this.#isEscaped) this.#isEscaped = false;

@@ -1,4 +1,4 @@
-/** The paths of etcd's gateway without their prefix, with the method of each path, by service. */
+/** For each gRPC service, maps URL paths (without `/v3/`) to method names. */
 const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'etcdserverpb.KV': {
     'kv/range': 'Range',

@@ -3,7 +3,7 @@ import type { Header } from '@lockstep/client/protocol';
 import type { ResponseHeaderSchema } from '../../../etcd/gen/rpc_pb.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 
-/** Returns the header for the protobuf library. */
+/** Converts a response header to the object that the protobuf library encodes. */
 export function headerOf(header: Header): MessageInitShape<typeof ResponseHeaderSchema> {
   const { clusterId, memberId, revision, term } = header;
   return { clusterId, memberId, revision: BigInt(revision), raftTerm: BigInt(term) };

@@ -11,7 +11,7 @@ import type { KeyValue, LeaseTimeToLiveReply, RangeReply } from '../../../store.
 import type { IncrementalEncoder } from '../grpc/encoded-response.ts';
 import { writeHeader } from './header.ts';
 
-/** Encoding this many bytes takes about a millisecond. */
+/** Bytes to encode before yielding to the event loop: about a millisecond of work. */
 const sliceBytes = 256 * 1024;
 /** Size of an item without its key and value. */
 const itemBytesMax = 64;

@@ -23,7 +23,7 @@ export function encodeReply<Type extends OperationType>(
   return new EncodedResponse(() => encode(header, (writer) => writeReply(writer, type, reply)));
 }
 
-/** A large range is encoded over many event loop iterations. */
+/** Encodes a Range response. A large one is spread over many event loop iterations. */
 export function encodeRange(reply: RangeReply, header: Header): EncodedResponse {
   let size = 0;
   for (const { key, value } of reply.kvs) size += key.length + value.length;

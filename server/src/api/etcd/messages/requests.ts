@@ -28,7 +28,7 @@ import type {
   TxnRequest,
 } from '../../../store.ts';
 
-/** Indexed by etcd's enum. */
+/** Comparison operators, indexed by etcd's CompareResult enum. */
 const operators = ['=', '>', '<', '!='] as const;
 
 export function rangeOf({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }): KeyRange {
@@ -42,7 +42,8 @@ export function rangeRequestOf(message: RangeMessage): RangeRequest {
     throw new TableError('invalid_sort_option');
   }
   const request = messageOf(rangeMessage, message);
-  // Revisions are positive, so a negative maximum matches no key; 0 would mean no maximum.
+  // A negative maximum revision must match no keys. Clamping it to 0 would mean "no maximum", so
+  // set an unreachable minimum instead.
   const isNone = message.maxModRevision < 0n || message.maxCreateRevision < 0n;
   return isNone ? { ...request, minModRevision: Number.MAX_SAFE_INTEGER } : request;
 }
@@ -79,7 +80,10 @@ function operationOf({ request }: RequestOp): TxnOperation {
   }
 }
 
-/** In etcd, a negative revision reads the latest revision in Range, but fails as compacted in a transaction. */
+/**
+ * Converts a range inside a transaction, where a negative revision becomes revision 1. etcd fails
+ * such a range as compacted, whereas a plain Range reads the latest revision.
+ */
 function rangeInTxn(message: RangeMessage): RangeRequest {
   const request = rangeRequestOf(message);
   return message.revision < 0n ? { ...request, revision: 1 } : request;
@@ -97,7 +101,10 @@ export function isSerializable({ success, failure }: TxnMessage): boolean {
   );
 }
 
-/** An operand that is missing or belongs to another target is treated as zero or empty. */
+/**
+ * Converts a transaction's comparison. An operand that is missing or doesn't match the target
+ * counts as zero or empty.
+ */
 function compareOf(message: CompareMessage): Compare {
   const operator = operators[message.result];
   if (operator === undefined) {
@@ -133,7 +140,10 @@ const numberFields = {
   mod: 'modRevision',
 } as const;
 
-/** Replaces a negative operand, which the store does not support. Stored numbers are never negative. */
+/**
+ * Rewrites a comparison with a negative operand, which the store doesn't support, as an equivalent
+ * one. Stored numbers are never negative.
+ */
 function comparison(
   operator: (typeof operators)[number],
   operand: bigint,

@@ -38,16 +38,19 @@ export function eventsOf(batch: WatchBatch): Buffer {
   return events;
 }
 
-/** Encodes the events of a revision in parts of at most `bytesMax`, or of one event. */
+/**
+ * Encodes a revision's events in fragments of at most `bytesMax`. A larger event gets its own
+ * fragment.
+ */
 export function fragmentsOf({ events }: WatchBatch, bytesMax: number): Buffer[] {
   const first = events[0]?.kv ?? keyValueMessage.empty;
   const writer = new ProtoWriter(64 + first.key.length + first.value.length);
   const parts: Buffer[] = [];
-  /** The end of the last part, and of the last event. */
+  /** Byte offsets at which the previous fragment and the previous event end. */
   let [partEnd, eventEnd] = [0, 0];
   for (const event of events) {
     const start = writer.begin(11);
-    // The type of the event: DELETE.
+    // Version 0 means a deletion, so set the event type (field 1) to DELETE (1).
     if (event.kv.version === 0) writer.number(1, 1);
     writeFields(writer, eventMessage, event);
     writer.end(start);

@@ -47,7 +47,7 @@ export function etcdMethods(service: Service, urls: MemberUrls): readonly Method
     ...methodsOf(Election, electionHandlers(service)),
     ...methodsOf(Health, healthHandlers(service, new Set(all.map(({ typeName }) => typeName)))),
     ...methodsOf(ServerReflection, reflection),
-    // The two versions differ only in the name of their package.
+    // Reflection v1alpha reuses the v1 handlers, since only the package name differs.
     ...methodsOf(
       ServerReflectionAlpha,
       reflection as unknown as Handlers<typeof ServerReflectionAlpha>,

@@ -18,7 +18,7 @@ export function authHandlers(service: Service): CustomHandlers<typeof Auth> {
       const status = await service.run('auth.status', anyone, {});
       return { ...changed(status), enabled: status.enabled, authRevision: BigInt(status.revision) };
     },
-    // The caller is not identified: a client that logs in again may send an expired token.
+    // Ignore the call's token, since a client that logs in again may send an expired one.
     authenticate: async ({ name, password }) => {
       const { token } = await service.count('auth.login', () =>
         service.authentication.login(name, password),
@@ -51,11 +51,14 @@ export function authHandlers(service: Service): CustomHandlers<typeof Auth> {
   };
 }
 
-/** Indexed by etcd's enum. */
+/** Permission kinds, indexed by etcd's Permission.Type enum. */
 const kinds = ['read', 'write', 'readwrite'] as const;
 const firstKey = '\0' as ByteString;
 
-/** A password takes precedence over its hash, which is in base64 (etcd, EtcdServer.UserChangePassword). */
+/**
+ * Returns the plaintext password if there is one, or else the base64-decoded hash (etcd,
+ * EtcdServer.UserChangePassword).
+ */
 function passwordOf(password: string, hashedPassword: string): NewPassword {
   if (password !== '' || hashedPassword === '') return { password };
   const hash = /^[A-Za-z0-9+/]+=*$/.test(hashedPassword)
@@ -70,7 +73,7 @@ function passwordOf(password: string, hashedPassword: string): NewPassword {
   return { passwordHash: hash };
 }
 
-/** An empty key means the first key. */
+/** Returns a permission's key range. An empty key stands for the lowest possible key. */
 function rangeFromFirst(message: Parameters<typeof rangeOf>[0]): KeyRange {
   const { key, rangeEnd } = rangeOf(message);
   return { key: key || firstKey, rangeEnd };

@@ -8,7 +8,10 @@ import { headerOf } from '../messages/header.ts';
 
 export type Scheme = 'http' | 'https';
 
-/** Describes the URLs in member lists. The store keeps addresses without a scheme, since all members use the same one. */
+/**
+ * How to build the URLs in member lists. The store keeps addresses without a scheme, since all
+ * members use the same one.
+ */
 export interface MemberUrls {
   readonly clientScheme: Scheme;
   readonly peerScheme: Scheme;
@@ -58,7 +61,7 @@ export function memberConverter({ clientScheme, peerScheme, gateway }: MemberUrl
     ID: member.memberId,
     name: member.name,
     peerURLs: urls(member.peerAddress, peerScheme),
-    // A member that has not started has no name.
+    // Report no client URL for a member that hasn't started yet, which its empty name indicates.
     clientURLs: urls(member.name === '' ? '' : (gateway ?? member.clientAddress), clientScheme),
     isLearner: member.isLearner,
   });

@@ -25,7 +25,8 @@ export function electionHandlers(service: Service): Handlers<typeof Election> {
           rev: BigInt(entry.revision),
           lease: entry.lease,
         };
-        // etcd returns the header of the entry's creation, not of the election.
+        // As in etcd, the header has the revision at which the candidate joined the queue, not the
+        // one at which it won.
         return { header: headerOf(service.header(entry.stamp)), leader };
       }),
     proclaim: ({ leader, value }, call) =>
@@ -52,8 +53,8 @@ export function electionHandlers(service: Service): Handlers<typeof Election> {
 }
 
 /**
- * Yields the leader's key, and again after each election and proclamation. A slow client may miss intermediate changes,
- * but not the latest.
+ * Yields the current leader's key, and again whenever the leader or its value changes. A slow
+ * client may miss intermediate changes, but not the latest.
  */
 async function* leaders(service: Service, { name }: LeaderRequest, call: Call) {
   const queue = new WaitQueue(service, call, bytesOf(name));
@@ -63,7 +64,8 @@ async function* leaders(service: Service, { name }: LeaderRequest, call: Call) {
     const [kv] = kvs;
     if (kv !== undefined && kv.modRevision !== lastSent) {
       lastSent = kv.modRevision;
-      // Encoded when sent, since thousands of clients may observe a large value.
+      // Defer encoding until the response is sent, since thousands of clients may observe a large
+      // value.
       yield encodeLeader(kv, service.header(stamp));
     }
     await queue.changed(stamp.revision + 1);

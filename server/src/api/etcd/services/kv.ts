@@ -95,7 +95,7 @@ async function* rangeChunks(service: Service, caller: Caller, message: RangeMess
       keysOnly: request.keysOnly,
       bytesMax: chunkBytes,
     };
-    // Once the member has applied the revision, it can read locally.
+    // The revision is pinned, so a local read is enough once this member has applied it.
     const local = { serializable: true, minRevision: isFirst ? revision : 0 };
     const chunk: Stamped<ScanReply> = await service.run('kv.scan', caller, scan, local);
     isFirst = false;

@@ -14,7 +14,7 @@ import { encodeLeaseKeysInChunks, encodeLeasesInChunks } from '../messages/long-
 
 /** Concurrent renewals per stream. At this limit, no further renewal is read until all are answered. */
 const renewalsMax = 1_000;
-/** Longer lists are encoded over many event loop iterations. */
+/** Lease or key lists with more items than this are encoded over many event loop iterations. */
 const shortListMax = 1_000;
 
 export function leaseHandlers(service: Service): Handlers<typeof Lease> {

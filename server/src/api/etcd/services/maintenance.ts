@@ -107,7 +107,10 @@ const kinds: ReadonlyMap<number, AlarmKind> = new Map([
   [AlarmType.CORRUPT, 'corrupt'],
 ]);
 
-/** Returns the errors as etcd lists them: no leader, and each alarm. Adds the reasons that etcd lacks. */
+/**
+ * Returns the `errors` field of a Status response: a missing leader and alarms, as in etcd, plus
+ * any other reason why the member is unhealthy.
+ */
 function errorsOf({ leaderId, alarms, memberId, unhealthy }: StoreStatus): string[] {
   const errors = leaderId === undefined ? ['etcdserver: no leader'] : [];
   for (const alarm of alarms) {

@@ -47,7 +47,7 @@ export function reflectionHandlers(
   };
 }
 
-/** Returns a file and its imports. */
+/** Returns a response with the descriptors of a .proto file and its imports. */
 function fileResponse(file: DescFile | undefined, name: string) {
   if (file === undefined) return errorReply(grpcCodes.notFound, `${name} is unknown`);
   const all = new Set<DescFile>();
@@ -57,7 +57,7 @@ function fileResponse(file: DescFile | undefined, name: string) {
   };
   collect(file);
   const written = [...all].map(({ proto }) => toBinary(FileDescriptorProtoSchema, proto));
-  // The requested file comes first.
+  // Move the requested file from the end to the front.
   written.unshift(...written.splice(-1));
   return {
     case: 'fileDescriptorResponse' as const,

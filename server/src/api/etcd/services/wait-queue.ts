@@ -37,7 +37,7 @@ export interface QueueEntry {
   readonly lease: LeaseId;
   /** The existing entry, if the lease was already in the queue. */
   readonly found: KeyValue | undefined;
-  /** When the entry was created or found. */
+  /** The revision and term at which the entry was created or found. */
   readonly stamp: Stamp;
 }
 
@@ -121,12 +121,12 @@ export class WaitQueue {
         if (!exists) throw new GrpcError(grpcCodes.unknown, expired);
         isHeld &&= ahead === undefined;
         const revision = ahead === undefined || signal.aborted ? stamp.revision : await later;
-        // The client has disconnected and would not release the lock.
+        // Give up if the client has disconnected, since it would never release the lock.
         if (signal.aborted) throw canceled();
         if (revision !== undefined) return { revision, term: stamp.term };
       }
     } catch (error) {
-      // If this fails too, the entry is deleted when its lease expires.
+      // Leave the queue. If that fails too, the entry is deleted when its lease expires.
       if (!isHeld) await this.leave(entry.key, entry.revision).catch(() => {});
       throw error;
     } finally {
@@ -194,7 +194,7 @@ export class WaitQueue {
       const watches = this.#service.openWatches({
         staysWithoutLeader: true,
         ready: () => true,
-        // A watch must not be closed while it delivers events.
+        // Defer `settle`, because a watch must not be closed while it is delivering events.
         events: () => queueMicrotask(() => settle(resolve)),
         progress: () => {},
         ended: (_id, end) =>

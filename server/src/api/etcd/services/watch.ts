@@ -54,7 +54,7 @@ class CallWatches implements WatchSink {
   readonly #service: Service;
   readonly #call: Call;
   readonly #answers: ResponseSink<MessageInitShape<typeof WatchResponseSchema>>;
-  /** Opened by the first create request. */
+  /** This call's watches; undefined until the first create request. */
   #watches: Watches | undefined;
   /** The encoded fields that all responses of a watch share, by watch id. */
   readonly #fields = new Map<number, Buffer>();
@@ -65,7 +65,10 @@ class CallWatches implements WatchSink {
   #nextId = 0;
   #isProgressRequested = false;
   #isOver = false;
-  /** Requests that arrived while a watch was being prepared, oldest first; undefined if there is none. */
+  /**
+   * Requests queued while a watch is being created asynchronously, oldest first; undefined at other
+   * times.
+   */
   #waiting: WatchRequest[] | undefined;
 
   constructor(
@@ -108,7 +111,8 @@ class CallWatches implements WatchSink {
     const range = rangeToWatch(message);
     const startRevision = numberOf(message.startRevision);
     try {
-      // A refused watch does not use up an id, as in etcd since 3.6.
+      // Validate before choosing an ID, so that a rejected watch doesn't use one up (as in etcd 3.6
+      // and later).
       if (startRevision < 0) throw new TableError('compacted');
       checkRange(range);
       const watchId = this.#idFor(message);
@@ -184,7 +188,10 @@ class CallWatches implements WatchSink {
     return this.#fields.has(watchId) || this.#compacted.has(watchId);
   }
 
-  /** Sends one response with `created` and `canceled`, or for a compacted revision, one response for each. */
+  /**
+   * Rejects a create request with one response that has both `created` and `canceled`. For a
+   * compacted revision, these are two separate responses.
+   */
   #refuse(error: TableError, message: WatchCreateRequest): void {
     if (error.code === 'compacted' && message.startRevision > 0n) {
       const watchId = message.watchId === 0n ? this.#nextId++ : numberOf(message.watchId);
@@ -210,8 +217,9 @@ class CallWatches implements WatchSink {
   }
 
   /**
-   * Responds when all watches are synced, once for all requests until then. As in etcd since 3.6.2, there is no response
-   * while a watch starts in the future: clients resume all watches after the revision of the response.
+   * Sends one progress response, for all pending progress requests, once every watch has caught up.
+   * As in etcd since 3.6.2, none is sent while a watch starts at a future revision, because clients
+   * resume all their watches from the reported revision.
    */
   #requestProgress(): void {
     const watches = this.#watches;
@@ -274,18 +282,21 @@ class CallWatches implements WatchSink {
   ended(watchId: number, end: WatchEnd): void {
     if (!this.#forget(watchId)) return;
     if (end.reason === 'compacted') return this.#sendCompacted(watchId, end.compactRevision ?? 0);
-    // etcd clients reopen a failed call with a new token, but treat any other end of a watch as
-    // final.
+    // If the token is no longer valid, fail the whole call. etcd clients then reopen it with a new
+    // token, whereas they treat a canceled watch as final.
     if (end.needsLogin === true) return this.#answers.end(new TableError('server_stopped'));
     if (end.reason === 'permission_denied') {
       this.#send({ watchId, canceled: true, cancelReason: refusalOf(end.reason) });
       return;
     }
-    // All other reasons apply to every watch of the call.
+    // The remaining reasons affect every watch, so end the whole call.
     this.#answers.end(endError(end));
   }
 
-  /** @param revision of the header; default: the latest applied revision. */
+  /**
+   * Sends a response without events.
+   * @param revision for the header; defaults to the latest applied revision.
+   */
   #send(answer: WatchAnswer, revision?: number): void {
     this.#answers.sendEncoded(this.#header(revision), answerFields(answer));
   }
@@ -296,7 +307,10 @@ class CallWatches implements WatchSink {
   }
 }
 
-/** An empty key means the first key, and the end "\0" means no end (etcd, watchServer.recvLoop). */
+/**
+ * Returns the key range to watch. An empty key means the lowest key, and the range end "\0" means
+ * unbounded (etcd, watchServer.recvLoop).
+ */
 function rangeToWatch(message: WatchCreateRequest): KeyRange {
   const range = rangeOf(message);
   return range.key === '' ? { ...range, key: firstKey } : range;

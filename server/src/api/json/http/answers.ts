@@ -13,7 +13,7 @@ export function sendError(response: ServerResponse, error: TableError): void {
     return;
   }
   if (error.kind.retryable) response.setHeader('retry-after', '1');
-  // With the scheme Basic, browsers would open a login dialog.
+  // Challenge with Bearer, since Basic would make browsers open a login dialog.
   if (error.kind.http === 401) response.setHeader('www-authenticate', 'Bearer realm="lockstep"');
   sendJson(response, error.kind.http, { error: error.toWire() });
 }

@@ -4,7 +4,7 @@ import { GrowableBuffer } from '../../../io/growable-buffer.ts';
 import { droppedBytesMax } from '../../http-headers.ts';
 import type { ReceivedBytes } from '../../received-bytes.ts';
 
-/** Skips a byte order mark. */
+/** A strict UTF-8 decoder, which also strips a byte order mark. */
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
 /**
@@ -50,13 +50,16 @@ export function readBody(
     });
     request.on('close', () => {
       take();
-      // Has no effect once the body is complete.
+      // This is a no-op if 'end' has already settled the promise.
       reject(new TableError('invalid_request', 'the request body is incomplete'));
     });
   });
 }
 
-/** Returns an error for a compressed, multipart or partial body, which would be stored instead of the value. */
+/**
+ * Returns an error for a compressed, multipart or partial body, whose raw bytes would otherwise be
+ * stored as the value.
+ */
 function unsupportedFormat({ headers }: IncomingMessage): TableError | undefined {
   if (headers['content-range'] !== undefined) {
     const sentence = 'Content-Range is not supported; send the whole value';

@@ -14,11 +14,15 @@ export const electionPath = '/v1/election/';
 
 export interface ElectionLeader {
   readonly value: WireBytes;
-  /** Empty for leaders of other programs, such as `etcdctl elect`. */
+  /**
+   * The leader's identity; empty if it was elected through another client, such as `etcdctl elect`.
+   */
   readonly identity: string;
   /** The fencing token of the term. */
   readonly token: number;
-  /** The start of the term, by the wall clock of the leader. Absent for leaders of other programs. */
+  /**
+   * When the term started, by the leader's clock. Absent if it was elected through another client.
+   */
   readonly since?: string | undefined;
   readonly lease: string;
 }
@@ -53,7 +57,10 @@ export async function readLeader(
 /** How many keys the first read fetches. Unrelated keys may be older than the candidates' keys. */
 const initialKeyLimit = 16;
 
-/** Reads the first candidate and its record. The queue may be long, and its values large. */
+/**
+ * Reads the oldest candidate and its metadata record. Lists only a few keys first, since the queue
+ * may be long and its values large.
+ */
 async function readFirstCandidate(
   api: JsonApi,
   name: string,
@@ -64,7 +71,8 @@ async function readFirstCandidate(
     const queue = { prefix: candidates, sortTarget: 'create', sortOrder: 'ascend' } as const;
     const keys = [
       { range: { ...queue, keysOnly: true, limit } },
-      // If the caller may not read the records, the response must not depend on the candidates.
+      // Check permission for the records up front, so that an unauthorized caller gets the same
+      // error whether or not there are candidates.
       { range: { prefix: records, keysOnly: true, limit: 1 } },
     ];
     const [found] = (await api.call('kv.txn', { success: keys }, context)).results;
@@ -85,12 +93,15 @@ async function readFirstCandidate(
       context,
     );
     const [first, recorded] = results.map(({ range }) => range?.kvs[0]);
-    // Otherwise the candidate has left meanwhile.
+    // Retry if the candidate left between the two reads.
     if (succeeded && first !== undefined) return { first, record: recorded };
   }
 }
 
-/** Candidates of other programs have no record, and lead as soon as they are the first. */
+/**
+ * The record assumed for candidates from other clients, such as etcdctl. They write none, and lead
+ * as soon as they are first in the queue.
+ */
 const foreignRecord: Readonly<Record<string, unknown>> = { inOffice: true };
 
 function nameIn(path: string): string {

@@ -123,7 +123,9 @@ async function reads(service: Service, isSerializable: boolean): Promise<void> {
   if (fault !== undefined) throw new Error(fault);
 }
 
-/** Returns why the member cannot serve a read, if so. A serializable read needs no quorum. */
+/**
+ * Returns the reason the member cannot serve a read, if any. A serializable read needs no quorum.
+ */
 async function readFault(service: Service, isSerializable: boolean): Promise<string | undefined> {
   if (isSerializable) return undefined;
   const { unhealthy } = service.status();

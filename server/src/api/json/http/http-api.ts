@@ -38,7 +38,7 @@ import { WatchStreamResponse } from './watch-stream.ts';
 
 export interface HttpApiOptions {
   readonly api: JsonApi;
-  /** The bytes of incomplete bodies. */
+  /** The budget for partially received request bodies, shared by all connections. */
   readonly unfinished: ReceivedBytes;
   /** The interval of the heartbeats of event streams. */
   readonly heartbeatMs: number;
@@ -92,7 +92,7 @@ export class HttpApi {
   refuse(response: ServerResponse, error: unknown): void {
     const failure = this.#service.failure(error);
     const { headersSent } = response;
-    // Otherwise the rest of the body would be parsed as the next request.
+    // Close the connection, or the rest of an oversized body would be parsed as the next request.
     if (failure.code === 'request_too_large' && !headersSent) closeAfterwards(response);
     sendError(response, failure);
   }
@@ -339,8 +339,9 @@ interface WatchTicket extends Ticket {
 }
 
 /**
- * Returns a ticket for the keys in the query of an event stream.
- * @throws TableError (rejects) if the caller may not read them, so that a page receives the reason.
+ * Issues a ticket: a URL credential for watching the keys that `query` selects.
+ * @throws TableError (rejects) if the caller may not read them, so that a web page learns the
+ * reason.
  */
 async function watchTicket(api: JsonApi, query: string, caller: Caller): Promise<WatchTicket> {
   const { params } = parseWatchQuery(query);
@@ -353,7 +354,9 @@ async function watchTicket(api: JsonApi, query: string, caller: Caller): Promise
   return { ...issued, url: `/v1/watch?${query}&ticket=${ticket}` };
 }
 
-/** @throws TableError `invalid_auth_token`, also if the ticket is for other keys. */
+/**
+ * @throws TableError `invalid_auth_token` if the ticket is invalid or was issued for other keys.
+ */
 function callerOfTicket(
   { authentication }: Service,
   ticket: string,

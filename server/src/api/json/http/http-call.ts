@@ -16,7 +16,10 @@ export class HttpCall implements CallContext {
     this.#unread = unread;
   }
 
-  /** The promise stays pending if the client is gone. */
+  /**
+   * Reserves buffer space for the response. The promise never settles if the client has
+   * disconnected.
+   */
   reserveAnswer(bytes: number, isWrite: boolean): Promise<void> | undefined {
     if (this.#response.destroyed) return new Promise(() => {});
     if (this.#unread.isUsedUp && !isWrite && bytes >= largeBytes) {

@@ -51,7 +51,7 @@ export class KeyRoutes {
     this.#waits = new LongPolls(api);
   }
 
-  /** Ends the reads that wait for changes. */
+  /** Ends all pending long polls. */
   stop(): void {
     this.#waits.stop();
   }
@@ -178,7 +178,10 @@ function setPairHeaders(response: ServerResponse, kv: WireKeyValue): void {
   }
 }
 
-/** Contains a checksum, because after a restore another value can have the same revision. */
+/**
+ * Returns the mod revision plus a checksum of the value, because after a restore a different value
+ * can have the same revision.
+ */
 function etagOf({ modRevision, value }: WireKeyValue): string {
   const text = typeof value === 'string' ? value : value.base64;
   return `"${modRevision}-${checksum(text).toString(36)}"`;

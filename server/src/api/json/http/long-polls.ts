@@ -4,15 +4,15 @@ import type { JsonApi } from '../json-api.ts';
 import type { CallContext } from '../methods/method.ts';
 import type { ConnectionWatches } from '../watches.ts';
 
-/** Below nginx's 60 s response timeout. */
+/** The default long poll duration, chosen to stay below nginx's 60 s response timeout. */
 const waitSecondsDefault = 30;
 const waitSecondsMax = 600;
-/** Waiting requests per member. */
+/** Maximum number of concurrent long polls per member. */
 const waitsMax = 10_000;
 
 export interface LongPoll {
   readonly selector: KeySelector;
-  /** The revision of an earlier response. */
+  /** Wait for a change after this revision, which the client got from an earlier response. */
   readonly changedSince: number;
   readonly waitSeconds: number;
   readonly serializable: boolean;
@@ -29,9 +29,10 @@ export class LongPolls {
   }
 
   /**
-   * Resolves when a selected key has changed after `changedSince`, after `waitSeconds`, or when the changes are not
-   * known, so that the client has to read.
-   * @throws TableError (rejects) if the caller may not read the keys, `too_many_requests`, `server_stopped`.
+   * Resolves when a selected key has changed since `changedSince`, when `waitSeconds` have passed,
+   * or if there is no way to tell, as after a compaction.
+   * @throws TableError (rejects) if the caller may not read the keys, `too_many_requests`,
+   * `server_stopped`.
    */
   async changed(
     request: IncomingMessage,
@@ -42,7 +43,7 @@ export class LongPolls {
     if (wait.changedSince === 0) return;
     if (!wait.serializable) {
       await this.#api.service.confirmLeadership();
-      // The store was restored from a backup or replaced.
+      // Don't wait for a future revision, which means that the store was restored or replaced.
       if (wait.changedSince > this.#api.service.header().revision) return;
     }
     request.setTimeout(0);
@@ -94,10 +95,12 @@ export class LongPolls {
       response.on('close', end);
       if (response.destroyed) return end();
       const params = { ...selector, startRevision: changedSince + 1, keysOnly: true, credits: 1 };
-      // Only callers who may read the keys count toward the limit.
+      // Admit the poll once its watch exists, so that only authorized callers count toward the
+      // limit.
       const start = async () => watches.create(params, caller, () => this.#admit(watches));
       start().catch((error: unknown) => {
-        // Without the history, only the client can tell whether the keys have changed.
+        // If the revision was compacted, respond now: only the client can tell whether the keys
+        // changed.
         end(error instanceof TableError && error.code === 'compacted' ? undefined : error);
       });
     });

@@ -11,7 +11,7 @@ import {
 /** A request target as received, with one character per byte; not decoded or normalized. */
 export interface RequestTarget {
   readonly path: string;
-  /** Without the question mark; may be empty. */
+  /** The query string without the question mark; may be empty. */
   readonly query: string;
 }
 
@@ -44,7 +44,7 @@ export function decodeQuery(text: string): ByteString {
 
 /** Returns the allowed query parameters: all except those supplied elsewhere in the request. */
 export function queryNames(method: MethodName, ...elsewhere: readonly string[]): readonly string[] {
-  // `turn` requires a WebSocket.
+  // Exclude `turn` (waiting in a lock queue), which requires a WebSocket.
   return paramNames(method).filter((name) => name !== 'turn' && !elsewhere.includes(name));
 }
 

@@ -8,7 +8,10 @@ import { queryNames, queryParams } from './url.ts';
 
 const method = 'watch.create';
 
-/** An event stream is a connection with one watch, so it has no ids and credits. */
+/**
+ * Params that the query doesn't accept. An HTTP event stream has a single watch, so it needs no
+ * watch IDs or flow control credits.
+ */
 const webSocketOnly = ['ranges', 'watchId', 'progressNotify', 'fragment', 'credits'];
 const names = [...queryNames(method, ...webSocketOnly), 'initial', 'ticket'];
 
@@ -16,7 +19,7 @@ export interface WatchQuery {
   readonly params: WatchCreateParams;
   /** Whether the stream starts with the current values. */
   readonly initial: boolean;
-  /** Identifies the caller [W-58]. */
+  /** A credential in the URL, which replaces the Authorization header [W-58]. */
   readonly ticket: string | undefined;
 }
 
@@ -42,7 +45,9 @@ function isSet(flag = 'true'): boolean {
   throw new TableError('invalid_params', 'initial must be true or false');
 }
 
-/** Several `key` and `prefix` parameters become `ranges`. */
+/**
+ * Parses `name=value` pairs into watch params. Multiple `key` and `prefix` pairs become `ranges`.
+ */
 function watchParams(pairs: readonly string[]): WatchCreateParams {
   const selectors: Record<string, unknown>[] = [];
   const others: string[] = [];

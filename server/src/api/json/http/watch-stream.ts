@@ -37,7 +37,10 @@ export class WatchStreamResponse {
   #params: WatchCreateParams = {};
   #caller: Caller = anyone;
   #initial = false;
-  /** Appended to the revision in event ids. */
+  /**
+   * Appended to the revision in event IDs: the cluster and history IDs, which reveal a replaced
+   * store on reconnect.
+   */
   #idSuffix = '';
   #starved = false;
   #onWritable: (() => void) | undefined;
@@ -50,7 +53,8 @@ export class WatchStreamResponse {
     this.#watches = api.openWatches({
       ready: () => this.#ready() && api.unread.canSend(this.#resume),
       events: (_ids, revision, body) => this.#write(`${this.#id(revision)}data: {`, body, '}\n\n'),
-      // Sets the client's last event id without an event.
+      // Report progress with a bare ID, which advances the client's Last-Event-ID without firing an
+      // event.
       progress: (_ids, revision) => this.#write(`: progress\n${this.#id(revision)}\n`),
       ended: (_id, end) => this.#ended(end),
     });
@@ -127,7 +131,8 @@ export class WatchStreamResponse {
     await this.#watches.create(params, caller, ({ startRevision }) => {
       isWatching = true;
       const { clusterId, historyId = '' } = this.#api.heartbeat();
-      // Clients of early 0.1 (f5000ef) expect a number, and do not use `initial`.
+      // Add the suffix only with `initial`. Early 0.1 clients (f5000ef) expect a plain number, and
+      // never use that option.
       this.#idSuffix = this.#initial ? `-${clusterId}-${historyId}` : '';
       // The id lets a client resume here if the connection breaks before the first event.
       this.#write(`: watching from ${startRevision}\n${this.#id(startRevision - 1)}\n`);
@@ -149,13 +154,16 @@ export class WatchStreamResponse {
         await this.#watch({ ...this.#params, startRevision: revision + 1 }, this.#caller);
         return;
       } catch (error) {
-        // The history was compacted again while the page read the values.
+        // Retry if another compaction happened while the client was reading the values.
         if (!isCompacted(error)) throw error;
       }
     }
   }
 
-  /** Returns the revision of the values. */
+  /**
+   * Sends the current values of all selected keys, and returns the revision at which they were
+   * read.
+   */
   async #sendValues(reason: ResetReason): Promise<number> {
     let reset: { readonly reset?: ResetReason } = { reset: reason };
     let revision = 0;
@@ -178,7 +186,10 @@ export class WatchStreamResponse {
     return revision;
   }
 
-  /** After a compaction, the state of this member is new enough, because it includes the compacted revision. */
+  /**
+   * Reads one chunk of values. After a compaction, a serializable read is fresh enough, because
+   * this member has applied the compacted revision.
+   */
   #scan(read: ScanParams, reason: ResetReason) {
     const { keysOnly = false, minRevision = 0 } = this.#params;
     const options = { keysOnly, minRevision, serializable: reason === 'compacted' };
@@ -199,7 +210,10 @@ export class WatchStreamResponse {
     ];
   }
 
-  /** Browsers resume automatically, but only after a response with status 200. */
+  /**
+   * Whether the client looks like a browser's EventSource, which reconnects automatically, but only
+   * after a 200 response.
+   */
   get #isEventSource(): boolean {
     const { accept = '', 'last-event-id': lastEventId } = this.#request.headers;
     return lastEventId !== undefined || /\btext\/event-stream\b/i.test(accept);
@@ -239,7 +253,7 @@ export class WatchStreamResponse {
         'x-content-type-options': 'nosniff',
         ...streamHeaders,
       });
-      // An open response to HEAD would block the next request of the connection.
+      // End a HEAD response immediately, or it would block the connection's next request.
       if (this.#request.method === 'HEAD') {
         this.#response.end();
         return;
@@ -254,13 +268,14 @@ export class WatchStreamResponse {
     if (reason === 'compacted' && this.#isEventSource) {
       this.#startOver(reason).catch((error: unknown) => {
         this.#api.service.failure(error);
-        // The browser connects again, and gets the error as the response.
+        // Just end the stream: the browser reconnects, and then receives the error as an HTTP
+        // response.
         this.#response.end();
       });
       return;
     }
     const data = JSON.stringify({ reason, resumeRevision: next, compactRevision });
-    // A client that resumes after a compaction must not skip the missing revisions.
+    // Send no ID after a compaction, so that a resuming client doesn't skip the missing revisions.
     const id = reason === 'compacted' ? '' : this.#id(next - 1);
     this.#write(`${id}event: end\ndata: ${data}\n\n`);
     this.#response.end();
@@ -269,7 +284,10 @@ export class WatchStreamResponse {
 
 let last: { readonly text: string; readonly bytes: Buffer } | undefined;
 
-/** Encodes a text. Caches the last large one, since consecutive streams often send the same events. */
+/**
+ * Encodes a string as UTF-8. Caches the last large one, since consecutive streams often send the
+ * same events.
+ */
 function bytesOf(text: string): Buffer {
   if (text.length < largeBytes) return Buffer.from(text);
   if (last?.text !== text) last = { text, bytes: Buffer.from(text) };
@@ -282,7 +300,7 @@ function isCompacted(error: unknown): boolean {
 
 interface EventId {
   readonly revision: number;
-  /** Undefined in a stream without `initial`. */
+  /** The cluster that sent the event. Only streams with `initial` put it in their IDs. */
   readonly clusterId: string | undefined;
   readonly historyId: string | undefined;
 }

@@ -14,10 +14,16 @@ interface EntryCount extends QueueCount {
   readonly rule: string;
 }
 
-/** Each new waiter counts the same entries again, and parsing them would take most of the time. */
+/**
+ * Caches what each queue entry adds to the count. Every new waiter counts the same entries again,
+ * and parsing them would take most of the time.
+ */
 const countCache = new WeakMap<KeyValue, EntryCount>();
 
-/** Protocol [W-47]: counts queue entries at a single revision, which is returned in the stamp. */
+/**
+ * Protocol [W-47]: counts the lock queue entries that block a waiter, and sums their weights. Reads
+ * at a single revision, which is returned in `stamp`.
+ */
 export async function countQueue(
   store: CallerStore,
   { turn, createRevision }: CountQueueParams,

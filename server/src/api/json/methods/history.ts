@@ -4,7 +4,10 @@ import { answerBytes, requestAfter, requestRange, wireEvent, wirePair } from '..
 import { buildWhenWritable } from '../result-builder.ts';
 import type { MethodGroup } from './method.ts';
 
-/** Each chunk of changes walks all keys in the range, so these chunks are larger than a scan's. */
+/**
+ * Limits for one `kv.history` response. They are higher than a scan's, because each call walks all
+ * keys in the range.
+ */
 const changesMax = 1_000;
 const changesBytesMax = 1024 * 1024;
 

@@ -16,7 +16,10 @@ import type { MethodGroup } from './method.ts';
 import { scanQueue } from './scan-queue.ts';
 import { txnMethod } from './txn.ts';
 
-/** Limit on the pairs of a chunk: the store's byte limit does not include {@link pairOverheadBytes}. */
+/**
+ * Maximum key-value pairs per scan chunk. Needed because the store's byte limit ignores
+ * {@link pairOverheadBytes}.
+ */
 const chunkPairsMax = Math.floor(limits.scanChunkBytesMax / pairOverheadBytes);
 
 export function kvMethods(service: Service): MethodGroup<'kv.'> {

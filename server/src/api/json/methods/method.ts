@@ -4,12 +4,15 @@ import type { Caller } from '../../../service/caller.ts';
 import type { CallerStore, ResponseBudget } from '../../../service/service.ts';
 import type { ConnectionTurns } from '../lock-turns.ts';
 
-/** `reserveAnswer` is called before a response is built, so that a waiting response takes little memory. */
+/**
+ * What a method needs from the caller's connection. Methods call `reserveAnswer` before building a
+ * response, so that one that has to wait takes little memory.
+ */
 export interface CallContext extends ResponseBudget {
   readonly caller: Caller;
   /** Collects the large values of the result, if the client takes them as bytes [W-15]. */
   readonly values?: ByteString[] | undefined;
-  /** Undefined for calls over HTTP. */
+  /** The connection's waiting lock queue entries; undefined for calls over HTTP. */
   readonly turns?: ConnectionTurns | undefined;
 }
 

@@ -9,7 +9,9 @@ import type { CallerStore } from '../../../service/service.ts';
 import type { ScanReply, ScanRequest, Stamped } from '../../../store.ts';
 import type { readOptions } from '../requests.ts';
 
-/** Entries are small, and a queue of thousands should take one call. */
+/**
+ * Limits for one response: high enough to return a queue of thousands of small entries in one call.
+ */
 const queueBytesMax = 1024 * 1024;
 const queueEntriesMax = 10_000;
 
@@ -29,7 +31,7 @@ export async function scanQueue(
   const kvs: ScanReply['kvs'][number][] = [];
   const entriesMax = Math.min(request.limit || queueEntriesMax, queueEntriesMax);
   let bytes = 0;
-  // etcd may omit the leases when it omits the values.
+  // Always read the values, because with `keysOnly` etcd may also omit the leases, which we need.
   let next = { ...request, limit: queueEntriesMax, bytesMax: queueBytesMax, keysOnly: false };
   for (;;) {
     const chunk = await store.run('kv.scan', next, options);

@@ -2,12 +2,15 @@ import { formatNotification } from '@lockstep/client/protocol';
 import type { JsonApi } from '../json-api.ts';
 
 interface Receiver {
-  /** True while a request has no response. */
+  /** Whether the connection has a call in progress. */
   readonly isBusy: boolean;
   heartbeat(frame: string): void;
 }
 
-/** Sends an early heartbeat when the member becomes unhealthy, so that pending calls can move before they time out. */
+/**
+ * Sends an early heartbeat when the member becomes unhealthy, so that clients with pending calls
+ * can fail over before they time out.
+ */
 export class HealthNotices {
   readonly #api: JsonApi;
   #announced: string | undefined;
@@ -16,7 +19,10 @@ export class HealthNotices {
     this.#api = api;
   }
 
-  /** Call it several times per heartbeat interval. */
+  /**
+   * Notifies busy connections if the member is newly unhealthy. Call this several times per
+   * heartbeat interval.
+   */
   sweep(connections: Iterable<Receiver>): void {
     const busy = [...connections].filter(({ isBusy }) => isBusy);
     const heartbeat = busy.length === 0 ? undefined : this.#api.heartbeat();

@@ -8,7 +8,9 @@ export interface ByteSink {
   write(bytes: Uint8Array, done: () => void): void;
 }
 
-/** Calling `then` on this is much faster than `queueMicrotask`. */
+/**
+ * Used to schedule microtasks: `then` on a resolved promise is much faster than `queueMicrotask`.
+ */
 const resolved = Promise.resolve();
 
 /** Flushes each outbox once, after all promise callbacks that are due. */
@@ -42,7 +44,7 @@ export interface OutboxOptions {
 const writeBytesMax = 256 * 1024;
 /** Maximum size of an unmasked frame's header: 2 bytes, and up to 8 bytes of extended length (RFC 6455, 5.2). */
 const headerBytesMax = 10;
-/** Maximum number of sent messages that stay in the array. */
+/** Sent messages are trimmed from the front of the queue once this many have accumulated. */
 const sentMessagesMax = 1024;
 const textFrame = 0x1;
 const binaryFrame = 0x2;
@@ -90,7 +92,10 @@ export class Outbox {
     return this.#full;
   }
 
-  /** @param values makes it a binary message, in which they follow the text. */
+  /**
+   * Queues a message.
+   * @param values raw values to append after the text, which makes the message binary.
+   */
   send(text: string, values?: readonly ByteString[]): void {
     if (this.#closed) return;
     const message = messageOf(text, values);

@@ -33,7 +33,7 @@ export interface ProtocolOutlet {
   readonly takesBytes?: boolean | undefined;
   /**
    * Queues a message, even if {@link isWritable} returns false.
-   * @param values makes it a binary message, in which they follow the text.
+   * @param values raw values to append after the text, which makes the message binary.
    */
   send(text: string, values?: readonly ByteString[]): void;
   /** Sends the queued messages now. */
@@ -86,7 +86,8 @@ export class ProtocolConnection {
     this.#caller = options.caller;
     this.#turns = new ConnectionTurns(options.api.service, (notice) => {
       this.#send(formatNotification('watch.turn', notice));
-      // The lock sits idle until this arrives, so don't wait for this iteration's other responses.
+      // Flush now, without waiting for other responses: the lock sits idle until the client learns
+      // that it is its turn.
       this.#outlet.flush?.();
     });
   }
@@ -122,7 +123,10 @@ export class ProtocolConnection {
       this.#outlet.send(frame);
   }
 
-  /** Sends a heartbeat if the epochs have changed, so that the client knows the term of each revision that follows [W-16]. */
+  /**
+   * Sends a heartbeat if the epochs, which map revisions to Raft terms, have changed, so that the
+   * client knows the term of each revision that follows [W-16]. Returns whether it sent one.
+   */
   #sendEpochs(): boolean {
     const epochs = this.#api.service.epochs();
     if (epochs === this.#sentEpochs || !epochs?.length) return false;
@@ -250,7 +254,8 @@ export class ProtocolConnection {
       return;
     }
     const params = parseParams(method, call.params);
-    // The other APIs accept the watch and then end it, because their clients treat a rejection as final.
+    // Reject the watch if this member may miss changes. The other APIs instead accept it and then
+    // end it, because their clients treat a rejection as final.
     const { unhealthy, mayMissChanges } = this.#api.service.status();
     if (unhealthy !== undefined && mayMissChanges) throw unavailableError(unhealthy);
     const started = watches.create(params, this.#caller, (result) => this.#reply(call, result));
@@ -333,7 +338,10 @@ export class ProtocolConnection {
     this.#outlet.finish();
   }
 
-  /** Guards against recursion: a call that fails immediately calls this method again. */
+  /**
+   * Starts queued calls while there is capacity. `#starting` prevents recursion when a call fails
+   * synchronously.
+   */
   #startWaiting(): void {
     if (this.#starting) return;
     this.#starting = true;
@@ -363,8 +371,8 @@ export class ProtocolConnection {
   };
 
   /**
-   * Also counts reserved bytes, since all responses in an event loop iteration are built before the
-   * first is sent.
+   * Whether another response may be built now. Reserved bytes count too, since all responses in an
+   * event loop iteration are built before the first is sent.
    */
   #mayBuild(): boolean {
     return this.#grantedBytes < limits.unsentBytesMax && this.#outlet.isWritable();
@@ -408,7 +416,10 @@ class CallScope implements CallContext {
   }
 }
 
-/** Returns the id at the start of a request that has too many values or levels to be parsed. */
+/**
+ * Extracts the ID of a request that is too large or too deeply nested to parse; null for other
+ * errors.
+ */
 function idOfRefused(text: string): number | null {
   const [, id] = /^\{"jsonrpc":"2\.0","id":(\d{1,15}),/.exec(text) ?? [];
   return id === undefined || jsonRefusal(text) === undefined ? null : Number(id);

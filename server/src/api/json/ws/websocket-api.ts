@@ -29,7 +29,7 @@ export interface WebSocketApiOptions extends IncompleteMessageLimits {
   readonly silenceSweeps: number;
 }
 
-/** RFC 6455, 7.4.1. */
+/** WebSocket close codes (RFC 6455, 7.4.1). */
 const closeCodes = { goingAway: 1001, unsupportedData: 1003, policyViolation: 1008 } as const;
 const closeTimeoutMs = 1_000;
 
@@ -45,7 +45,8 @@ export class WebSocketApi {
 
   constructor(options: WebSocketApiOptions) {
     this.#options = options;
-    // A variable avoids the check for excess properties: the published types lack closeTimeout.
+    // Not passed inline, because the `ws` types lack closeTimeout and would fail the excess
+    // property check.
     const settings = {
       noServer: true,
       clientTracking: false,
@@ -192,7 +193,8 @@ class Connection {
         );
       else this.#protocol.receive(data.toString());
     });
-    // For a malformed or too large frame, ws sends the right close code (1009, 1002, 1007).
+    // Only clean up: for a malformed or oversized frame, `ws` itself sends the close code (1009,
+    // 1002, 1007).
     webSocket.on('error', () => this.close());
   }
 
@@ -222,7 +224,10 @@ class Connection {
     this.#socket.uncork();
   }
 
-  /** Ignores silence while reading is paused, since pongs are not read then. */
+  /**
+   * Counts consecutive sweeps without incoming data. Resets while reading is paused, since pongs
+   * aren't read then.
+   */
   #countSilence(): number {
     const bytesRead = bytesReadOf(this.#socket);
     if (this.#webSocket.isPaused || bytesRead !== this.#bytesRead) this.#silentSweeps = 0;
