@@ -14,7 +14,7 @@ import {
 } from './framework/index.ts';
 import { validCommands } from './help/command-lists.ts';
 import { commandNameIn, type Program, programWith } from './root-command.ts';
-import { withTwoDashes } from './serve/go-flags.ts';
+import { normalizeLongFlags } from './serve/go-flags.ts';
 
 /** Runs a command line. @returns the exit code; see `exitCodes`. */
 export async function run(args: readonly string[], io: Io): Promise<number> {
@@ -29,7 +29,7 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
       program.command.outputHelp();
       return exitCodes.ok;
     }
-    await program.command.parseAsync(withServeFlags(args, program.command), { from: 'user' });
+    await program.command.parseAsync(normalizeServeFlags(args, program.command), { from: 'user' });
     return program.exitCode();
   } catch (error) {
     // Commander has already printed its message.
@@ -62,10 +62,10 @@ async function loadProgram(args: readonly string[], io: Io): Promise<Program> {
   }
 }
 
-function withServeFlags(args: readonly string[], { commands }: Command): string[] {
+function normalizeServeFlags(args: readonly string[], { commands }: Command): string[] {
   const serve = commands.find((command) => command.name() === 'serve');
   const flags = serve?.options.flatMap(({ long }) => long ?? []) ?? [];
-  return withTwoDashes(
+  return normalizeLongFlags(
     args,
     commands.map((command) => command.name()),
     flags,
@@ -87,7 +87,7 @@ export async function runProcess(): Promise<void> {
   const [, command = '', ...args] = process.argv;
   if (args[0] === guardianArgument)
     return (await import('@lockstep/client/internal/node')).actAfterDeath();
-  process.exitCode = await run(isEtcd(command, args) ? ['serve', ...args] : args, processIo);
+  process.exitCode = await run(isInvokedAsEtcd(command, args) ? ['serve', ...args] : args, processIo);
 }
 
 /** Node's own format recommends `lockstep --trace-warnings`, which is not a valid command. */
@@ -105,7 +105,7 @@ function formatWarnings(): void {
  * Returns true if started through a symlink named `etcd`, so that an etcd unit or container runs a
  * member.
  */
-function isEtcd(command: string, [first = '']: readonly string[]): boolean {
+function isInvokedAsEtcd(command: string, [first = '']: readonly string[]): boolean {
   return /^etcd(\.exe)?$/.test(basename(command)) && !/^--?version$/i.test(first);
 }
 
@@ -119,7 +119,7 @@ function configure(command: Command, io: Io): void {
     outputError: (text, write) => {
       const hint = hintFor(text, command);
       const help = `see "${helpCommandOf(command)}"`;
-      const rows = [reword(text), ...(hint === undefined ? [] : [hint]), help];
+      const rows = [rewordError(text), ...(hint === undefined ? [] : [hint]), help];
       write(`lockstep: ${rows.join('\n  ')}\n`);
     },
   });
@@ -132,7 +132,7 @@ function helpColumns({ stdout }: Io): number {
   return Math.min(stdout.columns ?? helpColumnsMax, helpColumnsMax);
 }
 
-function reword(text: string): string {
+function rewordError(text: string): string {
   return text
     .trimEnd()
     .replace(/^error: /, '')
@@ -165,7 +165,7 @@ function hintFor(text: string, command: Command): string | undefined {
   if (unknown !== undefined) {
     const valid = validCommands(command);
     if (command.parent !== null) return valid;
-    return equivalents[unknown] ?? (text.includes('Did you mean') ? undefined : valid);
+    return foreignCommandHints[unknown] ?? (text.includes('Did you mean') ? undefined : valid);
   }
   if (/^error: (missing required argument|too many arguments)/.test(text)) {
     const usage = `usage: ${['lockstep', ...pathOf(command)].join(' ')} ${command.usage()}`;
@@ -177,7 +177,7 @@ function hintFor(text: string, command: Command): string | undefined {
 }
 
 /** Other tools' commands, and their lockstep equivalents. */
-const equivalents: Readonly<Record<string, string>> = {
+const foreignCommandHints: Readonly<Record<string, string>> = {
   set: 'To write a key: lockstep put KEY VALUE',
   mk: 'To write a key: lockstep put KEY VALUE',
   ls: "To list all keys: lockstep get '' --prefix --keys-only",

@@ -67,7 +67,7 @@ export function programWith(
   const needs = (command: Command): boolean =>
     needsAll || args.includes(command.name()) || args.includes(command.alias());
   addCommands(program, commands, { context, setExitCode, needs });
-  withExamples(program, firstSteps).addHelpText('after', furtherHelp);
+  withExamples(program, rootExamples).addHelpText('after', furtherHelp);
   return { command: program, context, exitCode: () => exitCode };
 }
 
@@ -122,7 +122,7 @@ function rootCommand(): Command {
   );
 }
 
-const firstSteps = `
+const rootExamples = `
 # start a single-member cluster, then use it from another shell
 lockstep serve
 lockstep put hello world
@@ -132,7 +132,7 @@ const furtherHelp = `
 Run "lockstep help commands" to list all commands, or "lockstep COMMAND --help" for details on one.
 For scripting, see "lockstep help environment" and "lockstep help exit-codes".`;
 
-interface GivenEndpoints {
+interface EndpointsSetting {
   readonly given: string;
   /** The option or environment variable that set the endpoints; undefined for the default. */
   readonly from?: string;
@@ -143,10 +143,10 @@ interface GivenEndpoints {
  * variables, and explicit endpoints over an SRV domain.
  * @throws UsageError
  */
-function givenEndpoints(
+function resolveEndpoints(
   { endpoints, discoverySrv, discoverySrvName }: Partial<GlobalOptions>,
   env: Io['env'],
-): GivenEndpoints {
+): EndpointsSetting {
   const name = discoverySrvName ?? env.LOCKSTEP_DISCOVERY_SRV_NAME;
   if (endpoints !== undefined) {
     if (discoverySrv === undefined) return { given: endpoints, from: '--endpoints' };
@@ -181,7 +181,7 @@ function contextOf(command: Command, io: Io, localAccess: Commands['localAccess'
   const { timeout, output, ...options } = command.opts<GlobalOptions>();
   const local = usesLocalAccess(command, options, io.env) ? localAccess?.() : undefined;
   const env = local === undefined ? io.env : { ...io.env, ...local.variables };
-  const { given, from } = givenEndpoints(options, env);
+  const { given, from } = resolveEndpoints(options, env);
   const endpointsFrom = local?.path ?? from;
   const list = given.split(',').map((endpoint) => endpoint.trim());
   const named = list.filter((endpoint) => endpoint !== '');

@@ -191,7 +191,7 @@ export type OperatorChangeName = Extract<
  * Maps each non-idempotent client method to whether it accepts {@link Once}, the exactly-once
  * parameter.
  */
-const changes: {
+const writeMethods: {
   readonly [Name in Exclude<ChangingMethodName, OperatorChangeName>]: TakesOnce<Name>;
 } = {
   'kv.put': true,
@@ -202,7 +202,7 @@ const changes: {
   'lease.revoke': true,
   'watch.credit': false,
 };
-const takesOnce: { readonly [Name in MethodName]?: boolean } = changes;
+const takesOnce: { readonly [Name in MethodName]?: boolean } = writeMethods;
 
 /** Returns true if the method is not idempotent, so that retrying a call is not always safe. */
 export function changesStore(name: Exclude<MethodName, OperatorChangeName>): boolean {

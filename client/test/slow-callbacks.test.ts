@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { createTestCluster } from '@lockstep/server/testing';
 import { turn } from '../../test/support/turn.ts';
 import { pause } from '../src/base/clock.ts';
-import { currentValue } from '../src/options/option-value.ts';
+import { resolveOption } from '../src/options/option-value.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 /** A callback whose calls take the given times, and return their number. */
@@ -22,7 +22,7 @@ function callbackTaking(...durationsMs: number[]) {
   };
   const read = async (name = 'auth', reader = client) => {
     let outcome: number | string | undefined;
-    currentValue(name, callback, reader).then(
+    resolveOption(name, callback, reader).then(
       ({ call }) => (outcome = call),
       ({ message }) => (outcome = message),
     );

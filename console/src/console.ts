@@ -8,19 +8,19 @@ import { OpenKey } from './editor/open-key.ts';
 import { SchemaCheck } from './editor/schema-check.ts';
 import { RecentChanges } from './history/recent-changes.ts';
 import { KeyBrowser } from './keys/key-browser.ts';
-import { KeyFeed } from './keys/key-feed.ts';
-import { LeaseBoard } from './leases/lease-board.ts';
-import { LockBoard } from './locks/lock-board.ts';
+import { KeyLoader } from './keys/key-feed.ts';
+import { LeasesModel } from './leases/lease-board.ts';
+import { LocksModel } from './locks/lock-board.ts';
 import { CurrentUser } from './login/current-user.ts';
 import type { Credentials } from './login/handover.ts';
 import { LoginForm, type User } from './login/login-form.ts';
-import { ClusterBoard } from './members/cluster-board.ts';
-import { RateBoard } from './members/rate-board.ts';
+import { ClusterModel } from './members/cluster-board.ts';
+import { RequestRatesModel } from './members/rate-board.ts';
 import { type Address, fragmentOf, type View, viewAddress } from './page/address.ts';
 import type { Dialog } from './page/dialog.ts';
 import { failureText, textPreview } from './page/format.ts';
-import { OnDemand } from './page/on-demand.ts';
-import { isBelowPath, noteCluster, pageBase } from './page/site.ts';
+import { LazyModule } from './page/on-demand.ts';
+import { isUnderSubpath, trackClusterId, pageBase } from './page/site.ts';
 import { Toast } from './page/toast.ts';
 import type { FleetBoard } from './reboots/fleet-board.ts';
 import { maskedText } from './values/secrets.ts';
@@ -33,11 +33,11 @@ const pollMs = 2_000;
 const tickMs = 1_000;
 const fleetRoot = 'reboot/' as ByteString;
 
-export const fleetBoard = new OnDemand(() => import('./reboots/fleet-board.ts'));
+export const fleetBoard = new LazyModule(() => import('./reboots/fleet-board.ts'));
 
 /** Creates the console's client. @param auth undefined until the user logs in. */
 export function connect(endpoints: readonly string[], auth?: Credentials): Client {
-  return new Client({ endpoints, connectTimeoutMs, learnEndpoints: !isBelowPath, auth });
+  return new Client({ endpoints, connectTimeoutMs, learnEndpoints: !isUnderSubpath, auth });
 }
 
 export interface ConsoleOptions {
@@ -60,10 +60,10 @@ export class Console {
   readonly recent: RecentChanges;
   readonly writer: KeyWriter;
   readonly types: ValueTypes;
-  readonly leases: LeaseBoard;
-  readonly locks: LockBoard;
-  readonly cluster: ClusterBoard;
-  readonly rates: RateBoard;
+  readonly leases: LeasesModel;
+  readonly locks: LocksModel;
+  readonly cluster: ClusterModel;
+  readonly rates: RequestRatesModel;
   readonly actionLog: ActionLog;
   readonly schemaCheck: SchemaCheck;
   readonly user: User | undefined;
@@ -72,17 +72,17 @@ export class Console {
   readonly toast: Toast;
   readonly changed: () => void;
   #address = viewAddress('keys');
-  #open: OpenKey | undefined;
-  #creating: NewKey | undefined;
+  #openKey: OpenKey | undefined;
+  #newKey: NewKey | undefined;
   #dialog: Dialog | undefined;
   #fleet: FleetBoard | undefined;
   #needsFleet = false;
-  #attempts = 0;
+  #runningTasks = 0;
   #lostAt: Date | undefined;
   #wasConnected = false;
   readonly #userChanged: ConsoleOptions['userChanged'];
   readonly #closing = new AbortController();
-  #wake: () => void = () => {};
+  #pollNow: () => void = () => {};
 
   constructor({ endpoints, changed, userChanged, user }: ConsoleOptions) {
     const client = user?.client ?? connect(endpoints);
@@ -97,25 +97,25 @@ export class Console {
     this.writer = new KeyWriter(client, this.toast);
     this.types = new ValueTypes(client, changed);
     this.recent = new RecentChanges(client, this.currentUser, changed);
-    const feed = new KeyFeed({
+    const feed = new KeyLoader({
       client,
       user: this.currentUser,
       changed,
       wasRead: () => {
         this.recent.read();
-        this.#followPrograms();
+        this.#followFleetAndLocks();
       },
       applied: (change) => {
         this.recent.add(change);
-        if (change.kv.wireKey === actionKey) this.#followPrograms();
+        if (change.kv.wireKey === actionKey) this.#followFleetAndLocks();
       },
     });
     this.keys = new KeyBrowser(feed, changed);
-    this.leases = new LeaseBoard(client, changed);
+    this.leases = new LeasesModel(client, changed);
     const isVisible = () => this.#showsLocks && !document.hidden;
-    this.locks = new LockBoard({ client, user: this.currentUser, isVisible, changed });
-    this.cluster = new ClusterBoard(client, changed);
-    this.rates = new RateBoard(client, changed);
+    this.locks = new LocksModel({ client, user: this.currentUser, isVisible, changed });
+    this.cluster = new ClusterModel(client, changed);
+    this.rates = new RequestRatesModel(client, changed);
     this.actionLog = new ActionLog(client, changed);
     this.schemaCheck = new SchemaCheck(client, changed);
   }
@@ -131,7 +131,7 @@ export class Console {
   /** The connected member's console URL. It differs from this page's after a failover. */
   get base(): string {
     const { endpoint } = this.connection;
-    if (!this.isConnected || endpoint === undefined || isBelowPath) return pageBase;
+    if (!this.isConnected || endpoint === undefined || isUnderSubpath) return pageBase;
     return `${location.protocol}//${endpoint.replace(/^\w+:\/\/|\/.*$/g, '')}/`;
   }
 
@@ -178,11 +178,11 @@ export class Console {
 
   /** The key that is open in the side panel. It stays open while another view is shown. */
   get open(): OpenKey | undefined {
-    return this.#open;
+    return this.#openKey;
   }
 
   get creating(): NewKey | undefined {
-    return this.#creating;
+    return this.#newKey;
   }
 
   get dialog(): Dialog | undefined {
@@ -190,16 +190,16 @@ export class Console {
   }
 
   get isDirty(): boolean {
-    return (this.#creating ?? this.#open)?.isDirty === true;
+    return (this.#newKey ?? this.#openKey)?.isDirty === true;
   }
 
   /** True while leaving the page would lose input, or leave an action half done. */
   get isBusy(): boolean {
-    return this.isDirty || this.#attempts > 0;
+    return this.isDirty || this.#runningTasks > 0;
   }
 
   get isEditing(): boolean {
-    return this.#creating !== undefined || this.#open?.draft !== undefined;
+    return this.#newKey !== undefined || this.#openKey?.draft !== undefined;
   }
 
   get #showsLocks(): boolean {
@@ -211,7 +211,7 @@ export class Console {
   }
 
   showSecrets(areShown: boolean): void {
-    if (this.#open !== undefined) this.#open.showsSecrets = false;
+    if (this.#openKey !== undefined) this.#openKey.showsSecrets = false;
     this.keys.showSecrets(areShown);
   }
 
@@ -225,23 +225,23 @@ export class Console {
 
   /** Runs a task, and tells the user if it fails. */
   attempt(task: () => Promise<void>): void {
-    this.#attempts++;
+    this.#runningTasks++;
     task()
       .catch((error: unknown) =>
         this.toast.show({ text: failureText(error, 'do this'), isFault: true }),
       )
-      .finally(() => this.#attempts--);
+      .finally(() => this.#runningTasks--);
   }
 
   /** Restores the unsaved input that the same user had before logging in again. */
   resume({ open, creating, keys }: Console): void {
     if (creating === undefined && open?.draft === undefined) return;
     this.go(keys.address, 'replace');
-    this.#open?.resume(open?.draft);
+    this.#openKey?.resume(open?.draft);
     if (creating === undefined) return;
     const { key, text, chosenForm } = creating;
     this.create();
-    this.#creating?.type({ key, text, chosenForm });
+    this.#newKey?.type({ key, text, chosenForm });
   }
 
   start(address: Address): void {
@@ -258,9 +258,9 @@ export class Console {
   /** Stops all polling and watches, and closes the client. Unsaved input is discarded. */
   close(): void {
     this.#closing.abort();
-    this.#wake();
+    this.#pollNow();
     for (const part of [
-      this.#open,
+      this.#openKey,
       this.keys.feed,
       this.recent,
       this.#fleet,
@@ -281,7 +281,7 @@ export class Console {
 
   /** Logs out, or shows a reminder instead if there is unsaved input. */
   logOut(): void {
-    if (this.isDirty) this.#remind();
+    if (this.isDirty) this.#warnUnsaved();
     else this.#userChanged(undefined);
   }
 
@@ -290,8 +290,8 @@ export class Console {
    * @param how `replace` keeps the step out of the browser's history.
    */
   go(address: Address, how: 'push' | 'replace' = 'push'): void {
-    if (address.view === 'keys' && address.key !== this.#open?.key && this.isDirty) {
-      this.#remind();
+    if (address.view === 'keys' && address.key !== this.#openKey?.key && this.isDirty) {
+      this.#warnUnsaved();
       return;
     }
     this.#show(address);
@@ -306,15 +306,15 @@ export class Console {
 
   /** Returns to the list of keys, unless the open key has an unsaved draft. Discards a new key. */
   closeKey(): void {
-    this.#creating = undefined;
+    this.#newKey = undefined;
     this.go({ ...this.keys.address, key: undefined });
   }
 
   create(): void {
-    if (this.#creating?.isDirty) this.#remind();
+    if (this.#newKey?.isDirty) this.#warnUnsaved();
     else this.closeKey();
     if (this.isDirty) return;
-    this.#creating = new NewKey(this.writer, this.keys.address.folder, this.changed);
+    this.#newKey = new NewKey(this.writer, this.keys.address.folder, this.changed);
   }
 
   showDialog(dialog: Dialog | undefined): void {
@@ -326,19 +326,19 @@ export class Console {
     this.changed();
   }
 
-  #remind(): void {
+  #warnUnsaved(): void {
     this.go(this.keys.address);
-    (this.#creating ?? this.#open)?.remind();
+    (this.#newKey ?? this.#openKey)?.remind();
   }
 
   #show(address: Address): void {
     const { view, name, folder, key, internal } = address;
     const isOtherView = view !== this.view;
     this.#address = address;
-    if (view === 'keys' && key !== this.#open?.key) {
-      this.#creating = undefined;
-      this.#open?.close();
-      this.#open =
+    if (view === 'keys' && key !== this.#openKey?.key) {
+      this.#newKey = undefined;
+      this.#openKey?.close();
+      this.#openKey =
         key === undefined ? undefined : new OpenKey(this.client, this.writer, key, this.changed);
     }
     if (view === 'keys') this.keys.show(address);
@@ -347,7 +347,7 @@ export class Console {
     if (view === 'fleet') this.#followFleet();
     this.#showFleet();
     if (this.#showsLocks) this.locks.open(name);
-    if (isOtherView || view === 'leases') this.#wake();
+    if (isOtherView || view === 'leases') this.#pollNow();
     this.changed();
   }
 
@@ -355,7 +355,7 @@ export class Console {
    * Starts watching the fleet, jobs and locks once their keys appear, so that the header can count
    * their problems. Also refreshes the overview's action log.
    */
-  #followPrograms(): void {
+  #followFleetAndLocks(): void {
     const { index, isPartial } = this.keys.feed;
     if (index.hasPrefix(fleetRoot) || (isPartial && this.view === 'overview')) this.#followFleet();
     if (!this.#showsLocks && index.entries.some(({ isInternal }) => isInternal))
@@ -394,7 +394,7 @@ export class Console {
       if (state === 'connected') {
         this.#wasConnected = true;
         this.#lostAt = undefined;
-        this.#wake();
+        this.#pollNow();
       } else if (this.#wasConnected) this.#lostAt ??= new Date();
       this.changed();
     }
@@ -404,13 +404,13 @@ export class Console {
   async #poll(): Promise<void> {
     while (!this.#closing.signal.aborted) {
       const woken = new AbortController();
-      this.#wake = () => woken.abort();
+      this.#pollNow = () => woken.abort();
       if (!document.hidden) {
         await Promise.all([this.currentUser.refresh(), this.cluster.refresh()]);
-        if (this.cluster.status !== undefined) noteCluster(this.cluster.status.header.clusterId);
+        if (this.cluster.status !== undefined) trackClusterId(this.cluster.status.header.clusterId);
         this.#openHomeFolder();
         this.keys.feed.checkRights();
-        this.#followPrograms();
+        this.#followFleetAndLocks();
         this.changed();
         if (this.view === 'leases') await this.leases.refresh(this.#address.name);
         await this.locks.refresh();

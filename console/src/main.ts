@@ -1,14 +1,14 @@
 import { render } from 'lit-html';
 import { Console, connect, fleetBoard } from './console.ts';
 import { recipes } from './locks/lock-state.ts';
-import { handOver, takeOver } from './login/handover.ts';
+import { saveCredentials, takeSavedCredentials } from './login/handover.ts';
 import type { User } from './login/login-form.ts';
 import { focusLogin } from './login/login-view.ts';
 import { addressOf } from './page/address.ts';
 import { handleKeys } from './page/keyboard.ts';
 import { afterDrawing, fleetView, page, titleOf } from './page/page-view.ts';
-import { drawWith, redraw } from './page/rendering.ts';
-import { clusterLabel, isBelowPath, pageBase } from './page/site.ts';
+import { setRenderer, redraw } from './page/rendering.ts';
+import { clusterLabel, isUnderSubpath, pageBase } from './page/site.ts';
 import { transferDialogs } from './transfer/open-dialogs.ts';
 
 const root = document.getElementById('console');
@@ -18,7 +18,7 @@ if (clusterLabel !== undefined)
   document.body.style.setProperty('--cluster', `var(--${clusterLabel.color})`);
 
 let wasLoggingIn = false;
-drawWith(() => {
+setRenderer(() => {
   render(page(console_), root);
   afterDrawing();
   const { mustLogIn } = console_.currentUser;
@@ -30,7 +30,7 @@ drawWith(() => {
   preloadForFailover();
 });
 
-const credentials = takeOver();
+const credentials = takeSavedCredentials();
 let console_ = open(credentials && { ...credentials, client: connect([pageBase], credentials) });
 
 /** Each user gets a new console, so that no data of the previous user is visible. */
@@ -53,15 +53,15 @@ function userChanged(user: User | undefined): void {
   if (user !== undefined && user.name === before.user?.name) console_.resume(before);
 }
 
-let isPrepared = false;
+let hasPreloaded = false;
 
 /**
  * A page that can fail over preloads its remaining modules after the first render, because only its
  * original member serves them.
  */
 function preloadForFailover(): void {
-  if (isPrepared || isBelowPath || console_.cluster.members.length < 2) return;
-  isPrepared = true;
+  if (hasPreloaded || isUnderSubpath || console_.cluster.members.length < 2) return;
+  hasPreloaded = true;
   setTimeout(() => {
     for (const part of [transferDialogs, recipes, fleetBoard, fleetView])
       part.load().catch(() => {});
@@ -74,11 +74,11 @@ addEventListener('beforeunload', (event) => {
   if (console_.isBusy) event.preventDefault();
 });
 addEventListener('pagehide', () => {
-  if (console_.user !== undefined && !console_.currentUser.mustLogIn) handOver(console_.user);
+  if (console_.user !== undefined && !console_.currentUser.mustLogIn) saveCredentials(console_.user);
 });
 // Delete the saved credentials, because a page restored from the back/forward cache still has them
 // in memory.
-addEventListener('pageshow', takeOver);
+addEventListener('pageshow', takeSavedCredentials);
 document.addEventListener('keydown', (event) => handleKeys(event, console_));
 document.addEventListener('click', ({ target }) => {
   const menu = document.querySelector('.menu[open]');

@@ -4,7 +4,7 @@
  * allowed.
  */
 
-async function reason(): Promise<string> {
+async function diagnoseLoadFailure(): Promise<string> {
   // Test with a POST, which sends the Origin header just as a module request does.
   const { status } = await fetch('console.js', { method: 'POST' });
   return status === 403
@@ -16,7 +16,7 @@ addEventListener(
   'error',
   async ({ target }) => {
     if (!(target instanceof HTMLScriptElement)) return;
-    const text = await reason().catch(() => 'The member is not responding. Reload the page.');
+    const text = await diagnoseLoadFailure().catch(() => 'The member is not responding. Reload the page.');
     document.getElementById('start-reason')?.replaceChildren(text);
     document.getElementById('start')?.classList.add('has-failed');
   },

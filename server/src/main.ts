@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { messageOf } from '@lockstep/client/internal/base';
-import { refuseUnfinished, setAside } from './backup/old-files.ts';
+import { refuseUnfinished, moveToOldDirectory } from './backup/old-files.ts';
 import {
   ConfigError,
   type LogLevel,
@@ -17,7 +17,7 @@ import type { SystemCredentials } from './io/credentials.ts';
 import { lockDirectory } from './io/directory-lock.ts';
 import { nodeLatin1 } from './io/node-latin1.ts';
 import { SystemClock } from './io/system-clock.ts';
-import { directoryFailed, SystemDisk } from './io/system-disk.ts';
+import { rethrowWithAdvice, SystemDisk } from './io/system-disk.ts';
 import { TcpPeerNetwork } from './io/tcp-peer-network.ts';
 import { latestMembers } from './member/bootstrap.ts';
 import type { MemberEvent, MemberEvents } from './member/events.ts';
@@ -34,12 +34,12 @@ import { hasPeers, type ManagedHost } from './start/managed-host.ts';
 import { memberOptions, requestLimitsOf } from './start/member-options.ts';
 import {
   addressesKnownTo,
-  openOwnData,
+  openOrReplaceData,
   prepareReplacement,
   SuccessorError,
 } from './start/member-replacement.ts';
 import { heapBytesMax } from './start/memory.ts';
-import type { DataHost } from './start/open-data.ts';
+import type { StartupContext } from './start/open-data.ts';
 import { listenForPeers, restrictPeerPort } from './start/peer-port.ts';
 import { openCredentials, refuseEtcdDirectory } from './start/preflight.ts';
 import { version } from './version.ts';
@@ -140,7 +140,7 @@ async function openMember(
   refuseEtcdDirectory(config.dataDir);
   const credentials = await openCredentials(config);
   const disk = new SystemDisk(config.dataDir);
-  const lock = await lockDirectory(config.dataDir).catch(directoryFailed(disk));
+  const lock = await lockDirectory(config.dataDir).catch(rethrowWithAdvice(disk));
   const closers: Closers = [() => lock.release(), () => credentials.close()];
   try {
     refuseUnfinished(disk);
@@ -159,28 +159,28 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const refused = refusalLogger(log);
   const network = new TcpPeerNetwork({ tls: tls.peer, refused });
   closers.push(() => network.close());
-  const boundFirst = await listenForPeers(network, config);
+  const boundPeerAddress = await listenForPeers(network, config);
   let member: Member | undefined;
-  const data: DataHost = {
+  const data: StartupContext = {
     disk,
     clock,
     network,
     log,
     walFailed: (error) => member?.fail(error),
-    setAside: () => setAside(config.dataDir),
-    bound: (address) => withPort(address, boundFirst),
+    setAside: () => moveToOldDirectory(config.dataDir),
+    bound: (address) => withPort(address, boundPeerAddress),
     whyNoBootstrap: managed?.whyNoBootstrap,
   };
-  const { recovered, peerAddress: advertised } = await openOwnData(config, data);
+  const { recovered, peerAddress: advertised } = await openOrReplaceData(config, data);
   const { address: peerAddress, whyNoPeers } = await restrictPeerPort(
     config,
     { network, log },
-    { address: boundFirst, recovered },
+    { address: boundPeerAddress, recovered },
   );
   // Open the port before the member starts, because the member announces its client address.
   const port = await openClientPort(config, tls, refused, closers);
   const clientAddress = withPort(config.advertise, port.address);
-  const progress = new MemberLifecycle(log, closers);
+  const lifecycle = new MemberLifecycle(log, closers);
   const individual = {
     clientAddress,
     peerAddress: advertised,
@@ -189,15 +189,15 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     stateBytesMax: stateBytesMax(heapBytesMax()),
     whyNoPeers,
   };
-  const options = memberOptions(config, recovered, individual, progress);
+  const options = memberOptions(config, recovered, individual, lifecycle);
   const running = new Member(options, { clock, network }, recovered);
   member = running;
   const { memberId } = recovered.identity;
   managed?.recordMembership(hasPeers(latestMembers(recovered), memberId));
-  progress.onMembersChanged = () =>
+  lifecycle.onMembersChanged = () =>
     managed?.recordMembership(hasPeers(running.machine.members.list(), memberId));
   const closeMember = (): Promise<void> => new Promise((resolve) => running.close(resolve));
-  progress.beforeClosing = async (error) => {
+  lifecycle.beforeClosing = async (error) => {
     await closeMember();
     return prepareReplacement(error, config, data, addressesKnownTo(running));
   };
@@ -216,7 +216,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const served = { service, port, clock, advertise: clientAddress };
   const { address } = await serveClients(config, tls, served, closers);
   running.start();
-  const ready = progress.untilReady((signal) => enableAuth(service, config.rootPassword, signal));
+  const ready = lifecycle.untilReady((signal) => enableAuth(service, config.rootPassword, signal));
   const started = `member ${config.name} is serving clients on ${address} and peers on ${peerAddress}`;
   log.process('started', started, {
     memberId,
@@ -228,13 +228,13 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     term: running.raft.term,
     revision: running.machine.store.revision,
   });
-  const stop = (): Promise<void> => progress.stop(() => handOver(running));
+  const stop = (): Promise<void> => lifecycle.stop(() => handOver(running));
   return {
     config,
     clientAddress: address,
     peerAddress,
     ready,
-    failed: progress.failure,
+    failed: lifecycle.failure,
     reloadCertificates: () => tls.check(),
     close: stop,
     stop,

@@ -5,7 +5,7 @@
  */
 import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
 import type { ParamsOf, ResultOf } from '@lockstep/client/protocol';
-import type { EtcdValue, etcdAdministration, FieldNames } from './etcd/messages/plain-fields.ts';
+import type { EtcdValue, etcdAdminMethods, FieldNames } from './etcd/messages/plain-fields.ts';
 import type { ReplyOf, RequestOf, StoreMethod } from './store.ts';
 
 const rows = {
@@ -76,26 +76,26 @@ const rows = {
     etcd: { method: 'roleList', response: { roles: 'roles' } },
   },
 } as const satisfies {
-  readonly [Name in StoreMethod]?: IsPlain<Name> extends true ? Row<Name> : never;
+  readonly [Name in StoreMethod]?: IsPassthrough<Name> extends true ? Row<Name> : never;
 };
 
 type Rows = typeof rows;
-export type PlainMethod = keyof Rows;
+export type PassthroughMethod = keyof Rows;
 
 /** The names of the methods whose row has an `etcd` field of type `Etcd`. */
 type WithEtcd<Etcd> = {
-  [Name in PlainMethod]: Rows[Name] extends { readonly etcd: Etcd } ? Name : never;
-}[PlainMethod];
+  [Name in PassthroughMethod]: Rows[Name] extends { readonly etcd: Etcd } ? Name : never;
+}[PassthroughMethod];
 
 /** The methods whose etcd mapping is also derived from their row, and their etcd names. */
-export type PlainInEtcd = WithEtcd<object>;
-export type PlainEtcdName = Rows[PlainInEtcd]['etcd']['method'];
+export type DerivedInEtcd = WithEtcd<object>;
+export type DerivedEtcdName = Rows[DerivedInEtcd]['etcd']['method'];
 /** The methods that need a handwritten mapping to etcd calls. */
-export type CustomInEtcd = Exclude<StoreMethod, PlainMethod> | WithEtcd<'by hand'>;
+export type CustomInEtcd = Exclude<StoreMethod, PassthroughMethod> | WithEtcd<'by hand'>;
 
 /** A row of the table with its field types erased, since {@link Row} has checked them. */
-export interface PlainRow {
-  readonly name: PlainMethod;
+export interface PassthroughRow {
+  readonly name: PassthroughMethod;
   /** The values of the params that a client has left out. */
   readonly defaults?: object;
   /**
@@ -113,21 +113,21 @@ export interface EtcdCall {
   readonly response?: FieldNames;
 }
 
-export const plainMethods: readonly PlainRow[] = Object.entries(rows).map(([name, row]) => ({
-  name: name as PlainMethod,
+export const passthroughMethods: readonly PassthroughRow[] = Object.entries(rows).map(([name, row]) => ({
+  name: name as PassthroughMethod,
   ...row,
 }));
 
-type Row<Name extends StoreMethod> = Part<
+type Row<Name extends StoreMethod> = RowSection<
   'defaults',
   Pick<RequestOf<Name>, DefaultedFields<Name>>
 > &
-  Part<'result', { readonly [Field in keyof Result<Name>]-?: true }> & {
+  RowSection<'result', { readonly [Field in keyof Result<Name>]-?: true }> & {
     readonly etcd?: EtcdCallOf<Name, keyof EtcdMethods> | 'by hand';
   };
 
 /** Requires the property `Key` if `Fields` has any fields, and forbids it otherwise. */
-type Part<Key extends string, Fields> = [keyof Fields] extends [never]
+type RowSection<Key extends string, Fields> = [keyof Fields] extends [never]
   ? { readonly [_ in Key]?: never }
   : { readonly [_ in Key]: Fields };
 
@@ -148,7 +148,7 @@ type DefaultedFields<Name extends StoreMethod> = {
  * Whether a method can be passed through: its params match the store's request, and the reply
  * contains its result.
  */
-type IsPlain<Name extends StoreMethod> = [
+type IsPassthrough<Name extends StoreMethod> = [
   keyof Params<Name>,
   { [Field in keyof Params<Name> & string]: Params<Name>[Field] } & Pick<
     RequestOf<Name>,
@@ -160,18 +160,18 @@ type IsPlain<Name extends StoreMethod> = [
   ? true
   : false;
 
-type EtcdMethods = typeof etcdAdministration;
+type EtcdMethods = typeof etcdAdminMethods;
 
 type EtcdCallOf<Name extends StoreMethod, Method> = Method extends keyof EtcdMethods
-  ? { readonly method: Method } & Part<
+  ? { readonly method: Method } & RowSection<
       'request',
-      NamesIn<EtcdMethods[Method]['input'], RequestOf<Name>, keyof Params<Name>>
+      EtcdNames<EtcdMethods[Method]['input'], RequestOf<Name>, keyof Params<Name>>
     > &
-      Part<'response', NamesIn<EtcdMethods[Method]['output'], ReplyOf<Name>, keyof ReplyOf<Name>>>
+      RowSection<'response', EtcdNames<EtcdMethods[Method]['output'], ReplyOf<Name>, keyof ReplyOf<Name>>>
   : never;
 
 /** For each of these fields of the store, the name of a field of the same type in etcd's message. */
-type NamesIn<Schema extends DescMessage, Values, Fields> = {
+type EtcdNames<Schema extends DescMessage, Values, Fields> = {
   readonly [Field in Fields & keyof Values]: FieldOfType<
     MessageShape<Schema>,
     EtcdValue<Values[Field]>

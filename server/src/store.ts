@@ -29,8 +29,8 @@ import type {
   PutRequest,
   RangeReply,
   RangeRequest,
-  RecallReply,
-  RecallRequest,
+  ReadAsOfReply,
+  ReadAsOfRequest,
   TxnReply,
   TxnRequest,
   WatchRequest,
@@ -61,8 +61,8 @@ export type {
   PutRequest,
   RangeReply,
   RangeRequest,
-  RecallReply,
-  RecallRequest,
+  ReadAsOfReply,
+  ReadAsOfRequest,
   TxnOperation,
   TxnOperationReply,
   TxnReply,
@@ -230,7 +230,7 @@ export interface StoreMethods {
    * @throws TableError `future_revision`; `cluster_too_old` if the cluster can't look up a time
    * yet.
    */
-  'kv.recall': { request: RecallRequest; reply: RecallReply };
+  'kv.recall': { request: ReadAsOfRequest; reply: ReadAsOfReply };
   /** @throws TableError `lease_not_found`, `key_not_found`, `no_space`. */
   'kv.put': { request: PutRequest; reply: PutReply };
   'kv.deleteRange': { request: DeleteRangeRequest; reply: DeleteRangeReply };

@@ -14,7 +14,7 @@ const eventsPerInstantMax = 100_000;
  * time passes only in {@link advance}. Microtasks are flushed after each event, so the order of
  * events is the same on every machine.
  */
-export class EventPump {
+export class VirtualTimeRunner {
   readonly #time: SimTime;
   /**
    * Returns true while a member's internal events may settle promises, so that microtasks must be
@@ -23,8 +23,8 @@ export class EventPump {
   readonly #isBusy: () => boolean;
   #armed = false;
   /** Settles when the current call that advances time is done; concurrent calls run one after the other. */
-  #moving: Promise<unknown> = Promise.resolve();
-  #isMoving = false;
+  #advancing: Promise<unknown> = Promise.resolve();
+  #isAdvancing = false;
   #closed = false;
 
   constructor(time: SimTime, isBusy: () => boolean) {
@@ -60,22 +60,22 @@ export class EventPump {
 
   async #move<Result>(move: () => Promise<Result>): Promise<Result> {
     const run = async (): Promise<Result> => {
-      this.#isMoving = true;
+      this.#isAdvancing = true;
       try {
         return await move();
       } finally {
-        this.#isMoving = false;
+        this.#isAdvancing = false;
         this.#arm();
       }
     };
-    const moved = this.#moving.then(run);
-    this.#moving = moved.catch(() => {});
+    const moved = this.#advancing.then(run);
+    this.#advancing = moved.catch(() => {});
     return moved;
   }
 
   async #moveTo(until: number, isReached: () => boolean): Promise<boolean> {
     const time = this.#time;
-    let inARow = 0;
+    let eventsSinceFlush = 0;
     let sameInstant = 0;
     await flushMicrotasks();
     while (!isReached()) {
@@ -88,16 +88,16 @@ export class EventPump {
       sameInstant = nextAt > time.now ? 0 : sameInstant + 1;
       if (sameInstant > eventsPerInstantMax) throw new Error(loopError(time.now));
       time.step();
-      inARow++;
-      if (time.wasInner && inARow < internalEventsMax && !this.#isBusy()) continue;
-      inARow = 0;
+      eventsSinceFlush++;
+      if (time.wasInner && eventsSinceFlush < internalEventsMax && !this.#isBusy()) continue;
+      eventsSinceFlush = 0;
       await flushMicrotasks();
     }
     return true;
   }
 
   #arm(): void {
-    if (this.#armed || this.#isMoving || this.#closed || !this.#isDue) return;
+    if (this.#armed || this.#isAdvancing || this.#closed || !this.#isDue) return;
     this.#armed = true;
     setImmediate(this.#iterate);
   }
@@ -109,7 +109,7 @@ export class EventPump {
 
   readonly #iterate = (): void => {
     this.#armed = false;
-    if (this.#isMoving || this.#closed || !this.#isDue) return;
+    if (this.#isAdvancing || this.#closed || !this.#isDue) return;
     try {
       this.#time.step();
     } finally {

@@ -1,6 +1,6 @@
 import { formatNotification, limits } from '@lockstep/client/protocol';
 import type { JsonApi } from '../src/api/json/json-api.ts';
-import { HealthNotices } from '../src/api/json/ws/health-notices.ts';
+import { UnhealthyNotifier } from '../src/api/json/ws/health-notices.ts';
 import { ProtocolConnection } from '../src/api/json/ws/protocol-connection.ts';
 import { anyone } from '../src/service/caller.ts';
 import {
@@ -35,30 +35,30 @@ export interface SimApiOptions {
  */
 export class SimApi {
   readonly options: SimApiOptions;
-  readonly #ends = new Set<SimSocket>();
+  readonly #sockets = new Set<SimSocket>();
   readonly #stopSweeping: () => void;
-  readonly #notices: HealthNotices;
+  readonly #notices: UnhealthyNotifier;
   #sweeps = 0;
   #onEmpty: (() => void) | undefined;
 
   constructor(options: SimApiOptions) {
     this.options = options;
-    this.#notices = new HealthNotices(options.api);
+    this.#notices = new UnhealthyNotifier(options.api);
     this.#stopSweeping = options.clock.every(sweepMs, () => this.#sweep());
   }
 
   /** True while a request has no response. */
   get isBusy(): boolean {
-    for (const socket of this.#ends) if (socket.isBusy) return true;
+    for (const socket of this.#sockets) if (socket.isBusy) return true;
     return false;
   }
 
   accept(connection: ClientConnection): void {
     const socket = new SimSocket(this.options, connection, () => {
-      this.#ends.delete(socket);
-      if (this.#ends.size === 0) this.#onEmpty?.();
+      this.#sockets.delete(socket);
+      if (this.#sockets.size === 0) this.#onEmpty?.();
     });
-    this.#ends.add(socket);
+    this.#sockets.add(socket);
     connection.open(socket);
     // Send a heartbeat first, as the production API does.
     socket.heartbeat(this.#heartbeat());
@@ -68,8 +68,8 @@ export class SimApi {
   stop(done: () => void): void {
     this.#stopSweeping();
     this.#onEmpty = done;
-    if (this.#ends.size === 0) done();
-    for (const socket of this.#ends) socket.stop();
+    if (this.#sockets.size === 0) done();
+    for (const socket of this.#sockets) socket.stop();
   }
 
   #heartbeat(): string {
@@ -78,10 +78,10 @@ export class SimApi {
 
   #sweep(): void {
     this.#sweeps++;
-    const isHeartbeatDue = this.#sweeps % heartbeatSweeps === 0 && this.#ends.size > 0;
+    const isHeartbeatDue = this.#sweeps % heartbeatSweeps === 0 && this.#sockets.size > 0;
     const heartbeat = isHeartbeatDue ? this.#heartbeat() : undefined;
-    for (const socket of [...this.#ends]) socket.sweep(heartbeat);
-    this.#notices.sweep(this.#ends);
+    for (const socket of [...this.#sockets]) socket.sweep(heartbeat);
+    this.#notices.sweep(this.#sockets);
   }
 }
 
@@ -91,22 +91,22 @@ class SimSocket implements MemberEnd {
   readonly #connection: ClientConnection;
   readonly #protocol: ProtocolConnection;
   readonly #replies: ReplyMatcher;
-  readonly #gone: () => void;
+  readonly #onClosed: () => void;
   /** Frames that arrived while reading was paused. */
   readonly #unread: string[] = [];
   #isReading = true;
   #unsentBytes = 0;
   #isFull = false;
-  #hasTaken = false;
-  #hasHeard = false;
+  #didClientRead = false;
+  #didClientSend = false;
   #stalledSweeps = 0;
   #silentSweeps = 0;
-  #isGone = false;
+  #isClosed = false;
 
   constructor(options: SimApiOptions, connection: ClientConnection, gone: () => void) {
     this.#options = options;
     this.#connection = connection;
-    this.#gone = gone;
+    this.#onClosed = gone;
     this.#replies = new ReplyMatcher(options.member);
     this.#protocol = new ProtocolConnection({
       api: options.api,
@@ -129,8 +129,8 @@ class SimSocket implements MemberEnd {
 
   receive(item: ToMember): void {
     this.#options.clock.run(() => {
-      if (this.#isGone) return;
-      this.#hasHeard = true;
+      if (this.#isClosed) return;
+      this.#didClientSend = true;
       if (item.kind === 'close') {
         this.#connection.end();
         this.broken();
@@ -146,19 +146,19 @@ class SimSocket implements MemberEnd {
   taken(item: ToClient): void {
     if (item.kind !== 'text') return;
     this.#unsentBytes -= item.text.length;
-    this.#hasTaken = true;
+    this.#didClientRead = true;
     if (!this.#isFull || this.#unsentBytes >= limits.unsentBytesMax / 2) return;
     this.#isFull = false;
     this.#options.clock.run(() => {
-      if (!this.#isGone) this.#protocol.drained();
+      if (!this.#isClosed) this.#protocol.drained();
     });
   }
 
   broken(): void {
-    if (this.#isGone) return;
-    this.#isGone = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#protocol.close();
-    this.#gone();
+    this.#onClosed();
   }
 
   break(reason: string): void {
@@ -189,19 +189,19 @@ class SimSocket implements MemberEnd {
    * has paused reading.
    */
   #countSilence(): number {
-    this.#silentSweeps = this.#hasHeard || !this.#isReading ? 0 : this.#silentSweeps + 1;
-    this.#hasHeard = false;
+    this.#silentSweeps = this.#didClientSend || !this.#isReading ? 0 : this.#silentSweeps + 1;
+    this.#didClientSend = false;
     return this.#silentSweeps;
   }
 
   #countStall(): number {
-    this.#stalledSweeps = this.#hasTaken || this.#unsentBytes === 0 ? 0 : this.#stalledSweeps + 1;
-    this.#hasTaken = false;
+    this.#stalledSweeps = this.#didClientRead || this.#unsentBytes === 0 ? 0 : this.#stalledSweeps + 1;
+    this.#didClientRead = false;
     return this.#stalledSweeps;
   }
 
   #readPending(): void {
-    while (this.#isReading && !this.#isGone) {
+    while (this.#isReading && !this.#isClosed) {
       const text = this.#unread.shift();
       if (text === undefined) return;
       this.#options.trace(`< ${text}`);
@@ -213,7 +213,7 @@ class SimSocket implements MemberEnd {
   #send(text: string): void {
     // Promises of a killed or paused member may still settle, but the member must not send anything.
     this.#options.clock.run(() => {
-      if (this.#isGone) return;
+      if (this.#isClosed) return;
       const reply = this.#replies.replyIn(text);
       if (reply !== undefined && this.#options.loses(reply)) {
         this.#options.trace(`loses ${text}`);
@@ -230,7 +230,7 @@ class SimSocket implements MemberEnd {
   /** Sends a close frame. The connection closes when the client receives the frame. */
   #close(code: number, reason: string): void {
     this.#options.clock.run(() => {
-      if (!this.#isGone) this.#connection.sendToClient({ kind: 'close', code, reason });
+      if (!this.#isClosed) this.#connection.sendToClient({ kind: 'close', code, reason });
     });
   }
 }

@@ -40,7 +40,7 @@ interface SectorRun {
   readonly bytes: Uint8Array;
 }
 
-interface Change {
+interface DirectoryChange {
   readonly number: number;
   readonly make: (names: Map<string, Inode>) => void;
 }
@@ -62,7 +62,7 @@ export class SimDisk implements Disk {
   #names = new Map<string, Inode>();
   #durableNames = new Map<string, Inode>();
   /** Directory changes since the last completed sync, in order. */
-  #changes: Change[] = [];
+  #changes: DirectoryChange[] = [];
   #changeCount = 0;
   #failures: {
     readonly operation: 'write' | 'sync';
@@ -117,7 +117,7 @@ export class SimDisk implements Disk {
   syncDirectory(done: Done): void {
     this.counts.directorySyncs++;
     const last = this.#changeCount;
-    this.#later(() => {
+    this.#afterLatency(() => {
       for (const change of this.#changes) {
         if (change.number <= last) change.make(this.#durableNames);
       }
@@ -131,7 +131,7 @@ export class SimDisk implements Disk {
     const error = errorOf(() => {
       file = this.open(name, 'create');
     });
-    this.#later(() => done(error, file));
+    this.#afterLatency(() => done(error, file));
   }
 
   publish(from: string, to: string, done: Done): void {
@@ -147,7 +147,7 @@ export class SimDisk implements Disk {
   #changeDurably(change: () => void, done: Done): void {
     const error = errorOf(change);
     if (error === undefined) this.syncDirectory(done);
-    else this.#later(() => done(error));
+    else this.#afterLatency(() => done(error));
   }
 
   /**
@@ -263,13 +263,13 @@ export class SimDisk implements Disk {
     return inode;
   }
 
-  #change(make: Change['make']): void {
+  #change(make: DirectoryChange['make']): void {
     make(this.#names);
     this.#changeCount++;
     this.#changes.push({ number: this.#changeCount, make });
   }
 
-  #later(run: () => void, blocks = false): void {
+  #afterLatency(run: () => void, blocks = false): void {
     if (blocks && this.extraLatencyMs === 0) return run();
     const epoch = this.#epoch;
     const latencyMs = this.latencyMsMax === 0 ? 0 : this.#random.below(this.latencyMsMax + 1);
@@ -344,7 +344,7 @@ export class SimDisk implements Disk {
     // Copy the bytes: if the caller reuses its buffer too early, a checksum will fail.
     const pending = { offset: write.offset, bytes: write.bytes.slice() };
     inode.inFlight.add(pending);
-    this.#later(() => {
+    this.#afterLatency(() => {
       inode.inFlight.delete(pending);
       if (failure === undefined) apply(inode, { offset: write.offset, bytes: write.bytes });
       done(failure);
@@ -359,7 +359,7 @@ export class SimDisk implements Disk {
     const size = inode.current.length;
     const syncing = new Map(inode.dirty);
     const runs = dirtyRuns(inode);
-    this.#later(() => {
+    this.#afterLatency(() => {
       if (failure === undefined) {
         inode.durable = resized(inode.durable, size);
         for (const run of runs) inode.durable.set(run.bytes, run.from);

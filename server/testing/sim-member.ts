@@ -69,7 +69,7 @@ export class SimMember {
   #process: Process | undefined;
   #isOn = false;
   #isPaused = false;
-  #isLeaving = false;
+  #isStopping = false;
   #stoppedBy: Error | undefined;
   /** Incremented by each start, to ignore callbacks of earlier processes. */
   #epoch = 0;
@@ -119,7 +119,7 @@ export class SimMember {
    * promises.
    */
   get isBusy(): boolean {
-    return this.#isLeaving || this.#process?.api.isBusy === true;
+    return this.#isStopping || this.#process?.api.isBusy === true;
   }
 
   /** True if the member is running and has the client addresses of all members. */
@@ -135,7 +135,7 @@ export class SimMember {
     const epoch = ++this.#epoch;
     this.#isOn = true;
     this.#isPaused = false;
-    this.#isLeaving = false;
+    this.#isStopping = false;
     this.#stoppedBy = undefined;
     const clock = new SimClock(time, 1, 0, this.clockErrorMs);
     this.#clock = clock;
@@ -151,10 +151,10 @@ export class SimMember {
     };
     const network = this.#world.peers.host(this.peerAddress, clock);
     const { disk } = this;
-    findMemberIds(this.#config, { disk, clock, network }, this.peerAddress, (problem, place) => {
+    findMemberIds(this.#config, { disk, clock, network }, this.peerAddress, (problem, assigned) => {
       if (epoch !== this.#epoch) return;
       if (problem !== undefined) return fail(problem);
-      const options = bootstrapOptions(this.#config, directoryId, wal, place);
+      const options = bootstrapOptions(this.#config, directoryId, wal, assigned);
       openDirectory(disk, options, (error, recovered) => {
         if (epoch !== this.#epoch) return;
         clock.run(() => {
@@ -170,7 +170,7 @@ export class SimMember {
     const { random, peers, clients, loses, internalError } = this.#world;
     const clock = this.#clock;
     for (const warning of recovered.warnings) this.#trace(`warning: ${warning}`);
-    const individual = {
+    const instance = {
       clientAddress: this.address,
       peerAddress: this.peerAddress,
       seed: random.next(),
@@ -181,7 +181,7 @@ export class SimMember {
       failed,
     };
     const member = new Member(
-      memberOptions(this.#config, recovered, individual, events),
+      memberOptions(this.#config, recovered, instance, events),
       { clock, network: peers.host(this.peerAddress, clock) },
       recovered,
     );
@@ -227,7 +227,7 @@ export class SimMember {
   /** Simulates a power failure: the process ends, and unsynced data may be lost. */
   kill(): void {
     if (!this.#isOn) return;
-    this.#down();
+    this.#endProcess();
     this.disk.crash();
     this.#trace('killed');
   }
@@ -236,10 +236,10 @@ export class SimMember {
   stop(done: () => void): void {
     const stopping = this.#process;
     const epoch = this.#epoch;
-    if (stopping === undefined || this.#isLeaving) return done();
-    this.#isLeaving = true;
+    if (stopping === undefined || this.#isStopping) return done();
+    this.#isStopping = true;
     const ended = (): void => {
-      if (epoch === this.#epoch) this.#down();
+      if (epoch === this.#epoch) this.#endProcess();
       this.#trace('stopped');
       done();
     };
@@ -258,14 +258,14 @@ export class SimMember {
   #failed(error: Error): void {
     this.#stoppedBy = error;
     this.#trace(`stopped with an error: ${error.message}`);
-    this.#down();
+    this.#endProcess();
   }
 
-  #down(): void {
+  #endProcess(): void {
     const { peers, clients } = this.#world;
     this.#epoch++;
     this.#isOn = false;
-    this.#isLeaving = false;
+    this.#isStopping = false;
     this.#process = undefined;
     this.#isPaused = false;
     this.#clock.kill();

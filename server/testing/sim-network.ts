@@ -30,11 +30,11 @@ interface Host {
 }
 
 interface Connection {
-  readonly ends: [End, End];
+  readonly ends: [ConnectionEnd, ConnectionEnd];
   open: boolean;
 }
 
-interface End {
+interface ConnectionEnd {
   readonly address: string;
   readonly clock: SimClock;
   handler: PeerLinkHandler | undefined;
@@ -154,7 +154,7 @@ export class SimNetwork {
     target: string,
     handler: PeerLinkHandler,
   ): PeerLink {
-    const caller: End = {
+    const caller: ConnectionEnd = {
       address: from.address,
       clock: from.clock,
       handler,
@@ -172,7 +172,7 @@ export class SimNetwork {
           if (!caller.closedLocally) handler.closed('connection refused');
         });
       }
-      const callee: End = {
+      const callee: ConnectionEnd = {
         address: target,
         clock: host.clock,
         handler: undefined,
@@ -270,7 +270,7 @@ export class SimNetwork {
     }
   }
 
-  #notifyClosed(end: End, reason: string): void {
+  #notifyClosed(end: ConnectionEnd, reason: string): void {
     end.clock.run(() => {
       if (!end.closedLocally) end.handler?.closed(reason);
     });

@@ -13,7 +13,7 @@ import {
   peerAddressOf,
   type TestClusterOptions,
 } from './cluster-options.ts';
-import { EventPump } from './event-pump.ts';
+import { VirtualTimeRunner } from './event-pump.ts';
 import type { Reply, ReplyFilter } from './replies.ts';
 import { type ServiceWrapper, SimMember, type SimWorld } from './sim-member.ts';
 import { SimNetwork } from './sim-network.ts';
@@ -59,7 +59,7 @@ export class TestCluster implements AsyncDisposable {
   readonly clock: Clock & { wall(): number };
   readonly #options: CheckedOptions;
   readonly #time = new SimTime();
-  readonly #pump: EventPump;
+  readonly #runner: VirtualTimeRunner;
   readonly #random: Random;
   readonly #peers: SimNetwork;
   readonly #network: ClientNetwork;
@@ -68,14 +68,14 @@ export class TestCluster implements AsyncDisposable {
   readonly #clients = new Set<Client>();
   readonly #internalErrors: unknown[] = [];
   #wallOffsetMs: number;
-  #loses: ReplyFilter = () => false;
+  #shouldDropReply: ReplyFilter = () => false;
   #isClosed = false;
 
   /** @internal */
   constructor(options: CheckedOptions, front?: ServiceWrapper) {
     this.#options = options;
     this.#wallOffsetMs = options.wallMs;
-    this.#pump = new EventPump(this.#time, () => this.#isBusy);
+    this.#runner = new VirtualTimeRunner(this.#time, () => this.#isBusy);
     this.#random = new Random(options.seed);
     this.#peers = new SimNetwork(this.#time, new Random(this.#random.next()));
     const { networkDelayMs } = options;
@@ -92,7 +92,7 @@ export class TestCluster implements AsyncDisposable {
       // Jumps affect only the clocks of clients: the members' wall clock follows virtual time.
       wallMs: () => options.wallMs + this.#time.now + skippedMs(this),
       front,
-      loses: (reply) => this.#loses(reply),
+      loses: (reply) => this.#shouldDropReply(reply),
       trace: (line) => this.#trace(line),
       internalError: (member, thrown) => {
         this.#internalErrors.push(thrown);
@@ -172,7 +172,7 @@ export class TestCluster implements AsyncDisposable {
    */
   async advance(ms: number): Promise<void> {
     this.#checkOpen();
-    await this.#pump.advance(ms);
+    await this.#runner.advance(ms);
   }
 
   /**
@@ -188,9 +188,9 @@ export class TestCluster implements AsyncDisposable {
     maxMs = untilMsMax,
   ): Promise<Result | undefined> {
     this.#checkOpen();
-    const late = `not settled within ${maxMs} ms of virtual time. Raise maxMs if it needs longer. Real timers do not follow virtual time, so code under test should wait on the cluster's clock`;
+    const timeoutMessage = `not settled within ${maxMs} ms of virtual time. Raise maxMs if it needs longer. Real timers do not follow virtual time, so code under test should wait on the cluster's clock`;
     if (typeof goal === 'function') {
-      if (!(await this.#pump.advanceUntil(goal, maxMs))) throw new Error(late);
+      if (!(await this.#runner.advanceUntil(goal, maxMs))) throw new Error(timeoutMessage);
       return undefined;
     }
     let isSettled = false;
@@ -198,7 +198,7 @@ export class TestCluster implements AsyncDisposable {
       isSettled = true;
     };
     goal.then(settle, settle);
-    if (!(await this.#pump.advanceUntil(() => isSettled, maxMs))) throw new Error(late);
+    if (!(await this.#runner.advanceUntil(() => isSettled, maxMs))) throw new Error(timeoutMessage);
     return goal;
   }
 
@@ -211,8 +211,8 @@ export class TestCluster implements AsyncDisposable {
     const named = groups.map((group) => (typeof group === 'string' ? [group] : [...group]));
     const all = named.flat();
     for (const name of all) this.#host(name);
-    const twice = all.find((name, at) => all.indexOf(name) !== at);
-    if (twice !== undefined) throw new RangeError(`"${twice}" appears in more than one group`);
+    const duplicate = all.find((name, at) => all.indexOf(name) !== at);
+    if (duplicate !== undefined) throw new RangeError(`"${duplicate}" appears in more than one group`);
     const rest = [...this.#hosts.keys()].filter((name) => !all.includes(name));
     const sides = rest.length === 0 ? named : [...named, rest];
     this.#peers.heal();
@@ -333,13 +333,13 @@ export class TestCluster implements AsyncDisposable {
       count++;
       return true;
     };
-    this.#loses = loses;
+    this.#shouldDropReply = loses;
     return {
       get count() {
         return count;
       },
       stop: () => {
-        if (this.#loses === loses) this.#loses = () => false;
+        if (this.#shouldDropReply === loses) this.#shouldDropReply = () => false;
       },
     };
   }
@@ -361,7 +361,7 @@ export class TestCluster implements AsyncDisposable {
     const closed = open.map((client) => client.close({ drainMs: 0 }));
     this.#isClosed = true;
     for (const host of this.#hosts.values()) host.kill();
-    this.#pump.close();
+    this.#runner.close();
     await Promise.all(closed);
     if (this.#internalErrors.length === 0) return;
     throw new AggregateError(this.#internalErrors, 'a member responded with an internal error');

@@ -1,6 +1,6 @@
 import { assert } from '../../server/src/core/base/assert.ts';
 import type { Command } from '../../server/src/core/commands/command.ts';
-import type { Applied, Machine } from '../../server/src/core/machine.ts';
+import type { ApplyResult, Machine } from '../../server/src/core/machine.ts';
 import type { Coverage } from './coverage.ts';
 import type { Workload } from './workload.ts';
 
@@ -18,7 +18,7 @@ export class AppliedCommands {
     this.#reference = reference;
   }
 
-  applied(applied: Applied, command: Command, now: number): void {
+  applied(applied: ApplyResult, command: Command, now: number): void {
     this.#workload.leases.applied(applied, command, now, (id) => this.#reference.leases.has(id));
     if (command.type === 'archive' && applied.reply.type === 'done') {
       this.#coverage.reach('automatic compaction');

@@ -3,9 +3,9 @@ import { crc32c } from '../../server/src/core/base/crc32c.ts';
 import { finish } from '../../server/src/core/base/steps.ts';
 import type { Command } from '../../server/src/core/commands/command.ts';
 import { decodeCommand } from '../../server/src/core/commands/command-codec.ts';
-import { type Applied, Machine } from '../../server/src/core/machine.ts';
+import { type ApplyResult, Machine } from '../../server/src/core/machine.ts';
 import type { KeyValue } from '../../server/src/core/model.ts';
-import { Pace } from '../../server/src/core/mvcc/pace.ts';
+import { YieldBudget } from '../../server/src/core/mvcc/pace.ts';
 import { decodeChange } from '../../server/src/core/raft/membership.ts';
 import type { Message, VoteRequest } from '../../server/src/core/raft/message.ts';
 import type { Entry } from '../../server/src/core/raft/types.ts';
@@ -61,7 +61,7 @@ export class Checks {
   /** All versions ever written, in revision order. */
   readonly history: KeyValue[] = [];
   /** Called for every command when the first member applies it. */
-  onApplied: (applied: Applied, command: Command, now: number) => void = () => {};
+  onApplied: (applied: ApplyResult, command: Command, now: number) => void = () => {};
 
   constructor(coverage: Coverage) {
     this.#coverage = coverage;
@@ -122,7 +122,7 @@ export class Checks {
     } else if (entry.payload.length > 0) {
       const { command } = decodeCommand(entry.payload);
       // Only the content of a full archive may depend on where a command pauses.
-      const pace = command.type === 'archive' ? new Pace(keysPerStep) : this.reference.pace();
+      const pace = command.type === 'archive' ? new YieldBudget(keysPerStep) : this.reference.pace();
       const applied = finish(this.reference.applySteps(entry.payload, entry.index, pace));
       this.reference.store.publish();
       this.history.push(...applied.events);

@@ -1,6 +1,6 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import { isTombstone, type KeyValue, type WatchEvent } from '../../server/src/core/model.ts';
-import type { HubStream } from '../../server/src/core/watch/watch-hub.ts';
+import type { ConnectionWatches } from '../../server/src/core/watch/watch-hub.ts';
 import type { Member } from '../../server/src/member/member.ts';
 import type {
   History,
@@ -32,7 +32,7 @@ export class SimWatcher {
   readonly #history: History;
   readonly #record: WatcherRecord;
   #next = 1;
-  #stream: HubStream | undefined;
+  #stream: ConnectionWatches | undefined;
   #member: Member | undefined;
   #host: SimHost | undefined;
   #life = 0;

@@ -16,7 +16,7 @@ import {
 } from '@lockstep/client/protocol';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { JsonApi } from '../../server/src/api/json/json-api.ts';
-import { requestRange } from '../../server/src/api/json/keys.ts';
+import { decodeRange } from '../../server/src/api/json/keys.ts';
 import { putRequest, rangeRequest } from '../../server/src/api/json/requests.ts';
 import { ProtocolConnection } from '../../server/src/api/json/ws/protocol-connection.ts';
 import { anyone } from '../../server/src/service/caller.ts';
@@ -146,7 +146,7 @@ export class FakeMember {
   }
 
   delete(selector: KeySelector): void {
-    void this.store.run('kv.deleteRange', { ...requestRange(selector), prevKv: false });
+    void this.store.run('kv.deleteRange', { ...decodeRange(selector), prevKv: false });
   }
 
   async pairs(selector: KeySelector): Promise<readonly KeyValue[]> {

@@ -1,7 +1,7 @@
 /** Replaces `@lockstep/server/testing`: the clients of each test cluster connect to gateways, one for each member. */
 
 import { UpstreamAuthentication } from '../../server/src/gateway/authentication.ts';
-import { MemberConnections } from '../../server/src/gateway/member-connections.ts';
+import { DirectMemberClients } from '../../server/src/gateway/member-connections.ts';
 import { RestoreDetector } from '../../server/src/gateway/restore-detector.ts';
 import { GatewayService } from '../../server/src/gateway/service.ts';
 import { UpstreamStore } from '../../server/src/gateway/store.ts';
@@ -23,7 +23,7 @@ const gateway: ServiceWrapper = (member, { clock, ...options }) => {
     currentRevision: () => cluster.currentRevision(),
     authorize: () => cluster.authorize(),
   });
-  const connections = new MemberConnections(cluster, undefined);
+  const connections = new DirectMemberClients(cluster, undefined);
   const { memberId: id, name } = member.status();
   const store = UpstreamStore.over({ cluster, connections, watches, name, id, clock });
   const authentication = new UpstreamAuthentication({

@@ -1,9 +1,9 @@
 import type { Permission, PermissionKind } from '@lockstep/client';
 import { defineCommand, group, printableText, UsageError, warn } from '../framework/index.ts';
-import { selection, selectionOptions } from '../keys/selection.ts';
+import { parseSelector, selectionOptions } from '../keys/selection.ts';
 import { changePermissions, withAuth } from './auth.ts';
 
-const kinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];
+const permissionKinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];
 
 export const role = group({
   name: 'role',
@@ -29,13 +29,13 @@ export const role = group({
       examples: 'lockstep role grant-permission ops readwrite config/ --prefix',
       table: 'as text',
       run(context, { role, kind, key, end, ...options }) {
-        const permission = kinds.find((known) => known === kind);
+        const permission = permissionKinds.find((known) => known === kind);
         if (permission === undefined) {
           throw new UsageError(
-            `unknown permission "${kind}"; valid permissions are ${kinds.join(', ')}`,
+            `unknown permission "${kind}"; valid permissions are ${permissionKinds.join(', ')}`,
           );
         }
-        const keys = selection(key, end, options);
+        const keys = parseSelector(key, end, options);
         if (key === '' && options.prefix === true)
           warn(context.io, 'the prefix is empty, so this permission applies to all keys');
         const text = `Role ${role} updated\n`;
@@ -54,7 +54,7 @@ export const role = group({
       table: 'as text',
       async run(context, { role }) {
         const permissions = await withAuth(context, (auth) => auth.permissionsOf(role));
-        return { json: { role, permissions }, text: [`Role ${role}`, ...rowsOf(permissions)] };
+        return { json: { role, permissions }, text: [`Role ${role}`, ...permissionLines(permissions)] };
       },
     }),
     defineCommand({
@@ -66,7 +66,7 @@ export const role = group({
       examples: 'lockstep role revoke-permission ops config/ --prefix',
       table: 'as text',
       run(context, { role, key, end, ...options }) {
-        const keys = selection(key, end, options);
+        const keys = parseSelector(key, end, options);
         const text = `Role ${role} updated\n`;
         return changePermissions(context, (auth) => auth.revokePermission(role, keys), text);
       },
@@ -96,7 +96,7 @@ export const role = group({
   ],
 });
 
-function rowsOf(permissions: readonly Permission[]): string[] {
+function permissionLines(permissions: readonly Permission[]): string[] {
   const rows = (action: PermissionKind): string[] =>
     permissions
       .filter(({ permission }) => permission === action || permission === 'readwrite')

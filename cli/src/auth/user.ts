@@ -35,8 +35,8 @@ lockstep user add bob --new-user-password secret`,
         // such as system:node contain colons.
         const colon = hasPassword && newUserPassword === undefined ? given.indexOf(':') : -1;
         const name = colon < 0 ? given : given.slice(0, colon);
-        const inName = colon < 0 ? undefined : given.slice(colon + 1);
-        const known = newUserPassword ?? inName;
+        const inlinePassword = colon < 0 ? undefined : given.slice(colon + 1);
+        const known = newUserPassword ?? inlinePassword;
         if (!hasPassword && known !== undefined) {
           throw new UsageError('--no-password and a password cannot be used together');
         }

@@ -69,14 +69,14 @@ export function createAuthority(
   validTo: Date,
   validFrom = backdatedNow(),
 ): Authority {
-  const { publicKey, privateKey } = keyPair();
+  const { publicKey, privateKey } = newKeyPair();
   const spki = publicKey.export({ type: 'spki', format: 'der' });
   const keyId = keyIdOf(publicKey);
   const cert = signFields(privateKey, [
     ...leadingFields(name, validFrom, validTo, name, spki),
     extensions([
-      critical(oids.basicConstraints, sequence(booleanTrue())),
-      critical(oids.keyUsage, bits(Buffer.from([usageBits.keyCertSign | usageBits.crlSign]), 1)),
+      criticalExtension(oids.basicConstraints, sequence(booleanTrue())),
+      criticalExtension(oids.keyUsage, bits(Buffer.from([usageBits.keyCertSign | usageBits.crlSign]), 1)),
       extension(oids.subjectKeyIdentifier, octets(keyId)),
     ]),
   ]);
@@ -91,8 +91,8 @@ export function readAuthority({ cert, key }: IssuedCertificate): Authority | und
   try {
     const [certificate, privateKey] = [new X509Certificate(cert), createPrivateKey(key)];
     const name = /^CN=(.*)$/.exec(certificate.subject)?.[1];
-    const isOurs = privateKey.asymmetricKeyDetails?.namedCurve === 'prime256v1';
-    if (name === undefined || !isOurs || !certificate.checkPrivateKey(privateKey)) return undefined;
+    const isP256 = privateKey.asymmetricKeyDetails?.namedCurve === 'prime256v1';
+    if (name === undefined || !isP256 || !certificate.checkPrivateKey(privateKey)) return undefined;
     return { name, privateKey, keyId: keyIdOf(certificate.publicKey), cert, key };
   } catch {
     return undefined;
@@ -104,7 +104,7 @@ export function readAuthority({ cert, key }: IssuedCertificate): Authority | und
  * @throws RangeError if a host is neither a host name nor an IP address.
  */
 export function issue(authority: Authority, options: CertificateOptions): IssuedCertificate {
-  const { publicKey, privateKey } = keyPair();
+  const { publicKey, privateKey } = newKeyPair();
   return { cert: certify(authority, publicKey, options), key: pemOfKey(privateKey) };
 }
 
@@ -120,8 +120,8 @@ export function certify(
   const cert = signFields(authority.privateKey, [
     ...leadingFields(authority.name, validFrom, validTo, commonName, spki),
     extensions([
-      critical(oids.basicConstraints, sequence()),
-      critical(oids.keyUsage, bits(Buffer.from([usageBits.digitalSignature]), 7)),
+      criticalExtension(oids.basicConstraints, sequence()),
+      criticalExtension(oids.keyUsage, bits(Buffer.from([usageBits.digitalSignature]), 7)),
       extension(oids.extendedKeyUsage, sequence(...purposes)),
       extension(oids.subjectKeyIdentifier, octets(keyIdOf(publicKey))),
       extension(oids.authorityKeyIdentifier, sequence(tagged(0x80, authority.keyId))),
@@ -142,7 +142,7 @@ function backdatedNow(): Date {
  * garbage collector runs while a key object that came directly from `generateKeyPairSync` is being
  * exported as a JWK.
  */
-function keyPair(): { publicKey: KeyObject; privateKey: KeyObject } {
+function newKeyPair(): { publicKey: KeyObject; privateKey: KeyObject } {
   const { publicKey, privateKey } = generateKeyPairSync('ec', {
     namedCurve: 'P-256',
     publicKeyEncoding: { type: 'spki', format: 'pem' },
@@ -209,7 +209,7 @@ function extension(oid: string, value: Buffer): Buffer {
   return sequence(objectId(oid), octets(value));
 }
 
-function critical(oid: string, value: Buffer): Buffer {
+function criticalExtension(oid: string, value: Buffer): Buffer {
   return sequence(objectId(oid), booleanTrue(), octets(value));
 }
 

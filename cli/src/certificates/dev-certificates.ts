@@ -34,7 +34,7 @@ export async function writeDevCertificates(
     // The flag wx fails if the file was created since the check.
     await writeFile(join(dir, name), pem, { flag: 'wx', mode: isSecret ? keyMode : 0o644 });
   }
-  return usage(dir, hosts, client, files);
+  return usageText(dir, hosts, client, files);
 }
 
 function checkedHosts(given: string): string[] {
@@ -82,21 +82,21 @@ function filesOf(all: NamedCertificates): PemFile[] {
 }
 
 async function refuseToReplace(dir: string, files: readonly PemFile[]): Promise<void> {
-  const there: string[] = [];
+  const existing: string[] = [];
   for (const { name } of files) {
-    const isThere = await access(join(dir, name)).then(
+    const exists = await access(join(dir, name)).then(
       () => true,
       () => false,
     );
-    if (isThere) there.push(name);
+    if (exists) existing.push(name);
   }
-  if (there.length === 0) return;
+  if (existing.length === 0) return;
   throw new Error(
-    `${dir} already contains ${there.join(', ')}: choose another --dir, or remove these files`,
+    `${dir} already contains ${existing.join(', ')}: choose another --dir, or remove these files`,
   );
 }
 
-function usage(
+function usageText(
   dir: string,
   hosts: readonly string[],
   client: string,

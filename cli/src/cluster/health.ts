@@ -13,7 +13,7 @@ import {
 } from '../framework/index.ts';
 import {
   absentNotes,
-  type CheckedCluster,
+  type CheckTargets,
   clusterToCheck,
   foreignEndpointText,
   isMemberAlias,
@@ -63,7 +63,7 @@ export function healthCommand(path: string): CommandDefinition {
           !finding.healthy ||
           !isMemberAlias(checked, finding.endpoint, header),
       );
-      const findings = [...withIdsChecked(probes, checked), ...hiddenMemberFaults(checked)];
+      const findings = [...checkResponders(probes, checked), ...hiddenMemberFaults(checked)];
       const ids = probes.flatMap(({ finding, header }) =>
         header === undefined ? [] : [[finding.endpoint, header.clusterId] as const],
       );
@@ -72,7 +72,7 @@ export function healthCommand(path: string): CommandDefinition {
         text: findings.map((finding) => healthLine(context.io, finding)),
         table: () => ({
           head: ['endpoint', 'healthy', 'took', 'reason'],
-          rows: findings.map(cells),
+          rows: findings.map(healthRow),
         }),
         warnings: splitBrainWarnings(ids),
         notes: absentNotes(checked),
@@ -82,20 +82,20 @@ export function healthCommand(path: string): CommandDefinition {
   });
 }
 
-const unlistedSentence =
+const unlistedReason =
   'no member that has joined the cluster uses this address (if the member was removed, drop it from your endpoints)';
 
 /**
  * Returns the probe results, marking an endpoint unhealthy if the wrong member or cluster responded
  * there.
  */
-function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): HealthResult[] {
+function checkResponders(probes: readonly Probe[], checked: CheckTargets): HealthResult[] {
   const members = checked.members.filter(({ endpoint }) => endpoint !== undefined);
   return probes.map(({ finding, header }, at) => {
     if (header === undefined) {
       const isUnlisted = checked.unlisted.includes(finding.endpoint);
       return isUnlisted
-        ? { ...finding, reason: `${unlistedSentence}; ${finding.reason}` }
+        ? { ...finding, reason: `${unlistedReason}; ${finding.reason}` }
         : finding;
     }
     if (checked.unlisted.includes(finding.endpoint))
@@ -114,7 +114,7 @@ function withIdsChecked(probes: readonly Probe[], checked: CheckedCluster): Heal
 /**
  * Returns a result for each unhealthy member that has no endpoint to probe, as behind a gateway.
  */
-function hiddenMemberFaults({ members }: CheckedCluster): HealthResult[] {
+function hiddenMemberFaults({ members }: CheckTargets): HealthResult[] {
   return members.flatMap(({ name, memberId, endpoint, health }) =>
     health?.fault === undefined || endpoint !== undefined
       ? []
@@ -137,7 +137,7 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
   let reason = '';
   let header: ResponderIds | undefined;
   try {
-    [header, reason] = await withClient(context, check, { endpoints: [endpoint] });
+    [header, reason] = await withClient(context, checkHealth, { endpoints: [endpoint] });
   } catch (error) {
     // Join the lines for a table cell.
     const { message } = describeFailure(error, { endpoints: [endpoint] });
@@ -148,14 +148,14 @@ async function probe(context: Context, endpoint: string): Promise<Probe> {
 }
 
 /** Returns the responding member's IDs, and why it is unhealthy ('' if it is healthy). */
-async function check(client: Client): Promise<[ResponderIds | undefined, string]> {
+async function checkHealth(client: Client): Promise<[ResponderIds | undefined, string]> {
   const { describeUnhealthy } = await import('@lockstep/client/internal/base');
   const status = await statusOf(client);
   const problem = status?.unhealthy && describeUnhealthy(status.unhealthy, status.name);
   // Report an unhealthy member immediately, unless it has no leader: the read below then waits for
   // any election in progress.
   if (problem && status.leaderId !== null) return [status.header, problem];
-  const header = await read(client).catch((error: unknown) => {
+  const header = await quorumRead(client).catch((error: unknown) => {
     if (!problem) throw error;
   });
   if (!header) return [undefined, problem ?? ''];
@@ -178,7 +178,7 @@ async function statusOf(client: Client): Promise<StatusResult | undefined> {
   }
 }
 
-async function read(client: Client): Promise<ResponderIds> {
+async function quorumRead(client: Client): Promise<ResponderIds> {
   const { DeniedError, LockstepError, Maintenance, Members } = await import('@lockstep/client');
   try {
     return (await client.range('health', { countOnly: true })).header;
@@ -203,6 +203,6 @@ function healthLine(io: Io, { endpoint, healthy, tookMs, reason }: HealthResult)
     : `${endpoint} is ${red('unhealthy')}: ${reason}`;
 }
 
-function cells({ endpoint, healthy, tookMs, reason }: HealthResult): string[] {
+function healthRow({ endpoint, healthy, tookMs, reason }: HealthResult): string[] {
   return [endpoint, String(healthy), `${tookMs} ms`, reason];
 }

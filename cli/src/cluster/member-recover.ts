@@ -1,5 +1,5 @@
 import { defineCommand, exitCodes, pluralize, warn } from '../framework/index.ts';
-import { bumpOf, bumpOption } from '../snapshots/restore.ts';
+import { parseRevisionBump, bumpOption } from '../snapshots/restore.ts';
 
 export const recover = defineCommand({
   usage: 'recover',
@@ -20,7 +20,7 @@ export const recover = defineCommand({
 # stop the member first
 lockstep member recover --data-dir ./member-data --yes`,
   async run({ io }, { dataDir, yes: confirmed = false, bumpRevision }) {
-    const revisionBump = bumpOf(bumpRevision);
+    const revisionBump = parseRevisionBump(bumpRevision);
     const { recoverMember } = await import('@lockstep/server/backup');
     const { rawFromEnvironment, resolveConfig } = await import('@lockstep/server/internal/config');
     const { walSegmentBytes } = rawFromEnvironment(io.env);

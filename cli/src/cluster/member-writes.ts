@@ -1,7 +1,7 @@
 import { defineCommand, exitCodes, show, warn, wholeNumber } from '../framework/index.ts';
 import { watchLines } from '../keys/reply-lines.ts';
 
-export const writes = defineCommand({
+export const writesCommand = defineCommand({
   usage: 'writes',
   summary: "print the writes in a stopped member's log",
   description:

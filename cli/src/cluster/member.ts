@@ -9,7 +9,7 @@ import {
   withClient,
 } from '../framework/index.ts';
 import { recover } from './member-recover.ts';
-import { writes } from './member-writes.ts';
+import { writesCommand } from './member-writes.ts';
 import { setupCommands } from './setup/commands.ts';
 
 const peerAddressOption = {
@@ -82,13 +82,13 @@ lockstep member list --output table`,
             );
           }
           const result = await members.add({ peerAddress, learner });
-          const fate = learner
+          const outcome = learner
             ? `it will remain a learner until you run "lockstep member promote ${name}"`
             : 'it will join as a learner and become a voter once it has caught up';
-          const said = `member ${name} (${result.member.memberId}) added: ${fate}`;
+          const headline = `member ${name} (${result.member.memberId}) added: ${outcome}`;
           return {
             json: result,
-            text: `${said}\n${startInstructions(name, result.member, result.members)}`,
+            text: `${headline}\n${startInstructions(name, result.member, result.members)}`,
           };
         });
       },
@@ -148,10 +148,10 @@ lockstep member list --output table`,
           checkName(name);
           const result = await members.replace(old.memberId, peerAddress);
           const others = result.members.filter(({ memberId }) => memberId !== old.memberId);
-          const said = `member ${name} (${result.member.memberId}) added: it will replace ${memberTitle(old)} once it has caught up`;
+          const headline = `member ${name} (${result.member.memberId}) added: it will replace ${memberTitle(old)} once it has caught up`;
           return {
             json: result,
-            text: `${said}\n${startInstructions(name, result.member, others)}`,
+            text: `${headline}\n${startInstructions(name, result.member, others)}`,
           };
         }),
     }),
@@ -168,16 +168,16 @@ lockstep member remove 127.0.0.1:4014`,
         withMembers(context, async (members) => {
           const list = await members.list();
           const member = findMember(list, target);
-          if (target !== member.memberId) refuseReplaced(list, target, member.memberId);
+          if (target !== member.memberId) checkNotBeingReplaced(list, target, member.memberId);
           const result = await members.remove(member.memberId);
           const atAddress = list.filter(({ peerAddress }) => peerAddress === member.peerAddress);
           // Keep the endpoint in admin.env if a member and its replacement share this address.
-          const notes = atAddress.length > 1 ? [] : await forget(context, member);
+          const notes = atAddress.length > 1 ? [] : await dropAdminEndpoint(context, member);
           return { json: result, text: `member ${memberTitle(member)} removed\n`, notes };
         }),
     }),
     recover,
-    writes,
+    writesCommand,
   ],
 });
 
@@ -185,14 +185,14 @@ lockstep member remove 127.0.0.1:4014`,
  * Removes the member's endpoint from admin.env, which `member init` wrote and which health checks
  * and backups use. Returns notes for the user.
  */
-async function forget({ io }: Context, { peerAddress }: MemberInfo): Promise<string[]> {
+async function dropAdminEndpoint({ io }: Context, { peerAddress }: MemberInfo): Promise<string[]> {
   const { thisMachine } = await import('../setup/machine.ts');
   const { forgetEndpoint } = await import('../setup/admin-file.ts');
   const machine = thisMachine(io.env);
-  const isForgotten = await forgetEndpoint(machine, peerAddress).catch((error: Error) => {
+  const wasDropped = await forgetEndpoint(machine, peerAddress).catch((error: Error) => {
     warn(io, `could not update ${machine.paths.admin}: ${error.message}`);
   });
-  return isForgotten ? [`removed its address from ${machine.paths.admin}`] : [];
+  return wasDropped ? [`removed its address from ${machine.paths.admin}`] : [];
 }
 
 async function withMembers<Result>(
@@ -237,7 +237,7 @@ function memberTitles(members: readonly MemberInfo[]): string {
  * Throws if the member is being replaced, so that the operator has to specify an ID. The
  * replacement has no name until it starts, so the old member could be removed by mistake.
  */
-function refuseReplaced(members: readonly MemberInfo[], target: string, memberId: string): void {
+function checkNotBeingReplaced(members: readonly MemberInfo[], target: string, memberId: string): void {
   const successor = members.find(({ replaces }) => replaces === memberId);
   if (successor === undefined) return;
   throw new UsageError(

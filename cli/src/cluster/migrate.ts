@@ -47,7 +47,7 @@ lockstep migrate --from 127.0.0.1:4379 --prefix app/ --until-caught-up
 lockstep migrate --to 127.0.0.1:4379 --prefix app/ --until-caught-up --overwrite`,
   async run(context, options) {
     context.io.dropUnwritable();
-    const etcd = etcdOf(context, options);
+    const etcd = etcdOptionsOf(context, options);
     const { runMigration } = await import('./migration.ts');
     const {
       prefix,
@@ -70,7 +70,7 @@ lockstep migrate --to 127.0.0.1:4379 --prefix app/ --until-caught-up --overwrite
 });
 
 /** Returns the connection options for the etcd cluster in --from or --to. @throws UsageError */
-function etcdOf({ io, timeoutMs }: Context, options: MigrateOptions): EtcdClientOptions {
+function etcdOptionsOf({ io, timeoutMs }: Context, options: MigrateOptions): EtcdClientOptions {
   const { from, to } = options;
   if ((from === undefined) === (to === undefined)) {
     throw new UsageError('specify the etcd endpoints with either --from or --to');

@@ -39,7 +39,7 @@ interface MigrationPlan {
 /** Timeout for raising the revision of the target; long enough for a leader election. */
 const advanceMsMax = 60_000;
 /** The cluster version from which members keep the history when their revision is raised. */
-const keepsHistorySince = 7;
+const keepsHistoryVersion = 7;
 
 /** Copies keys between this cluster and an etcd cluster until Ctrl-C, or until both are equal. */
 export async function runMigration(
@@ -76,7 +76,7 @@ export async function runMigration(
     overwrite,
     lowerRevision,
     advance: isImport ? (revision) => advanceRevision({ ...context, auth }, revision) : undefined,
-    tell: (event) => void show(context, { json: event, text: [lineOf(event)] }),
+    tell: (event) => void show(context, { json: event, text: [formatProgress(event)] }),
   });
   if (untilCaughtUp) migration.finish();
   let isEnding = untilCaughtUp;
@@ -98,7 +98,7 @@ export async function runMigration(
     if (!(error instanceof Error && error.cause instanceof SideError)) throw error;
     const { side, message } = error.cause;
     const flag = isImport === (side === 'source') ? '--etcd-user' : '--user';
-    const next = nextStepOf(message, side, flag);
+    const next = authHintOf(message, side, flag);
     throw next === undefined ? error : new Error(`${error.message}\n  ${next}`, { cause: error });
   } finally {
     release();
@@ -108,7 +108,7 @@ export async function runMigration(
 async function keepsHistory(context: Context): Promise<boolean> {
   const status = withClient(context, (client) => new Maintenance(client).status());
   return status.then(
-    ({ clusterVersion }) => clusterVersion >= keepsHistorySince,
+    ({ clusterVersion }) => clusterVersion >= keepsHistoryVersion,
     () => false,
   );
 }
@@ -129,7 +129,7 @@ async function mayHaveOtherKeys(target: EtcdClientOptions, prefix: ByteString): 
  * Returns advice for an authentication error. Matches the end of the message, because watch errors
  * add a prefix to etcd's text.
  */
-function nextStepOf(refusal: string, side: SideName, flag: string): string | undefined {
+function authHintOf(refusal: string, side: SideName, flag: string): string | undefined {
   const { user_name_empty: noUser, auth_failed: failed, permission_denied: denied } = errorTable;
   if (refusal.endsWith(noUser.text)) {
     return `authentication is enabled on the ${side}: log in with ${flag} NAME:PASSWORD`;
@@ -152,7 +152,7 @@ async function advanceRevision(context: Context, revision: number): Promise<void
   }
 }
 
-function lineOf(event: MigrationEvent): string {
+function formatProgress(event: MigrationEvent): string {
   switch (event.type) {
     case 'raised':
       return `raised the target's revision; it will continue after revision ${event.revision}`;

@@ -13,7 +13,7 @@ import {
   withClient,
 } from '../framework/index.ts';
 
-interface Row {
+interface EndpointStatus {
   readonly endpoint: string;
   readonly status: StatusResult;
 }
@@ -38,11 +38,11 @@ export function statusCommand(path: string, place: HelpPlacement = 'heading'): C
 }
 
 /** Returns the status of each endpoint that responds, with a nonzero exit code if any does not. */
-async function statusOf(context: Context, checked: CheckedCluster): Promise<Answer> {
+async function statusOf(context: Context, checked: CheckTargets): Promise<Answer> {
   const { Maintenance } = await import('@lockstep/client');
   let exitCode = 0;
   const requests = [...checked.endpoints, ...checked.unlisted].map(
-    async (endpoint): Promise<Row | undefined> => {
+    async (endpoint): Promise<EndpointStatus | undefined> => {
       try {
         const use = { endpoints: [endpoint] };
         return {
@@ -65,7 +65,7 @@ async function statusOf(context: Context, checked: CheckedCluster): Promise<Answ
     json: rows,
     text: () => rows.map(statusLine),
     table: () =>
-      rows.length === 0 ? [] : [{ head, rows: rows.map(cells) }, ...rows.flatMap(errorLines)],
+      rows.length === 0 ? [] : [{ head, rows: rows.map(statusRow) }, ...rows.flatMap(errorLines)],
     warnings: [
       ...foreignRows.map(({ endpoint }) => `${endpoint}: ${foreignEndpointText(checked)}`),
       ...splitBrainWarnings(
@@ -95,7 +95,7 @@ export function splitBrainWarnings(
   ];
 }
 
-export interface CheckedCluster {
+export interface CheckTargets {
   readonly endpoints: readonly string[];
   /** The cluster's members. Empty unless the endpoints to check came from the member list. */
   readonly members: readonly (MemberInfo & { readonly endpoint: string | undefined })[];
@@ -116,7 +116,7 @@ export interface ResponderIds {
  * anyway.
  */
 export function isMemberAlias(
-  checked: CheckedCluster,
+  checked: CheckTargets,
   endpoint: string,
   answered: ResponderIds,
 ): boolean {
@@ -125,15 +125,15 @@ export function isMemberAlias(
   return checked.members.some(({ memberId }) => memberId === answered.memberId);
 }
 
-export function foreignEndpointText({ members }: CheckedCluster): string {
+export function foreignEndpointText({ members }: CheckTargets): string {
   const names = members.map(({ name, peerAddress }) => name || peerAddress).join(', ');
   return `this endpoint is not part of the cluster formed by ${names}, so your endpoints point to more than one cluster`;
 }
 
 /** Returns the given endpoints, and those of all members for `--cluster` and `--discovery-srv`. */
-export async function clusterToCheck(context: Context, isCluster = false): Promise<CheckedCluster> {
-  const isKnown = !context.endpoints.some((endpoint) => endpoint.startsWith('srv:'));
-  if (isKnown && !isCluster)
+export async function clusterToCheck(context: Context, isCluster = false): Promise<CheckTargets> {
+  const hasFixedEndpoints = !context.endpoints.some((endpoint) => endpoint.startsWith('srv:'));
+  if (hasFixedEndpoints && !isCluster)
     return { endpoints: context.endpoints, members: [], unlisted: [], absent: [] };
   const { Members } = await import('@lockstep/client');
   const { historyOf } = await import('@lockstep/client/internal');
@@ -147,14 +147,14 @@ export async function clusterToCheck(context: Context, isCluster = false): Promi
     }));
     const found = members.flatMap(({ endpoint }) => endpoint ?? []);
     // Fall back to the user's endpoints if the list has no addresses, because a gateway hides them.
-    const endpoints = found.length > 0 || !isKnown ? found : context.endpoints;
+    const endpoints = found.length > 0 || !hasFixedEndpoints ? found : context.endpoints;
     const listed = new Set(endpoints.map(withoutScheme));
     const unlisted = context.endpoints.filter(
       (endpoint) => !endpoint.startsWith('srv:') && !listed.has(withoutScheme(endpoint)),
     );
     return { endpoints, members, unlisted, absent: [], clusterId: historyOf(client)?.clusterId };
   });
-  const kinds = await Promise.all(cluster.unlisted.map((one) => kindOf(context, cluster, one)));
+  const kinds = await Promise.all(cluster.unlisted.map((one) => classifyEndpoint(context, cluster, one)));
   const only = (kind: EndpointKind) => cluster.unlisted.filter((_, at) => kinds[at] === kind);
   return { ...cluster, unlisted: only('other'), absent: only('absent') };
 }
@@ -164,9 +164,9 @@ type EndpointKind = 'alias' | 'absent' | 'other';
 /** Timeout for probing an endpoint that isn't in the member list. Allows one connection attempt. */
 const nonMemberMsMax = 2_000;
 
-async function kindOf(
+async function classifyEndpoint(
   context: Context,
-  cluster: CheckedCluster,
+  cluster: CheckTargets,
   endpoint: string,
 ): Promise<EndpointKind> {
   const { Maintenance } = await import('@lockstep/client');
@@ -197,7 +197,7 @@ async function kindOf(
   }
 }
 
-export function absentNotes({ absent }: CheckedCluster): string[] {
+export function absentNotes({ absent }: CheckTargets): string[] {
   return absent.map(
     (endpoint) =>
       `${endpoint} is not serving and is not a started member of this cluster; if it was removed, drop it from your endpoints`,
@@ -224,7 +224,7 @@ const head = [
   'errors',
 ];
 
-function cells({ endpoint, status }: Row): string[] {
+function statusRow({ endpoint, status }: EndpointStatus): string[] {
   return [
     endpoint,
     status.name,
@@ -242,11 +242,11 @@ function cells({ endpoint, status }: Row): string[] {
  * Returns a member's errors as lines below the table. In a cell they would widen the table, or be
  * cut off on a terminal.
  */
-function errorLines({ endpoint, status }: Row): string[] {
+function errorLines({ endpoint, status }: EndpointStatus): string[] {
   return status.errors.map((error) => `${status.name || endpoint}: ${error}`);
 }
 
-function statusLine({ endpoint, status }: Row): string {
+function statusLine({ endpoint, status }: EndpointStatus): string {
   const { name, version, raftTerm, raftIndex, appliedIndex, keys, header } = status;
   const parts = [
     `${endpoint}: ${name} (id ${header.memberId})`,

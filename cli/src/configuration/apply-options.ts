@@ -12,7 +12,7 @@ export const applyOptions = {
 
 export type ApplyOptions = OptionsOf<typeof applyOptions>;
 
-export const guardHelp = `
+export const transactionHelp = `
 Up to 10,000 keys (about 120 through a gateway) are written per transaction. A transaction fails if
 any key that was compared or is due to be deleted has changed since the differences were shown.`;
 

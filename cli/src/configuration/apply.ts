@@ -10,7 +10,7 @@ import {
   type Plan,
   planOf,
   type Range,
-  summary,
+  summarizePlan,
 } from '@lockstep/editing';
 import {
   type Answer,
@@ -86,24 +86,24 @@ async function showPlan(
   });
   const { changes, retyped } = plan;
   await show(context, {
-    json: { changes: changes.map(shownChange) },
+    json: { changes: changes.map(changeToJson) },
     text: [
       ...retyped.map(({ key, how }) => `${colorsOf(io).yellow(`~ ${key}`)}: ${how}`),
-      changes.length === 0 ? 'no differences' : description(plan),
+      changes.length === 0 ? 'no differences' : describePlan(plan),
     ],
   });
   return plan;
 }
 
-function shownChange({ type, key, modRevision, bytes }: Change): object {
+function changeToJson({ type, key, modRevision, bytes }: Change): object {
   const shownKey = textOf(key) ?? { base64: Buffer.from(key).toString('base64') };
   return { type, key: shownKey, modRevision, ...(type === 'delete' ? {} : { bytes }) };
 }
 
-function description(plan: Plan): string {
+function describePlan(plan: Plan): string {
   const { length } = plan.transactions;
   const several = `, in ${length} transactions: the change is not atomic, and watchers will see it in parts`;
-  return summary(plan) + (length === 1 ? '' : several);
+  return summarizePlan(plan) + (length === 1 ? '' : several);
 }
 
 async function write({ io }: Context, client: Client, plan: Plan): Promise<Answer> {

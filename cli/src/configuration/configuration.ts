@@ -1,5 +1,5 @@
 import { type Context, defineCommand, printableText, UsageError } from '../framework/index.ts';
-import { type ApplyOptions, applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
+import { type ApplyOptions, applyOptions, checkApplyOptions, transactionHelp } from './apply-options.ts';
 import { erase } from './erase.ts';
 import { exportCommand } from './export.ts';
 import { history } from './history.ts';
@@ -11,7 +11,7 @@ const copyHelp = `
 A trailing "/" is added to FROM and TO if missing, except with --exact. Leased keys and job,
 semaphore and reboot records belong to running programs and are left untouched. Values keep their
 types, and a newly created folder gets the source's schema.
-${guardHelp}`;
+${transactionHelp}`;
 
 export const configurationCommands = [
   importCommand,

@@ -28,7 +28,7 @@ const concurrentReads = 16;
  * Presents a directory tree as keys: each file's key is the prefix plus its relative path,
  * separated by "/". Symbolic links to files are followed, and links to directories are skipped.
  */
-export class Directory implements Target {
+export class ImportDirectory implements Target {
   readonly #directory: string;
   readonly #prefix: string;
   readonly #options: DirectoryOptions;
@@ -102,7 +102,7 @@ export class Directory implements Target {
     if (path === undefined || fault !== undefined) return fault;
     const parents = directoriesOf(path);
     const isSkipped = [...parents, path].some((one) => this.#skipped.includes(one));
-    if (isSkipped || path.split('/').some((name) => this.#skips(name)))
+    if (isSkipped || path.split('/').some((name) => this.#shouldSkip(name)))
       return 'files with this name are skipped';
     if (this.#directories.has(path) && stored.has(`${path}/`))
       return 'a directory with this name exists';
@@ -110,13 +110,13 @@ export class Directory implements Target {
     return blocking === undefined ? undefined : `"${blocking}" is a file`;
   }
 
-  #skips(name: string): boolean {
+  #shouldSkip(name: string): boolean {
     return !this.#options.hidden && /^\.|~$|^#.*#$/.test(name);
   }
 
   async #read(path: string): Promise<Uint8Array> {
     const value = await readFile(join(this.#directory, path)).catch((error: unknown) => {
-      throw new UsageError(`nothing was written: ${reason(error)}`);
+      throw new UsageError(`nothing was written: ${describeReadError(error)}`);
     });
     if (!this.#options.trimNewline || value.at(-1) !== 0x0a) return value;
     return value.subarray(0, value.at(-2) === 0x0d ? -2 : -1);
@@ -124,7 +124,7 @@ export class Directory implements Target {
 
   /** Recursively lists the files to import. @param below '' or a relative path ending in "/". */
   #filesIn(below: string): string[] {
-    const entries = this.#attempt(() =>
+    const entries = this.#tryRead(() =>
       readdirSync(join(this.#directory, below), { withFileTypes: true, encoding: 'buffer' }),
     );
     return (entries ?? []).flatMap((entry) => this.#filesAt(below, entry));
@@ -140,17 +140,17 @@ export class Directory implements Target {
     const path = below + name;
     // Ignore reserved names, which `lockstep files` uses for its state and temporary files.
     if (name.startsWith(reservedStart)) return [];
-    if (this.#skips(name)) return this.#skip(path);
+    if (this.#shouldSkip(name)) return this.#skip(path);
     if (entry.isDirectory()) return this.#filesIn(`${path}/`);
     if (!entry.isFile() && !entry.isSymbolicLink()) return this.#skip(path);
     const file = join(this.#directory, path);
-    const stats = this.#attempt(() => {
+    const stats = this.#tryRead(() => {
       accessSync(file, constants.R_OK);
       return statSync(file);
     });
     if (stats === undefined) return [];
     if (!stats.isFile()) return this.#skip(path);
-    return this.#fits(path, stats) ? [path] : [];
+    return this.#checkSize(path, stats) ? [path] : [];
   }
 
   #skip(path: string): [] {
@@ -158,7 +158,7 @@ export class Directory implements Target {
     return [];
   }
 
-  #fits(path: string, { size }: Stats): boolean {
+  #checkSize(path: string, { size }: Stats): boolean {
     const most = valueBytesMax(Buffer.from(this.#prefix + path), this.#options.capacity);
     if (size <= most) return true;
     const shown = printableText(path);
@@ -168,11 +168,11 @@ export class Directory implements Target {
     return false;
   }
 
-  #attempt<Result>(read: () => Result): Result | undefined {
+  #tryRead<Result>(read: () => Result): Result | undefined {
     try {
       return read();
     } catch (error) {
-      this.#problems.push(reason(error));
+      this.#problems.push(describeReadError(error));
       return undefined;
     }
   }
@@ -184,7 +184,7 @@ function checkDirectory(directory: string): void {
   try {
     stats = statSync(directory);
   } catch (error) {
-    throw new UsageError(reason(error));
+    throw new UsageError(describeReadError(error));
   }
   if (stats.isDirectory()) return;
   throw new UsageError(
@@ -192,15 +192,15 @@ function checkDirectory(directory: string): void {
   );
 }
 
-const reasons: Readonly<Record<string, string>> = {
+const readErrorTexts: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   ENOENT: 'no such file or directory',
   ELOOP: 'too many symbolic links',
 };
 
-function reason(error: unknown): string {
+function describeReadError(error: unknown): string {
   const { code = '', path, message } = error as NodeJS.ErrnoException;
-  return `cannot read ${printableText(path ?? 'the file')}: ${reasons[code] ?? message}`;
+  return `cannot read ${printableText(path ?? 'the file')}: ${readErrorTexts[code] ?? message}`;
 }
 
 function digestOf(value: Uint8Array): string {

@@ -14,7 +14,7 @@ import {
  * Timeout for erasing, which is slow: the members archive an hour of history and then write a full
  * snapshot.
  */
-const workMsMax = 300_000;
+const eraseMsMax = 300_000;
 
 export const erase = defineCommand({
   usage: 'erase <key>',
@@ -55,7 +55,7 @@ lockstep erase app/password --yes`,
     const { KeyHistory } = await import('@lockstep/client');
     return withClient(context, async (client) => {
       const history = new KeyHistory(client);
-      if (options.prefix === true) await refuseNeighbors(history, key);
+      if (options.prefix === true) await refuseAmbiguousPrefix(history, key);
       const hint = options.prefix === true ? '' : ' (to treat it as a prefix, add --prefix)';
       // Stop if there is nothing to erase, because erasing compacts the store, which can discard
       // the history of other keys.
@@ -64,10 +64,10 @@ lockstep erase app/password --yes`,
           `nothing was erased: the store has no record of ${what}${hint}\n  the data files may still contain a value that is no longer in the history; to purge them, write a new key and erase it`,
         );
       const { header, index } = await history
-        .erase(selector, { timeoutMs: workMsMax })
-        .catch(explain);
+        .erase(selector, { timeoutMs: eraseMsMax })
+        .catch(explainUnsupported);
       const { count } = await client.range(selector, { countOnly: true });
-      const pending = await uncleanMembers(client, index);
+      const pending = await membersNotErased(client, index);
       const stays = count === 0 ? '' : `; kept the current value of ${pluralize(count, 'key')}`;
       const answer = {
         json: { header, pending },
@@ -89,7 +89,7 @@ async function knownKeyIn(
 }
 
 /** @throws Error if the prefix `web` selects both the folder `web/` and a neighbor such as `web-eu/`. */
-async function refuseNeighbors(history: KeyHistory, prefix: string): Promise<void> {
+async function refuseAmbiguousPrefix(history: KeyHistory, prefix: string): Promise<void> {
   const folder = `${prefix}/`;
   if (prefix.endsWith('/') || (await knownKeyIn(history, { prefix: folder })) === undefined) return;
   // The matching keys before and after the folder: "0" sorts right after "/", and UTF-8 never
@@ -103,7 +103,7 @@ async function refuseNeighbors(history: KeyHistory, prefix: string): Promise<voi
   );
 }
 
-async function explain(error: unknown): Promise<never> {
+async function explainUnsupported(error: unknown): Promise<never> {
   const { LockstepError } = await import('@lockstep/client');
   const code = error instanceof LockstepError ? error.code : undefined;
   if (code !== 'unknown_method' && code !== 'cluster_too_old') throw error;
@@ -116,15 +116,15 @@ async function explain(error: unknown): Promise<never> {
  * Waits for the reachable members to finish erasing. Returns the names of the members that may
  * still have the values on disk.
  */
-async function uncleanMembers(client: Client, index: number): Promise<string[]> {
+async function membersNotErased(client: Client, index: number): Promise<string[]> {
   const { Maintenance, Members } = await import('@lockstep/client');
   const { setTimeout } = await import('node:timers/promises');
   const maintenance = new Maintenance(client);
   const members = await new Members(client).list();
-  const isClean = async (address: string): Promise<boolean> => {
+  const hasErased = async (address: string): Promise<boolean> => {
     // A gateway hides the members' addresses, so their status can't be checked.
     if (address === '') return false;
-    for (const until = Date.now() + workMsMax; Date.now() < until; await setTimeout(200)) {
+    for (const until = Date.now() + eraseMsMax; Date.now() < until; await setTimeout(200)) {
       const status = await maintenance.status(members.length === 1 ? undefined : address);
       if (status.appliedIndex >= index && status.isErasing !== true) return true;
       if (status.leaderId === null) return false;
@@ -132,7 +132,7 @@ async function uncleanMembers(client: Client, index: number): Promise<string[]> 
     return false;
   };
   const names = members.map(async ({ name, peerAddress, clientAddress }) =>
-    (await isClean(clientAddress).catch(() => false)) ? [] : [name || peerAddress],
+    (await hasErased(clientAddress).catch(() => false)) ? [] : [name || peerAddress],
   );
   return (await Promise.all(names)).flat();
 }

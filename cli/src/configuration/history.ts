@@ -33,15 +33,15 @@ lockstep history app/ --prefix --limit 5`,
     const limit = wholeNumber(given ?? '20', '--limit', 1);
     const selector = prefix ? { prefix: key } : { key };
     const { KeyHistory } = await import('@lockstep/client');
-    const { changeLines } = await import('./value-diff.ts');
+    const { formatHistoryEvent } = await import('./value-diff.ts');
     const reply = await withClient(context, (client) =>
       new KeyHistory(client).changes(selector, { limit, keysOnly }),
     );
     const { io } = context;
     await show(context, {
       json: reply,
-      text: () => reply.events.map((event) => changeLines(io, event, keysOnly === true)).join(''),
-      notes: [...notesOn(reply, key, { prefix, hasLimit: given !== undefined })],
+      text: () => reply.events.map((event) => formatHistoryEvent(io, event, keysOnly === true)).join(''),
+      notes: [...historyNotes(reply, key, { prefix, hasLimit: given !== undefined })],
     });
     const [latest] = reply.events;
     if (latest === undefined || io.stdout.isTTY !== true) return exitCodes.ok;
@@ -51,7 +51,7 @@ lockstep history app/ --prefix --limit 5`,
 });
 
 /** Yields notes that explain why the printed history may be incomplete. */
-function* notesOn(
+function* historyNotes(
   { events, more, completeRevision }: ChangesReply,
   key: string,
   { prefix, hasLimit }: { readonly prefix: boolean; readonly hasLimit: boolean },

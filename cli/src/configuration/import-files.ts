@@ -15,10 +15,10 @@ import {
 } from '../framework/index.ts';
 import { apply } from './apply.ts';
 import type { ApplyOptions } from './apply-options.ts';
-import { Directory, type DirectoryOptions } from './directory.ts';
-import { changeBothHint, isViolation, requireSchemas, schemaToSet } from './schema.ts';
+import { ImportDirectory, type DirectoryOptions } from './directory.ts';
+import { importWithSchemaHint, isViolation, requireSchemas, schemaToSet } from './schema.ts';
 
-interface Source {
+interface ImportSource {
   readonly path: string;
   readonly prefix: string;
   /** Whether to delete keys that are not in the source. */
@@ -29,7 +29,7 @@ interface Source {
 
 async function withSchema(
   client: Client,
-  { prefix, schema }: Source,
+  { prefix, schema }: ImportSource,
   comparison: Comparison,
 ): Promise<Comparison> {
   if (schema === undefined) return comparison;
@@ -40,7 +40,7 @@ async function withSchema(
 
 export async function importDocument(
   context: Context,
-  source: Source,
+  source: ImportSource,
   format: DocumentFormat | undefined,
   options: ApplyOptions,
 ): Promise<number> {
@@ -72,13 +72,13 @@ export async function importDocument(
   } catch (error) {
     return refuse(error);
   }
-  if (deletes && document.isEmpty) throw deletesAll(name, 'values');
+  if (deletes && document.isEmpty) throw emptySourceError(name, 'values');
   if (document.isEmpty) warn(context.io, `${name} contains no values`);
   for (const note of document.notes) warn(context.io, printableText(note));
   return apply(context, options, async (client, note) =>
     withSchema(client, source, await document.comparison(client, deletes, note).catch(refuse)),
   ).catch((error: unknown) => {
-    if (source.schema === undefined && isViolation(error)) warn(context.io, changeBothHint);
+    if (source.schema === undefined && isViolation(error)) warn(context.io, importWithSchemaHint);
     throw error;
   });
 }
@@ -103,14 +103,14 @@ async function readAll(
 
 export async function importDirectory(
   context: Context,
-  source: Source,
+  source: ImportSource,
   reading: Omit<DirectoryOptions, 'capacity'>,
   options: ApplyOptions,
 ): Promise<number> {
   const { path, deletes } = source;
   const prefix = folderPrefix(source.prefix);
   return apply(context, options, async (client, note) => {
-    const directory = new Directory(path, prefix, {
+    const directory = new ImportDirectory(path, prefix, {
       ...reading,
       capacity: await readLimits(client),
     });
@@ -119,7 +119,7 @@ export async function importDirectory(
       warn(context.io, `skipped ${shortList(names, ', ')}`);
     }
     if (deletes && directory.fileCount === 0) {
-      throw deletesAll(path, 'files');
+      throw emptySourceError(path, 'files');
     }
     const stored = new Set<string>();
     for await (const { keyBytes } of deletes ? client.scan({ prefix }, { keysOnly: true }) : []) {
@@ -140,7 +140,7 @@ export async function importDirectory(
   });
 }
 
-function deletesAll(path: string, what: string): UsageError {
+function emptySourceError(path: string, what: string): UsageError {
   return new UsageError(
     `${path} contains no ${what}, so --delete would delete every key under the prefix; if that is what you want, run: lockstep del PREFIX --prefix`,
   );

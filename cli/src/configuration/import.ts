@@ -2,13 +2,13 @@ import { statSync } from 'node:fs';
 import type { shapeName as storedName } from '@lockstep/client/internal';
 import { documentFormats, formatOf } from '@lockstep/editing/formats';
 import { defineCommand, printableText, UsageError } from '../framework/index.ts';
-import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
+import { applyOptions, checkApplyOptions, transactionHelp } from './apply-options.ts';
 
 /**
  * The name of the key that holds a folder's type metadata. This is a type-checked copy of the
  * client's constant, so that startup doesn't have to load the client.
  */
-const shapeName: typeof storedName = '.lockstep-document';
+const metadataKeyName: typeof storedName = '.lockstep-document';
 
 export const importCommand = defineCommand({
   usage: 'import <path> <prefix>',
@@ -34,7 +34,7 @@ A trailing "/" is added to PREFIX if missing. Unchanged keys are not rewritten, 
 never deleted. Use "-" as PATH to read from standard input.
 
 Each value in a JSON or YAML file becomes a key, and a list counts as a single value. Strings are
-stored as is, and everything else as JSON. The key PREFIX/${shapeName} records the
+stored as is, and everything else as JSON. The key PREFIX/${metadataKeyName} records the
 property order and which values are strings, so that "lockstep export" can reproduce the document.
 Comments are not stored.
 
@@ -52,7 +52,7 @@ warning but still exits with 0.
 When you import a directory, each file is stored byte for byte, including any trailing newline.
 Names that start with "." or end with "~" are skipped, as are symlinks to directories. --delete
 keeps keys whose files would be skipped or cannot exist, such as "a/b" when "a" is a file.
-${guardHelp}`,
+${transactionHelp}`,
   examples: `
 echo '{"db": {"port": 5432, "replicas": ["a", "b"]}}' > app.json
 # only show the differences

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { pastTime } from './past-time.ts';
+import { parsePastTime } from './past-time.ts';
 
 const now = new Date(2026, 0, 31, 16, 30, 5);
 
@@ -16,7 +16,7 @@ test('pastTime reads the times that people type', () => {
     ['2026-01-30 17:00', new Date(2026, 0, 30, 17)],
     ['2026-01-30T17:00:00Z', new Date(Date.UTC(2026, 0, 30, 17))],
   ] as const) {
-    assert.deepEqual(pastTime(given, '--at', now), expected, given);
+    assert.deepEqual(parsePastTime(given, '--at', now), expected, given);
   }
 });
 
@@ -28,14 +28,14 @@ test('pastTime finds yesterday after a day of 23 hours', (t) => {
   });
   process.env.TZ = 'Europe/Berlin';
   assert.deepEqual(
-    pastTime('yesterday 17:00', '--at', new Date(2026, 2, 30, 0, 30)),
+    parsePastTime('yesterday 17:00', '--at', new Date(2026, 2, 30, 0, 30)),
     new Date(2026, 2, 29, 17),
   );
 });
 
 test('pastTime refuses other texts and the future', () => {
   for (const given of ['', 'soon', '25:00', '9:75', '5', '3x', 'tomorrow 9:00']) {
-    assert.throws(() => pastTime(given, '--at', now), /--at/, given);
+    assert.throws(() => parsePastTime(given, '--at', now), /--at/, given);
   }
-  assert.throws(() => pastTime('17:00', '--at', now), /which is in the future/);
+  assert.throws(() => parsePastTime('17:00', '--at', now), /which is in the future/);
 });

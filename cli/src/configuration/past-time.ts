@@ -5,7 +5,7 @@ import { durationMs, UsageError } from '../framework/index.ts';
  * the date has its own.
  * @throws UsageError
  */
-export function pastTime(given: string, flag: string, now: Date): Date {
+export function parsePastTime(given: string, flag: string, now: Date): Date {
   const time = timeOf(given.trim(), flag, now);
   if (Number.isNaN(time.getTime())) {
     throw new UsageError(
@@ -22,8 +22,8 @@ function timeOf(text: string, flag: string, now: Date): Date {
   // Add a time if the date has none, because JavaScript would parse a bare date as UTC.
   if (date !== null) {
     // Reject days that don't exist, because JavaScript parses November 31 as December 1.
-    const isDay = new Date(text.slice(0, 10)).getUTCDate() === Number(text.slice(8, 10));
-    return new Date(isDay ? `${text.slice(0, 10)}T${date[1] ?? '00:00'}` : Number.NaN);
+    const isValidDay = new Date(text.slice(0, 10)).getUTCDate() === Number(text.slice(8, 10));
+    return new Date(isValidDay ? `${text.slice(0, 10)}T${date[1] ?? '00:00'}` : Number.NaN);
   }
   const [whole, day, hours, minutes = '0'] =
     /^(yesterday|today)?\s*(?:(\d{1,2}):(\d{2}))?$/i.exec(text) ?? [];

@@ -41,7 +41,7 @@ export async function revertKeys(
         note('no matching keys existed at that time, so all current ones would be deleted');
       }
       return 'prefix' in selector && selector.prefix !== folderPrefix(given)
-        ? withoutFolders(comparison, given)
+        ? refuseOtherFolders(comparison, given)
         : comparison;
     });
   } catch (error) {
@@ -81,9 +81,9 @@ async function schemaRevertHint(
   // values.
   for (const prefix of [...foldersAbove(own).filter((one) => one !== '' && one !== own), own]) {
     const key = schemaKeyStart + prefix;
-    const ofSchemas = await revisionsSince(prefix === own ? { prefix: key } : { key });
-    if (ofSchemas.length === 0) continue;
-    const all = [...ofSchemas, ...(await revisionsSince({ prefix }))].sort((a, b) => a - b);
+    const schemaRevisions = await revisionsSince(prefix === own ? { prefix: key } : { key });
+    if (schemaRevisions.length === 0) continue;
+    const all = [...schemaRevisions, ...(await revisionsSince({ prefix }))].sort((a, b) => a - b);
     const [folder, revisions] = [revertOperands({ prefix }), `${all[0]}-${all.at(-1)}`];
     const command = `lockstep revert ${folder} --change ${revisions}`;
     return `\n  the schema has changed since then; to revert it as well: ${command}`;
@@ -130,7 +130,7 @@ async function rangeOf(
  * Makes a prefix comparison throw if it would change keys in another folder, such as `web-eu/` for
  * the prefix `web`.
  */
-function withoutFolders(comparison: Comparison, start: string): Comparison {
+function refuseOtherFolders(comparison: Comparison, start: string): Comparison {
   const includes: Comparison['includes'] = (difference) => {
     const isIncluded = comparison.includes(difference);
     const key = keyIn(difference);

@@ -1,6 +1,6 @@
 import { defineCommand, UsageError, wholeNumber } from '../framework/index.ts';
-import { applyOptions, checkApplyOptions, guardHelp } from './apply-options.ts';
-import { pastTime } from './past-time.ts';
+import { applyOptions, checkApplyOptions, transactionHelp } from './apply-options.ts';
+import { parsePastTime } from './past-time.ts';
 import type { RevertPoint } from './revert-keys.ts';
 
 export const revert = defineCommand({
@@ -33,7 +33,7 @@ one with --exact.
 You can also revert reboot records by specifying reboot/ or one of its subfolders. --change also
 reverts any schema that the change set or moved. If the value types from that time are no longer
 available, --partial uses the oldest known types.
-${guardHelp}`,
+${transactionHelp}`,
   examples: `
 # show what has changed since revision 1, then undo it
 lockstep revert config/ --rev 1 --dry-run
@@ -60,7 +60,7 @@ function revertPointOf(
   if ([rev, at, change].filter((one) => one !== undefined).length !== 1) {
     throw new UsageError('specify exactly one of --rev, --at or --change');
   }
-  if (at !== undefined) return { moment: pastTime(at, '--at', new Date()) };
+  if (at !== undefined) return { moment: parsePastTime(at, '--at', new Date()) };
   if (change === undefined) return { moment: wholeNumber(rev, '--rev', 1) };
   let least = 2;
   const runs = change.split(',').map((run) => {

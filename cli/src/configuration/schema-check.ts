@@ -8,11 +8,11 @@ import {
   schemaKeyStart,
   shapeName,
 } from '@lockstep/client/protocol';
-import { type Change, newValues, type Plan, startOf } from '@lockstep/editing';
+import { type Change, readNewValues, type Plan, startOf } from '@lockstep/editing';
 import type { SchemaJob } from '@lockstep/server/internal';
 import { printable, printableText, textOf } from '../framework/index.ts';
 
-type Checked = Pick<KeyValue, 'keyBytes' | 'valueBytes'> & Pick<SchemaJob, 'isNewSchema'>;
+type SchemaToCheck = Pick<KeyValue, 'keyBytes' | 'valueBytes'> & Pick<SchemaJob, 'isNewSchema'>;
 
 interface CheckOptions {
   /** Whether the plan is about to be written, so that the members check it, too. */
@@ -33,19 +33,19 @@ export async function checkSchemas(
   const { schemas, areAll } = await readSchemas(client, plan);
   if (!areAll && !isWritten)
     note('some schemas were not checked because this user does not have permission to read them');
-  const moved = plan.changes.filter(({ key }) => bytesFromArray(key).startsWith(schemaKeyStart));
-  if (plan.transactions.length > 1 && moved.some(({ type }) => type === 'change'))
+  const schemaChanges = plan.changes.filter(({ key }) => bytesFromArray(key).startsWith(schemaKeyStart));
+  if (plan.transactions.length > 1 && schemaChanges.some(({ type }) => type === 'change'))
     throw new Error(
       'nothing was written: a change that spans multiple transactions cannot replace a schema; delete the schema first',
     );
   // Drop the stored schemas that the plan writes or deletes, because they don't apply to its
   // intermediate steps.
-  const movedKeys = new Set(moved.map(({ key }) => bytesFromArray(key)));
-  const kept: Checked[] = schemas
-    .filter(({ keyBytes }) => !movedKeys.has(bytesFromArray(keyBytes)))
+  const changedSchemaKeys = new Set(schemaChanges.map(({ key }) => bytesFromArray(key)));
+  const kept: SchemaToCheck[] = schemas
+    .filter(({ keyBytes }) => !changedSchemaKeys.has(bytesFromArray(keyBytes)))
     .map(({ keyBytes, valueBytes }) => ({ keyBytes, valueBytes, isNewSchema: false }));
-  const texts = await newValues(moved, plan);
-  for (const [at, { key: keyBytes }] of moved.entries()) {
+  const texts = await readNewValues(schemaChanges, plan);
+  for (const [at, { key: keyBytes }] of schemaChanges.entries()) {
     const valueBytes = texts[at];
     if (valueBytes !== undefined) kept.push({ keyBytes, valueBytes, isNewSchema: true });
   }
@@ -98,25 +98,25 @@ async function readSchemas(
 
 async function checkSchema(
   client: Client,
-  { keyBytes, valueBytes, isNewSchema }: Checked,
+  { keyBytes, valueBytes, isNewSchema }: SchemaToCheck,
   plan: Plan,
   check: (job: SchemaJob) => Promise<void>,
 ): Promise<void> {
   const prefix = keyBytes.subarray(schemaKeyStart.length);
   const start = bytesFromArray(prefix);
   // The parent folders' type metadata keys, which say which values are strings.
-  const shapes = foldersAbove(start).map((folder) => folder + shapeName);
-  const isRead = ({ key }: Change): boolean =>
-    bytesFromArray(key).startsWith(start) || shapes.includes(bytesFromArray(key));
+  const metadataKeys = foldersAbove(start).map((folder) => folder + shapeName);
+  const isRelevant = ({ key }: Change): boolean =>
+    bytesFromArray(key).startsWith(start) || metadataKeys.includes(bytesFromArray(key));
   const steps = isNewSchema
-    ? [plan.changes.filter(isRead)]
-    : plan.transactions.map((changes) => changes.filter(isRead)).filter(({ length }) => length > 0);
+    ? [plan.changes.filter(isRelevant)]
+    : plan.transactions.map((changes) => changes.filter(isRelevant)).filter(({ length }) => length > 0);
   if (steps.length === 0 || !start.endsWith('/')) return;
   const values = new Map<ByteString, ByteString>();
   for await (const kv of client.scan({ prefix }, { limit: 2 * limits.schemaKeysMax + 1 })) {
     values.set(bytesFromArray(kv.keyBytes), bytesFromArray(kv.valueBytes));
   }
-  for (const key of shapes as ByteString[]) {
+  for (const key of metadataKeys as ByteString[]) {
     const kv = await client.get(arrayFromBytes(key)).catch((error: unknown) => {
       if (!(error instanceof DeniedError)) throw error;
     });
@@ -131,23 +131,23 @@ async function checkSchema(
     values,
     written,
   };
-  let between: Error | undefined;
+  let midwayError: Error | undefined;
   for (const changes of steps) {
-    const read = await newValues(changes, plan);
+    const read = await readNewValues(changes, plan);
     for (const [at, { key }] of changes.entries()) {
       const value = read[at];
       written.set(bytesFromArray(key), value && bytesFromArray(value));
     }
     if (changes === steps.at(-1)) await check(job);
     else
-      between ??= await check(job).then(
+      midwayError ??= await check(job).then(
         () => undefined,
         (error: Error) => error,
       );
   }
-  if (between === undefined) return;
+  if (midwayError === undefined) return;
   const advice = `delete the schema for ${printableText(name)} first, then set it again afterward`;
   throw new Error(
-    `the change spans multiple transactions, and partway through, ${between.message}\n  ${advice}`,
+    `the change spans multiple transactions, and partway through, ${midwayError.message}\n  ${advice}`,
   );
 }

@@ -11,7 +11,7 @@ import {
 } from '../framework/index.ts';
 
 /** The cluster version from which members enforce schemas. A gateway to an etcd reports 0. */
-const enforcedSince = 5;
+const schemasClusterVersion = 5;
 
 export const schema = group({
   name: 'schema',
@@ -50,7 +50,7 @@ lockstep put flags/search true`,
         const set = async (client: Client): Promise<PutReply> => {
           await requireSchemas(client);
           return client.put(key, text).catch((error: unknown) => {
-            if (isViolation(error)) warn(context.io, changeBothHint);
+            if (isViolation(error)) warn(context.io, importWithSchemaHint);
             throw error;
           });
         };
@@ -70,8 +70,8 @@ lockstep schema get flags/`,
       async run(context, { prefix: given }) {
         const { prefix, key } = await schemaLocationOf(given);
         const kv = await withClient(context, (client) => client.get(key));
-        if (kv === undefined) throw noSchema(prefix);
-        return { text: [withEscapes(kv.value.trimEnd())] };
+        if (kv === undefined) throw noSchemaError(prefix);
+        return { text: [escapeControlChars(kv.value.trimEnd())] };
       },
     }),
     defineCommand({
@@ -101,14 +101,14 @@ lockstep schema delete flags/`,
         const { header, deleted } = await withClient(context, (client) => client.delete(key), {
           exactlyOnce: true,
         });
-        if (deleted === 0) throw noSchema(prefix);
+        if (deleted === 0) throw noSchemaError(prefix);
         return { json: { header }, text: `deleted the schema for ${printableText(prefix)}\n` };
       },
     }),
   ],
 });
 
-export const changeBothHint =
+export const importWithSchemaHint =
   'to change a schema and its values in one step: lockstep import FILE PREFIX --schema SCHEMA';
 
 export function isViolation(error: unknown): error is Error {
@@ -128,7 +128,7 @@ export async function schemaToSet(
 export async function requireSchemas(client: Client): Promise<void> {
   const { Maintenance } = await import('@lockstep/client');
   const { clusterVersion = 0 } = await new Maintenance(client).status();
-  if (clusterVersion >= enforcedSince) return;
+  if (clusterVersion >= schemasClusterVersion) return;
   throw new Error(
     'this store cannot enforce schemas: it is either etcd or has members older than version 1.0',
   );
@@ -144,14 +144,14 @@ async function schemaLocationOf(given: string): Promise<{ prefix: string; key: s
 }
 
 /** Escapes control characters, which a terminal would interpret. The JSON value stays the same. */
-function withEscapes(json: string): string {
+function escapeControlChars(json: string): string {
   return json.replace(
     /(?![\t\r\n])[\p{Cc}\p{Bidi_Control}]/gu,
     (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }
 
-function noSchema(prefix: string): Error {
+function noSchemaError(prefix: string): Error {
   return new Error(
     `${printableText(prefix)} has no schema; run "lockstep schema list" to see which prefixes have one`,
   );

@@ -14,24 +14,24 @@ export interface ChangedLines {
 }
 
 /** Returns a change in the history: its revision, time and author, and its values. */
-export function changeLines(io: Io, event: WatchEvent, keysOnly: boolean): string {
+export function formatHistoryEvent(io: Io, event: WatchEvent, keysOnly: boolean): string {
   const { kv, prevKv, type, revision } = event;
   const { bold } = colorsOf(io);
   const what = type === 'delete' ? 'deleted' : kv.version === 1 ? 'created' : 'changed';
   const value = type === 'delete' ? undefined : kv.valueBytes;
   const { writtenAt, author } = kv;
-  const when = writtenAt === undefined ? '' : `, ${shownTime(writtenAt)}`;
+  const when = writtenAt === undefined ? '' : `, ${formatTime(writtenAt)}`;
   const who = author === undefined ? '' : ` by ${printableText(author)}`;
-  const isShape = describedFolder(textOf(kv.keyBytes) ?? '') !== undefined;
+  const isTypeMetadata = describedFolder(textOf(kv.keyBytes) ?? '') !== undefined;
   const values = keysOnly
     ? []
-    : isShape
+    : isTypeMetadata
       ? ['    (document metadata: property order and value types)']
       : valueRows(io, prevKv?.valueBytes, value);
   return `${[`${bold(`revision ${revision}`)} ${what} ${printable(kv.keyBytes)}${when}${who}`, ...values].join('\n')}\n`;
 }
 
-function shownTime(time: Date): string {
+function formatTime(time: Date): string {
   return time.toISOString().replace('.000Z', 'Z');
 }
 

@@ -13,7 +13,7 @@ import type { LockTimes } from '../locks/lock-times.ts';
 import { stayInQueue } from '../locks/stay-in-queue.ts';
 import { StoreWait } from '../locks/store-wait.ts';
 
-interface Candidate {
+interface CampaignRequest {
   readonly name: string;
   readonly value: string;
   readonly times: LockTimes;
@@ -25,7 +25,7 @@ interface Candidate {
 /** Waits to be elected, then stays leader while the command runs or until Ctrl-C. */
 export function campaign(
   context: Context,
-  request: Candidate,
+  request: CampaignRequest,
   command: readonly string[] | undefined,
 ): Promise<number> {
   const { name, times } = request;
@@ -43,7 +43,7 @@ export function campaign(
 async function untilElected(
   context: Context,
   client: Client,
-  request: Candidate,
+  request: CampaignRequest,
   waiting: AbortController,
 ): Promise<Term> {
   const { name, value, times, identity, priority } = request;
@@ -71,7 +71,7 @@ async function untilElected(
 }
 
 /** Prints each leader until Ctrl-C. */
-export async function listen(context: Context, name: string): Promise<number> {
+export async function printLeaders(context: Context, name: string): Promise<number> {
   return untilStopped(context, async (client, signal) => {
     // Fails if no member answers within --timeout; `observe` would wait forever.
     await new Maintenance(client).status(undefined, { signal });

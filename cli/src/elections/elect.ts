@@ -1,7 +1,7 @@
 import {
   defineCommand,
   operandsOf,
-  ourIdentity,
+  defaultIdentity,
   UsageError,
   waitTime,
 } from '../framework/index.ts';
@@ -56,9 +56,9 @@ lockstep elect billing --listen --output json`,
     return { options, ...(await checkedOperands(context, operandsOf(command), 2)) };
   },
   async run(context, { options, operands: [name = '', value], command }) {
-    const { campaign, listen } = await import('./campaign.ts');
+    const { campaign, printLeaders } = await import('./campaign.ts');
     if (options.listen === true) {
-      if (value === undefined && command === undefined) return listen(context, name);
+      if (value === undefined && command === undefined) return printLeaders(context, name);
       throw new UsageError('--listen does not take a value or a command');
     }
     if (value === undefined) {
@@ -66,7 +66,7 @@ lockstep elect billing --listen --output json`,
         'missing candidate value; to watch the election without campaigning, use --listen',
       );
     }
-    const { wait, identity = ourIdentity() } = options;
+    const { wait, identity = defaultIdentity() } = options;
     const limit = waitTime(wait);
     const priority = priorityOf(options.priority);
     const times = lockTimes(options, command !== undefined);

@@ -19,7 +19,7 @@ lockstep inspect election billing --output table`,
     const state = await withClient(context, (client) => inspectElection(client, name));
     return {
       json: { name, leader: state.leader ?? null, waiting: state.waiting },
-      text: () => sentences(name, state),
+      text: () => formatElection(name, state),
       table: () => ({ head, rows: rows(state) }),
     };
   },
@@ -31,7 +31,7 @@ function rows({ leader, waiting }: ElectionState): string[][] {
   const row = (place: string, one: ElectionCandidate): string[] => [
     place,
     holderCell(one),
-    proposalOf(one),
+    candidateValue(one),
     String(one.priority),
     String(one.token),
     one.lease,
@@ -43,22 +43,22 @@ function rows({ leader, waiting }: ElectionState): string[][] {
   ];
 }
 
-function sentences(name: string, { leader, waiting }: ElectionState): string {
+function formatElection(name: string, { leader, waiting }: ElectionState): string {
   const shown = `"${printable(Buffer.from(name))}"`;
   const rows =
     leader === undefined
       ? [`${shown} has no leader`]
       : [
           `${shown} is led by ${holderName(leader)}`,
-          `  ${factsOf(leader)}`,
-          `  value: ${proposalOf(leader)}`,
+          `  ${candidateDetails(leader)}`,
+          `  value: ${candidateValue(leader)}`,
         ];
   if (waiting.length > 0) rows.push(`${waiting.length} waiting, in queue order:`);
-  for (const one of waiting) rows.push(`  ${holderName(one)}, ${factsOf(one)}`);
+  for (const one of waiting) rows.push(`  ${holderName(one)}, ${candidateDetails(one)}`);
   return `${rows.join('\n')}\n`;
 }
 
-function factsOf(one: ElectionCandidate): string {
+function candidateDetails(one: ElectionCandidate): string {
   const since = sinceOf(one);
   return [
     `token ${one.token}`,
@@ -68,7 +68,7 @@ function factsOf(one: ElectionCandidate): string {
   ].join(', ');
 }
 
-function proposalOf({ value }: ElectionCandidate): string {
+function candidateValue({ value }: ElectionCandidate): string {
   return value === undefined ? '(not a string)' : printable(Buffer.from(value));
 }
 

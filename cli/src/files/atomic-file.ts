@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { reservedStart } from '@lockstep/client/internal';
 import { replaceFile } from '@lockstep/client/internal/node';
 
-const temporaryStart = `${reservedStart}tmp-`;
+const temporaryPrefix = `${reservedStart}tmp-`;
 
 export interface FileAttributes {
   /** The file to replace, whose owner, mode and access control list are kept. */
@@ -22,13 +22,13 @@ export async function replaceSharedFile(
   { before, mode = before?.mode }: FileAttributes,
 ): Promise<void> {
   // Add a UUID, because processes in containers that share a directory can have the same PID.
-  const temporary = join(dirname(path), `${temporaryStart}${process.pid}-${randomUUID()}`);
+  const temporary = join(dirname(path), `${temporaryPrefix}${process.pid}-${randomUUID()}`);
   const prepare = async (file: FileHandle): Promise<void> => {
     if (before !== undefined) {
       await keepOwner(file, before);
       // Copying the ACL also copies the old mode, so skip it if that would grant more access than
       // the new mode, even briefly.
-      if ((before.mode & 0o777 & ~(mode ?? 0)) === 0) await keepAccessList(file, path, before);
+      if ((before.mode & 0o777 & ~(mode ?? 0)) === 0) await copyAcl(file, path, before);
     }
     if (mode !== undefined) await file.chmod(mode & 0o7777);
   };
@@ -50,7 +50,7 @@ export async function replaceSharedFile(
  * Copies a POSIX ACL with GNU `cp`, if available, because Node has no API for it. The files are
  * passed as descriptors so that nobody can swap in a link.
  */
-async function keepAccessList(file: FileHandle, path: string, { mode }: Stats): Promise<void> {
+async function copyAcl(file: FileHandle, path: string, { mode }: Stats): Promise<void> {
   // Without group bits there is nothing to copy: they are the ACL's mask, and no entry grants more
   // than the mask.
   if (process.platform !== 'linux' || (mode & 0o070) === 0) return;
@@ -73,8 +73,8 @@ async function keepOwner(file: FileHandle, { uid, gid }: Stats): Promise<void> {
 /** Deletes temporary files of processes that were killed. */
 export async function removeLeftovers(directory: string): Promise<void> {
   for (const name of await readdir(directory).catch(() => [])) {
-    if (!name.startsWith(temporaryStart)) continue;
-    const pid = Number.parseInt(name.slice(temporaryStart.length), 10);
+    if (!name.startsWith(temporaryPrefix)) continue;
+    const pid = Number.parseInt(name.slice(temporaryPrefix.length), 10);
     if (!isRunning(pid)) await rm(join(directory, name), { force: true });
   }
 }

@@ -8,14 +8,14 @@ export const contentLevels = ['nothing', 'leased keys', 'settings'] as const;
 export type ContentLevel = (typeof contentLevels)[number];
 
 /** Identifies the store and the folders that the files are generated from. */
-export interface Source {
+export interface SyncSource {
   /** The cluster ID, followed by the history ID once the store has reported it. */
   readonly history: readonly string[];
   /** The content level of the synced folder and of the defaults folder, by prefix. */
   readonly folders: Readonly<Record<string, ContentLevel>>;
 }
 
-export function isOtherHistory(before: Source, now: Source): boolean {
+export function isDifferentStore(before: SyncSource, now: SyncSource): boolean {
   return before.history.some((id, at) => id !== now.history[at]);
 }
 
@@ -24,8 +24,8 @@ export function isOtherHistory(before: Source, now: Source): boolean {
  * sign is a new history ID or, if either ID is unknown, an emptied folder.
  */
 export function hasLostData(
-  before: { readonly source: Source | undefined; readonly wasEmptied: boolean },
-  now: Source,
+  before: { readonly source: SyncSource | undefined; readonly wasEmptied: boolean },
+  now: SyncSource,
 ): boolean {
   const [was, is] = [before.source?.history[1], now.history[1]];
   return was === undefined || is === undefined ? before.wasEmptied : was !== is;
@@ -34,7 +34,7 @@ export function hasLostData(
 /**
  * Returns a folder whose content level has dropped. An unknown folder is assumed to have had keys.
  */
-export function emptiedFolder(before: Source | undefined, now: Source): string | undefined {
+export function emptiedFolder(before: SyncSource | undefined, now: SyncSource): string | undefined {
   return Object.entries(now.folders).find(
     ([folder, filling]) =>
       contentLevels.indexOf(filling) <
@@ -42,7 +42,7 @@ export function emptiedFolder(before: Source | undefined, now: Source): string |
   )?.[0];
 }
 
-export function isSource(value: unknown): value is Source {
+export function isSyncSource(value: unknown): value is SyncSource {
   const { history, folders } = Object(value);
   return Array.isArray(history) && typeof folders === 'object' && folders !== null;
 }

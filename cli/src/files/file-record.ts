@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import { UsageError } from '../framework/index.ts';
 import { replaceSharedFile } from './atomic-file.ts';
-import { isSource, type Source } from './data-loss.ts';
+import { isSyncSource, type SyncSource } from './data-loss.ts';
 import { nameFault } from './file-names.ts';
 
-interface Content {
+interface SyncState {
   readonly prefix: string;
   /** The files that `lockstep files` wrote or found up to date, relative to the directory. */
   readonly files: readonly string[];
@@ -18,23 +18,23 @@ interface Content {
    * The store and folders that the files came from. Undefined before the first sync, and in state
    * files from version 1.1.
    */
-  readonly source?: Source | undefined;
+  readonly source?: SyncSource | undefined;
   /** Set if, since the last sync, the store was replaced and a source folder was found empty. */
   readonly wasEmptied?: true | undefined;
 }
 
 /** A state file that tells the next run which files it owns and which store they came from. */
-export class FileRecord {
+export class SyncStateFile {
   readonly #path: string;
-  #content: Content;
+  #content: SyncState;
 
-  private constructor(path: string, content: Content) {
+  private constructor(path: string, content: SyncState) {
     this.#path = path;
     this.#content = content;
   }
 
   /** @throws UsageError if the directory holds the files of another prefix. */
-  static async read(directory: string, name: string, prefix: string): Promise<FileRecord> {
+  static async read(directory: string, name: string, prefix: string): Promise<SyncStateFile> {
     const path = join(directory, name);
     let text: string;
     try {
@@ -42,12 +42,12 @@ export class FileRecord {
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code === 'ENOENT') {
-        return new FileRecord(path, { prefix, files: [], needsRun: false, revision: 0 });
+        return new SyncStateFile(path, { prefix, files: [], needsRun: false, revision: 0 });
       }
       if (code === 'ENOTDIR') throw new UsageError(`${directory} is not a directory`);
       throw new Error(`cannot read ${path}: ${message}`);
     }
-    const content = parsed(text);
+    const content = parseState(text);
     if (content === undefined) {
       throw new Error(
         `${path} is corrupt: delete it to continue (files for keys that were already deleted will not be cleaned up)`,
@@ -58,7 +58,7 @@ export class FileRecord {
         `${directory} is already synced with the prefix "${content.prefix}": use another directory, or delete ${path}`,
       );
     }
-    return new FileRecord(path, content);
+    return new SyncStateFile(path, content);
   }
 
   get files(): readonly string[] {
@@ -73,7 +73,7 @@ export class FileRecord {
     return this.#content.revision;
   }
 
-  get source(): Source | undefined {
+  get source(): SyncSource | undefined {
     return this.#content.source;
   }
 
@@ -94,7 +94,7 @@ export class FileRecord {
   }
 
   /** Writes the changes to the disk, if there are any. */
-  async change(changes: Partial<Content>): Promise<void> {
+  async change(changes: Partial<SyncState>): Promise<void> {
     const next = { ...this.#content, ...changes };
     if (JSON.stringify(next) === JSON.stringify(this.#content)) return;
     const content = Buffer.from(`${JSON.stringify(next)}\n`);
@@ -107,7 +107,7 @@ export class FileRecord {
   }
 }
 
-function parsed(text: string): Content | undefined {
+function parseState(text: string): SyncState | undefined {
   try {
     const { prefix, files, needsRun, revision, source, wasEmptied } = JSON.parse(text);
     const isName = (name: unknown) => typeof name === 'string' && nameFault(name) === undefined;
@@ -119,7 +119,7 @@ function parsed(text: string): Content | undefined {
       files,
       needsRun,
       revision,
-      source: isSource(source) ? source : undefined,
+      source: isSyncSource(source) ? source : undefined,
       wasEmptied: wasEmptied === true || undefined,
     };
   } catch {

@@ -24,7 +24,7 @@ import {
   typeWarning,
 } from '@lockstep/editing';
 import type { FileOptions, Shape } from '@lockstep/editing/write';
-import { signalCode } from '../framework/child-process.ts';
+import { signalExitCode } from '../framework/child-process.ts';
 import {
   type Context,
   describeFailure,
@@ -44,12 +44,12 @@ import {
   type ContentLevel,
   emptiedFolder,
   hasLostData,
-  isOtherHistory,
-  type Source,
+  isDifferentStore,
+  type SyncSource,
 } from './data-loss.ts';
 import { filePerKey } from './file-names.ts';
-import { FileRecord } from './file-record.ts';
-import { WrittenFiles } from './written-files.ts';
+import { SyncStateFile } from './file-record.ts';
+import { FileWriter } from './written-files.ts';
 
 interface FilesRequest {
   readonly prefix: string;
@@ -71,8 +71,8 @@ interface SyncJob {
   readonly once: boolean;
   readonly policy: HookPolicy;
   readonly command: HookCommand | undefined;
-  readonly record: FileRecord;
-  readonly files: WrittenFiles;
+  readonly record: SyncStateFile;
+  readonly files: FileWriter;
   /** The path of the only file, with --format. */
   readonly file: string | undefined;
   /** Whether to read type metadata as well, which JSON and YAML output need. */
@@ -95,9 +95,9 @@ export async function syncFiles(context: Context, request: FilesRequest): Promis
   const { path, document, mode, once, words, policy } = request;
   const prefix = folderPrefix(request.prefix);
   const format = document?.format;
-  const place = format === undefined ? directoryLocation(path) : await fileLocation(path);
-  const { directory, recordName, file } = place;
-  const record = await FileRecord.read(directory, recordName, file === undefined ? prefix : '');
+  const location = format === undefined ? directoryLocation(path) : await fileLocation(path);
+  const { directory, recordName, file } = location;
+  const record = await SyncStateFile.read(directory, recordName, file === undefined ? prefix : '');
   const command = words === undefined ? undefined : new HookCommand(words, context.io);
   const destination = { directory, record, mode, deletesFiles: file === undefined };
   // Document formats need large libraries, which aren't loaded for one file per key.
@@ -111,7 +111,7 @@ export async function syncFiles(context: Context, request: FilesRequest): Promis
     command,
     record,
     file: file === undefined ? undefined : join(directory, file),
-    files: new WrittenFiles({ ...destination, hasCommand: command !== undefined }),
+    files: new FileWriter({ ...destination, hasCommand: command !== undefined }),
     withShapes: format === 'json' || format === 'yaml',
     layout: ({ values, outer }, defaults, present) => {
       if (document === undefined || file === undefined || rendering === undefined) {
@@ -127,14 +127,14 @@ export async function syncFiles(context: Context, request: FilesRequest): Promis
   let stoppedBy: StopSignal | undefined;
   const exitCode = await untilStopped(
     context,
-    (client, signal) => follow(context, client, job, signal),
+    (client, signal) => syncLoop(context, client, job, signal),
     (signal) => {
       stoppedBy = signal;
       command?.stop(signal);
     },
   );
   // An interrupted --once must fail, so that a startup script doesn't continue without its files.
-  return once && stoppedBy !== undefined ? signalCode(stoppedBy) : exitCode;
+  return once && stoppedBy !== undefined ? signalExitCode(stoppedBy) : exitCode;
 }
 
 interface OutputLocation {
@@ -171,7 +171,7 @@ async function fileLocation(path: string): Promise<OutputLocation> {
   return { directory, file, recordName };
 }
 
-async function follow(
+async function syncLoop(
   context: Context,
   client: Client,
   job: SyncJob,
@@ -182,7 +182,7 @@ async function follow(
   const queue = new RunQueue<undefined>({ ...job.policy, retries: true });
   const stop = (): void => queue.end();
   signal.addEventListener('abort', stop, { once: true });
-  const progress: Progress = { warned: [], read: historyOf(client), written: undefined };
+  const progress: SyncProgress = { warned: [], read: historyOf(client), written: undefined };
   const following = (async (): Promise<void> => {
     for await (const _ of cache.changes({ signal })) {
       progress.read = historyOf(client);
@@ -193,7 +193,7 @@ async function follow(
   try {
     let run: Run<undefined> | undefined = { key: '', item: undefined, bytes: 0, failures: 0 };
     for (; run !== undefined; run = await queue.take()) {
-      const { exitCode, failures, canRetry } = await update(
+      const { exitCode, failures, canRetry } = await syncOnce(
         context,
         { client, followed },
         job,
@@ -235,8 +235,8 @@ async function openFolders(
           ),
       });
     } catch (error) {
-      const isAway = error instanceof LockstepError && error.code === 'unavailable';
-      if (signal.aborted || !isAway) throw error;
+      const isUnavailable = error instanceof LockstepError && error.code === 'unavailable';
+      if (signal.aborted || !isUnavailable) throw error;
       if (once) {
         warn(context.io, 'the store is not responding, so the files were left unchanged');
         throw error;
@@ -285,31 +285,31 @@ function warningsOf(
   });
 }
 
-type History = ReturnType<typeof historyOf>;
+type StoreIds = ReturnType<typeof historyOf>;
 
-interface Progress {
+interface SyncProgress {
   /** The warnings of the last update, which are not printed again. */
   warned: readonly string[];
   /**
    * The identity of the store that the cached keys came from. The client notices a replaced store
    * before the cache does.
    */
-  read: History;
+  read: StoreIds;
   /** The identity of the store that the files came from; undefined before the first sync. */
-  written: History;
+  written: StoreIds;
 }
 
 /** Returns a folder whose keys are gone because the store was replaced, if there is one. */
 function lostFolder(
   { client, followed: { cache } }: Store,
-  now: Source,
+  now: SyncSource,
   { record }: SyncJob,
-  { written }: Progress,
+  { written }: SyncProgress,
 ): string | undefined {
   const { source, revision } = record;
   const isReplaced =
     cache.revision < revision ||
-    (source !== undefined && isOtherHistory(source, now)) ||
+    (source !== undefined && isDifferentStore(source, now)) ||
     (written !== undefined && written !== historyOf(client));
   return isReplaced ? emptiedFolder(source, now) : undefined;
 }
@@ -319,7 +319,7 @@ function lostFolder(
  * loss or a typo.
  */
 function suspectEmptyFolder(
-  { folders }: Source,
+  { folders }: SyncSource,
   { record, prefix }: SyncJob,
   present: Buffer,
   { files }: Layout,
@@ -340,10 +340,10 @@ function lossWarnings(
   lost: readonly string[],
   file: string | undefined,
 ): string[] {
-  const orDelete = file === undefined ? '' : ` (or delete ${file} and restart)`;
+  const deleteHint = file === undefined ? '' : ` (or delete ${file} and restart)`;
   if (empty !== undefined)
     return [
-      `no keys found under "${empty}"; leaving the files unchanged until it has settings again${orDelete}`,
+      `no keys found under "${empty}"; leaving the files unchanged until it has settings again${deleteHint}`,
     ];
   if (lost.length === 0) return [];
   const until =
@@ -351,7 +351,7 @@ function lossWarnings(
       ? 'keeping these files until their keys'
       : `leaving ${file} unchanged until these keys`;
   const names = printableText(shortList(lost, ', '));
-  return [`the store has lost its data; ${until} exist again${orDelete}: ${names}`];
+  return [`the store has lost its data; ${until} exist again${deleteHint}: ${names}`];
 }
 
 interface Store {
@@ -366,11 +366,11 @@ interface SyncResult {
 }
 
 /** Writes the files, and runs the command if files have changed since its last success. */
-async function update(
+async function syncOnce(
   context: Context,
   store: Store,
   job: SyncJob,
-  progress: Progress,
+  progress: SyncProgress,
 ): Promise<SyncResult> {
   const { io } = context;
   const { followed } = store;
@@ -381,7 +381,7 @@ async function update(
   const own = folderIn(followed, prefix);
   const defaults = job.defaults === undefined ? undefined : folderIn(followed, job.defaults);
   const folders = defaults === undefined ? [own] : [own, defaults];
-  const source: Source = {
+  const source: SyncSource = {
     history: [progress.read?.clusterId, progress.read?.historyId].flatMap((id) => id ?? []),
     folders: Object.fromEntries(folders.map((one) => [one.prefix, one.contentLevel])),
   };
@@ -393,16 +393,16 @@ async function update(
   const empty = emptied ?? (isFirst ? suspectEmptyFolder(source, job, present, layout) : undefined);
   const hasLoss = !isStoreRestored(store.client) && hasLostData(record, source);
   const lost = hasLoss ? job.missingFrom(layout, present) : [];
-  const stays = empty !== undefined || (file !== undefined && lost.length > 0);
+  const keepsFiles = empty !== undefined || (file !== undefined && lost.length > 0);
   const warnings = [
     ...lossWarnings(empty, lost, file),
-    ...(stays ? [] : [...warningsOf(folders, hidden, isFirst), ...problems]),
+    ...(keepsFiles ? [] : [...warningsOf(folders, hidden, isFirst), ...problems]),
   ];
   for (const warning of warnings) if (!progress.warned.includes(warning)) warn(io, warning);
   progress.warned = warnings;
   if (emptied !== undefined)
     await record.change({ wasEmptied: true }).catch((error: unknown) => warn(io, messageOf(error)));
-  if (stays) return { exitCode: exitCodes.refused, failures: [], canRetry: false };
+  if (keepsFiles) return { exitCode: exitCodes.refused, failures: [], canRetry: false };
   progress.written = progress.read;
   const { written, deleted, failures } = await job.files.update(files, {
     revision: cache.revision,

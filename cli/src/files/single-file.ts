@@ -22,7 +22,7 @@ export function singleFile(
 ): Layout {
   let old: ReadonlyMap<string, string> | undefined;
   const lastGood = (one: string): string | undefined => {
-    old ??= new Map(textsIn(documentIn(present, options.format), ''));
+    old ??= new Map(flattenDocument(parseDocument(present, options.format), ''));
     return old.get(one);
   };
   const { files, problems } = renderedFile(name, values, { ...options, lastGood });
@@ -31,20 +31,20 @@ export function singleFile(
   const differsInQuotes =
     options.format === 'env' &&
     `${present}`.replace(/='([\w./:@-]+)'$/gm, '=$1') === `${next}` &&
-    jsonText(documentIn(present, options.format)) === jsonText(documentIn(next, options.format));
+    jsonText(parseDocument(present, options.format)) === jsonText(parseDocument(next, options.format));
   return { files: differsInQuotes ? new Map([[name, present]]) : files, problems };
 }
 
 /** Returns the names that are in the current file but not in the next one. */
 export function missingNames(present: Buffer, next: Buffer, format: DocumentFormat): string[] {
   const namesIn = (file: Buffer): string[] =>
-    textsIn(documentIn(file, format), '').map(([name]) => name);
+    flattenDocument(parseDocument(file, format), '').map(([name]) => name);
   const [before, after] = [namesIn(present), new Set(namesIn(next))];
   // Report only leaf names. A section can be recognized because its entries directly follow it.
   return before.filter((name, at) => !after.has(name) && !before[at + 1]?.startsWith(`${name}/`));
 }
 
-function documentIn(file: Buffer, format: DocumentFormat): DocumentObject {
+function parseDocument(file: Buffer, format: DocumentFormat): DocumentObject {
   try {
     return readDocument(file, format).value;
   } catch (error) {
@@ -53,9 +53,9 @@ function documentIn(file: Buffer, format: DocumentFormat): DocumentObject {
   }
 }
 
-function textsIn(object: DocumentObject, before: string): [string, string][] {
+function flattenDocument(object: DocumentObject, before: string): [string, string][] {
   return [...object].flatMap(([name, value]): [string, string][] => [
     [before + name, storedText(value)],
-    ...(isDocumentObject(value) ? textsIn(value, `${before}${name}/`) : []),
+    ...(isDocumentObject(value) ? flattenDocument(value, `${before}${name}/`) : []),
   ]);
 }

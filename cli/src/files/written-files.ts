@@ -5,12 +5,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@lockstep/client/internal/base';
 import { syncDirectory } from '@lockstep/client/internal/node';
 import { removeLeftovers, replaceSharedFile } from './atomic-file.ts';
-import type { Source } from './data-loss.ts';
-import type { FileRecord } from './file-record.ts';
+import type { SyncSource } from './data-loss.ts';
+import type { SyncStateFile } from './file-record.ts';
 
 export interface Destination {
   readonly directory: string;
-  readonly record: FileRecord;
+  readonly record: SyncStateFile;
   /** The files' permission bits, or undefined to keep those of existing files. */
   readonly mode: number | undefined;
   /** Whether to delete previously synced files whose keys are gone. */
@@ -22,14 +22,14 @@ export interface Destination {
 type Files = ReadonlyMap<string, Uint8Array>;
 
 /** The store that the files come from. */
-export interface Origin {
+export interface SyncOrigin {
   readonly revision: number;
-  readonly source: Source;
+  readonly source: SyncSource;
   /** The files whose keys the store has lost. They are kept, like files that never had a key. */
   readonly lost: readonly string[];
 }
 
-export interface Update {
+export interface WriteResult {
   readonly written: string[];
   readonly deleted: string[];
   readonly failures: string[];
@@ -47,7 +47,7 @@ class OccupiedError extends Error {}
 /**
  * Writes a set of files to disk, and deletes previously synced files that are no longer in the set.
  */
-export class WrittenFiles {
+export class FileWriter {
   readonly #destination: Destination;
   #root: string | undefined;
 
@@ -56,15 +56,15 @@ export class WrittenFiles {
   }
 
   /** Makes the directory match `files`. Never rejects: failures are listed in the result. */
-  async update(files: Files, origin: Origin): Promise<Update> {
-    const update: Update = { written: [], deleted: [], failures: [] };
+  async update(files: Files, origin: SyncOrigin): Promise<WriteResult> {
+    const update: WriteResult = { written: [], deleted: [], failures: [] };
     await this.#update(files, origin, update).catch((error: unknown) => {
       update.failures.push(messageOf(error));
     });
     return update;
   }
 
-  async #update(files: Files, { revision, source, lost }: Origin, update: Update): Promise<void> {
+  async #update(files: Files, { revision, source, lost }: SyncOrigin, update: WriteResult): Promise<void> {
     const { record, hasCommand, directory, deletesFiles } = this.#destination;
     // The directory may have been deleted since the last update.
     await mkdir(directory, { recursive: true });
@@ -72,7 +72,7 @@ export class WrittenFiles {
       this.#root = await realpath(directory);
       const directories = new Set([
         this.#root,
-        ...record.files.map((name) => dirname(this.#at(name))),
+        ...record.files.map((name) => dirname(this.#pathOf(name))),
       ]);
       for (const one of directories) await removeLeftovers(one);
     }
@@ -85,7 +85,7 @@ export class WrittenFiles {
         await step();
       } catch (error) {
         const reason = messageOf(error);
-        update.failures.push(`cannot ${what} ${this.#at(name)}: ${reason}`);
+        update.failures.push(`cannot ${what} ${this.#pathOf(name)}: ${reason}`);
       }
     };
     const needsRun = record.needsRun || hasCommand;
@@ -94,10 +94,10 @@ export class WrittenFiles {
     for (const name of lost) owned.delete(name);
     for (const name of [...owned].filter((one) => !files.has(one))) {
       await attempt('delete', name, async () => {
-        const place = await this.#locateOwned(name);
-        if (place !== undefined) {
+        const entry = await this.#locateOwned(name);
+        if (entry !== undefined) {
           await record.change({ needsRun, revision });
-          await this.#delete(place);
+          await this.#delete(entry);
           update.deleted.push(name);
         }
         owned.delete(name);
@@ -106,8 +106,8 @@ export class WrittenFiles {
     const changes: (FileEntry & { readonly name: string; readonly content: Uint8Array })[] = [];
     for (const [name, content] of files) {
       await attempt('write', name, async () => {
-        const place = await this.#locate(name);
-        if (!(await this.#isEqual(place, content))) changes.push({ ...place, name, content });
+        const entry = await this.#locate(name);
+        if (!(await this.#isEqual(entry, content))) changes.push({ ...entry, name, content });
         if (deletesFiles) owned.add(name);
       });
     }
@@ -131,7 +131,7 @@ export class WrittenFiles {
     }
   }
 
-  #at(name: string): string {
+  #pathOf(name: string): string {
     return join(this.#root ?? this.#destination.directory, name);
   }
 
@@ -142,7 +142,7 @@ export class WrittenFiles {
   async #locate(name: string): Promise<FileEntry> {
     const parts = name.split('/');
     for (const at of parts.keys()) {
-      const path = this.#at(parts.slice(0, at + 1).join('/'));
+      const path = this.#pathOf(parts.slice(0, at + 1).join('/'));
       const isLast = at === parts.length - 1;
       const stats = await lstat(path).catch((error: NodeJS.ErrnoException) => {
         if (error.code === 'ENOENT') return undefined;
@@ -155,14 +155,14 @@ export class WrittenFiles {
         throw new OccupiedError('a directory or special file with this name already exists');
       if (!stats.isDirectory()) throw new OccupiedError(`${path} is not a directory`);
     }
-    return { path: this.#at(name), stats: undefined };
+    return { path: this.#pathOf(name), stats: undefined };
   }
 
   /** Locates a file to delete; undefined if it is gone or no longer a file. */
   async #locateOwned(name: string): Promise<FileEntry | undefined> {
     try {
-      const place = await this.#locate(name);
-      return place.stats === undefined ? undefined : place;
+      const entry = await this.#locate(name);
+      return entry.stats === undefined ? undefined : entry;
     } catch (error) {
       if (error instanceof OccupiedError) return undefined;
       throw error;

@@ -1,6 +1,6 @@
 import type { ClientAuth, ClientTls } from '@lockstep/client';
 import type { Io } from './io.ts';
-import type { NameOnly } from './password.ts';
+import type { UsernameOnly } from './password.ts';
 
 export type OutputFormat = 'simple' | 'json' | 'table';
 
@@ -12,7 +12,7 @@ export interface Context {
   readonly endpointsFrom: string | undefined;
   readonly timeoutMs: number;
   /** The user's credentials. If the password is missing, `withPassword` prompts for it. */
-  readonly auth?: ClientAuth | NameOnly | undefined;
+  readonly auth?: ClientAuth | UsernameOnly | undefined;
   readonly output: OutputFormat;
   /**
    * Reads the TLS files, or returns undefined if no TLS option is set.

@@ -69,7 +69,7 @@ export function describeFailure(error: unknown, origin: RequestOrigin): Failure 
   if (!(error instanceof Error)) return { message: String(error), exitCode: exitCodes.refused };
   const { code, ambiguous } = error as CodedError;
   const message = error.name === 'WatchCompactedError' ? 'the watch missed events' : error.message;
-  if (code === 'unavailable') return noMember(error as CodedError, origin);
+  if (code === 'unavailable') return describeUnavailable(error as CodedError, origin);
   if (code === 'deadline_exceeded') {
     return {
       message: `${message}\n  run "lockstep status" to check that the cluster has a leader, or increase --timeout`,
@@ -82,7 +82,7 @@ export function describeFailure(error: unknown, origin: RequestOrigin): Failure 
       exitCode: exitCodes.unknownOutcome,
     };
   }
-  const next = [message, nextStep(error as CodedError), certificateHint(code, origin)];
+  const next = [message, remedyFor(error as CodedError), certificateHint(code, origin)];
   return {
     message: next.filter((line) => line !== undefined).join('\n  '),
     exitCode: exitCodes.refused,
@@ -99,7 +99,7 @@ function certificateHint(code: unknown, { auth, tls }: RequestOrigin): string | 
   return "without --user, the client certificate's common name is used as the username";
 }
 
-function noMember(
+function describeUnavailable(
   { message, failures = [] }: CodedError,
   { endpoints, endpointsFrom, tls }: RequestOrigin,
 ): Failure {
@@ -129,7 +129,7 @@ function noMember(
   };
 }
 
-function nextStep({ name, code, compactRevision }: CodedError): string | undefined {
+function remedyFor({ name, code, compactRevision }: CodedError): string | undefined {
   if (code === 'compacted') {
     const next =
       name === 'WatchCompactedError'
@@ -141,10 +141,10 @@ function nextStep({ name, code, compactRevision }: CodedError): string | undefin
         : '';
     return `${kept}${next}`;
   }
-  return nextSteps[name] ?? nextSteps[String(code)];
+  return remedies[name] ?? remedies[String(code)];
 }
 
-const nextSteps: Readonly<Record<string, string>> = {
+const remedies: Readonly<Record<string, string>> = {
   empty_key:
     "a key must not be empty; to select all keys, add --prefix, as in: lockstep get '' --prefix",
   answer_too_large: 'narrow the range, or page through it with --limit',

@@ -1,12 +1,12 @@
 import { hostname, userInfo } from 'node:os';
 
 /** Returns the default of `--identity`. */
-export function ourIdentity(): string {
+export function defaultIdentity(): string {
   return `${userName()}@${hostname()} pid ${process.pid}`;
 }
 
 /** Returns the author that the reboot history shows for operator requests. */
-export function ourName(): string {
+export function operatorName(): string {
   return `${userName()}@${hostname()}`;
 }
 

@@ -46,15 +46,15 @@ export interface Io {
 }
 
 let ignoresClosedPipe = false;
-let nowhere: OutputStream | undefined;
+let nullStream: OutputStream | undefined;
 
 /** Called when the reader has closed the pipe. Returns whether the command continues. */
 export function continuesWithoutReader(): boolean {
-  if (ignoresClosedPipe) nowhere ??= new Writable({ write: (_chunk, _encoding, done) => done() });
+  if (ignoresClosedPipe) nullStream ??= new Writable({ write: (_chunk, _encoding, done) => done() });
   return ignoresClosedPipe;
 }
 
-let unattended: { readonly stdout: OutputStream; readonly stderr: OutputStream } | undefined;
+let lossyStreams: { readonly stdout: OutputStream; readonly stderr: OutputStream } | undefined;
 
 export const processIo: Io = {
   // Getters, because Node creates these streams lazily and that takes time.
@@ -62,10 +62,10 @@ export const processIo: Io = {
     return process.stdin;
   },
   get stdout() {
-    return nowhere ?? unattended?.stdout ?? process.stdout;
+    return nullStream ?? lossyStreams?.stdout ?? process.stdout;
   },
   get stderr() {
-    return unattended?.stderr ?? process.stderr;
+    return lossyStreams?.stderr ?? process.stderr;
   },
   env: process.env,
   onStop(run, signals = stopSignals) {
@@ -78,10 +78,10 @@ export const processIo: Io = {
     ignoresClosedPipe = true;
   },
   dropUnwritable() {
-    if (unattended !== undefined) return;
-    unattended = {
-      stdout: streamTo(() => standardOutput, process.stdout),
-      stderr: streamTo(() => standardError, process.stderr),
+    if (lossyStreams !== undefined) return;
+    lossyStreams = {
+      stdout: lossyStream(() => standardOutput, process.stdout),
+      stderr: lossyStream(() => standardError, process.stderr),
     };
     process.once('exit', replaceClosedTerminals);
   },
@@ -104,7 +104,7 @@ function replaceClosedTerminals(): void {
  * Wraps a `ProcessOutput` in a stream that never blocks, and warns about dropped lines.
  * @param output not called before the first write, because in the bundle it loads a server module.
  */
-function streamTo(
+function lossyStream(
   output: () => ProcessOutput,
   { isTTY, columns, rows }: OutputStream,
 ): OutputStream {
@@ -126,7 +126,7 @@ function streamTo(
 export async function print(io: Io, chunk: string | Uint8Array): Promise<void> {
   if (chunk.length === 0 || io.stdout.write(chunk)) return;
   await once(io.stdout, 'drain').catch((error: unknown) => {
-    if (nowhere === undefined) throw error;
+    if (nullStream === undefined) throw error;
   });
 }
 

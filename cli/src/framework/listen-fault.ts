@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
 
 /** Resolves with the error that a server would get at this address; undefined if it can listen. */
-export function listenFault(
+export function tryListen(
   host: string,
   port: number,
 ): Promise<NodeJS.ErrnoException | undefined> {

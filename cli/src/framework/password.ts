@@ -9,7 +9,7 @@ export interface AuthOptions {
 }
 
 /** A user whose password has to be prompted for. */
-export interface NameOnly {
+export interface UsernameOnly {
   readonly name: string;
   readonly password: undefined;
 }
@@ -21,7 +21,7 @@ export interface NameOnly {
 export function authOf(
   { user, token }: AuthOptions,
   env: Io['env'],
-): ClientAuth | NameOnly | undefined {
+): ClientAuth | UsernameOnly | undefined {
   if (token !== undefined) {
     if (user === undefined) return { token };
     throw new UsageError('--token and --user cannot be used together');
@@ -34,7 +34,7 @@ export function authOf(
 /** Prompts for a missing password. @throws UsageError if standard input is not a terminal. */
 export async function withPassword(
   io: Io,
-  auth: ClientAuth | NameOnly | undefined,
+  auth: ClientAuth | UsernameOnly | undefined,
 ): Promise<ClientAuth | undefined> {
   if (auth === undefined || 'token' in auth) return auth;
   const { name, password } = auth;

@@ -6,18 +6,18 @@ import { pathOf, placementOf } from '../framework/index.ts';
 /** Commands by heading, in help order. */
 export type Sections = ReadonlyMap<string, readonly Command[]>;
 
-const firstHeading = 'Common commands:';
+const commonHeading = 'Common commands:';
 const extrasHeading = 'Extras (supported, but no new features are planned):';
 
 /** Returns the few commands that `lockstep --help` lists. */
-export function firstSections(program: Command): Sections {
-  return sectionsBy(program.commands.filter(isFirst), headingOf);
+export function commonSections(program: Command): Sections {
+  return sectionsBy(program.commands.filter(isCommon), headingOf);
 }
 
 /** Returns all commands in a group such as `reboot`. */
 export function groupSections(commands: readonly Command[]): Sections {
   return sectionsBy(inOrder(commands), (command) => {
-    if (isFirst(command)) return firstHeading;
+    if (isCommon(command)) return commonHeading;
     return isExtra(command) ? extrasHeading : headingOf(command);
   });
 }
@@ -26,7 +26,7 @@ export function groupSections(commands: readonly Command[]): Sections {
 export function allSections(program: Command): Sections {
   const commands = program.commands.flatMap(leavesOf);
   return sectionsBy(extrasLast(commands), (command) =>
-    isExtra(command) ? extrasHeading : headingOf(outermost(command)),
+    isExtra(command) ? extrasHeading : headingOf(topLevelOf(command)),
   );
 }
 
@@ -48,13 +48,13 @@ export function commandsTopic(program: Command): string {
 export function validCommands({ commands }: Command): string {
   const names = (commands: readonly Command[]): string =>
     commands.map((one) => one.name()).join(', ');
-  const first = commands.filter(isFirst);
+  const first = commands.filter(isCommon);
   return first.length === 0
     ? `valid commands are ${names(commands)}`
     : `common commands are ${names(first)}\n  "lockstep help commands" lists all of them`;
 }
 
-function isFirst(command: Command): boolean {
+function isCommon(command: Command): boolean {
   return placementOf(command) === 'first';
 }
 
@@ -67,8 +67,8 @@ function headingOf(command: Command): string {
 }
 
 /** Returns the top-level command, such as `reboot` for `reboot groups set`. */
-function outermost(command: Command): Command {
-  return command.parent?.parent ? outermost(command.parent) : command;
+function topLevelOf(command: Command): Command {
+  return command.parent?.parent ? topLevelOf(command.parent) : command;
 }
 
 function leavesOf(command: Command): Command[] {
@@ -76,7 +76,7 @@ function leavesOf(command: Command): Command[] {
 }
 
 function inOrder(commands: readonly Command[]): Command[] {
-  return extrasLast(commands).toSorted((a, b) => Number(isFirst(b)) - Number(isFirst(a)));
+  return extrasLast(commands).toSorted((a, b) => Number(isCommon(b)) - Number(isCommon(a)));
 }
 
 function extrasLast(commands: readonly Command[]): Command[] {

@@ -1,7 +1,7 @@
 /** Changes commander's layout of the help. */
 
 import { type Argument, type Command, Help, type HelpConfiguration, type Option } from 'commander';
-import { firstSections, groupSections } from './command-lists.ts';
+import { commonSections, groupSections } from './command-lists.ts';
 
 export const helpLayout: HelpConfiguration = {
   optionDescription: descriptionOf,
@@ -16,7 +16,7 @@ type Row = readonly [term: string, description: string];
 /** Returns the help for `lockstep` or a command group, with the commands before the options. */
 function listOfCommands(command: Command, help: Help): string {
   const sections =
-    command.parent === null ? firstSections(command) : groupSections(help.visibleCommands(command));
+    command.parent === null ? commonSections(command) : groupSections(help.visibleCommands(command));
   const commandRow = (subcommand: Command): Row => [
     termOf(subcommand),
     help.subcommandDescription(subcommand),

@@ -16,9 +16,9 @@ interface WaitingRun<Item> extends Run<Item> {
 }
 
 /** If changes keep arriving, a run starts after this multiple of `settleMs`. */
-const settleTimesMax = 10;
+const settleFactorMax = 10;
 const firstRetryMs = 250;
-const lastRetryMs = 60_000;
+const retryMsMax = 60_000;
 const bytesMax = 8 * 1024 * 1024;
 /** Node's timers fire immediately if the delay is longer than this. */
 const timerMsMax = 2 ** 31 - 1;
@@ -30,8 +30,8 @@ export class RunQueue<Item> {
   readonly #waiting = new Map<string, WaitingRun<Item>>();
   #bytes = 0;
   #hasEnded = false;
-  #wakeTaker = (): void => {};
-  #wakeAdder = (): void => {};
+  #wakeConsumer = (): void => {};
+  #wakeProducer = (): void => {};
 
   /** @param onDropped called when a failed run is dropped because the queue is full. */
   constructor(policy: HookPolicy, onDropped: (item: Item) => void = () => {}) {
@@ -45,7 +45,7 @@ export class RunQueue<Item> {
     const before = this.#waiting.get(key);
     const since = before?.failures === 0 ? before.since : now;
     const { settleMs } = this.#policy;
-    const dueAt = Math.min(now + settleMs, since + settleTimesMax * settleMs);
+    const dueAt = Math.min(now + settleMs, since + settleFactorMax * settleMs);
     this.#remove(key);
     this.#insert({ key, item, bytes, failures: 0, since, dueAt });
     while (this.#bytes > bytesMax && !this.#hasEnded) {
@@ -55,7 +55,7 @@ export class RunQueue<Item> {
         this.#onDropped(failed.item);
       } else {
         await new Promise<void>((resolve) => {
-          this.#wakeAdder = resolve;
+          this.#wakeProducer = resolve;
         });
       }
     }
@@ -76,7 +76,7 @@ export class RunQueue<Item> {
       }
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, Math.min(waitMs, timerMsMax));
-        this.#wakeTaker = () => {
+        this.#wakeConsumer = () => {
           clearTimeout(timer);
           resolve();
         };
@@ -90,7 +90,7 @@ export class RunQueue<Item> {
    */
   retry(run: Run<Item>): number | undefined {
     if (!this.#policy.retries || this.#hasEnded || this.#waiting.has(run.key)) return undefined;
-    const waitMs = backoffMs(run.failures, firstRetryMs, lastRetryMs);
+    const waitMs = backoffMs(run.failures, firstRetryMs, retryMsMax);
     const since = performance.now();
     this.#insert({ ...run, failures: run.failures + 1, since, dueAt: since + waitMs });
     return waitMs;
@@ -102,19 +102,19 @@ export class RunQueue<Item> {
     for (const { key, failures } of [...this.#waiting.values()]) {
       if (failures > 0) this.#remove(key);
     }
-    this.#wakeAdder();
-    this.#wakeTaker();
+    this.#wakeProducer();
+    this.#wakeConsumer();
   }
 
   #insert(run: WaitingRun<Item>): void {
     this.#waiting.set(run.key, run);
     this.#bytes += run.bytes;
-    this.#wakeTaker();
+    this.#wakeConsumer();
   }
 
   #remove(key: string): void {
     this.#bytes -= this.#waiting.get(key)?.bytes ?? 0;
     this.#waiting.delete(key);
-    this.#wakeAdder();
+    this.#wakeProducer();
   }
 }

@@ -16,15 +16,15 @@ const lateAfterMs = 10_000;
 /**
  * Formats the job list. A job whose name equals the prefix is shown with its schedule and history.
  */
-export function listAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
+export function formatJobList(jobs: readonly JobStatus[], prefix: string): Answer {
   const named = jobs.filter(({ name }) => name === prefix);
   const linesOf = (job: JobStatus): string[] => [
     printableText(job.name),
     ...[...jobLines(job), ...(named.includes(job) ? details(job) : [])].map((line) => `  ${line}`),
   ];
   return {
-    json: jobs.map(reply),
-    text: () => (jobs.length === 0 ? [nothing(prefix)] : jobs.flatMap(linesOf)),
+    json: jobs.map(jobToJson),
+    text: () => (jobs.length === 0 ? [noJobsText(prefix)] : jobs.flatMap(linesOf)),
     table: () => [
       { head, rows: jobs.map(row) },
       ...jobs.flatMap((job) => remainingProblems(job).map((problem) => problemLine(job, problem))),
@@ -40,20 +40,20 @@ export function listAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
  * Formats `jobs --check`, which lists the jobs that need attention. Finding no jobs also fails the
  * check, because nothing shows that the work is being done.
  */
-export function checkAnswer(jobs: readonly JobStatus[], prefix: string): Answer {
+export function formatJobCheck(jobs: readonly JobStatus[], prefix: string): Answer {
   const troubled = jobs.filter((job) => jobProblems(job).length > 0);
   const lines = troubled.flatMap((job) => jobProblems(job).map((one) => problemLine(job, one)));
-  if (jobs.length === 0) lines.push(nothing(prefix));
+  if (jobs.length === 0) lines.push(noJobsText(prefix));
   const paused = jobs.filter(({ pause }) => pause !== undefined).length;
   const fine = `no jobs need attention (${jobs.length} checked, ${paused} paused)`;
   return {
-    json: troubled.map(reply),
+    json: troubled.map(jobToJson),
     text: lines.length === 0 ? [fine] : lines,
     exitCode: lines.length === 0 ? exitCodes.ok : exitCodes.different,
   };
 }
 
-function nothing(prefix: string): string {
+function noJobsText(prefix: string): string {
   return prefix === ''
     ? 'no jobs found'
     : `no jobs found with the prefix "${printableText(prefix)}"`;
@@ -67,17 +67,17 @@ function problemLine({ name }: JobStatus, { summary, detail }: JobProblem): stri
  * Returns the problems that aren't already evident from the next run, last run and leader fields.
  */
 function remainingProblems(job: JobStatus): readonly JobProblem[] {
-  const said = ['late', 'no-process', job.lastRun?.state];
-  return jobProblems(job).filter(({ kind }) => !said.includes(kind));
+  const shownKinds = ['late', 'no-process', job.lastRun?.state];
+  return jobProblems(job).filter(({ kind }) => !shownKinds.includes(kind));
 }
 
 /** Returns the warning for a pause that replicas ignore. */
-export function ignoredText({ ignoredBy }: JobPause): string | undefined {
+export function ignoredPauseWarning({ ignoredBy }: JobPause): string | undefined {
   if (ignoredBy.length === 0) return undefined;
   return `replicas on version 1.0 ignore the pause and will run the job if they become leader: ${ignoredBy.map(holderName).join(', ')}`;
 }
 
-function reply(job: JobStatus): object {
+function jobToJson(job: JobStatus): object {
   const { name, nextAt, lastRun, leader, ...others } = job;
   return {
     name,
@@ -95,7 +95,7 @@ function row(job: JobStatus): string[] {
   const { name, lastRun, blockedBy } = job;
   return [
     printableText(name),
-    nextOf(job),
+    nextRunText(job),
     lastRun?.startedAt.toISOString() ?? 'never',
     lastRun === undefined ? '' : resultOf(lastRun),
     `${leaderOf(job) ?? 'none'}${blockedBy ? ` (blocked by ${printableText(blockedBy)})` : ''}`,
@@ -115,8 +115,8 @@ function jobLines(job: JobStatus): string[] {
       ? 'never'
       : `${lastRun.startedAt.toISOString()}, run ${lastRun.number}, ${resultOf(lastRun)}`;
   const lines = [
-    `next run: ${nextOf(job)}`,
-    pause && ignoredText(pause),
+    `next run: ${nextRunText(job)}`,
+    pause && ignoredPauseWarning(pause),
     `last run: ${run}`,
     lastMissedAt && `last missed: ${lastMissedAt.toISOString()}`,
     `leader: ${leaderOf(job) ?? 'none, so no runs will start'}`,
@@ -126,7 +126,7 @@ function jobLines(job: JobStatus): string[] {
   return lines.filter((line) => line !== undefined);
 }
 
-function nextOf({ nextAt, pause, lastRun, schedule }: JobStatus): string {
+function nextRunText({ nextAt, pause, lastRun, schedule }: JobStatus): string {
   if (pause !== undefined) {
     const since = pause.at === undefined ? '' : ` since ${pause.at.toISOString()}`;
     return `paused${pause.by && ` by ${printableText(pause.by)}`}${since}`;
@@ -138,8 +138,8 @@ function nextOf({ nextAt, pause, lastRun, schedule }: JobStatus): string {
 }
 
 function resultOf({ state, error, attempt, wasStopped }: JobRunStatus): string {
-  const withoutEnd = wasStopped ? 'interrupted' : 'outcome unknown';
-  const how = `${state === 'unknown' ? withoutEnd : state}${attempt === undefined ? '' : ` on attempt ${attempt}`}`;
+  const unknownText = wasStopped ? 'interrupted' : 'outcome unknown';
+  const how = `${state === 'unknown' ? unknownText : state}${attempt === undefined ? '' : ` on attempt ${attempt}`}`;
   return error === undefined || state === 'unknown' ? how : `${how}: ${printableText(error)}`;
 }
 

@@ -47,7 +47,7 @@ lockstep jobs mail/ --output table`,
     if (action === undefined) return list(context, prefix, check);
     const { name, perform } = action;
     const { line, facts } = await withClient(context, async (client) => {
-      if (prefix !== 'remove') await refuseCommand(client, name, prefix);
+      if (prefix !== 'remove') await refuseCronJob(client, name, prefix);
       return perform(client, name, context);
     });
     return { json: { name, ...facts }, text: `${printableText(name)}: ${line}\n` };
@@ -80,8 +80,8 @@ const jobActions: Readonly<Record<string, JobAction>> = {
   async pause(client, name, { io }) {
     const { pauseJob } = await import('@lockstep/election');
     const pause = await pauseJob(client, name);
-    const { ignoredText } = await import('./job-output.ts');
-    const ignored = ignoredText(pause);
+    const { ignoredPauseWarning } = await import('./job-output.ts');
+    const ignored = ignoredPauseWarning(pause);
     if (ignored !== undefined) warn(io, ignored);
     return { line: 'paused', facts: { pause } };
   },
@@ -102,7 +102,7 @@ const jobActions: Readonly<Record<string, JobAction>> = {
   },
 };
 
-async function refuseCommand(client: Client, name: string, action: string): Promise<void> {
+async function refuseCronJob(client: Client, name: string, action: string): Promise<void> {
   const { inspectJob } = await import('@lockstep/election');
   const { jobsNamed } = await import('@lockstep/election/internal');
   const job =
@@ -123,14 +123,14 @@ function jobActionOf(word: string): JobAction {
 
 async function list(context: Context, prefix: string, check: boolean): Promise<Answer> {
   const found = await withClient(context, (client) => readableJobs(client, prefix));
-  const { checkAnswer, listAnswer } = await import('./job-output.ts');
-  if (check) return checkAnswer(found, prefix);
+  const { formatJobCheck, formatJobList } = await import('./job-output.ts');
+  if (check) return formatJobCheck(found, prefix);
   const isUnmatched = found.length === 0 && prefix !== '';
   const hint = Object.hasOwn(jobActions, prefix)
     ? `to ${prefix} a job, specify its name`
     : 'to list all jobs, run: lockstep jobs';
   return {
-    ...listAnswer(found, prefix),
+    ...formatJobList(found, prefix),
     warnings:
       isUnmatched && (context.io.stderr.isTTY === true || /^(list|ls)$/.test(prefix)) ? [hint] : [],
   };

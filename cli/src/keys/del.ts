@@ -9,8 +9,8 @@ import {
   withClient,
 } from '../framework/index.ts';
 import { delOptions } from './key-options.ts';
-import { deleteLines, omissionNotes } from './reply-lines.ts';
-import { noMatchNotes, selection } from './selection.ts';
+import { deleteLines, truncationNotes } from './reply-lines.ts';
+import { noMatchNotes, parseSelector } from './selection.ts';
 
 const shownKeysMax = 20;
 
@@ -29,18 +29,18 @@ lockstep del hello
 lockstep del config/ --prefix --prev-kv`,
   async run(context, { key, range_end: rangeEnd, yes, prevKv, ...options }) {
     const { io } = context;
-    const selector = selection(key, rangeEnd, options);
+    const selector = parseSelector(key, rangeEnd, options);
     // Confirm deletions that may be accidental: users of rm and Redis take "del A B" to mean two
     // keys rather than a range, and an empty key is often an unset variable.
-    const maySurprise = rangeEnd !== undefined || (key === '' && !('key' in selector));
-    const asks = maySurprise && yes !== true && io.stdin.isTTY === true && io.stdout.isTTY === true;
+    const mayBeAccidental = rangeEnd !== undefined || (key === '' && !('key' in selector));
+    const asks = mayBeAccidental && yes !== true && io.stdin.isTTY === true && io.stdout.isTTY === true;
     return withClient(context, async (client) => {
       if (asks && !(await isConfirmed(io, client, selector))) {
         warn(io, 'nothing was deleted');
         return exitCodes.refused;
       }
       const reply = await client.delete(selector, { prevKv });
-      const notes = reply.deleted === 0 ? noMatchNotes(io, selector) : omissionNotes([reply]);
+      const notes = reply.deleted === 0 ? noMatchNotes(io, selector) : truncationNotes([reply]);
       return { json: reply, text: () => deleteLines(reply), notes };
     });
   },

@@ -14,7 +14,7 @@ import {
 } from '../framework/index.ts';
 import { type GetOptions, getOptions, rangeOptions } from './key-options.ts';
 import { getLines } from './reply-lines.ts';
-import { noMatchNotes, selection } from './selection.ts';
+import { noMatchNotes, parseSelector } from './selection.ts';
 import { printEvents } from './watch.ts';
 
 export const get = defineCommand({
@@ -40,7 +40,7 @@ lockstep get hello --output json
 lockstep get config/ --prefix --watch`,
   parse({ key, range_end: rangeEnd, watch = false, ...options }) {
     rangeOptions(options); // Reports invalid options before a request is sent.
-    return { selector: selection(key, rangeEnd, options), watch, options };
+    return { selector: parseSelector(key, rangeEnd, options), watch, options };
   },
   table: { except: ({ watch }, name) => (watch ? `"${name} --watch"` : undefined) },
   async run(context, { selector, watch, options }) {
@@ -99,7 +99,7 @@ async function printRange(
     await show(context, {
       json: reply,
       text: () => getLines(reply, options),
-      table: () => foundTable(reply, options),
+      table: () => rangeTable(reply, options),
       notes: isEmpty ? noMatchNotes(context.io, selector) : [],
     });
     return range.revision > 0 ? range.revision : reply.header.revision;
@@ -137,7 +137,7 @@ async function scan(
   return reading.revision ?? revision;
 }
 
-function foundTable(
+function rangeTable(
   { kvs, count }: Pick<RangeReply, 'kvs' | 'count'>,
   { keysOnly = false, printValueOnly = false, countOnly = false }: GetOptions,
 ): Table {

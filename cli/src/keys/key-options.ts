@@ -7,7 +7,7 @@ import type {
   SortTarget,
 } from '@lockstep/client';
 import { type OptionsOf, UsageError, wholeNumber } from '../framework/index.ts';
-import { leaseId } from '../leases/lease-id.ts';
+import { parseLeaseId } from '../leases/lease-id.ts';
 import { selectionOptions } from './selection.ts';
 
 export const putOptions = {
@@ -66,7 +66,7 @@ export function checkedPutOptions(
   return {
     ...options,
     ignoreValue,
-    lease: lease === undefined ? undefined : leaseId(lease, '--lease'),
+    lease: lease === undefined ? undefined : parseLeaseId(lease, '--lease'),
   };
 }
 
@@ -84,13 +84,13 @@ type ReadRange = {
 /** Validates the flags of `get` and converts them to client options. @throws UsageError */
 export function rangeOptions(options: GetOptions): ReadRange {
   const { keysOnly = false, printValueOnly = false, countOnly = false } = options;
-  const shapes = [
+  const outputFlags = [
     ...(keysOnly ? ['--keys-only'] : []),
     ...(printValueOnly ? ['--print-value-only'] : []),
     ...(countOnly ? ['--count-only'] : []),
   ];
-  if (shapes.length > 1) {
-    throw new UsageError(`${shapes.join(' and ')} cannot be used together`);
+  if (outputFlags.length > 1) {
+    throw new UsageError(`${outputFlags.join(' and ')} cannot be used together`);
   }
   return {
     limit: wholeNumber(options.limit, '--limit'),

@@ -42,7 +42,7 @@ export function watchLines(
   );
 }
 
-interface Omission {
+interface TruncatableResult {
   readonly prevKvsOmitted?: boolean;
   readonly more?: boolean;
   readonly kvs?: readonly KeyValue[];
@@ -52,7 +52,7 @@ interface Omission {
  * Returns a note if a write's key-value pairs were omitted because they exceed the response size
  * limit.
  */
-export function omissionNotes(results: readonly Omission[]): string[] {
+export function truncationNotes(results: readonly TruncatableResult[]): string[] {
   const isOmitted = results.some(
     ({ prevKvsOmitted, more, kvs }) => prevKvsOmitted || (more && kvs?.length === 0),
   );

@@ -9,7 +9,7 @@ export const selectionOptions = {
 export type SelectionOptions = OptionsOf<typeof selectionOptions>;
 
 /** Interprets `KEY [RANGE_END] [--prefix|--from-key]` like etcdctl. @throws UsageError */
-export function selection(
+export function parseSelector(
   key: Bytes,
   rangeEnd: Bytes | undefined,
   { prefix = false, fromKey = false }: SelectionOptions,
@@ -28,7 +28,7 @@ export function selection(
  * Reports that no key matched, but only on a terminal: as with etcdctl, scripts get no such output.
  */
 export function noMatchNotes({ stdout, stderr }: Io, selector: WatchSelector): string[] {
-  return stdout.isTTY && stderr.isTTY ? [nothingIn(selector)] : [];
+  return stdout.isTTY && stderr.isTTY ? [noMatchText(selector)] : [];
 }
 
 /** Returns true if the selector is a single key that ends with "/". */
@@ -36,7 +36,7 @@ export function isFolderName(selector: WatchSelector): boolean {
   return 'key' in selector && !('rangeEnd' in selector) && String(selector.key).endsWith('/');
 }
 
-function nothingIn(selector: WatchSelector): string {
+function noMatchText(selector: WatchSelector): string {
   if ('prefix' in selector) {
     const { prefix } = selector;
     return prefix === '' ? 'the store is empty' : `no keys start with ${JSON.stringify(prefix)}`;

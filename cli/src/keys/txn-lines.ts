@@ -11,7 +11,7 @@ import {
 import { arrayFromBytes, type ByteString } from '@lockstep/client/protocol';
 import { Command, CommanderError } from 'commander';
 import { addOptions, UsageError } from '../framework/index.ts';
-import { leaseId } from '../leases/lease-id.ts';
+import { parseLeaseId } from '../leases/lease-id.ts';
 import {
   checkedPutOptions,
   type DelOptions,
@@ -22,11 +22,11 @@ import {
   putOptions,
   rangeOptions,
 } from './key-options.ts';
-import { type SelectionOptions, selection } from './selection.ts';
-import { displayText, goString, skipBlanks, words } from './txn-words.ts';
+import { type SelectionOptions, parseSelector } from './selection.ts';
+import { displayText, parseGoString, skipBlanks, tokenize } from './txn-words.ts';
 
 /** An operation, with the options that determine how its result is printed. */
-export type Step =
+export type TxnStep =
   | { readonly name: 'put'; readonly operation: Operation<PutOutcome> }
   | { readonly name: 'deleteRange'; readonly operation: Operation<DeleteOutcome> }
   | {
@@ -42,7 +42,7 @@ const targetNames = [
   ['value', 'val'],
   ['lease', 'lease'],
 ] as const;
-const condition = /^(\w+)\s*\(\s*(?=")/;
+const conditionPattern = /^(\w+)\s*\(\s*(?=")/;
 const operators: readonly string[] = ['=', '!=', '<', '>'] satisfies CompareOperator[];
 const example = 'for example: mod("key1") > "0"';
 
@@ -51,7 +51,7 @@ const example = 'for example: mod("key1") > "0"';
  * @throws UsageError
  */
 export function parseCompare(line: string): Compare {
-  const head = condition.exec(line);
+  const head = conditionPattern.exec(line);
   if (head === null) throw new UsageError(`${line} is not a comparison; ${example}`);
   const name = head[1] ?? '';
   const target = targetNames.find((names) => names.some((known) => known === name))?.[0];
@@ -60,7 +60,7 @@ export function parseCompare(line: string): Compare {
       `unknown target "${name}"; valid targets are ${targetNames.map(([long]) => long).join(', ')}`,
     );
   }
-  const key = goString(line, head[0].length);
+  const key = parseGoString(line, head[0].length);
   let at = skipBlanks(line, key.end);
   if (line[at] !== ')') throw new UsageError(`missing ")" after the key; ${example}`);
   at = skipBlanks(line, at + 1);
@@ -72,7 +72,7 @@ export function parseCompare(line: string): Compare {
   at = skipBlanks(line, at + operator.length);
   if (line[at] !== '"')
     throw new UsageError(`the comparison value must be in double quotes; ${example}`);
-  const operand = goString(line, at);
+  const operand = parseGoString(line, at);
   if (skipBlanks(line, operand.end) < line.length) {
     throw new UsageError(
       `unexpected "${line.slice(operand.end).trim()}" after the condition; ${example}`,
@@ -93,19 +93,19 @@ function comparison(
 ): Compare {
   switch (target) {
     case 'version':
-      return compare.version(key, operator, number(operand, target));
+      return compare.version(key, operator, parseNumber(operand, target));
     case 'create':
-      return compare.createRevision(key, operator, number(operand, target));
+      return compare.createRevision(key, operator, parseNumber(operand, target));
     case 'mod':
-      return compare.modRevision(key, operator, number(operand, target));
+      return compare.modRevision(key, operator, parseNumber(operand, target));
     case 'value':
       return compare.value(key, operator, arrayFromBytes(operand));
     case 'lease':
-      return compare.lease(key, operator, leaseId(displayText(operand), 'the lease'));
+      return compare.lease(key, operator, parseLeaseId(displayText(operand), 'the lease'));
   }
 }
 
-function number(operand: ByteString, target: string): number {
+function parseNumber(operand: ByteString, target: string): number {
   if (/^\d+$/.test(operand)) return Math.min(Number(operand), Number.MAX_SAFE_INTEGER);
   throw new UsageError(
     `"${displayText(operand)}" is not a valid ${target}: it must be a whole number, 0 or more`,
@@ -113,9 +113,9 @@ function number(operand: ByteString, target: string): number {
 }
 
 /** Parses `put`, `get` or `del` with its options. @throws UsageError */
-export function parseStep(line: string): Step {
-  const [name = '', ...args] = words(line);
-  let step: Step | undefined;
+export function parseStep(line: string): TxnStep {
+  const [name = '', ...args] = tokenize(line);
+  let step: TxnStep | undefined;
   const command = new Command('').exitOverride().configureOutput({ outputError: () => {} });
   command.helpOption(false).helpCommand(false);
   addOptions(command.command('put <key> [value]'), putOptions).action(
@@ -169,7 +169,7 @@ function selectionOf(
   key: ByteString,
   end: ByteString | undefined,
   options: SelectionOptions,
-): ReturnType<typeof selection> {
+): ReturnType<typeof parseSelector> {
   const rangeEnd = end === undefined ? undefined : arrayFromBytes(end);
-  return selection(arrayFromBytes(key), rangeEnd, options);
+  return parseSelector(arrayFromBytes(key), rangeEnd, options);
 }

@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { words } from './txn-words.ts';
+import { tokenize } from './txn-words.ts';
 
 test('words splits a line at spaces and tabs, except in quotes', () => {
-  assert.deepEqual(words(''), []);
-  assert.deepEqual(words('  put\ta  b '), ['put', 'a', 'b']);
-  assert.deepEqual(words(`put "a b" 'c d' "" ''`), ['put', 'a b', 'c d', '', '']);
-  assert.deepEqual(words('put a b"c'), ['put', 'a', 'b"c']);
+  assert.deepEqual(tokenize(''), []);
+  assert.deepEqual(tokenize('  put\ta  b '), ['put', 'a', 'b']);
+  assert.deepEqual(tokenize(`put "a b" 'c d' "" ''`), ['put', 'a b', 'c d', '', '']);
+  assert.deepEqual(tokenize('put a b"c'), ['put', 'a', 'b"c']);
 });
 
 test('words replaces Go escapes in double quotes, but not in single quotes', () => {
-  assert.deepEqual(words(String.raw`"\x41\102\u0043\U00000044\n\t\"\\"`), ['ABCD\n\t"\\']);
-  assert.deepEqual(words(String.raw`'x\ny'`), ['x\\ny']);
+  assert.deepEqual(tokenize(String.raw`"\x41\102\u0043\U00000044\n\t\"\\"`), ['ABCD\n\t"\\']);
+  assert.deepEqual(tokenize(String.raw`'x\ny'`), ['x\\ny']);
 });
 
 test('words encodes text as UTF-8, and leaves escaped bytes as they are', () => {
-  assert.deepEqual(words(String.raw`ü "ü\u00fc" "\xfc\377"`), [
+  assert.deepEqual(tokenize(String.raw`ü "ü\u00fc" "\xfc\377"`), [
     '\xc3\xbc',
     '\xc3\xbc\xc3\xbc',
     '\xfc\xff',
@@ -35,6 +35,6 @@ test('words refuses unclosed quotes and invalid escapes', () => {
     [String.raw`"\ud800"`, /is not a valid escape/],
     [String.raw`"\U00110000"`, /is not a valid escape/],
   ] as const) {
-    assert.throws(() => words(line), { name: 'UsageError', message: expected }, line);
+    assert.throws(() => tokenize(line), { name: 'UsageError', message: expected }, line);
   }
 });

@@ -25,7 +25,7 @@ interface Word {
  * Splits a line into words. Words in double quotes are Go strings with escapes; words in single quotes are literal.
  * @throws UsageError
  */
-export function words(line: string): ByteString[] {
+export function tokenize(line: string): ByteString[] {
   const found: ByteString[] = [];
   let at = skipBlanks(line, 0);
   while (at < line.length) {
@@ -47,7 +47,7 @@ export function skipBlanks(line: string, from: number): number {
 
 function wordAt(line: string, at: number): Word {
   const first = line.charAt(at);
-  if (first === '"') return goString(line, at);
+  if (first === '"') return parseGoString(line, at);
   if (first === "'") {
     const close = line.indexOf("'", at + 1);
     if (close < 0) throw new UsageError(`${line.slice(at)} has no closing quote`);
@@ -62,7 +62,7 @@ function wordAt(line: string, at: number): Word {
  * Parses a double-quoted Go string. `\x41` and `\101` are bytes, `\u0041` and `\U00000041` code points.
  * @throws UsageError
  */
-export function goString(line: string, at: number): Word {
+export function parseGoString(line: string, at: number): Word {
   let bytes = '';
   let next = at + 1;
   for (;;) {
@@ -77,13 +77,13 @@ export function goString(line: string, at: number): Word {
   }
 }
 
-const numeric = /\\(?:x([0-9a-fA-F]{2})|([0-3][0-7]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8}))/y;
+const numericEscape = /\\(?:x([0-9a-fA-F]{2})|([0-3][0-7]{2})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8}))/y;
 
 function escapeAt(line: string, at: number): Word {
   const plain = escapes[line.charAt(at + 1)];
   if (plain !== undefined) return { bytes: plain as ByteString, end: at + 2 };
-  numeric.lastIndex = at;
-  const [whole, hex, octal, short, long] = numeric.exec(line) ?? [];
+  numericEscape.lastIndex = at;
+  const [whole, hex, octal, short, long] = numericEscape.exec(line) ?? [];
   if (whole !== undefined) {
     const end = at + whole.length;
     if (hex !== undefined) return { bytes: byte(Number.parseInt(hex, 16)), end };

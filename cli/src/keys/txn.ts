@@ -14,15 +14,15 @@ import {
   UsageError,
   withClient,
 } from '../framework/index.ts';
-import { deleteLines, getLines, omissionNotes, putLines } from './reply-lines.ts';
-import { parseCompare, parseStep, type Step } from './txn-lines.ts';
+import { deleteLines, getLines, truncationNotes, putLines } from './reply-lines.ts';
+import { parseCompare, parseStep, type TxnStep } from './txn-lines.ts';
 
 /** Reads a transaction from standard input, and sends it. */
 export async function runTransaction(context: Context, prompts: boolean): Promise<Answer> {
-  const input = new Sections(context, prompts);
+  const input = new SectionReader(context, prompts);
   const compare: Compare[] = await input.section('compares', parseCompare);
-  const success: Step[] = await input.section('success requests (get, put, del)', parseStep);
-  const failure: Step[] = await input.section('failure requests (get, put, del)', parseStep);
+  const success: TxnStep[] = await input.section('success requests (get, put, del)', parseStep);
+  const failure: TxnStep[] = await input.section('failure requests (get, put, del)', parseStep);
   return withClient(context, async (client) => {
     const reply = await client.txn({
       compare,
@@ -33,7 +33,7 @@ export async function runTransaction(context: Context, prompts: boolean): Promis
     const results = steps.map(({ name }, at) => ({ [name]: reply.results[at] }));
     return {
       json: { ...reply, results },
-      notes: omissionNotes(reply.results as readonly object[]),
+      notes: truncationNotes(reply.results as readonly object[]),
       text: () =>
         Buffer.concat([
           lines([reply.succeeded ? 'SUCCESS' : 'FAILURE']),
@@ -43,12 +43,12 @@ export async function runTransaction(context: Context, prompts: boolean): Promis
   });
 }
 
-function operationsOf(steps: readonly Step[]): Operations {
+function operationsOf(steps: readonly TxnStep[]): Operations {
   return steps.map(({ operation }) => operation);
 }
 
 function resultOf(
-  step: Step,
+  step: TxnStep,
   { results }: TxnOutcome<Operations, Operations>,
   at: number,
 ): Uint8Array {
@@ -60,7 +60,7 @@ function resultOf(
 }
 
 /** Reads the sections of a transaction, each terminated by an empty line. */
-class Sections {
+class SectionReader {
   readonly #context: Context;
   readonly #prompts: boolean;
   readonly #lines: AsyncGenerator<string, void, undefined>;
@@ -101,16 +101,16 @@ async function* textLines(
   const decoder = new TextDecoder('utf-8', { fatal: true });
   let rest = '';
   for await (const chunk of stdin) {
-    rest += decoded(() => decoder.decode(Buffer.from(chunk), { stream: true }));
+    rest += decodeOrThrow(() => decoder.decode(Buffer.from(chunk), { stream: true }));
     const whole = rest.split('\n');
     rest = whole.pop() ?? '';
     yield* whole;
   }
-  rest += decoded(() => decoder.decode());
+  rest += decodeOrThrow(() => decoder.decode());
   if (rest !== '') yield rest;
 }
 
-function decoded(decode: () => string): string {
+function decodeOrThrow(decode: () => string): string {
   try {
     return decode();
   } catch {

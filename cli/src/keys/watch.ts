@@ -16,7 +16,7 @@ import {
 import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
 import { warnIfReplaced } from './replaced-store.ts';
 import { watchLines } from './reply-lines.ts';
-import { isFolderName, selection, selectionOptions } from './selection.ts';
+import { isFolderName, parseSelector, selectionOptions } from './selection.ts';
 
 const watchOptions = {
   ...selectionOptions,
@@ -95,14 +95,14 @@ async function runWatch(
   }
   const { prevKv = false, keysOnly = false, progressNotify = false } = options;
   const { filter, also = [] } = options;
-  const first = selection(key, rangeEnd, options);
+  const first = parseSelector(key, rangeEnd, options);
   if (isFolderName(first) && context.io.stderr.isTTY === true)
     warn(
       context.io,
       `watching only the key ${JSON.stringify(key)}; to treat it as a prefix, add --prefix`,
     );
   const request: WatchRequest = {
-    ranges: [first, ...also.map((other) => selection(other, undefined, options))],
+    ranges: [first, ...also.map((other) => parseSelector(other, undefined, options))],
     startRevision: wholeNumber(options.rev, '--rev'),
     initial,
     onCompaction: initial ? 'relist' : undefined,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { leaseId } from './lease-id.ts';
+import { parseLeaseId } from './lease-id.ts';
 
 test('leaseId accepts all 64-bit numbers, in decimal or with 0x in hexadecimal', () => {
   for (const [given, id] of [
@@ -13,13 +13,13 @@ test('leaseId accepts all 64-bit numbers, in decimal or with 0x in hexadecimal',
     ['9223372036854775807', '9223372036854775807'],
     ['-9223372036854775808', '-9223372036854775808'],
   ] as const) {
-    assert.equal(leaseId(given, 'the lease'), id);
+    assert.equal(parseLeaseId(given, 'the lease'), id);
   }
 });
 
 test('leaseId refuses other text, and suggests 0x if it looks like hexadecimal', () => {
   for (const bad of ['', 'x', '1.5', '9223372036854775808', '0x', '0x10000000000000000']) {
-    assert.throws(() => leaseId(bad, 'the lease'), /the lease is .*64-bit integer/, bad);
+    assert.throws(() => parseLeaseId(bad, 'the lease'), /the lease is .*64-bit integer/, bad);
   }
-  assert.throws(() => leaseId('694da20d', '--lease'), /for hexadecimal, use 0x694da20d/);
+  assert.throws(() => parseLeaseId('694da20d', '--lease'), /for hexadecimal, use 0x694da20d/);
 });

@@ -11,7 +11,7 @@ import {
   wholeNumber,
   withClient,
 } from '../framework/index.ts';
-import { leaseId } from './lease-id.ts';
+import { parseLeaseId } from './lease-id.ts';
 
 export const lease = group({
   name: 'lease',
@@ -37,7 +37,7 @@ lockstep put workers/b busy --lease 1234`,
         }
         const request = {
           ttl: wholeNumber(ttl, 'the TTL'),
-          id: id === undefined ? undefined : leaseId(id, '--id'),
+          id: id === undefined ? undefined : parseLeaseId(id, '--id'),
         };
         if (request.ttl === 0) throw new UsageError('the TTL is 0; it must be at least 1 second');
         return request;
@@ -56,7 +56,7 @@ lockstep put workers/b busy --lease 1234`,
       examples: `
 lockstep lease keep-alive 1234
 lockstep lease keep-alive 1234 --once`,
-      run: (context, { id, once = false }) => keepAlive(context, leaseId(id, 'the lease'), once),
+      run: (context, { id, once = false }) => keepAlive(context, parseLeaseId(id, 'the lease'), once),
     }),
     defineCommand({
       usage: 'timetolive <id>',
@@ -66,7 +66,7 @@ lockstep lease keep-alive 1234 --once`,
       examples: 'lockstep lease timetolive 1234 --keys',
       table: true,
       async run(context, { id: given, keys = false }) {
-        const id = leaseId(given, 'the lease');
+        const id = parseLeaseId(given, 'the lease');
         const info = await withClient(context, (client) => client.leases.timeToLive(id, { keys }));
         const head = ['lease', 'granted', 'remaining', ...(keys ? ['keys'] : [])];
         if (info === undefined) {
@@ -106,7 +106,7 @@ lockstep lease keep-alive 1234 --once`,
       summary: 'revoke a lease and delete its keys',
       description: 'Revokes a lease and deletes its keys.',
       examples: 'lockstep lease revoke 1234',
-      parse: ({ id }) => leaseId(id, 'the lease'),
+      parse: ({ id }) => parseLeaseId(id, 'the lease'),
       async run(context, id) {
         const reply = await withClient(context, (client) => client.leases.revoke(id));
         return { json: reply, text: `lease ${id} revoked\n` };

@@ -2,7 +2,7 @@ import {
   type Context,
   type Operands,
   type OptionsOf,
-  ourIdentity,
+  defaultIdentity,
   UsageError,
   type WaitTime,
   waitTime,
@@ -45,7 +45,7 @@ export function acquireRequest(
   { operands: [name = ''], command }: Operands,
   options: AcquireOptions,
 ): AcquireRequest {
-  const { wait, try: tries = false, identity = ourIdentity() } = options;
+  const { wait, try: tries = false, identity = defaultIdentity() } = options;
   if (tries && wait !== undefined) {
     throw new UsageError('--wait and --try cannot be used together');
   }

@@ -11,7 +11,7 @@ import { type Context, exitCodes, warn } from '../framework/index.ts';
 import type { AcquireRequest } from './acquire-options.ts';
 import { hold, NotFree, reasonOf, type StopHandling, waitAndHold } from './hold.ts';
 import type { HeldKind } from './locked-command.ts';
-import { FirstStart, type StartLimit } from './once-within.ts';
+import { OnceWithinGuard, type StartLimit } from './once-within.ts';
 import { startProblemOf } from './startable.ts';
 import { stayInQueue } from './stay-in-queue.ts';
 import { StoreWait } from './store-wait.ts';
@@ -43,7 +43,7 @@ export function acquireAndHold(
   target: LockTarget,
 ): Promise<number> {
   return waitAndHold(context, request.command, (client, waiting, wrapper) =>
-    holdFor(context, client, { request, target, waiting }, wrapper),
+    acquireAndRun(context, client, { request, target, waiting }, wrapper),
   );
 }
 
@@ -53,7 +53,7 @@ interface Attempt {
   readonly waiting: AbortController;
 }
 
-async function holdFor(
+async function acquireAndRun(
   context: Context,
   client: Client,
   attempt: Attempt,
@@ -66,7 +66,7 @@ async function holdFor(
   const firstStart =
     startLimit === undefined
       ? undefined
-      : new FirstStart(client, request, startLimit, (line) => warn(context.io, line));
+      : new OnceWithinGuard(client, request, startLimit, (line) => warn(context.io, line));
   // With --once-within, first check that the command can be started. A host that skips the run
   // exits with 0, so with `-- cd /opt && job`, its shell would still run `job`.
   const obstacle = firstStart && (await startProblemOf(command?.[0] ?? '', context.childEnv()));
@@ -114,7 +114,7 @@ function retryForMsOf({ tries, waitTime }: AcquireRequest, limit: StartLimit | u
   return Math.min(waitTime.waitMs ?? Number.POSITIVE_INFINITY, limit.ttl * 1_000);
 }
 
-interface Sessions {
+interface SessionOpener {
   readonly store: StoreWait;
   open(call: CallOptions): Promise<Session>;
 }
@@ -125,7 +125,7 @@ interface Sessions {
  */
 async function acquireWithRetries(
   context: Context,
-  { store, open }: Sessions,
+  { store, open }: SessionOpener,
   attempt: Attempt,
 ): Promise<AcquiredLock> {
   const { request, target, waiting } = attempt;

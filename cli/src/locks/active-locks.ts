@@ -16,12 +16,12 @@ import { holderName } from './holder-name.ts';
 const concurrentReads = 50;
 const holdersShown = 3;
 
-interface Clients {
+interface HoldersAndWaiters {
   readonly holders: readonly (LockHolder | ElectionCandidate)[];
   readonly waiting: readonly (LockHolder | ElectionCandidate)[];
 }
 
-interface ActiveLock extends Clients {
+interface ActiveLock extends HoldersAndWaiters {
   readonly name: string;
   readonly kind: string;
   /** Why the holders and waiters are unknown. */
@@ -30,7 +30,7 @@ interface ActiveLock extends Clients {
 
 export async function listActiveLocks(context: Context, client: Client): Promise<Answer> {
   try {
-    return answerOf(await activeLocks(client, [{ prefix: '' }]));
+    return formatLockList(await activeLocks(client, [{ prefix: '' }]));
   } catch (error) {
     if (!(error instanceof DeniedError)) throw error;
     const ranges = await readableRanges(context, client);
@@ -39,7 +39,7 @@ export async function listActiveLocks(context: Context, client: Client): Promise
       throw new DeniedError(error.code, `${error.message}\n  ${hint}`, { cause: error });
     }
     const warnings = ['only the locks you have permission to read are listed'];
-    return { ...answerOf(await activeLocks(client, ranges)), warnings };
+    return { ...formatLockList(await activeLocks(client, ranges)), warnings };
   }
 }
 
@@ -78,7 +78,7 @@ async function readLock(client: Client, { name, kind = 'unknown' }: QueueId): Pr
   }
 }
 
-async function clientsOf(client: Client, { name, kind }: QueueId): Promise<Clients> {
+async function clientsOf(client: Client, { name, kind }: QueueId): Promise<HoldersAndWaiters> {
   if (kind === 'semaphore') return inspectSemaphore(client, name);
   if (kind === 'rwlock') return inspectRwLock(client, name);
   if (kind === 'election') {
@@ -89,7 +89,7 @@ async function clientsOf(client: Client, { name, kind }: QueueId): Promise<Clien
   return { holders: holder === undefined ? [] : [holder], waiting };
 }
 
-function answerOf(locks: readonly ActiveLock[]): Answer {
+function formatLockList(locks: readonly ActiveLock[]): Answer {
   const rows = locks.map(({ name, kind, holders, waiting, error }) => [
     printableText(name),
     printableText(kind),
@@ -110,7 +110,7 @@ function lineOf({ name, kind, holders, waiting, error }: ActiveLock): string {
   return `${lock}: held by ${holdersText(holders)}${queue}`;
 }
 
-function holdersText(holders: Clients['holders']): string {
+function holdersText(holders: HoldersAndWaiters['holders']): string {
   const names = holders.slice(0, holdersShown).map(holderName).join(', ') || 'nobody';
   const more = holders.length - holdersShown;
   return more > 0 ? `${names} and ${more} more` : names;

@@ -3,7 +3,7 @@ import { isatty } from 'node:tty';
 import type { Io } from '../framework/index.ts';
 
 /** How long before or after a terminal closes its SIGHUP may arrive. */
-const closingMs = 1_000;
+const hangUpWindowMs = 1_000;
 
 /**
  * Handles SIGHUP, unless it comes from a closed terminal that no standard stream uses. This
@@ -14,19 +14,19 @@ export function onHangUp(io: Io, run: () => void): () => void {
   if (!hadUnusedTerminal) return io.onStop(run, ['SIGHUP']);
   // Poll the terminal, because it can close without a signal. Any later SIGHUP is then a reload
   // request.
-  const looking = setInterval(() => {
+  const pollTimer = setInterval(() => {
     if (hasTerminal()) return;
-    clearInterval(looking);
+    clearInterval(pollTimer);
     setTimeout(() => {
       hadUnusedTerminal = false;
-    }, closingMs).unref();
-  }, closingMs).unref();
+    }, hangUpWindowMs).unref();
+  }, hangUpWindowMs).unref();
   const forget = io.onStop(() => {
-    if (hadUnusedTerminal) setTimeout(() => hasTerminal() && run(), closingMs).unref();
+    if (hadUnusedTerminal) setTimeout(() => hasTerminal() && run(), hangUpWindowMs).unref();
     else run();
   }, ['SIGHUP']);
   return () => {
-    clearInterval(looking);
+    clearInterval(pollTimer);
     forget();
   };
 }

@@ -4,7 +4,7 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { Guardian } from '@lockstep/client/internal/node';
 import type { Lock } from '@lockstep/locks';
 import { detectLoss } from '@lockstep/locks/internal';
-import { signalCode } from '../framework/child-process.ts';
+import { signalExitCode } from '../framework/child-process.ts';
 import { cliScript } from '../framework/cli-invocation.ts';
 import {
   type Context,
@@ -21,7 +21,7 @@ import { untilAborted } from '../framework/until-stopped.ts';
 import { onHangUp } from './hang-up.ts';
 import { GraceWindow } from './lock-times.ts';
 import { type HeldKind, LockedCommand, lockEnvironment } from './locked-command.ts';
-import { AlreadyStarted, type FirstStart } from './once-within.ts';
+import { AlreadyStarted, type OnceWithinGuard } from './once-within.ts';
 
 /** What happens when this process is asked to stop, or dies. */
 export interface StopHandling {
@@ -40,7 +40,7 @@ export interface HeldLock {
   /** Returns why the lease has ended; undefined while it is valid. */
   leaseEnd(): string | undefined;
   /** Records the run. Set only with --once-within. */
-  readonly firstStart?: FirstStart | undefined;
+  readonly firstStart?: OnceWithinGuard | undefined;
 }
 
 /** The lock was not free within --wait, or with --try. */
@@ -68,11 +68,11 @@ export async function waitAndHold(
   const interrupt = (signal: StopSignal): void => waiting.abort(new Interrupted(signal));
   let wrapper: StopHandling | undefined;
   const handle = (signal: StopSignal): void => (wrapper?.handle ?? interrupt)(signal);
-  const forget = io.onStop(handle, [...stopSignals, 'SIGQUIT', 'SIGUSR1', 'SIGUSR2']);
+  const removeHandler = io.onStop(handle, [...stopSignals, 'SIGQUIT', 'SIGUSR1', 'SIGUSR2']);
   const hangUp = (): void => handle('SIGHUP');
   // Without a command, always stop on SIGHUP, because nothing else would release the lock after the
   // terminal closes.
-  const forgetHangUp = command === undefined ? io.onStop(hangUp, ['SIGHUP']) : onHangUp(io, hangUp);
+  const removeHangUpHandler = command === undefined ? io.onStop(hangUp, ['SIGHUP']) : onHangUp(io, hangUp);
   const guarded = (client: Client): Promise<number> => {
     const guardian = Guardian.forCommand(client, cliScript());
     wrapper = { handle: interrupt, waiting: waiting.signal, guardian };
@@ -88,7 +88,7 @@ export async function waitAndHold(
     }
     return await withClient(context, guarded, { learnEndpoints: true, exactlyOnce: true });
   } catch (error) {
-    if (error instanceof Interrupted) return signalCode(error.signal);
+    if (error instanceof Interrupted) return signalExitCode(error.signal);
     if (error instanceof AlreadyStarted) {
       // Report the skipped run only on a terminal, because cron would email the message.
       if (io.stderr.isTTY === true) warn(io, error.message);
@@ -104,8 +104,8 @@ export async function waitAndHold(
     warn(io, `${describeFailure(error, context).message}\n  the command was not run`);
     return exitCodes.notAcquired;
   } finally {
-    forget();
-    forgetHangUp();
+    removeHandler();
+    removeHangUpHandler();
     wrapper?.guardian.dismiss();
   }
 }
@@ -122,7 +122,7 @@ export async function hold(
   },
 ): Promise<number> {
   const { wrapper, command } = how;
-  const forget = context.io.onStop(
+  const removeHandler = context.io.onStop(
     () => warn(context.io, 'ignoring Ctrl-Z: a suspended process would lose the lock'),
     ['SIGTSTP'],
   );
@@ -131,7 +131,7 @@ export async function hold(
       ? await holdUntilStopped(context, held, wrapper)
       : await runUnderLock(context, held, { ...how, command });
   } finally {
-    forget();
+    removeHandler();
     // After the loss of the lease, do not wait for members that may be down.
     if (held.leaseEnd() !== undefined) await client.close({ drainMs: 0 });
   }

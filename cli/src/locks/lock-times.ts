@@ -39,9 +39,9 @@ export function lockTimes(options: LockTimeOptions, runsCommand: boolean): LockT
     options.grace === undefined
       ? Math.min(graceMsDefault, ttlMs / 4)
       : durationMs(options.grace, '--grace');
-  if (!fits(ttl, graceMs)) {
+  if (!graceFitsTtl(ttl, graceMs)) {
     let enough = ttl + 1;
-    while (!fits(enough, graceMs)) enough++;
+    while (!graceFitsTtl(enough, graceMs)) enough++;
     const most = ttlMs / 2 - driftMs(ttl);
     throw new UsageError(
       `--grace ${options.grace} is too long for --ttl ${options.ttl}: half of the TTL is reserved for ` +
@@ -52,7 +52,7 @@ export function lockTimes(options: LockTimeOptions, runsCommand: boolean): LockT
   return { ttl, marginMs: driftMs(ttl) + graceMs, graceMs };
 }
 
-function fits(ttl: number, graceMs: number): boolean {
+function graceFitsTtl(ttl: number, graceMs: number): boolean {
   return driftMs(ttl) + graceMs <= (ttl * 1_000) / 2;
 }
 

@@ -9,7 +9,7 @@ import {
   untilGone,
 } from '@lockstep/client/internal/node';
 import type { Lock } from '@lockstep/locks';
-import { signalCode } from '../framework/child-process.ts';
+import { signalExitCode } from '../framework/child-process.ts';
 import { exitCodes } from '../framework/failure.ts';
 import type { Io, StopSignal } from '../framework/io.ts';
 
@@ -28,7 +28,7 @@ type CommandProcess = Pick<ListedProcess, 'pid' | 'group' | 'ignoresCtrlC'>;
  * How long child processes may keep running after a stopped command exits. Longer than a graceful
  * shutdown takes with the `closeOnSignals` defaults.
  */
-const finishMs = 30_000;
+const childShutdownMs = 30_000;
 
 /**
  * A command that runs under a lock and inherits the standard streams. Its processes are tracked by
@@ -59,7 +59,7 @@ export class LockedCommand {
     this.ended = this.#group.exited.then(async (exit) => {
       const wasStopped = this.#state !== 'running';
       const hasFinished = !wasStopped && exit.signal === null;
-      if (!hasFinished && this.#state !== 'stopping') await this.#letOthersFinish();
+      if (!hasFinished && this.#state !== 'stopping') await this.#stopChildren();
       this.#state = 'ended';
       return { ...exitOf(words[0] ?? '', exit), wasStopped };
     });
@@ -94,15 +94,15 @@ export class LockedCommand {
    * Gives the command's remaining processes time to exit, then kills them. A shell or npm exits
    * immediately on a signal, while the service that it started is still working.
    */
-  async #letOthersFinish(): Promise<void> {
+  async #stopChildren(): Promise<void> {
     // Skip processes that already got the signal, because a second one kills many programs in the
     // middle of their cleanup.
-    const wasAsked = ({ group, ignoresCtrlC }: CommandProcess): boolean =>
+    const wasSignaled = ({ group, ignoresCtrlC }: CommandProcess): boolean =>
       group === this.pid &&
       (this.#state === 'SIGTERM' || (this.#state === 'SIGINT' && !ignoresCtrlC));
-    if (!(await this.#terminate(wasAsked, finishMs)))
+    if (!(await this.#terminate(wasSignaled, childShutdownMs)))
       this.#warn(
-        `killing child processes that are still running ${finishMs / 1_000} s after the command exited`,
+        `killing child processes that are still running ${childShutdownMs / 1_000} s after the command exited`,
       );
     await Promise.all([this.#group.terminate(0), this.#kill()]);
   }
@@ -110,15 +110,15 @@ export class LockedCommand {
   /**
    * Sends SIGTERM to the processes not yet signaled. Returns whether all of them exited in time.
    */
-  #terminate(wasAsked: (one: CommandProcess) => boolean, withinMs: number): Promise<boolean> {
-    let isFirstLook = true;
+  #terminate(wasSignaled: (one: CommandProcess) => boolean, withinMs: number): Promise<boolean> {
+    let isFirstPoll = true;
     return untilGone(async () => {
       const left = await this.#processes();
-      for (const one of isFirstLook ? left : []) {
-        if (!wasAsked(one)) sendSignal(one.pid, 'SIGTERM');
+      for (const one of isFirstPoll ? left : []) {
+        if (!wasSignaled(one)) sendSignal(one.pid, 'SIGTERM');
         sendSignal(one.pid, 'SIGCONT');
       }
-      isFirstLook = false;
+      isFirstPoll = false;
       return left.length > 0;
     }, withinMs);
   }
@@ -147,7 +147,7 @@ export class LockedCommand {
 function exitOf(file: string, exit: Exit): Omit<CommandExit, 'wasStopped'> {
   const { code, signal, error } = exit;
   if (error === undefined)
-    return { exitCode: signal === null ? (code ?? 1) : signalCode(signal), failure: undefined };
+    return { exitCode: signal === null ? (code ?? 1) : signalExitCode(signal), failure: undefined };
   const exitCode = error.code === 'ENOENT' ? exitCodes.notFound : exitCodes.notRunnable;
   return { exitCode, failure: exitText(file, exit) };
 }

@@ -91,7 +91,7 @@ lockstep lock nightly`,
     return { options, words };
   },
   async run(context, { options, words }) {
-    const limit = startLimit(options.onceWithin, words);
+    const limit = parseOnceWithin(options.onceWithin, words);
     const request = acquireRequest(words, { ...options, ttl: options.ttl ?? `${ttlFor(limit)}` });
     const { name, identity } = request;
     const { Mutex } = await import('@lockstep/locks');
@@ -123,7 +123,7 @@ function ttlFor(limit: StartLimit | undefined): number {
 }
 
 /** Parses `--once-within`. @throws UsageError if it is invalid or there is no command. */
-function startLimit(
+function parseOnceWithin(
   onceWithin: string | undefined,
   { command }: Pick<AcquireRequest, 'command'>,
 ): StartLimit | undefined {

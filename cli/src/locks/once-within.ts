@@ -27,7 +27,7 @@ export interface StartLimit {
  * Matches the timestamp at the end of the start key's value, taken from the starting host's clock.
  * Version 1.0 writes only the identity.
  */
-const timeInRecord = / at (\d{4}-\d\d-\d\dT[\d:.]+Z)$/;
+const startTimePattern = / at (\d{4}-\d\d-\d\dT[\d:.]+Z)$/;
 
 /** Timeout for writing to the job's history, which must not delay the command for long. */
 const historyMsMax = 5_000;
@@ -42,7 +42,7 @@ const resultMsMax = 20_000;
  * lease has the period as its TTL, so the store measures the time. The lease is neither renewed nor
  * revoked when the command exits.
  */
-export class FirstStart {
+export class OnceWithinGuard {
   readonly #client: Client;
   readonly #name: string;
   readonly #key: string;
@@ -80,7 +80,7 @@ export class FirstStart {
     const { kvs, header } = await this.#client.range(this.#key, call);
     if (!this.#isExpired(kvs[0])) {
       await this.missed();
-      throw this.#startedBy(kvs[0]);
+      throw this.#alreadyStarted(kvs[0]);
     }
     if (isRetry || this.#isLate) await this.#refuseIfStartedMeanwhile(call);
     const end = new AbortController();
@@ -92,7 +92,7 @@ export class FirstStart {
       signal: end.signal,
     });
     const follow = async (): Promise<void> => {
-      for await (const { kv } of watch) waiting.abort(this.#startedBy(kv));
+      for await (const { kv } of watch) waiting.abort(this.#alreadyStarted(kv));
     };
     follow().catch((error: unknown) => {
       // Ignore a denied watch, because `record` will still detect another host's start.
@@ -121,23 +121,23 @@ export class FirstStart {
       if (error instanceof DeniedError) return false;
       throw error;
     });
-    if (wasStarted) throw this.#startedBy(undefined);
+    if (wasStarted) throw this.#alreadyStarted(undefined);
   }
 
   /** Records the start of the command under the lock. @throws AlreadyStarted; LockLostError; any error of a write. */
   async record(lock: Lock): Promise<void> {
     // Ride out an outage for as long as the lock is held.
-    const patient = (): CallOptions => ({ timeoutMs: Math.max(1, lock.remainingMs()) });
-    const earlier = await this.#client.get(this.#key, patient());
-    if (!this.#isExpired(earlier)) throw this.#startedBy(earlier);
-    if (this.#isLate) await this.#refuseIfStartedMeanwhile(patient());
+    const whileHeld = (): CallOptions => ({ timeoutMs: Math.max(1, lock.remainingMs()) });
+    const earlier = await this.#client.get(this.#key, whileHeld());
+    if (!this.#isExpired(earlier)) throw this.#alreadyStarted(earlier);
+    if (this.#isLate) await this.#refuseIfStartedMeanwhile(whileHeld());
     const host = this.#identity || processName();
     // Time out the history write before an outage could cause the lock to be lost.
     const ms = Math.ceil(Math.min(historyMsMax, 0.8 * lock.remainingMs()));
     // Write the history before the start key. It records missed runs from the lock's waiters, which
     // leave the queue once that key appears.
     await this.#writeHistory('start', ms, (runs, call) => runs.start(lock.token, host, call));
-    const { id: lease } = await this.#client.leases.grant({ ttl: this.#limit.ttl }, patient());
+    const { id: lease } = await this.#client.leases.grant({ ttl: this.#limit.ttl }, whileHeld());
     let isRecorded = false;
     try {
       const reply = await lock
@@ -145,9 +145,9 @@ export class FirstStart {
         .if(compare.modRevision(this.#key, '<', (earlier?.modRevision ?? 0) + 1))
         .do(op.put(this.#key, `${this.#identity} at ${new Date().toISOString()}`, { lease }))
         .else(op.get(this.#key))
-        .commit(patient());
+        .commit(whileHeld());
       isRecorded = reply.succeeded;
-      if (!reply.succeeded) throw this.#startedBy(reply.results[0].kv);
+      if (!reply.succeeded) throw this.#alreadyStarted(reply.results[0].kv);
     } finally {
       if (!isRecorded) await this.#client.leases.revoke(lease).catch(() => {});
     }
@@ -204,13 +204,13 @@ export class FirstStart {
    */
   #isExpired(start: KeyValue | undefined): boolean {
     if (start === undefined) return true;
-    const [, time = ''] = timeInRecord.exec(printable(start.valueBytes)) ?? [];
+    const [, time = ''] = startTimePattern.exec(printable(start.valueBytes)) ?? [];
     return Date.now() - Date.parse(time) >= 2 * this.#withinMs;
   }
 
-  #startedBy(kv: KeyValue | undefined): AlreadyStarted {
+  #alreadyStarted(kv: KeyValue | undefined): AlreadyStarted {
     const host =
-      kv === undefined ? 'another host' : printable(kv.valueBytes).replace(timeInRecord, '');
+      kv === undefined ? 'another host' : printable(kv.valueBytes).replace(startTimePattern, '');
     const { onceWithin } = this.#limit;
     return new AlreadyStarted(
       `skipped the command: ${host} already started it within the last ${onceWithin}`,

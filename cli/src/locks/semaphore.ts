@@ -107,11 +107,11 @@ lockstep semaphore resize gpu 5`,
   ],
 });
 
-const namedMax = 3;
+const holdersShown = 3;
 
 function describeHolders({ limit, inUse, holders }: SemaphoreState, waiting: number): string {
-  const names = holders.slice(0, namedMax).map(holderName);
-  if (holders.length > namedMax) names.push(`${holders.length - namedMax} more`);
+  const names = holders.slice(0, holdersShown).map(holderName);
+  if (holders.length > holdersShown) names.push(`${holders.length - holdersShown} more`);
   return [
     limit === 0 ? 'the semaphore is paused (limit 0)' : `${inUse} of ${limit} in use`,
     ...(names.length === 0 ? [] : [`held by ${names.join(', ')}`]),

@@ -5,7 +5,7 @@ import {
   defineCommand,
   exitCodes,
   type Io,
-  ourIdentity,
+  defaultIdentity,
   printableText,
   warn,
   wholeNumber,
@@ -42,7 +42,7 @@ lockstep unlock nightly --holder 42 --yes`,
       const holders = await holdersOf(client, name);
       if (holders.length === 0) {
         const json = { name, holder: null, outcome: 'free' };
-        return { json, text: `${title} is free\n`, warnings: await leadersNamed(client, name) };
+        return { json, text: `${title} is free\n`, warnings: await sameNameWarnings(client, name) };
       }
       const [holder, another] = holders.filter((one) => token === undefined || one.token === token);
       if (holder === undefined || (another !== undefined && token === undefined)) {
@@ -59,7 +59,7 @@ lockstep unlock nightly --holder 42 --yes`,
           io,
           `asked the holder to stop within ${waitMs / 1_000} s; if you interrupt this command before then, the holder may keep the lock`,
         );
-      const outcome = await freeLock(client, holder, { by: ourIdentity(), onTold });
+      const outcome = await freeLock(client, holder, { by: defaultIdentity(), onTold });
       return {
         json: { name, holder, outcome },
         text: `${holderName(holder)} ${outcomes[outcome]}\n`,
@@ -100,7 +100,7 @@ async function holdersOf(client: Client, name: string): Promise<readonly LockHol
 }
 
 /** Returns a warning for an election or a job of this name, which the user may have meant. */
-async function leadersNamed(client: Client, name: string): Promise<string[]> {
+async function sameNameWarnings(client: Client, name: string): Promise<string[]> {
   const { inspectElection } = await import('@lockstep/election');
   const { claimHolderOf, claimText } = await import('@lockstep/election/internal');
   const advice = '"unlock" only releases locks, so restart that process if it is stuck';

@@ -1,10 +1,10 @@
 /** The padding on both sides of a cell, and one border. */
-export const frameColumns = 3;
+export const cellOverhead = 3;
 /**
  * The minimum width of a truncated column. If that doesn't fit, each row is printed as its own
  * table.
  */
-const cellColumnsMin = 10;
+const cellWidthMin = 10;
 
 /**
  * Returns column widths, including padding, that fit `terminalWidth`. The widest columns are
@@ -16,14 +16,14 @@ export function cellWidths(
   terminalWidth: number,
 ): readonly number[] | undefined | 'vertical' {
   const natural = naturalWidths(rows);
-  let left = terminalWidth - 1 - frameColumns * natural.length;
+  let left = terminalWidth - 1 - cellOverhead * natural.length;
   if (sum(natural) <= left) return undefined;
   const widths = natural.map(() => 0);
   const narrowFirst = natural.map((width, at) => ({ width, at })).sort((a, b) => a.width - b.width);
   for (const [taken, { width, at }] of narrowFirst.entries()) {
     const share = Math.floor(left / (natural.length - taken));
     const given = Math.min(width, share);
-    if (given < width && given < cellColumnsMin) return 'vertical';
+    if (given < width && given < cellWidthMin) return 'vertical';
     widths[at] = given + 2;
     left -= given;
   }

@@ -1,6 +1,6 @@
 import type { Io } from '../framework/io.ts';
 import { colorsOf } from './colors.ts';
-import { cellWidths, frameColumns, naturalWidths } from './column-widths.ts';
+import { cellWidths, cellOverhead, naturalWidths } from './column-widths.ts';
 
 /**
  * On a terminal, the widest columns are truncated to fit. If columns would be too narrow, each row becomes a table of its
@@ -36,7 +36,7 @@ export async function table(
   if (widths !== 'vertical') return draw(short, head, widths);
   const vertical = short.map((row) => head.map((name, at) => [name, row[at] ?? '']));
   const [name = 0] = naturalWidths(head.map((one) => [one]));
-  const value = Math.max(terminalWidth - name - 2 * frameColumns - 1, 1);
+  const value = Math.max(terminalWidth - name - 2 * cellOverhead - 1, 1);
   return vertical
     .map((cells) => {
       const natural = naturalWidths(cells)[1] ?? 0;

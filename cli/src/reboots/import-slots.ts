@@ -35,7 +35,7 @@ export async function importSlots(
   }: { group: string | undefined; groupMap: readonly string[]; apply: boolean },
 ): Promise<Answer> {
   const text = `${await readFileArgument(file)}`;
-  const names = namesOf(groupMap);
+  const names = parseGroupMap(groupMap);
   const given = group === undefined ? { names } : { names, group };
   const groups = orUsageError(() => readSlotsElsewhere(from, text, given));
   const { importedHolder } = await import('@lockstep/reboot-coordinator/internal/node');
@@ -62,7 +62,7 @@ export async function importSlots(
   return { json: { from, applied: apply, groups: values }, text: [...lines, end] };
 }
 
-function namesOf(given: readonly string[]): ReadonlyMap<string, string> {
+function parseGroupMap(given: readonly string[]): ReadonlyMap<string, string> {
   return new Map(
     given.map((one) => {
       const [, there = '', here] = /^(.*)=([^=]+)$/.exec(one) ?? [];

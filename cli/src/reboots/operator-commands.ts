@@ -17,17 +17,17 @@ import {
   warn,
 } from '../framework/index.ts';
 import { withOperator } from './operator.ts';
-import { once, parseForOption } from './option-values.ts';
+import { singleValue, parseForOption } from './option-values.ts';
 import { warnAfterResume, warnOfOtherPauses } from './resume-warnings.ts';
 
 const targetOptions = {
-  '--host <host>': { help: 'a host, by ID or name', collect: once },
+  '--host <host>': { help: 'a host, by ID or name', collect: singleValue },
   '--label <label>': {
     help: 'all hosts that currently have this label; can be repeated',
     collect: repeated,
   },
-  '--group <name>': { help: 'a group', collect: once },
-  '--os-version <version>': { help: 'reboots into this version, in all groups', collect: once },
+  '--group <name>': { help: 'a group', collect: singleValue },
+  '--os-version <version>': { help: 'reboots into this version, in all groups', collect: singleValue },
   '--all': 'the whole fleet',
   '--reason <text>': 'reason, shown by "status" and "history"',
 };
@@ -108,7 +108,7 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
     options: {
       '--group <name>': {
         help: 'reboot every host in this group once, as in a rollout, instead of a single host',
-        collect: once,
+        collect: singleValue,
       },
       '--reason <text>': 'reason to record in the history',
       '--ignore-windows':

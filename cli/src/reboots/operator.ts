@@ -1,6 +1,6 @@
 import type { Client } from '@lockstep/client';
 import type { Operator } from '@lockstep/reboot-coordinator';
-import { type Context, ourName, withClient } from '../framework/index.ts';
+import { type Context, operatorName, withClient } from '../framework/index.ts';
 
 export function withOperator<Result>(
   context: Context,
@@ -12,5 +12,5 @@ export function withOperator<Result>(
 /** Returns an operator whose requests appear under this user's name in the history. */
 export async function operatorOf(client: Client): Promise<Operator> {
   const { Operator } = await import('@lockstep/reboot-coordinator');
-  return new Operator(client, { by: ourName() });
+  return new Operator(client, { by: operatorName() });
 }

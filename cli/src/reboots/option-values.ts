@@ -7,7 +7,7 @@ import { durationMs, UsageError } from '../framework/index.ts';
  * Rejects an option that is repeated with different values. Otherwise the last one would win, and
  * the user would assume that all were applied.
  */
-export function once(value: string, before: string | undefined): string {
+export function singleValue(value: string, before: string | undefined): string {
   if (before === undefined || before === value) return value;
   throw new InvalidArgumentError(
     'This option takes a single value; run the command once for each.',

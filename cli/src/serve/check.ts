@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
 import { type Io, warn } from '../framework/index.ts';
-import type { GivenMember } from './member-config.ts';
+import type { LoadedMemberConfig } from './member-config.ts';
 
 /** `serve --check`: checks the files of a member and returns what the member would do. @throws Error */
-export async function checkedStart(
+export async function checkMemberConfig(
   io: Io,
-  { config, selfSigned }: GivenMember,
+  { config, selfSigned }: LoadedMemberConfig,
   isManaged: boolean,
 ): Promise<string> {
   const { checkMember } = await import('@lockstep/server/internal/start');
@@ -15,24 +15,24 @@ export async function checkedStart(
   const { isNew, warnings } = await checkMember(Object.assign({}, config, ...created));
   for (const warning of warnings) warn(io, warning);
   return `The settings are valid. Member "${config.name}" would
-  ${isNew ? firstStart(config, isManaged) : `resume from the data in ${resolve(config.dataDir)}`}
-  serve clients at ${place(config.clientTls, config.advertise, [config.listen, ...config.alsoListen])}
-  serve other members at ${place(config.peerTls, config.peerAdvertise, [config.peerListen])}${config.isPeerPortOnlyForPeers ? ' (loopback only until it has peers)' : ''}
+  ${isNew ? describeFirstStart(config, isManaged) : `resume from the data in ${resolve(config.dataDir)}`}
+  serve clients at ${formatListener(config.clientTls, config.advertise, [config.listen, ...config.alsoListen])}
+  serve other members at ${formatListener(config.peerTls, config.peerAdvertise, [config.peerListen])}${config.isPeerPortOnlyForPeers ? ' (loopback only until it has peers)' : ''}
 ${config.rootPassword === undefined ? '' : '  enable authentication\n'}`;
 }
 
 /** `serve --check --upstream`: checks the files of a gateway and returns what it would do. @throws Error */
-export async function checkedGateway(io: Io, config: GatewayConfig): Promise<string> {
+export async function checkGatewayConfig(io: Io, config: GatewayConfig): Promise<string> {
   const { checkGateway } = await import('@lockstep/server/internal/start');
   for (const warning of await checkGateway(config)) warn(io, warning);
   const { clientTls, advertise, listen, alsoListen, upstream } = config;
   return `The settings are valid. The gateway would
-  serve clients at ${place(clientTls, advertise, [listen, ...alsoListen])}
+  serve clients at ${formatListener(clientTls, advertise, [listen, ...alsoListen])}
   forward their requests to ${upstream.join(', ')}
 `;
 }
 
-function firstStart(
+function describeFirstStart(
   { dataDir, initialCluster, join, discoverySrv }: MemberConfig,
   isManaged: boolean,
 ): string {
@@ -47,7 +47,7 @@ function firstStart(
   return `start a new cluster${initialCluster.length === 1 ? '' : ` of ${names}`} ${directory}`;
 }
 
-function place(tls: object | undefined, advertised: string, listening: readonly string[]): string {
+function formatListener(tls: object | undefined, advertised: string, listening: readonly string[]): string {
   const url = `${tls === undefined ? 'http' : 'https'}://${advertised}`;
   const others = listening.join() === advertised ? '' : `, listening on ${listening.join(', ')}`;
   return url + others;

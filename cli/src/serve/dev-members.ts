@@ -7,7 +7,7 @@ export interface PlannedMember {
   readonly flags: readonly string[];
 }
 
-const counts: readonly number[] = [1, 3, 5];
+const clusterSizes: readonly number[] = [1, 3, 5];
 
 /**
  * Plans members a, b, c ... with the client ports `basePort`, `basePort` + 2, `basePort` + 4 ... Each peer port is the client
@@ -15,7 +15,7 @@ const counts: readonly number[] = [1, 3, 5];
  * @throws UsageError
  */
 export function planMembers(count: number, basePort: number): PlannedMember[] {
-  if (!counts.includes(count)) {
+  if (!clusterSizes.includes(count)) {
     throw new UsageError(`--members is ${count}; it must be 1, 3 or 5`);
   }
   if (basePort < 1 || basePort + 2 * count - 1 > 65_535) {

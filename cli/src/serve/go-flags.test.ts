@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withTwoDashes } from './go-flags.ts';
+import { normalizeLongFlags } from './go-flags.ts';
 
 test('long flags of serve may have one dash, as in Go programs', () => {
   const changed = (...args: string[]) =>
-    withTwoDashes(args, ['serve', 'put'], ['--data-dir', '--listen-client-urls']).join(' ');
+    normalizeLongFlags(args, ['serve', 'put'], ['--data-dir', '--listen-client-urls']).join(' ');
   assert.equal(
     changed('serve', '-data-dir', 'x', '-listen-client-urls=http://a:1', '--data-dir'),
     'serve --data-dir x --listen-client-urls=http://a:1 --data-dir',

@@ -4,7 +4,7 @@
  * @param commands the names of all commands.
  * @param flags the long flags of `serve`, with dashes.
  */
-export function withTwoDashes(
+export function normalizeLongFlags(
   args: readonly string[],
   commands: readonly string[],
   flags: readonly string[],

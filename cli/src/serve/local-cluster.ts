@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { parseAddress, shellQuoted } from '@lockstep/client/internal/base';
 import { cliInvocation, cliScript } from '../framework/cli-invocation.ts';
 import { type Context, exitCodes, print, warn } from '../framework/index.ts';
-import { listenFault } from '../framework/listen-fault.ts';
+import { tryListen } from '../framework/listen-fault.ts';
 import type { PlannedMember } from './dev-members.ts';
 
 const restartMsMin = 1_000;
@@ -51,7 +51,7 @@ export async function runLocalCluster(
 async function checkPorts(members: readonly PlannedMember[]): Promise<void> {
   const addresses = members.flatMap(({ address, peerAddress }) => [address, peerAddress]);
   for (const { host, port } of addresses.flatMap((address) => parseAddress(address) ?? [])) {
-    if ((await listenFault(host, port))?.code !== 'EADDRINUSE') continue;
+    if ((await tryListen(host, port))?.code !== 'EADDRINUSE') continue;
     throw new Error(
       `a port is already in use, and the members need every port from ${addresses[0]} to ` +
         `${addresses.at(-1)}. Stop the other process (perhaps a member started by "npm start"), ` +
@@ -114,7 +114,7 @@ In another shell:
       ({ how, wasReady }) => {
         if (this.#stopping) return;
         const stable = performance.now() - startedAt >= stableMs;
-        if (wasReady) this.#ended(member, how, stable ? restartMsMin : pauseMs);
+        if (wasReady) this.#onMemberExit(member, how, stable ? restartMsMin : pauseMs);
       },
       (error: Error) => this.#fail(error),
     );
@@ -125,7 +125,7 @@ In another shell:
     );
   }
 
-  #ended(member: PlannedMember, how: string, pauseMs: number): void {
+  #onMemberExit(member: PlannedMember, how: string, pauseMs: number): void {
     const { io } = this.#context;
     if (!this.#restart) {
       const words = this.#commandLine(member).map(shellQuoted).join(' ');

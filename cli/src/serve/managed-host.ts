@@ -5,7 +5,7 @@ import { type Io, warn } from '../framework/index.ts';
 import { readIfAny } from '../setup/host-changes.ts';
 import { recordMembership } from '../setup/membership-record.ts';
 import { pathsBelow } from '../setup/paths.ts';
-import { isMarked } from '../setup/settings-file.ts';
+import { hasSetupMarker } from '../setup/settings-file.ts';
 
 /**
  * Returns the safeguards for a host whose configuration file `init` or `join` wrote, or undefined
@@ -18,7 +18,7 @@ export async function managedHostOf(
 ): Promise<ManagedHost | undefined> {
   if (configFile === undefined) return undefined;
   const paths = pathsBelow(resolve(configFile, '../../..'));
-  if (paths.member !== resolve(configFile) || !isMarked(await readIfAny(paths.member)))
+  if (paths.member !== resolve(configFile) || !hasSetupMarker(await readIfAny(paths.member)))
     return undefined;
   return {
     whyNoBootstrap:

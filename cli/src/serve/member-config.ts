@@ -9,13 +9,13 @@ export type MemberOptions = Readonly<
   Record<string, string | readonly string[] | boolean | undefined>
 >;
 
-export interface GivenMember extends Pick<MergedSettings, 'selfSigned'> {
+export interface LoadedMemberConfig extends Pick<MergedSettings, 'selfSigned'> {
   readonly config: MemberConfig;
   readonly configFile: string | undefined;
   readonly warnings: readonly string[];
 }
 
-export interface GivenGateway {
+export interface LoadedGatewayConfig {
   readonly gateway: GatewayConfig;
   readonly warnings: readonly string[];
 }
@@ -28,22 +28,22 @@ export interface GivenGateway {
 export async function readConfig(
   io: Io,
   options: MemberOptions,
-): Promise<GivenMember | GivenGateway> {
+): Promise<LoadedMemberConfig | LoadedGatewayConfig> {
   const { resolveConfig } = await import('@lockstep/server/internal/config');
   const { mergeSources } = await import('@lockstep/server/internal/etcd-settings');
   const { config: _, configFile: __, ...flags } = options;
-  const [name = '', path] = fileOf(options, io.env);
+  const [name = '', path] = configFileOf(options, io.env);
   const { raw: written, etcd: given } =
     path === undefined ? { raw: {}, etcd: {} } : await readSettings(name, path);
-  const isOfEtcd = name === '--config-file' || name === 'ETCD_CONFIG_FILE';
+  const isEtcdFile = name === '--config-file' || name === 'ETCD_CONFIG_FILE';
   const merged = mergeSources(flags, io.env, written, {
     given,
     where: path,
-    namedBy: isOfEtcd ? name : undefined,
+    namedBy: isEtcdFile ? name : undefined,
   });
   const { raw, nameOf, selfSigned } = merged;
-  const isIdle = path !== undefined && Object.keys({ ...written, ...given }).length === 0;
-  const warnings = isIdle
+  const hasNoSettings = path !== undefined && Object.keys({ ...written, ...given }).length === 0;
+  const warnings = hasNoSettings
     ? [
         ...merged.warnings,
         `${path} contains no settings, so defaults apply to everything not set elsewhere`,
@@ -67,7 +67,7 @@ export async function readConfig(
   };
 }
 
-async function gatewayOf(merged: MergedSettings, env: Io['env']): Promise<GivenGateway> {
+async function gatewayOf(merged: MergedSettings, env: Io['env']): Promise<LoadedGatewayConfig> {
   const { ConfigError, resolveGatewayConfig } = await import('@lockstep/server/internal/config');
   const { raw, selfSigned } = merged;
   if (selfSigned.some(({ port }) => port === 'client')) {
@@ -84,7 +84,7 @@ async function gatewayOf(merged: MergedSettings, env: Io['env']): Promise<GivenG
 }
 
 /** Returns the flag or variable that names the configuration file, and its path. */
-function fileOf(
+function configFileOf(
   { config, configFile }: MemberOptions,
   { LOCKSTEP_CONFIG, ETCD_CONFIG_FILE }: Io['env'],
 ): readonly [name: string, path: string] | [] {
@@ -107,7 +107,7 @@ async function rootPasswordOf({
 }: Io['env']): Promise<string | undefined> {
   if (password) return password;
   if (!file) return undefined;
-  const text = (await readGiven('the root password file', file)).toString();
+  const text = (await readRequiredFile('the root password file', file)).toString();
   const [line = ''] = text.split(/\r?\n/);
   if (line === '') throw new Error(`${file} (ETCD_ROOT_PASSWORD_FILE) contains no password`);
   return line;
@@ -119,7 +119,7 @@ async function rootPasswordOf({
  */
 async function readSettings(name: string, path: string): Promise<FileSettings> {
   const { ConfigError, readYaml } = await import('@lockstep/server/internal/config');
-  const bytes = await readGiven('the configuration file', path);
+  const bytes = await readRequiredFile('the configuration file', path);
   if (bytes.toString().trim() === '') {
     throw new ConfigError(
       [`the file is empty: add your settings, or omit ${name} to use the defaults`],
@@ -129,7 +129,7 @@ async function readSettings(name: string, path: string): Promise<FileSettings> {
   return readYaml(bytes, path);
 }
 
-async function readGiven(what: string, path: string): Promise<Buffer> {
+async function readRequiredFile(what: string, path: string): Promise<Buffer> {
   try {
     return await readFile(path);
   } catch (error) {

@@ -7,7 +7,7 @@ import { type Answer, type Context, exitCodes, type Io, warn } from '../framewor
 import { serveLiveness } from '../framework/liveness.ts';
 import { onReload } from '../framework/on-reload.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
-import { checkedGateway, checkedStart } from './check.ts';
+import { checkGatewayConfig, checkMemberConfig } from './check.ts';
 import { optimizeEarly } from './early-optimization.ts';
 import { managedHostOf } from './managed-host.ts';
 import { type MemberOptions, readConfig } from './member-config.ts';
@@ -19,7 +19,7 @@ const stopMsMax = 15_000;
  * How long to wait for a leader before telling systemd that the service is ready anyway, as etcd
  * does. The first member of a new cluster can't elect one alone.
  */
-const leaderMsMax = 5_000;
+const leaderWaitMs = 5_000;
 
 /**
  * Runs a member or gateway until it is stopped or fails. With --check, only validates its settings.
@@ -35,7 +35,7 @@ export async function runServer({ io }: Context, options: MemberOptions): Promis
   if (!isCheck) serveLiveness();
   if ('gateway' in given) {
     const { gateway } = given;
-    if (isCheck) return { text: await checkedGateway(io, gateway) };
+    if (isCheck) return { text: await checkGatewayConfig(io, gateway) };
     const { runGateway } = await import('@lockstep/server/internal/start');
     return runUntilStopped(io, {
       kind: 'gateway',
@@ -45,7 +45,7 @@ export async function runServer({ io }: Context, options: MemberOptions): Promis
   }
   const { config, selfSigned } = given;
   const managed = await managedHostOf(io, given.configFile);
-  if (isCheck) return { text: await checkedStart(io, given, managed !== undefined) };
+  if (isCheck) return { text: await checkMemberConfig(io, given, managed !== undefined) };
   await createSelfSigned(selfSigned, config);
   const { runMember } = await import('@lockstep/server/internal/start');
   return runUntilStopped(io, {
@@ -93,7 +93,7 @@ async function runUntilStopped<Server extends RunningServer>(
       const { clientAddress, peerAddress } = server;
       // `dev` waits for this message.
       process.send?.({ ready: true, clientAddress, peerAddress });
-      const leader = Promise.race([server.ready, pause(leaderMsMax, undefined, { ref: false })]);
+      const leader = Promise.race([server.ready, pause(leaderWaitMs, undefined, { ref: false })]);
       void leader.then(() => {
         systemd.ready();
         // Print the greeting after the startup log so that it stays in view, and only on a
@@ -103,7 +103,7 @@ async function runUntilStopped<Server extends RunningServer>(
       const reason = await Promise.race([stopped, server.failed]);
       if (reason === 'stop') {
         systemd.stopping();
-        await withinTime(kind, server.stop());
+        await withShutdownTimeout(kind, server.stop());
         return exitCodes.ok;
       }
       if (reason.name === 'SuccessorError') continue;
@@ -136,7 +136,7 @@ function onStop(io: Io, stopping: AbortController): () => void {
   };
 }
 
-async function withinTime(
+async function withShutdownTimeout(
   kind: ServerPlan<RunningServer>['kind'],
   stop: Promise<void>,
 ): Promise<void> {
@@ -155,7 +155,7 @@ function greeting(config: MemberConfig, clientAddress: string, env: Io['env']): 
   return `
 Member "${config.name}" is running. Press Ctrl-C to stop it.
 Data:    ${resolve(config.dataDir)}
-${firstSteps(config.clientTls, clientAddress, env)}`;
+${quickStartText(config.clientTls, clientAddress, env)}`;
 }
 
 function gatewayGreeting(
@@ -166,10 +166,10 @@ function gatewayGreeting(
   return `
 The gateway is running. Press Ctrl-C to stop it.
 Cluster: ${upstream.join(', ')}
-${firstSteps(clientTls, clientAddress, env)}`;
+${quickStartText(clientTls, clientAddress, env)}`;
 }
 
-function firstSteps(tls: ClientTls, clientAddress: string, env: Io['env']): string {
+function quickStartText(tls: ClientTls, clientAddress: string, env: Io['env']): string {
   const command = cliInvocation(env);
   // Browsers reject the wildcard address.
   const address = clientAddress.replace(/^(0\.0\.0\.0|\[::\]):/, '127.0.0.1:');

@@ -7,7 +7,7 @@ import { HostChanges, type PlannedFile, readIfAny, secretMode } from './host-cha
 import type { Machine } from './machine.ts';
 import { parseMemberAddress } from './member-address.ts';
 import type { Paths } from './paths.ts';
-import { assignment, isMarked, variablesIn } from './settings-file.ts';
+import { assignment, hasSetupMarker, variablesIn } from './settings-file.ts';
 
 /**
  * Reads root's connection settings from admin.env, or returns undefined unless `init` wrote that
@@ -15,7 +15,7 @@ import { assignment, isMarked, variablesIn } from './settings-file.ts';
  */
 export async function adminAccess(paths: Paths): Promise<StoreAccess | undefined> {
   const text = await readIfAny(paths.admin);
-  if (!isMarked(text)) return undefined;
+  if (!hasSetupMarker(text)) return undefined;
   const { LOCKSTEP_ENDPOINTS = '', LOCKSTEP_USER: name = 'root', ...others } = variablesIn(text);
   const { LOCKSTEP_PASSWORD: password = '', LOCKSTEP_CACERT = paths.ca } = others;
   const endpoints = LOCKSTEP_ENDPOINTS.split(',');
@@ -53,16 +53,16 @@ export async function forgetEndpoint(machine: Machine, peerAddress: string): Pro
   return true;
 }
 
-export function notFirstHost(missing: string, { settings }: Paths): Error {
+export function missingInitFileError(missing: string, { settings }: Paths): Error {
   return new Error(
     `this host does not have ${missing}, which "lockstep member init" creates: run invite on the host where you ran init, or restore your copy of its ${settings} here`,
   );
 }
 
-export async function authorityIn(paths: Paths): Promise<Authority> {
+export async function loadAuthority(paths: Paths): Promise<Authority> {
   const [cert, key] = [await readIfAny(paths.ca), await readIfAny(paths.caKey)];
-  if (cert === undefined) throw notFirstHost(paths.ca, paths);
-  if (key === undefined) throw notFirstHost(paths.caKey, paths);
+  if (cert === undefined) throw missingInitFileError(paths.ca, paths);
+  if (key === undefined) throw missingInitFileError(paths.caKey, paths);
   const authority = readAuthority({ cert, key });
   if (authority !== undefined) return authority;
   throw new Error(
@@ -70,7 +70,7 @@ export async function authorityIn(paths: Paths): Promise<Authority> {
   );
 }
 
-export function outdatedPassword({ admin }: Paths, cause: Error): Error {
+export function stalePasswordError({ admin }: Paths, cause: Error): Error {
   const message = `the store rejected the credentials: put the root password for this store (or the restored backup) in ${admin}, then source that file again`;
   return new Error(message, { cause });
 }

@@ -30,11 +30,11 @@ export async function prepareDataDir(machine: Machine, dataDir: string): Promise
  * Directory entries that don't count as member data, because the file system or a failed start
  * creates them.
  */
-const notData = /^(lost\+found|lock\.(info|sock)|\.writable-\d+|gave-way\.txt)$/;
+const ignoredEntries = /^(lost\+found|lock\.(info|sock)|\.writable-\d+|gave-way\.txt)$/;
 
-export function namesIn(folder: string): Promise<string[]> {
+export function listDataFiles(folder: string): Promise<string[]> {
   return readdir(folder).then(
-    (names) => names.filter((name) => !notData.test(name)),
+    (names) => names.filter((name) => !ignoredEntries.test(name)),
     (error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
       return [];

@@ -1,13 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { type Paths, pathsBelow } from './paths.ts';
-import { isMarked } from './settings-file.ts';
+import { hasSetupMarker } from './settings-file.ts';
 
 /** Returns how to reach the cluster that `init` or `join` has set up, if this host knows one. */
 export function localClusterHint(paths: Paths = pathsBelow('/')): string | undefined {
   if (existsSync(paths.admin))
     return `to use this host's cluster, run ". ${paths.admin}" in a root shell first`;
   try {
-    if (!isMarked(readFileSync(paths.member, 'utf8'))) return undefined;
+    if (!hasSetupMarker(readFileSync(paths.member, 'utf8'))) return undefined;
   } catch {
     return undefined;
   }

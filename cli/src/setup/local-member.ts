@@ -9,11 +9,11 @@ import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
 import { bootstrapCluster, hasMemberData } from '@lockstep/server/internal/start';
 import { createAuthority, type IssuedCertificate } from '../certificates/certificate.ts';
 import { type Context, isUnanswered, UsageError, withClient } from '../framework/index.ts';
-import { listenFault } from '../framework/listen-fault.ts';
+import { tryListen } from '../framework/listen-fault.ts';
 import { singleMemberConfig } from '../snapshots/restore.ts';
 import { contextOf, type StoreAccess } from './access.ts';
-import { adminAccess, adminFile, authorityIn, outdatedPassword } from './admin-file.ts';
-import { dataDirOf, namesIn, prepareDataDir } from './data-directory.ts';
+import { adminAccess, adminFile, loadAuthority, stalePasswordError } from './admin-file.ts';
+import { dataDirOf, listDataFiles, prepareDataDir } from './data-directory.ts';
 import {
   type HostChanges,
   type PlannedFile,
@@ -33,7 +33,7 @@ import {
 import {
   checkPorts,
   type MemberAddress,
-  ownAddress,
+  detectHostAddress,
   parseMemberAddress,
 } from './member-address.ts';
 import {
@@ -54,7 +54,7 @@ import {
 } from './member-files.ts';
 import { newMembershipRecord, pastMembership } from './membership-record.ts';
 import type { Paths } from './paths.ts';
-import { assignment, isMarked, markerIn, markerOf } from './settings-file.ts';
+import { assignment, hasSetupMarker, markerIn, markerOf } from './settings-file.ts';
 
 export interface MemberOptions {
   readonly address?: string | undefined;
@@ -75,9 +75,9 @@ export interface LocalMember {
  * Certificates last ten years, because nothing renews them, and a fleet that can't reach its store
  * stays unpatched.
  */
-const certificateMs = 3_650 * 24 * 3_600_000;
+const certificateLifetimeMs = 3_650 * 24 * 3_600_000;
 const startMsMax = 90_000;
-const rejoin =
+const rejoinHint =
   'if other members are running, rejoin this one with "lockstep member invite ADDRESS | lockstep member join -"';
 
 /**
@@ -100,13 +100,13 @@ export async function planMember(
   if (access !== undefined) {
     if (!hasSettings) {
       throw new Error(
-        `${paths.member} no longer contains the settings written by init: restore the file\n  ${rejoin}\n  if all members are lost, run "lockstep member init --restore BACKUP"\n  to start over, delete ${paths.settings} and ${dataDir}`,
+        `${paths.member} no longer contains the settings written by init: restore the file\n  ${rejoinHint}\n  if all members are lost, run "lockstep member init --restore BACKUP"\n  to start over, delete ${paths.settings} and ${dataDir}`,
       );
     }
     const hasData = hasMemberData(dataDir) || (await isActive(machine, memberUnit));
-    if (!hasData) await checkWasAlone(paths, settings);
+    if (!hasData) await checkNeverHadPeers(paths, settings);
     await checkSameAddress(paths, access, given);
-    return { access, files: [], extension: await planExtension(paths, names), hasData };
+    return { access, files: [], extension: await planAddedSans(paths, names), hasData };
   }
   if (markerIn(settings) === 'member join')
     throw new Error(
@@ -115,8 +115,8 @@ export async function planMember(
   const refuse = (what: string): never => {
     throw new Error(`${what} that init did not create, so nothing was changed; ${withOtherStore}`);
   };
-  if ((await namesIn(dataDir)).length > 0) refuse(`${dataDir} contains data`);
-  if (!isMarked(settings)) {
+  if ((await listDataFiles(dataDir)).length > 0) refuse(`${dataDir} contains data`);
+  if (!hasSetupMarker(settings)) {
     if (hasSettings) refuse(`${paths.member} contains settings`);
     const { ca, caKey, memberCert, memberKey, rootPassword, dropIn, admin } = paths;
     const foreign = [ca, caKey, memberCert, memberKey, rootPassword, dropIn, admin].find(
@@ -127,22 +127,22 @@ export async function planMember(
   return newMember(paths, await freeAddress(given, withOtherStore), names, settings);
 }
 
-async function planExtension(paths: Paths, names: readonly string[]): Promise<PlannedFile[]> {
+async function planAddedSans(paths: Paths, names: readonly string[]): Promise<PlannedFile[]> {
   if (names.length === 0) return [];
   const installed = await installedCertificate(paths);
   if (installed === undefined)
     throw new Error(`cannot add a name because ${paths.memberCert} is missing or corrupt`);
-  const cert = extendedCertificate(await authorityIn(paths), installed, names);
+  const cert = extendedCertificate(await loadAuthority(paths), installed, names);
   return cert === undefined ? [] : certificateFiles(paths, { cert });
 }
 
 /** @throws Error unless this member is known to have always been alone, because other members may still be serving. */
-async function checkWasAlone(paths: Paths, settings: string | undefined): Promise<void> {
+async function checkNeverHadPeers(paths: Paths, settings: string | undefined): Promise<void> {
   const past = markerIn(settings) === 'member join' ? 'multiple' : await pastMembership(paths);
   if (past === 'single') return;
   const lines = [
     `this member has no data and its cluster ${past === 'multiple' ? 'has had' : 'may have'} other members, so nothing was changed: a new, empty cluster could cause split brain`,
-    rejoin,
+    rejoinHint,
     'if all members are lost, run "lockstep member init --restore BACKUP"',
     past === 'multiple'
       ? `to start over with a new CA, delete ${paths.admin} and ${await dataDirOf(paths)}`
@@ -162,7 +162,7 @@ export async function planRestoredMember(
 ): Promise<LocalMember> {
   const { paths } = machine;
   const names = [...(await addedNames(paths)), ...parseTlsSans(tlsSan)];
-  const ca = await authorityIn(paths);
+  const ca = await loadAuthority(paths);
   await stopUnit(machine, memberUnit);
   const settings = await readIfAny(paths.member);
   const address = await freeAddress(
@@ -173,21 +173,21 @@ export async function planRestoredMember(
   const files = [
     ...credentialFiles(paths, memberCertificate(ca, address, names), kept.login?.password ?? ''),
     await adminFile(paths, endpoints),
-    firstSettings(paths, address, settings),
+    firstMemberSettings(paths, address, settings),
   ];
   return { access: { ...kept, endpoints }, files, extension: [], hasData: false };
 }
 
 /** Returns the address in the settings, unless they were copied from another host. */
 async function formerAddress(settings: string | undefined): Promise<string | undefined> {
-  const address = isMarked(settings) ? addressIn(settings) : undefined;
+  const address = hasSetupMarker(settings) ? addressIn(settings) : undefined;
   if (address === undefined) return undefined;
   const { bound } = parseMemberAddress(address, 'the address in member.yaml');
-  return (await listenFault(bound, 0)) === undefined ? address : undefined;
+  return (await tryListen(bound, 0)) === undefined ? address : undefined;
 }
 
 async function freeAddress(given: string | undefined, ifTaken: string): Promise<MemberAddress> {
-  const address = parseMemberAddress(given ?? (await ownAddress()), '--address');
+  const address = parseMemberAddress(given ?? (await detectHostAddress()), '--address');
   await checkPorts(address, `choose another port with --address HOST:PORT; ${ifTaken}`);
   return address;
 }
@@ -204,9 +204,9 @@ async function checkSameAddress(
   { endpoints }: StoreAccess,
   given: string | undefined,
 ): Promise<void> {
-  const isGiven = (endpoint: string): boolean =>
+  const matchesOption = (endpoint: string): boolean =>
     [endpoint, endpoint.replace(/^\[?(.*?)\]?:2379$/, '$1')].includes(given ?? endpoint);
-  if (!endpoints.some(isGiven)) {
+  if (!endpoints.some(matchesOption)) {
     throw new UsageError(
       `this host's member already has the address ${endpoints[0]}, and init cannot change it; to start over, stop ${memberUnit} and delete ${paths.admin} and ${await dataDirOf(paths)}`,
     );
@@ -219,7 +219,7 @@ function newMember(
   names: readonly string[],
   settings: string | undefined,
 ): LocalMember {
-  const ca = createAuthority('Lockstep members', new Date(Date.now() + certificateMs));
+  const ca = createAuthority('Lockstep members', new Date(Date.now() + certificateLifetimeMs));
   const password = randomBytes(16).toString('hex');
   const variables = {
     LOCKSTEP_ENDPOINTS: address.client,
@@ -229,7 +229,7 @@ function newMember(
   };
   const admin = Object.entries(variables).map((pair) => `export ${assignment(...pair)}`);
   const files = [
-    firstSettings(paths, address, settings),
+    firstMemberSettings(paths, address, settings),
     { path: paths.ca, text: ca.cert, mode: publicMode },
     { path: paths.caKey, text: ca.key, mode: secretMode },
     ...credentialFiles(paths, memberCertificate(ca, address, names), password),
@@ -245,7 +245,7 @@ function newMember(
   };
 }
 
-function firstSettings(
+function firstMemberSettings(
   paths: Paths,
   address: MemberAddress,
   earlier: string | undefined,
@@ -314,7 +314,7 @@ export async function startMember(
   if (files.length > 0 && !hasData) {
     changes.onFailure(async () => {
       await machine.run('systemctl', 'disable', '--now', memberUnit);
-      for (const name of await namesIn(data)) await rm(join(data, name), { recursive: true });
+      for (const name of await listDataFiles(data)) await rm(join(data, name), { recursive: true });
     });
   }
   if (!hasData) await createCluster(context, machine, restore);
@@ -329,13 +329,13 @@ export async function startMember(
       });
       break;
     } catch (error) {
-      if (error instanceof UnauthenticatedError) throw outdatedPassword(machine.paths, error);
+      if (error instanceof UnauthenticatedError) throw stalePasswordError(machine.paths, error);
       if (!(error instanceof LockstepError) || !(error.retryable || isUnanswered(error)))
         throw error;
       if (Date.now() >= end || (await hasExited(machine, memberUnit))) {
         const log = await logOf(machine, memberUnit);
         throw new Error(
-          `the member is not responding at ${access.endpoints}: ${error.message}${log}${files.length > 0 ? '' : `\n  ${rejoin}`}`,
+          `the member is not responding at ${access.endpoints}: ${error.message}${log}${files.length > 0 ? '' : `\n  ${rejoinHint}`}`,
         );
       }
       await sleep(500);

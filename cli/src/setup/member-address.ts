@@ -4,7 +4,7 @@ import { networkInterfaces } from 'node:os';
 import { formatAddress } from '@lockstep/client/internal/base';
 import { isHostName } from '../certificates/certificate.ts';
 import { UsageError } from '../framework/index.ts';
-import { listenFault } from '../framework/listen-fault.ts';
+import { tryListen } from '../framework/listen-fault.ts';
 
 /** Where a member listens, and how other hosts reach it. */
 export interface MemberAddress {
@@ -27,13 +27,13 @@ export function parseMemberAddress(text: string, what: string): MemberAddress {
   const [, host = '', digits = '2379'] =
     isIP(text) !== 0 ? [text, text] : (/^\[?(.*?)\]?(?::(\d{1,5}))?$/.exec(text) ?? []);
   const port = Number(digits);
-  const isNamed = isIP(host) === 0;
-  const isHost = isNamed
+  const usesHostName = isIP(host) === 0;
+  const isValidHost = usesHostName
     ? isHostName(host) && !/\*|^[\d.]+$/.test(host)
     : !/^(0\.0\.0\.0|::)$/.test(host);
-  if (!isHost || port < 1 || port > 65_534)
+  if (!isValidHost || port < 1 || port > 65_534)
     throw new UsageError(`${what} is "${text}"; it must be the host's IP address or hostname`);
-  const bound = isNamed ? '0.0.0.0' : host;
+  const bound = usesHostName ? '0.0.0.0' : host;
   const both = (name: string): MemberAddress['listen'] => ({
     client: formatAddress({ host: name, port }),
     peer: formatAddress({ host: name, port: port + 1 }),
@@ -42,7 +42,7 @@ export function parseMemberAddress(text: string, what: string): MemberAddress {
 }
 
 /** Returns the only address of this host, or that of its default route. */
-export async function ownAddress(): Promise<string> {
+export async function detectHostAddress(): Promise<string> {
   const all = Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) =>
     addresses
       .filter(({ internal, family }) => !internal && family === 'IPv4')
@@ -63,7 +63,7 @@ export async function ownAddress(): Promise<string> {
  */
 export async function checkPorts({ bound, port }: MemberAddress, ifTaken: string): Promise<void> {
   for (const one of [port, port + 1]) {
-    const fault = await listenFault(bound, one);
+    const fault = await tryListen(bound, one);
     if (fault === undefined) continue;
     const reasons: Readonly<Record<string, string>> = {
       EADDRINUSE: `port ${one} is in use by another program: ${ifTaken}`,

@@ -32,7 +32,7 @@ const handshakeMsMax = 5_000;
 const reloadMsMax = 20_000;
 
 /** Normalizes a name for comparison. Returns undefined if it is invalid. */
-function canonical(name: string): string | undefined {
+function normalizeSan(name: string): string | undefined {
   if (isIP(name) === 4) return name;
   if (isIP(name) === 6)
     return URL.canParse(`http://[${name}]`)
@@ -44,7 +44,7 @@ function canonical(name: string): string | undefined {
 /** Validates the values of `--tls-san`. @throws UsageError */
 export function parseTlsSans(given: readonly string[] = []): string[] {
   return given.map((name) => {
-    const valid = canonical(name);
+    const valid = normalizeSan(name);
     if (valid !== undefined) return valid;
     throw new UsageError(
       `--tls-san is "${name}"; it must be one hostname or IP address, without a scheme or port`,
@@ -55,7 +55,7 @@ export function parseTlsSans(given: readonly string[] = []): string[] {
 export function namesOf({ subjectAltName = '' }: X509Certificate): string[] {
   return subjectAltName
     .split(', ')
-    .flatMap((entry) => canonical(/^(?:DNS|IP Address):(.*)/.exec(entry)?.[1] ?? '') ?? []);
+    .flatMap((entry) => normalizeSan(/^(?:DNS|IP Address):(.*)/.exec(entry)?.[1] ?? '') ?? []);
 }
 
 export function without(names: readonly string[], others: readonly string[]): string[] {
@@ -77,7 +77,7 @@ export function memberCertificate(
   { host }: MemberAddress,
   names: readonly string[],
 ): IssuedCertificate {
-  return issue(ca, optionsFor(ca, [canonical(host) ?? host, ...names]));
+  return issue(ca, optionsFor(ca, [normalizeSan(host) ?? host, ...names]));
 }
 
 /**
@@ -119,7 +119,7 @@ export async function addedNames(paths: Paths): Promise<string[]> {
     await installedCertificate(paths),
     addressIn(await readIfAny(paths.member)),
   ];
-  const host = address && canonical(parseMemberAddress(address, paths.member).host);
+  const host = address && normalizeSan(parseMemberAddress(address, paths.member).host);
   return installed === undefined ? [] : without(namesOf(installed), [host ?? '', ...loopbackNames]);
 }
 

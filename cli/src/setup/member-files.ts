@@ -3,7 +3,7 @@ import { formatAddress, parseAddress } from '@lockstep/client/internal/base';
 import { type PlannedFile, publicMode, secretMode } from './host-changes.ts';
 import type { MemberAddress } from './member-address.ts';
 import type { Paths } from './paths.ts';
-import { activeLines, isMarked, markerIn, markerOf } from './settings-file.ts';
+import { activeLines, hasSetupMarker, markerIn, markerOf } from './settings-file.ts';
 
 export const ownedByMember = { mode: secretMode, owner: 'lockstep' };
 export const packagedDataDir = '/var/lib/lockstep';
@@ -37,12 +37,12 @@ export function settingsFile(
   earlier = '',
 ): PlannedFile {
   const { client, peer, listen } = address;
-  const isNamed = listen.client !== client;
+  const usesHostName = listen.client !== client;
   const addresses = {
     listen: listen.client,
     'peer-listen': listen.peer,
-    advertise: isNamed ? client : undefined,
-    'peer-advertise': isNamed ? peer : undefined,
+    advertise: usesHostName ? client : undefined,
+    'peer-advertise': usesHostName ? peer : undefined,
   };
   const defaults = {
     'data-dir': paths.data,
@@ -52,14 +52,14 @@ export function settingsFile(
     'peer-key-file': paths.memberKey,
     'peer-trusted-ca-file': paths.ca,
   };
-  const isOurs = isMarked(earlier) && hasCustomSettings(earlier);
+  const isGenerated = hasSetupMarker(earlier) && hasCustomSettings(earlier);
   const kept = entriesIn(earlier).filter((entry) =>
-    isOurs
+    isGenerated
       ? markerIn(entry) === undefined
       : /^[^#\s]/.test(entry) && !packagedLines.includes(entry),
   );
   const missing = Object.entries(defaults).filter(
-    ([key]) => !isOurs && !kept.map(keyOf).includes(key),
+    ([key]) => !isGenerated && !kept.map(keyOf).includes(key),
   );
   const changes = {
     name,

@@ -17,7 +17,7 @@ export function markerIn(text = ''): SetupCommand | undefined {
     | undefined;
 }
 
-export function isMarked(text: string | undefined): text is string {
+export function hasSetupMarker(text: string | undefined): text is string {
   return markerIn(text) !== undefined;
 }
 
@@ -30,11 +30,11 @@ export function activeLines(text = ''): string[] {
 }
 
 /** A comment or an assignment. A value continues after a backslash and within quotes. */
-const statement =
+const statementPattern =
   /^[ \t]*(?:[#;].*|(?:export )?(\w+)=[ \t]*("(?:\\[\s\S]|[^"\\])*"|'[^']*'|(?:\\\n|.)*))/gm;
 
 export function variablesIn(text: string): Record<string, string> {
-  const pairs = [...text.replaceAll('\r\n', '\n').matchAll(statement)].flatMap(
+  const pairs = [...text.replaceAll('\r\n', '\n').matchAll(statementPattern)].flatMap(
     ([, name, value = '']) => (name === undefined ? [] : [[name, unquote(value.trim())]]),
   );
   return Object.fromEntries(pairs);

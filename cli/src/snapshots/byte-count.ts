@@ -1,7 +1,7 @@
 const units = ['B', 'kB', 'MB', 'GB', 'TB'];
 
 /** Formats like etcdctl, for example `2.1 MB`. */
-export function byteCount(bytes: number): string {
+export function formatBytes(bytes: number): string {
   let amount = bytes;
   let unit = 0;
   while (amount >= 999.5 && unit < units.length - 1) {

@@ -35,7 +35,7 @@ export const restore = defineCommand({
 lockstep snapshot save backup.snap --force
 lockstep snapshot restore backup.snap --data-dir ./restored`,
   async run({ io }, { file, ...options }) {
-    const revisionBump = bumpOf(options.bumpRevision);
+    const revisionBump = parseRevisionBump(options.bumpRevision);
     if (revisionBump === 0 && options.markCompacted === true) {
       throw new UsageError('--mark-compacted requires a --bump-revision above 0');
     }
@@ -121,7 +121,7 @@ function addressIn(cluster: string | undefined, name: unknown = 'default'): stri
 }
 
 /** Parses `--bump-revision`. @throws UsageError */
-export function bumpOf(given: string | undefined): RevisionBump | undefined {
+export function parseRevisionBump(given: string | undefined): RevisionBump | undefined {
   if (given === undefined || given === 'clock') return given;
   const bump = /^\d{1,16}$/.test(given) ? Number(given) : Number.NaN;
   if (Number.isSafeInteger(bump)) return bump;

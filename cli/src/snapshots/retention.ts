@@ -28,13 +28,13 @@ export async function deleteOld(
 ): Promise<string[]> {
   const others = (await scheduledBackups(directory)).filter((file) => file !== verified);
   const sizes = await Promise.all(others.map(async (file) => (await stat(file)).size));
-  const cutOff = others.filter((_, at) => (sizes[at] || 1) % blockBytes !== 0);
+  const truncated = others.filter((_, at) => (sizes[at] || 1) % blockBytes !== 0);
   // Delete truncated backups first, then those dated in the future, whose real age is unknown.
-  const goesFirst = (file: string): number =>
-    Number(file > verified) + 2 * Number(cutOff.includes(file));
+  const deletePriority = (file: string): number =>
+    Number(file > verified) + 2 * Number(truncated.includes(file));
   const surplus = (files: readonly string[]): string[] =>
     files
-      .toSorted((one, other) => goesFirst(other) - goesFirst(one))
+      .toSorted((one, other) => deletePriority(other) - deletePriority(one))
       .slice(0, Math.max(0, files.length - keep + 1));
   for (const file of surplus(others).filter((one) => unique.has(one))) {
     note(
@@ -44,7 +44,7 @@ export async function deleteOld(
   const deleted = surplus(others.filter((file) => !unique.has(file)));
   for (const file of deleted) {
     await rm(file, { force: true });
-    if (cutOff.includes(file)) note(`${file} was truncated`);
+    if (truncated.includes(file)) note(`${file} was truncated`);
   }
   return deleted;
 }
@@ -67,12 +67,12 @@ export async function backupsWithLostWrites(
     const older = await lineageOf(file);
     if (older === undefined) continue;
     const relation = newest === undefined ? 'foreign' : relationOf(newest, older);
-    const mark = `${file}.keep`;
+    const keepFile = `${file}.keep`;
     // Protect the backup if the store was rolled back. If the disk is full, the next run tries
     // again.
-    if (relation === 'setBack') await writeFile(mark, '').catch(() => {});
-    if (relation === 'continues') await rm(mark, { force: true });
-    else if (relation !== 'distant' || existsSync(mark)) found.add(file);
+    if (relation === 'setBack') await writeFile(keepFile, '').catch(() => {});
+    if (relation === 'continues') await rm(keepFile, { force: true });
+    else if (relation !== 'distant' || existsSync(keepFile)) found.add(file);
   }
   return found;
 }

@@ -6,9 +6,9 @@ import { Maintenance, UnavailableError } from '@lockstep/client';
 import { messageOf } from '@lockstep/client/internal/base';
 import { syncDirectory } from '@lockstep/client/internal/node';
 import { type Context, warn, withClient } from '../framework/index.ts';
-import { byteCount, hexHash } from './byte-count.ts';
+import { formatBytes, hexHash } from './byte-count.ts';
 
-const noQuorum: ReadonlySet<unknown> = new Set(['no_leader', 'deadline_exceeded']);
+const noQuorumCodes: ReadonlySet<unknown> = new Set(['no_leader', 'deadline_exceeded']);
 
 export interface SavedSnapshot {
   readonly file: string;
@@ -19,7 +19,7 @@ export interface SavedSnapshot {
 }
 
 export function savedLine({ file, revision, bytes, endpoint, hash }: SavedSnapshot): string {
-  return `Saved revision ${revision} from the member at ${endpoint} to ${file}: ${byteCount(bytes)}, hash ${hexHash(hash)}`;
+  return `Saved revision ${revision} from the member at ${endpoint} to ${file}: ${formatBytes(bytes)}, hash ${hexHash(hash)}`;
 }
 
 export interface SaveOptions {
@@ -125,7 +125,7 @@ async function saveOnce(
   } catch (error) {
     // A lost quorum shows up as either error code, depending on whether the member or this client
     // times out first.
-    if (!serializable && noQuorum.has(codeOf(error))) {
+    if (!serializable && noQuorumCodes.has(codeOf(error))) {
       warn(context.io, "use --serializable to save the member's local data without a quorum");
     }
     throw writeFailure(file, error);
@@ -186,8 +186,8 @@ async function moveInto(temporary: string, file: string, force: boolean): Promis
 /** Adds the file name to system errors. */
 function writeFailure(file: string, error: unknown): unknown {
   if (!(error instanceof Error) || !('syscall' in error)) return error;
-  const Failure = ['ENOSPC', 'EDQUOT'].includes(String(codeOf(error))) ? NoRoomError : Error;
-  return new Failure(`cannot write the snapshot ${file}: ${error.message}`, { cause: error });
+  const ErrorClass = ['ENOSPC', 'EDQUOT'].includes(String(codeOf(error))) ? NoRoomError : Error;
+  return new ErrorClass(`cannot write the snapshot ${file}: ${error.message}`, { cause: error });
 }
 
 function alreadyExists(file: string): Error {

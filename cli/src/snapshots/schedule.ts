@@ -14,7 +14,7 @@ import {
   withPassword,
 } from '../framework/index.ts';
 import { serveLiveness } from '../framework/liveness.ts';
-import { byteCount, hexHash } from './byte-count.ts';
+import { formatBytes, hexHash } from './byte-count.ts';
 import {
   backupNamePattern,
   backupsWithLostWrites,
@@ -40,7 +40,7 @@ interface BackupSchedule {
 }
 
 /** The wait after a failed backup, which doubles up to an hour. */
-const retryWaits = { retries: Infinity, minTimeout: 60_000, maxTimeout: 3_600_000 };
+const retryOptions = { retries: Infinity, minTimeout: 60_000, maxTimeout: 3_600_000 };
 
 export async function saveOnSchedule(
   context: Context,
@@ -73,7 +73,7 @@ export async function saveOnSchedule(
       const waitMs = newest === undefined ? 0 : timeOf(newest) + everyMs - Date.now();
       await longSleep(Math.min(waitMs, everyMs), signal);
       await pRetry(backup, {
-        ...retryWaits,
+        ...retryOptions,
         signal,
         onFailedAttempt: ({ error }) => {
           if (!signal.aborted) warn(io, `backup failed and will be retried: ${error.message}`);
@@ -102,7 +102,7 @@ async function saveAndPrune(
     if (!(error instanceof NoRoomError)) throw error;
     const files = await scheduledBackups(directory);
     if (files.length < Math.max(keep, 2)) throw error;
-    const unique = await aheadOfStore(context, directory, options);
+    const unique = await backupsAheadOfStore(context, directory, options);
     const whole = await newestComplete([...unique, ...files.filter((file) => !unique.has(file))]);
     if (whole !== undefined)
       deleted.push(...(await deleteOld(directory, keep - 1, whole, unique, note)));
@@ -119,7 +119,7 @@ async function saveAndPrune(
 }
 
 /** Returns the files with writes that the store lacks. Reads only the start of a new backup. */
-function aheadOfStore(
+function backupsAheadOfStore(
   context: Context,
   directory: string,
   options: SaveOptions,
@@ -151,7 +151,7 @@ async function checkDiskSpace(directory: string): Promise<void> {
   // Some network file systems report no size.
   if (blocks === 0 || bavail * bsize >= needed) return;
   throw new NoRoomError(
-    `${directory} has only ${byteCount(bavail * bsize)} free, which is not enough for a backup`,
+    `${directory} has only ${formatBytes(bavail * bsize)} free, which is not enough for a backup`,
   );
 }
 

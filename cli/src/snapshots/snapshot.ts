@@ -1,5 +1,5 @@
 import { defineCommand, durationMs, group, wholeNumber, withPassword } from '../framework/index.ts';
-import { byteCount, hexHash } from './byte-count.ts';
+import { formatBytes, hexHash } from './byte-count.ts';
 import { restore } from './restore.ts';
 
 const serializableOption = {
@@ -74,7 +74,7 @@ lockstep snapshot status backup.snap --output table`,
         const status = backupStatus(file);
         const { hash, revision, keys, bytes } = status;
         const head = ['hash', 'revision', 'total keys', 'total size'];
-        const cells = [hexHash(hash), String(revision), String(keys), byteCount(bytes)];
+        const cells = [hexHash(hash), String(revision), String(keys), formatBytes(bytes)];
         return { json: status, text: [cells.join(', ')], table: () => ({ head, rows: [cells] }) };
       },
     }),

@@ -45,7 +45,7 @@ export class SystemdNotifications {
   }
 
   #send(state: State, socket: number | undefined): void {
-    if (socket !== undefined && isWritten(socket, state)) return;
+    if (socket !== undefined && tryWrite(socket, state)) return;
     // Fall back to systemd-notify, which sends on behalf of this process when run as root, and
     // otherwise under its own PID.
     const child = spawn('systemd-notify', [state], {
@@ -64,7 +64,7 @@ export class SystemdNotifications {
   }
 }
 
-function isWritten(socket: number, state: State): boolean {
+function tryWrite(socket: number, state: State): boolean {
   try {
     return writeSync(socket, state) > 0;
   } catch {
@@ -81,7 +81,7 @@ function isWritten(socket: number, state: State): boolean {
  * of the channel (descriptor 3), which keeps it open after Perl exits. It uses `syscall` because
  * Perl has no sendmsg(2) function.
  */
-const program = String.raw`
+const perlScript = String.raw`
 use Socket;
 my ($path, $sendmsg) = @ARGV;
 $path =~ s/^@/\0/;
@@ -102,7 +102,7 @@ const sendmsgNumbers: Readonly<Record<string, string>> = { x64: '46', arm64: '21
 async function openNotifySocket(path: string): Promise<number | undefined> {
   const sendmsg = sendmsgNumbers[process.arch];
   if (sendmsg === undefined) return undefined;
-  const child = spawn('perl', ['-e', program, path, sendmsg], {
+  const child = spawn('perl', ['-e', perlScript, path, sendmsg], {
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     timeout: 10_000,
   });

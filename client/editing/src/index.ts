@@ -1,11 +1,11 @@
 export { bytesOfText, compareBytes } from './bytes.ts';
-export { GuardedWrite, newValues } from './diff/conditional-write.ts';
+export { GuardedWrite, readNewValues } from './diff/conditional-write.ts';
 export {
   type Change,
   type Comparison,
   type Difference,
   inKeyOrder,
-  isShapeChange,
+  isMetadataChange,
   keyIn,
   overlap,
   type Plan,
@@ -16,7 +16,7 @@ export {
   type TargetPair,
   withValues,
 } from './diff/diff.ts';
-export { planOf, summary } from './diff/plan.ts';
+export { planOf, summarizePlan } from './diff/plan.ts';
 export { StoredKeys } from './diff/stored-keys.ts';
 export { mayWrite, readLimits, valueBytesMax } from './diff/transactions.ts';
 export {

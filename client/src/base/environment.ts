@@ -3,7 +3,7 @@
  * ones count as unset.
  */
 
-export type Variables = Readonly<Record<string, string | undefined>>;
+export type EnvVariables = Readonly<Record<string, string | undefined>>;
 
 export interface Given {
   readonly value: string;
@@ -19,7 +19,7 @@ export function inDns(domain: string, clusterName: string | undefined): string {
 
 /** Reads the endpoints from LOCKSTEP_ENDPOINTS, falling back to the SRV discovery domain. */
 export function endpointsIn(
-  env: Variables,
+  env: EnvVariables,
   clusterName = env.LOCKSTEP_DISCOVERY_SRV_NAME,
 ): Given | undefined {
   const domain = firstSet(env, ['LOCKSTEP_DISCOVERY_SRV']);
@@ -30,7 +30,7 @@ export function endpointsIn(
 }
 
 /** Returns the path of a TLS file. LOCKSTEP_ variables take precedence over ETCDCTL_ variables. */
-export function tlsFileIn(env: Variables, name: TlsFileName): Given | undefined {
+export function tlsFileIn(env: EnvVariables, name: TlsFileName): Given | undefined {
   const upper = name.toUpperCase();
   if (name !== 'key') return firstSet(env, [`LOCKSTEP_${upper}`, `ETCDCTL_${upper}`]);
   // Ignore LOCKSTEP_KEY in a command run by `lockstep watch`, where it holds the event's key.
@@ -40,7 +40,7 @@ export function tlsFileIn(env: Variables, name: TlsFileName): Given | undefined 
 
 /** Returns the user name and password, if a user is set. @param user NAME or NAME:PASSWORD. */
 export function loginIn(
-  env: Variables,
+  env: EnvVariables,
   user = env.LOCKSTEP_USER || undefined,
 ): { readonly name: string; readonly password: string | undefined } | undefined {
   if (user === undefined) return undefined;
@@ -49,7 +49,7 @@ export function loginIn(
   return { name: user.slice(0, colon), password: user.slice(colon + 1) };
 }
 
-function firstSet(env: Variables, names: readonly string[]): Given | undefined {
+function firstSet(env: EnvVariables, names: readonly string[]): Given | undefined {
   const from = names.find((name) => env[name]);
   return from === undefined ? undefined : { value: env[from] ?? '', from };
 }

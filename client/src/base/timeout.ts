@@ -11,7 +11,7 @@ const checkIntervalMsMin = 10;
  * How many event loop stalls may extend one timeout, so that a loop that keeps blocking cannot wait
  * forever.
  */
-const blocksMax = 20;
+const stallsMax = 20;
 /** Recurring gaps up to this length mean that the event loop is busy, but still reads its sockets. */
 const busyGapMsMax = 200;
 
@@ -36,7 +36,7 @@ export function checkDeadline(deadline: Deadline, now: number): number {
   // Extend the deadline for the first stall even if it is brief, because one brief stall can use up
   // a short timeout.
   const floorMs = deadline.blocks > 0 ? busyGapMsMax : 0;
-  if (gapMs > Math.max(floorMs, 2 * checkIntervalMs(deadline)) && deadline.blocks < blocksMax) {
+  if (gapMs > Math.max(floorMs, 2 * checkIntervalMs(deadline)) && deadline.blocks < stallsMax) {
     deadline.deadlineAt += gapMs;
     deadline.blocks++;
   }
@@ -45,7 +45,7 @@ export function checkDeadline(deadline: Deadline, now: number): number {
 }
 
 /** A timer that fires at the earliest of the times it was set to. */
-class Alarm {
+class EarliestTimer {
   readonly #clock: Clock;
   readonly #run: () => void;
   #at = Infinity;
@@ -72,13 +72,13 @@ class Alarm {
  * checks do not reorder it with other timers that are due in the same instant.
  */
 export class DeadlineTimers {
-  readonly #expiry: Alarm;
-  readonly #check: Alarm;
+  readonly #expiry: EarliestTimer;
+  readonly #check: EarliestTimer;
 
   /** @param sweep must call {@link checkDeadline} for each deadline, and add those that remain. */
   constructor(clock: Clock, sweep: () => void) {
-    this.#expiry = new Alarm(clock, sweep);
-    this.#check = new Alarm(clock, sweep);
+    this.#expiry = new EarliestTimer(clock, sweep);
+    this.#check = new EarliestTimer(clock, sweep);
   }
 
   add(deadline: Deadline): void {

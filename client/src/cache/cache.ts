@@ -17,13 +17,13 @@ import {
 import { checkedOptions, checkedValues, type OptionRules, rule } from '../options/option-rules.ts';
 import { warn, warnOnce } from '../options/option-warnings.ts';
 import type { CacheOrigin } from '../space/space.ts';
-import { type DecodeOptions, isShapeKey, type SpaceRange, tryDecode } from '../space/space-keys.ts';
+import { type DecodeOptions, isMetadataKey, type SpaceRange, tryDecode } from '../space/space-keys.ts';
 import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
 import { type LockFilterOption, lockFilter } from '../watch/lock-filter.ts';
 import { RevisionWaiters } from '../watch/revision-waiters.ts';
 import { Watch, type WatchEvent } from '../watch/watch.ts';
 import type { OpenWatch } from '../watch/watcher.ts';
-import { type DefaultsOption, type DefaultValues, defaultValues } from './default-values.ts';
+import { type DefaultsOption, type DefaultsMapper, createDefaultsMapper } from './default-values.ts';
 import { type KeyChanges, wholeRevisions } from './follow.ts';
 import { RestoreDetector } from './restore-check.ts';
 
@@ -51,7 +51,7 @@ export interface CacheChange<Entry> {
   readonly entry: Entry | undefined;
 }
 
-interface Slot<Entry> {
+interface CachedItem<Entry> {
   readonly kv: KeyValue;
   readonly entry: Entry;
 }
@@ -70,7 +70,7 @@ export interface CacheSource<Entry> {
   shape(kv: KeyValue): Entry | undefined;
   /** Returns true if the event should be skipped. */
   ignores?(event: WatchEvent): boolean;
-  readonly withDefaults?: DefaultValues | undefined;
+  readonly withDefaults?: DefaultsMapper | undefined;
   readonly copy?: RestoreDetector | undefined;
   /** Called before these changes are applied to the cache. */
   readonly beforeChanges?: ((changes: KeyChanges) => void) | undefined;
@@ -108,13 +108,13 @@ type State =
  */
 export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   readonly #source: CacheSource<Entry>;
-  readonly #slots = new Map<string, Slot<Entry>>();
+  readonly #items = new Map<string, CachedItem<Entry>>();
   readonly #readers = new Set<Reader>();
   readonly #listeners = new Set<() => void>();
   readonly #waiters: RevisionWaiters;
   #revision = 0;
   #state: State;
-  #checking: AbortController | undefined;
+  #restoreCheck: AbortController | undefined;
   #cancelOutageTimer: (() => void) | undefined;
 
   /**
@@ -135,7 +135,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   ): Promise<LiveCache<Shaped> | LiveCache> {
     const options = checkedOptions('LiveCache.open()', given, optionRules);
     if (!isObject(of as unknown)) throw misuse("LiveCache.open(client, { prefix: 'config/' })");
-    const owner = { leavesOut: isShapeKey, beforeChanges: warnOfLoss };
+    const owner = { leavesOut: isMetadataKey, beforeChanges: warnOfLostKeys };
     if (!('shape' in of)) {
       const cache = await startCache(of, [range], options, { shape: (kv) => kv, ...owner }).opened;
       if (cache.size === 0) warnOfFolderName(range);
@@ -156,7 +156,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   }
 
   get size(): number {
-    return this.#slots.size;
+    return this.#items.size;
   }
 
   get revision(): number {
@@ -186,18 +186,18 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   /** Returns the entry for a key. */
   get(key: Bytes): Entry | undefined {
     this.#throwIfAborted();
-    return this.#slots.get(keyId(toWireBytes(key)))?.entry;
+    return this.#items.get(keyId(toWireBytes(key)))?.entry;
   }
 
   has(key: Bytes): boolean {
     this.#throwIfAborted();
-    return this.#slots.has(keyId(toWireBytes(key)));
+    return this.#items.has(keyId(toWireBytes(key)));
   }
 
   /** Iterates over all entries in no particular order. */
   *entries(): Generator<Entry, void, undefined> {
     this.#throwIfAborted();
-    for (const { entry } of this.#slots.values()) yield entry;
+    for (const { entry } of this.#items.values()) yield entry;
   }
 
   /**
@@ -235,7 +235,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<CacheChange<Entry>, void, undefined> {
     const { signal } = options ?? {};
-    const dirty = new Map([...this.#slots].map(([id, { kv }]) => [id, kv]));
+    const dirty = new Map([...this.#items].map(([id, { kv }]) => [id, kv]));
     const reader: Reader = { dirty, wake: undefined };
     const abort = (): void => reader.wake?.();
     this.#readers.add(reader);
@@ -247,7 +247,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
         if (next !== undefined) {
           const [id, kv] = next;
           dirty.delete(id);
-          yield { kv, entry: this.#slots.get(id)?.entry };
+          yield { kv, entry: this.#items.get(id)?.entry };
         } else if (this.#state.kind === 'closed') {
           this.#throwIfAborted();
           return;
@@ -316,7 +316,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
         this.#source.beforeChanges?.(changes);
         for (const event of events) this.#apply(event);
         if (isFirst) this.#revision = 0;
-        this.#reached(revision);
+        this.#advanceTo(revision);
         if (events.length > 0 || isFirst) this.#notify();
         if (isFirst) synced();
       }
@@ -329,15 +329,15 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
   /** @internal Called when a member starts or stops serving the watch. */
   running(isRunning: boolean): void {
     const { copy, watch } = this.#source;
-    const isResumed = this.#checking !== undefined;
-    this.#checking?.abort();
-    this.#checking = new AbortController();
-    if (!(isRunning && isResumed && copy?.isNeeded)) return this.#served(isRunning);
-    const { signal } = this.#checking;
+    const isResumed = this.#restoreCheck !== undefined;
+    this.#restoreCheck?.abort();
+    this.#restoreCheck = new AbortController();
+    if (!(isRunning && isResumed && copy?.isNeeded)) return this.#updateStaleness(isRunning);
+    const { signal } = this.#restoreCheck;
     void copy
       .run(signal, () => watch.requestProgress())
       .then(() => {
-        if (!signal.aborted) this.#served(true);
+        if (!signal.aborted) this.#updateStaleness(true);
       });
   }
 
@@ -357,7 +357,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     return this.#state.kind === 'stale' ? this.#state.refusal : undefined;
   }
 
-  #served(isRunning: boolean): void {
+  #updateStaleness(isRunning: boolean): void {
     if (this.#state.kind === 'closed') return;
     const { clock, onOutage } = this.#source;
     if (isRunning) {
@@ -379,11 +379,11 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     const event = withDefaults === undefined ? received : withDefaults(received);
     if (event === undefined) return;
     const id = keyId(event.kv.wireKey);
-    if (event.type === 'delete') this.#slots.delete(id);
+    if (event.type === 'delete') this.#items.delete(id);
     else {
       const entry = this.#source.shape(event.kv);
       if (entry === undefined) return;
-      this.#slots.set(id, { kv: event.kv, entry });
+      this.#items.set(id, { kv: event.kv, entry });
     }
     for (const reader of this.#readers) {
       reader.dirty.set(id, event.kv);
@@ -391,7 +391,7 @@ export class LiveCache<Entry = KeyValue> implements AsyncDisposable {
     }
   }
 
-  #reached(revision: number): void {
+  #advanceTo(revision: number): void {
     if (revision <= this.#revision) return;
     this.#revision = revision;
     this.#waiters.reached(revision);
@@ -448,7 +448,7 @@ export function startCache<Shaped>(
   const { shape, beforeChanges, leavesOut, avoidRefusal, report = warnOfStaleness } = owner;
   const wire = wireOf(client);
   const { signal, keysOnly = false, timeoutMs = wire.callTimeoutMs, defaults } = options;
-  const withDefaults = defaults === undefined ? undefined : defaultValues(selectors[0], defaults);
+  const withDefaults = defaults === undefined ? undefined : createDefaultsMapper(selectors[0], defaults);
   const ranges = [...selectors, ...(defaults === undefined ? [] : [{ prefix: defaults }])];
   let phase: 'reading' | 'read' | 'open' = 'reading';
   let resolveIfOpen = (): void => {};
@@ -540,8 +540,8 @@ function warnOfFolderName(range: Selector): void {
   );
 }
 
-function warnOfLoss({ isFirst, events }: KeyChanges): void {
-  const lost = isFirst ? events.filter(({ type, kv }) => type === 'delete' && !isShapeKey(kv)) : [];
+function warnOfLostKeys({ isFirst, events }: KeyChanges): void {
+  const lost = isFirst ? events.filter(({ type, kv }) => type === 'delete' && !isMetadataKey(kv)) : [];
   if (lost.length === 0) return;
   warn(
     `the store was restored or lost its data, so a LiveCache dropped ${lost.length} of its keys, including ${lost[0]?.key}`,

@@ -21,10 +21,10 @@ export interface DefaultsOption {
  * Maps an event from either prefix to an event in the range. Returns undefined for a default that
  * is overridden.
  */
-export type DefaultValues = (event: WatchEvent) => WatchEvent | undefined;
+export type DefaultsMapper = (event: WatchEvent) => WatchEvent | undefined;
 
 /** @throws InvalidError unless the range is a prefix that does not overlap with the defaults. */
-export function defaultValues(range: Selector, defaults: string): DefaultValues {
+export function createDefaultsMapper(range: Selector, defaults: string): DefaultsMapper {
   if (typeof range === 'string' || !('prefix' in range)) {
     throw invalid('the defaults option requires a prefix range');
   }
@@ -33,7 +33,7 @@ export function defaultValues(range: Selector, defaults: string): DefaultValues 
     throw invalid(`the range's prefix must not overlap with defaults ("${defaults}")`);
   }
   const set = new Set<string>();
-  const unset = new Map<string, KeyValue>();
+  const fallbacks = new Map<string, KeyValue>();
   return (event) => {
     const { type, kv } = event;
     const key = bytesOf(kv.wireKey);
@@ -41,14 +41,14 @@ export function defaultValues(range: Selector, defaults: string): DefaultValues 
       const id = keyId(kv.wireKey);
       if (type === 'put') set.add(id);
       else set.delete(id);
-      const value = type === 'put' ? undefined : unset.get(id);
+      const value = type === 'put' ? undefined : fallbacks.get(id);
       return value === undefined ? event : new WatchEvent({ type: 'put', kv: value.toJSON() });
     }
     const wireKey = wireFromBytes(`${own}${key.slice(shared.length)}` as ByteString);
     const id = keyId(wireKey);
     const moved = new WatchEvent({ type, kv: { ...kv.toJSON(), key: wireKey } }, event.isInitial);
-    if (type === 'put') unset.set(id, moved.kv);
-    else unset.delete(id);
+    if (type === 'put') fallbacks.set(id, moved.kv);
+    else fallbacks.delete(id);
     return set.has(id) ? undefined : moved;
   };
 }

@@ -14,7 +14,7 @@ export interface RequestNumber {
 export class RequestSequence {
   readonly #idJson: string;
   #next = 1;
-  readonly #open = new TransientMap<number, true>();
+  readonly #pending = new TransientMap<number, true>();
 
   constructor(clientId: string) {
     this.#idJson = JSON.stringify(clientId);
@@ -22,24 +22,24 @@ export class RequestSequence {
 
   /** Returns undefined if too many writes are pending. */
   issue(): RequestNumber | undefined {
-    if (this.#next - this.#lowestOpen() >= requestLimits.onceRepliesMax) return undefined;
+    if (this.#next - this.#lowestPending() >= requestLimits.onceRepliesMax) return undefined;
     const sequence = this.#next++;
-    this.#open.set(sequence, true);
+    this.#pending.set(sequence, true);
     return { ledger: this, sequence };
   }
 
   /** Marks a write as finished, so that the cluster can discard its stored reply. */
   settle({ sequence }: RequestNumber): void {
-    this.#open.delete(sequence);
+    this.#pending.delete(sequence);
   }
 
   /** Returns the parameter `once` as JSON. */
   once({ sequence }: RequestNumber): string {
-    return `{"clientId":${this.#idJson},"sequence":${sequence},"ackedBelow":${this.#lowestOpen()}}`;
+    return `{"clientId":${this.#idJson},"sequence":${sequence},"ackedBelow":${this.#lowestPending()}}`;
   }
 
-  #lowestOpen(): number {
-    for (const sequence of this.#open.keys()) return sequence;
+  #lowestPending(): number {
+    for (const sequence of this.#pending.keys()) return sequence;
     return this.#next;
   }
 }

@@ -89,14 +89,14 @@ export class Requests {
   #nextId = 1;
   #flushing = false;
   #whenIdle: (() => void) | undefined;
-  #ledger: RequestSequence | undefined;
+  #sequence: RequestSequence | undefined;
   #registration: Call | undefined;
 
   constructor(link: RequestLink, clock: Clock, settings: RequestSettings) {
     this.#link = link;
     this.#clock = clock;
     this.#settings = settings;
-    this.#timers = new DeadlineTimers(clock, () => this.#sweep());
+    this.#timers = new DeadlineTimers(clock, () => this.#checkDeadlines());
   }
 
   /**
@@ -183,10 +183,10 @@ export class Requests {
   down(end: TransportEnd): void {
     const lost = [...this.#inFlight.values()];
     this.#inFlight = new TransientMap();
-    for (const call of lost) this.#lost(call, end);
+    for (const call of lost) this.#onCallInterrupted(call, end);
   }
 
-  #lost(call: Call, { reason, inOrder }: TransportEnd): void {
+  #onCallInterrupted(call: Call, { reason, inOrder }: TransportEnd): void {
     if (!isUnaryMethodName(call.method)) {
       this.#reject(
         call,
@@ -235,7 +235,7 @@ export class Requests {
     this.#delayed.set(call.id, call);
     this.#link.failover.report('corrupt', error.message, (hasLeft) => {
       if (!this.#delayed.delete(call.id)) return;
-      if (hasLeft) this.#lost(call, { reason: error.message, inOrder: true });
+      if (hasLeft) this.#onCallInterrupted(call, { reason: error.message, inOrder: true });
       else this.#onFailed(call, error);
     });
   }
@@ -263,7 +263,7 @@ export class Requests {
 
   #begin(call: Call): void {
     // Take a request number only if no earlier call is waiting for one, to keep the calls in order.
-    if (call.numbered && this.#unnumbered.size === 0) call.ticket = this.#ledger?.issue();
+    if (call.numbered && this.#unnumbered.size === 0) call.ticket = this.#sequence?.issue();
     this.#enqueue(call);
     this.#timers.add(call);
     this.#link.start();
@@ -287,12 +287,12 @@ export class Requests {
   /** Assigns request numbers to waiting writes, in order, while numbers are available. */
   #assignNumbers(): void {
     if (this.#unnumbered.size === 0) return;
-    if (this.#ledger === undefined) {
+    if (this.#sequence === undefined) {
       this.#register();
       return;
     }
     for (const call of this.#unnumbered.values()) {
-      call.ticket = this.#ledger.issue();
+      call.ticket = this.#sequence.issue();
       if (call.ticket === undefined) return;
       this.#unnumbered.delete(call.id);
       this.#waiting.set(call.id, call);
@@ -321,7 +321,7 @@ export class Requests {
 
   #onRegistered({ clientId }: ResultOf<'client.register'>): void {
     this.#registration = undefined;
-    this.#ledger = new RequestSequence(clientId);
+    this.#sequence = new RequestSequence(clientId);
     this.#flushSoon();
   }
 
@@ -338,7 +338,7 @@ export class Requests {
 
   #onFailed(call: Call, error: LockstepError): void {
     if (error.code === 'client_expired' && call.ticket !== undefined) {
-      if (call.ticket.ledger === this.#ledger) this.#ledger = undefined;
+      if (call.ticket.ledger === this.#sequence) this.#sequence = undefined;
       if (!call.uncertain) {
         this.#renumber(call, call.ticket);
         return;
@@ -423,7 +423,7 @@ export class Requests {
     if (frames.length > 0) this.#link.send(frames);
   }
 
-  #sweep(): void {
+  #checkDeadlines(): void {
     const now = this.#clock.now();
     for (const call of this.#all()) {
       if (checkDeadline(call, now) > 0) this.#timers.add(call);

@@ -12,7 +12,7 @@ import {
 } from '../transport/transport.ts';
 import { parseGreeting } from './incoming-frames.ts';
 
-export interface ChannelOptions {
+export interface SocketOptions {
   readonly clock: Clock;
   /** Timeout of one connection attempt, including the handshake. */
   readonly connectTimeoutMs: number;
@@ -34,7 +34,7 @@ type Listener = Omit<TransportHandler, 'opened'>;
  * One WebSocket to a member. Frames that follow the *greeting* (the first heartbeat) are buffered
  * until the client decides to use the socket.
  */
-export class Channel {
+export class MemberSocket {
   readonly endpoint: string;
   readonly transport: Transport;
   /** The latest heartbeat; undefined during the handshake. */
@@ -44,7 +44,7 @@ export class Channel {
   #listener: Listener | undefined;
 
   /** @throws if the endpoint cannot be dialed, for example because of invalid proxy settings. */
-  constructor(endpoint: string, options: ChannelOptions, handler: HandshakeHandler) {
+  constructor(endpoint: string, options: SocketOptions, handler: HandshakeHandler) {
     const { clock, connectTimeoutMs, dial, tls } = options;
     const fail = (reason: string): void => {
       this.close();

@@ -13,7 +13,7 @@ import { ClosedError } from '../errors/errors.ts';
  * | `ending`    | sessions and pending calls         | `lease.revoke` | no                   |
  * | `closed`    |                                    | no             | no                   |
  *
- * {@link refusesCalls} and {@link admission} implement the last two columns. Job runs and
+ * {@link refusesCalls} and {@link createLockAdmission} implement the last two columns. Job runs and
  * `election.run` terms start only while the client is open, and not after {@link announceStop}.
  */
 type LifeState = { readonly phase: 'open' } | Closing;
@@ -111,15 +111,15 @@ export class LifeCycle {
  */
 export function announceStop(life: LifeCycle, stopsAt: number): void {
   life.stopsAt = stopsAt;
-  stopping(life).abort(new ClosedError());
+  stopControllerOf(life).abort(new ClosedError());
 }
 
-export function stopping(life: LifeCycle): AbortController {
+export function stopControllerOf(life: LifeCycle): AbortController {
   life.stopping ??= new AbortController();
   return life.stopping;
 }
 
-export function namesOf(tasks: Iterable<Task> = []): readonly string[] {
+export function taskLabelsOf(tasks: Iterable<Task> = []): readonly string[] {
   return [...new Set([...tasks].flatMap(({ name }) => name?.() ?? []))];
 }
 
@@ -142,14 +142,14 @@ export function awaitsLocks({ state }: LifeCycle): boolean {
  * while one is held may be part of that work. Locks acquired in the `finishing` phase don't count,
  * or loops could keep each other alive.
  */
-export function admission(life: LifeCycle, caller: 'plain' | 'under a task'): () => boolean {
+export function createLockAdmission(life: LifeCycle, caller: 'plain' | 'under a task'): () => boolean {
   if (caller === 'under a task') return () => true;
-  const beside = awaitsLocks(life) ? [...(life.locks ?? [])].filter(({ isLate }) => !isLate) : [];
+  const heldLocks = awaitsLocks(life) ? [...(life.locks ?? [])].filter(({ isLate }) => !isLate) : [];
   return () =>
-    !isFinishing(life) || beside.some((lock) => life.locks?.has(lock) && !lock.hasTask());
+    !isFinishing(life) || heldLocks.some((lock) => life.locks?.has(lock) && !lock.hasTask());
 }
 
-export interface HeldInClose {
+export interface HeldLockInfo {
   readonly session: object;
   /**
    * Returns whether a task runs under the lock. False for a lock from `acquire`, `tryAcquire` or
@@ -158,17 +158,17 @@ export interface HeldInClose {
   hasTask(): boolean;
   /** See {@link Task.isCaller}. */
   isCaller(): boolean;
-  readonly name: WorkName;
+  readonly name: TaskLabel;
 }
 
-interface ClosingLock extends HeldInClose {
+interface ClosingLock extends HeldLockInfo {
   /** Whether the lock was acquired after the phase `draining`. */
   readonly isLate: boolean;
   countAsTask(): void;
 }
 
 /** Registers a lock held by a closing client. Returns a function to call when it is released. */
-export function addLock(life: LifeCycle, held: HeldInClose): () => void {
+export function addLock(life: LifeCycle, held: HeldLockInfo): () => void {
   let end: (() => void) | undefined;
   const countAsTask = (): void => {
     end ??= tasksOf(life).begin(held.isCaller, held.session, held.name);
@@ -193,11 +193,11 @@ export function addSession(life: LifeCycle, close: () => Promise<void>): () => v
  * Returns a label such as `the lock "import"`, or undefined if another task's label covers this
  * work.
  */
-export type WorkName = () => string | undefined;
+export type TaskLabel = () => string | undefined;
 
 /** Work that a closing client waits for. */
 interface Task {
-  readonly name: WorkName | undefined;
+  readonly name: TaskLabel | undefined;
   /** The session whose lease must not be revoked while the task runs. */
   readonly session: object | undefined;
   /** Callbacks to run when the task ends. Empty until the client is closing. */
@@ -212,7 +212,7 @@ interface Task {
 /** The running tasks of a client. */
 class Tasks extends TransientMap<Task, Task> {
   /** Adds a task. Returns the function that ends it. */
-  begin(isCaller: () => boolean, session?: object, name?: WorkName): () => void {
+  begin(isCaller: () => boolean, session?: object, name?: TaskLabel): () => void {
     const task: Task = { name, session, isCaller, whenEnded: [] };
     this.set(task, task);
     return () => this.#end(task);

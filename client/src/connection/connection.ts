@@ -1,6 +1,6 @@
 import { backoffMs } from '../base/durations.ts';
 import type { ConnectionFailure, Failures } from '../transport/connection-failures.ts';
-import { isDomain } from '../transport/transport.ts';
+import { isSrvEndpoint } from '../transport/transport.ts';
 
 /**
  * Controls reconnection: the delay before each attempt, and when to give up on an unresponsive
@@ -95,7 +95,7 @@ export class ConnectionMachine {
   /** The addresses after the current one, in the order in which the client would try them. */
   get otherEndpoints(): readonly string[] {
     const [all, at] = [this.#endpoints, this.#current];
-    return [...all.slice(at + 1), ...all.slice(0, at)].filter((endpoint) => !isDomain(endpoint));
+    return [...all.slice(at + 1), ...all.slice(0, at)].filter((endpoint) => !isSrvEndpoint(endpoint));
   }
 
   /** Switches to the endpoint that a failover search has found. */
@@ -165,14 +165,14 @@ export class ConnectionMachine {
   setFound(endpoints: readonly string[]): void {
     this.#discovered = endpoints;
     this.#update();
-    if (isDomain(this.endpoint ?? '')) this.#current = -1;
+    if (isSrvEndpoint(this.endpoint ?? '')) this.#current = -1;
   }
 
   #update(current = this.endpoint): void {
     // Keep the current endpoint, even if it is no longer in the member list.
     const all = [...this.#configured, ...this.#discovered, ...this.#members].concat(current ?? []);
     // Domains are last, so that the client asks the DNS again when no other endpoint answers.
-    this.#endpoints = [...new Set(all)].sort((a, b) => Number(isDomain(a)) - Number(isDomain(b)));
+    this.#endpoints = [...new Set(all)].sort((a, b) => Number(isSrvEndpoint(a)) - Number(isSrvEndpoint(b)));
     this.#current = this.#endpoints.indexOf(current ?? '');
   }
 

@@ -7,11 +7,11 @@ import { invalid } from '../errors/errors.ts';
 import type { ClientTls } from '../transport/transport.ts';
 import type { ConnectionMachine } from './connection.ts';
 
-const parts = /^srv:\/\/((?:[^\s.:/]+\.)*[^\s.:/]+)\.?(?:\/([^\s.:/]+))?$/;
+const srvUrlPattern = /^srv:\/\/((?:[^\s.:/]+\.)*[^\s.:/]+)\.?(?:\/([^\s.:/]+))?$/;
 
 /** Checks an endpoint such as `srv://example.com` or `srv://example.com/blue`. @throws InvalidError */
 export function checkDomain(endpoint: string): void {
-  if (parts.test(endpoint)) return;
+  if (srvUrlPattern.test(endpoint)) return;
   throw invalid(
     `the endpoint "${endpoint}" is not a valid SRV domain; use the form srv://example.com`,
   );
@@ -37,7 +37,7 @@ async function findEndpoints(
   isTls: boolean,
   timeoutMs: number,
 ): Promise<readonly string[]> {
-  const [, domain = '', name] = parts.exec(endpoint) ?? [];
+  const [, domain = '', name] = srvUrlPattern.exec(endpoint) ?? [];
   const recordOf = (service: string): string =>
     `${service}${name === undefined ? '' : `-${name}`}._tcp.${domain}`;
   const resolver = new Resolver({ timeout: Math.ceil(timeoutMs / 4), tries: 2 });
@@ -49,8 +49,8 @@ async function findEndpoints(
   const [secure, plain] = [recordOf('_etcd-client-ssl'), recordOf('_etcd-client')];
   try {
     const [withTls, without] = await Promise.all([
-      read(resolver, secure),
-      isTls ? [] : read(resolver, plain),
+      readSrvRecords(resolver, secure),
+      isTls ? [] : readSrvRecords(resolver, plain),
     ]);
     if (withTls.length > 0) return withTls.map((address) => `https://${address}`);
     if (without.length > 0) return without;
@@ -64,7 +64,7 @@ async function findEndpoints(
 }
 
 /** Returns host:port of each record; none if the DNS answers that there is no record. */
-async function read(resolver: Resolver, record: string): Promise<readonly string[]> {
+async function readSrvRecords(resolver: Resolver, record: string): Promise<readonly string[]> {
   let found: readonly SrvRecord[];
   try {
     found = await resolver.resolveSrv(record);

@@ -2,7 +2,7 @@ import type { HeartbeatParams } from '@lockstep/client/protocol';
 import { inBackground } from '#platform';
 import type { Clock } from '../base/clock.ts';
 import { backoffMs } from '../base/durations.ts';
-import type { Channel, ChannelOptions } from './channel.ts';
+import type { MemberSocket, SocketOptions } from './channel.ts';
 import type { ConnectionMachine } from './connection.ts';
 import { searchMembers } from './member-search.ts';
 import { PingCheck, type PingCheckOptions } from './ping-check.ts';
@@ -11,7 +11,7 @@ import { PingCheck, type PingCheckOptions } from './ping-check.ts';
  * Member health as the client sees it; higher is better. A `suspect` member may only be waiting for
  * an election.
  */
-const ranks = { silent: 0, corrupt: 1, unhealthy: 2, suspect: 3, healthy: 4 } as const;
+const healthRanks = { silent: 0, corrupt: 1, unhealthy: 2, suspect: 3, healthy: 4 } as const;
 
 /** A sign of trouble with the connected member, as reported by calls, watches and sessions. */
 export type Symptom = 'corrupt' | 'canceled' | 'timeout';
@@ -29,11 +29,11 @@ export interface FailoverOptions extends PingCheckOptions {
 }
 
 export interface FailoverHost {
-  prepare(): Promise<ChannelOptions>;
+  prepare(): Promise<SocketOptions>;
   isOwnStore(greeting: HeartbeatParams): boolean;
   /** Called after a search that found no better member. */
-  exhausted(options: ChannelOptions): void;
-  move(to: Channel, reason: string): void;
+  exhausted(options: SocketOptions): void;
+  move(to: MemberSocket, reason: string): void;
 }
 
 interface Search {
@@ -60,7 +60,7 @@ export class Failover {
    * better than the last.
    */
   readonly #timeouts: Throttle;
-  #channel: Channel | undefined;
+  #socket: MemberSocket | undefined;
   #search: Search | undefined;
   #leaderlessBeats = 0;
 
@@ -70,12 +70,12 @@ export class Failover {
     this.#host = host;
     this.#searches = new Throttle(clock, settings.baseMs, settings.capMs);
     this.#timeouts = new Throttle(clock, settings.stableMs, timeoutPauseMsMax);
-    this.#pings = new PingCheck(options, (reason) => this.#start(reason));
+    this.#pings = new PingCheck(options, (reason) => this.#startSearch(reason));
   }
 
   /** What the member's latest heartbeat says is wrong with it. */
   get problem(): string | undefined {
-    const { hasLeader = true, unhealthy = 'no_leader' } = this.#channel?.heartbeat ?? {};
+    const { hasLeader = true, unhealthy = 'no_leader' } = this.#socket?.heartbeat ?? {};
     if (hasLeader) return undefined;
     return unhealthy === 'no_leader'
       ? 'the member has no leader'
@@ -83,10 +83,10 @@ export class Failover {
   }
 
   /** Resets the health tracking whenever a socket is dialed, completes its handshake or closes. */
-  monitor(channel: Channel | undefined): void {
-    this.#channel = channel;
+  monitor(socket: MemberSocket | undefined): void {
+    this.#socket = socket;
     this.#leaderlessBeats = 0;
-    this.#pings.monitor(channel);
+    this.#pings.monitor(socket);
     this.#endSearch(true);
   }
 
@@ -96,7 +96,7 @@ export class Failover {
 
   receivedData(): void {
     this.#pings.receivedData();
-    if (this.#search !== undefined && this.#rank === ranks.healthy) this.#endSearch(false);
+    if (this.#search !== undefined && this.#rank === healthRanks.healthy) this.#endSearch(false);
   }
 
   /**
@@ -106,19 +106,19 @@ export class Failover {
     // A new client sends nothing to a member without a leader if it can find a better one. Reconnects usually coincide
     // with an election, so they are not delayed.
     if (isFirst && this.problem !== undefined)
-      return this.#start(this.problem, (hasLeft) => hasLeft || ready());
+      return this.#startSearch(this.problem, (hasLeft) => hasLeft || ready());
     ready();
-    if (this.problem !== undefined && this.#rank < ranks.suspect) this.#start(this.problem);
+    if (this.problem !== undefined && this.#rank < healthRanks.suspect) this.#startSearch(this.problem);
   }
 
   heartbeat(heartbeat: HeartbeatParams): void {
-    if (this.#channel !== undefined) this.#channel.heartbeat = heartbeat;
+    if (this.#socket !== undefined) this.#socket.heartbeat = heartbeat;
     const { hasLeader, unhealthy = 'no_leader' } = heartbeat;
     this.#leaderlessBeats = hasLeader ? 0 : this.#leaderlessBeats + 1;
     const isDue =
       unhealthy !== 'no_leader' ||
       this.#leaderlessBeats >= this.#options.settings.leaderlessBeatsMax;
-    if (isDue && this.problem !== undefined) this.#start(this.problem);
+    if (isDue && this.problem !== undefined) this.#startSearch(this.problem);
   }
 
   /**
@@ -126,19 +126,19 @@ export class Failover {
    * @param done called when the client has left the member, or has decided to stay for now.
    */
   report(symptom: Symptom, reason: string, done?: (hasLeft: boolean) => void): void {
-    if (symptom === 'timeout' && this.#rank === ranks.healthy && !this.#timeouts.take())
+    if (symptom === 'timeout' && this.#rank === healthRanks.healthy && !this.#timeouts.take())
       done?.(false);
-    else this.#start(reason, done, symptom === 'corrupt' ? ranks.corrupt : ranks.suspect);
+    else this.#startSearch(reason, done, symptom === 'corrupt' ? healthRanks.corrupt : healthRanks.suspect);
   }
 
   get #rank(): number {
-    if (this.#pings.isSilent) return ranks.silent;
-    return Math.min(rankOf(this.#channel?.heartbeat), this.#search?.rank ?? ranks.healthy);
+    if (this.#pings.isSilent) return healthRanks.silent;
+    return Math.min(rankOf(this.#socket?.heartbeat), this.#search?.rank ?? healthRanks.healthy);
   }
 
-  #start(reason: string, done?: (hasLeft: boolean) => void, rank: number = ranks.healthy): void {
+  #startSearch(reason: string, done?: (hasLeft: boolean) => void, rank: number = healthRanks.healthy): void {
     if (this.#search === undefined) {
-      if (this.#candidates().length === 0 || !this.#searches.take()) return done?.(false);
+      if (this.#endpointsToProbe().length === 0 || !this.#searches.take()) return done?.(false);
       const search: Search = { rank, reason, waiting: [] };
       this.#search = search;
       void inBackground(() => this.#run(search));
@@ -151,10 +151,10 @@ export class Failover {
    * Returns the endpoints to try, with the current one last. That one is left out during its
    * handshake, which more connections would only slow down.
    */
-  #candidates(): readonly string[] {
+  #endpointsToProbe(): readonly string[] {
     const others = this.#options.machine.otherEndpoints;
-    if (this.#channel?.heartbeat === undefined) return others;
-    const all = [...others, this.#channel.endpoint];
+    if (this.#socket?.heartbeat === undefined) return others;
+    const all = [...others, this.#socket.endpoint];
     const count = this.#searches.count <= thoroughSearches ? probesMin : 0;
     return Array.from(
       { length: Math.max(all.length, count) },
@@ -168,7 +168,7 @@ export class Failover {
     if (this.#search !== search) return;
     if (options === undefined) return this.#endSearch(false);
     search.cancel = searchMembers({
-      endpoints: this.#candidates(),
+      endpoints: this.#endpointsToProbe(),
       options,
       staggerMs: this.#pings.stepMs,
       accepts: (greeting) => this.#isBetter(greeting),
@@ -179,7 +179,7 @@ export class Failover {
         }
         // Don't let an unanswered handshake lengthen future timeouts. Behind a load balancer, the
         // members' own addresses may be unreachable at every reconnect.
-        if (this.#channel?.heartbeat === undefined) this.#pings.forgive();
+        if (this.#socket?.heartbeat === undefined) this.#pings.forgive();
         this.#host.move(found, search.reason);
       },
     });
@@ -191,10 +191,10 @@ export class Failover {
    */
   #isBetter(greeting: HeartbeatParams): boolean {
     const rank = this.#rank;
-    const isOther = greeting.memberId !== this.#channel?.heartbeat?.memberId;
+    const isOther = greeting.memberId !== this.#socket?.heartbeat?.memberId;
     return (
       rankOf(greeting) > rank &&
-      (isOther || rank === ranks.silent) &&
+      (isOther || rank === healthRanks.silent) &&
       this.#host.isOwnStore(greeting)
     );
   }
@@ -208,10 +208,10 @@ export class Failover {
 }
 
 function rankOf(heartbeat: HeartbeatParams | undefined): number {
-  if (heartbeat === undefined) return ranks.silent;
-  if (heartbeat.hasLeader) return ranks.healthy;
-  if (heartbeat.unhealthy === undefined) return ranks.suspect;
-  return heartbeat.unhealthy === 'corrupt' ? ranks.corrupt : ranks.unhealthy;
+  if (heartbeat === undefined) return healthRanks.silent;
+  if (heartbeat.hasLeader) return healthRanks.healthy;
+  if (heartbeat.unhealthy === undefined) return healthRanks.suspect;
+  return heartbeat.unhealthy === 'corrupt' ? healthRanks.corrupt : healthRanks.unhealthy;
 }
 
 /** Spaces out an action with exponential backoff, and starts over after a quiet period. */

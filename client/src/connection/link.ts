@@ -8,10 +8,10 @@ import {
   abnormalEnd,
   type ClientTls,
   type Dial,
-  isDomain,
+  isSrvEndpoint,
   type TransportEnd,
 } from '../transport/transport.ts';
-import { Channel, type ChannelOptions } from './channel.ts';
+import { MemberSocket, type SocketOptions } from './channel.ts';
 import { type ConnectionMachine, checksPerSilence } from './connection.ts';
 import { Failover, type FailoverOptions } from './failover.ts';
 
@@ -28,7 +28,7 @@ export interface LinkHandler {
   down(end: TransportEnd): void;
 }
 
-export interface LinkOptions extends FailoverOptions, Pick<ChannelOptions, 'connectTimeoutMs'> {
+export interface LinkOptions extends FailoverOptions, Pick<SocketOptions, 'connectTimeoutMs'> {
   readonly dial?: Dial | undefined;
   /** The TLS options, or a function that returns them before each connection attempt or search. */
   readonly tls?: ClientTls | (() => Promise<ClientTls | undefined>) | undefined;
@@ -37,7 +37,7 @@ export interface LinkOptions extends FailoverOptions, Pick<ChannelOptions, 'conn
 /**
  * The fraction of the connect timeout that a new client may spend looking for a healthier member.
  */
-const searchShare = 0.75;
+const searchTimeFraction = 0.75;
 /**
  * After this many failures, the connect timeout is extended to allow for browsers' reconnect
  * throttling. Extending it sooner would only slow down failover.
@@ -55,7 +55,7 @@ export class Link {
   #dial: Dial | undefined;
   #state: 'idle' | 'connecting' | 'up' | 'reconnecting' | 'closed' = 'idle';
   /** The current socket, or undefined between connection attempts. */
-  #channel: Channel | undefined;
+  #socket: MemberSocket | undefined;
   #cancelTimer: () => void = () => {};
 
   constructor(options: LinkOptions, handler: LinkHandler) {
@@ -69,7 +69,7 @@ export class Link {
       isOwnStore: (greeting) => this.#isOwnStore(greeting),
       exhausted: ({ tls }) => {
         // Refresh the SRV records, so that the next search also tries newly added members.
-        const domains = this.#machine.endpoints.filter(isDomain);
+        const domains = this.#machine.endpoints.filter(isSrvEndpoint);
         void Promise.allSettled(domains.map((domain) => lookUpDomain(domain, tls, options)));
       },
       move: (to, reason) => this.drop(reason, to),
@@ -88,22 +88,22 @@ export class Link {
 
   send(frames: readonly string[]): void {
     if (!this.isUp) return;
-    this.#channel?.transport.send(frames);
+    this.#socket?.transport.send(frames);
     this.failover.expectData();
   }
 
   /** Closes the connection. @param next replaces it; by default, the client dials the next endpoint. */
-  drop(reason: string, next?: Channel): void {
-    if (this.#channel === undefined) return;
-    this.#channel.close();
+  drop(reason: string, next?: MemberSocket): void {
+    if (this.#socket === undefined) return;
+    this.#socket.close();
     this.#onLost(abnormalEnd(reason), next);
   }
 
   close(): void {
     this.#state = 'closed';
     this.#closing.abort(new ClosedError());
-    this.#channel?.close(true);
-    this.#setChannel(undefined);
+    this.#socket?.close(true);
+    this.#setSocket(undefined);
   }
 
   async #connect(): Promise<void> {
@@ -114,21 +114,21 @@ export class Link {
       signal.throwIfAborted();
       const options = await this.#prepare(this.#machine.failureCount >= failuresBeforeDelay);
       signal.throwIfAborted();
-      if (isDomain(endpoint)) {
+      if (isSrvEndpoint(endpoint)) {
         await lookUpDomain(endpoint, options.tls, this.#options);
         return void this.#connect();
       }
-      const channel: Channel = new Channel(endpoint, options, {
-        greeted: (greeting) => this.#onGreeting(channel, greeting),
-        closed: (end) => this.#onClosed(channel, end),
+      const socket: MemberSocket = new MemberSocket(endpoint, options, {
+        greeted: (greeting) => this.#onGreeting(socket, greeting),
+        closed: (end) => this.#onClosed(socket, end),
       });
-      this.#setChannel(channel);
+      this.#setSocket(socket);
     } catch (error) {
       if (!signal.aborted) this.#onLost(abnormalEnd(messageOf(error)));
     }
   }
 
-  async #prepare(allowsDelay: boolean): Promise<ChannelOptions> {
+  async #prepare(allowsDelay: boolean): Promise<SocketOptions> {
     const { dial, tls, clock, connectTimeoutMs } = this.#options;
     this.#dial ??= dial ?? (await platform.dial());
     return {
@@ -139,10 +139,10 @@ export class Link {
     };
   }
 
-  #setChannel(channel: Channel | undefined): void {
-    this.#channel = channel;
+  #setSocket(socket: MemberSocket | undefined): void {
+    this.#socket = socket;
     this.#cancelTimer();
-    this.failover.monitor(channel);
+    this.failover.monitor(socket);
   }
 
   /**
@@ -150,32 +150,32 @@ export class Link {
    * is compared with the member that responded first.
    */
   #isOwnStore(greeting: HeartbeatParams): boolean {
-    const first = this.#state === 'connecting' ? this.#channel?.heartbeat : undefined;
+    const first = this.#state === 'connecting' ? this.#socket?.heartbeat : undefined;
     if (first === undefined) return this.#handler.mismatch(greeting) === undefined;
     return [greeting.clusterId, ...(greeting.formerClusterIds ?? [])].includes(first.clusterId);
   }
 
-  #onGreeting(channel: Channel, greeting: HeartbeatParams): void {
+  #onGreeting(socket: MemberSocket, greeting: HeartbeatParams): void {
     const mismatch = this.#handler.mismatch(greeting);
     if (mismatch !== undefined) {
-      channel.close();
+      socket.close();
       return this.#onLost(abnormalEnd(mismatch, 'foreign'));
     }
-    this.#setChannel(channel);
-    const use = (): void => this.#use(channel, greeting);
+    this.#setSocket(socket);
+    const use = (): void => this.#use(socket, greeting);
     this.failover.greeted(this.#state === 'connecting', use);
     if (this.#state !== 'connecting') return;
     this.#cancelTimer = startTimeout(
       this.#clock,
-      searchShare * this.#options.connectTimeoutMs,
+      searchTimeFraction * this.#options.connectTimeoutMs,
       use,
     ).cancel;
   }
 
-  #use(channel: Channel, greeting: HeartbeatParams): void {
+  #use(socket: MemberSocket, greeting: HeartbeatParams): void {
     if (this.isUp) return;
     this.#handler.greeted(greeting);
-    if (this.#channel !== channel) return;
+    if (this.#socket !== socket) return;
     this.#state = 'up';
     this.#machine.opened(this.#clock.now());
     this.#cancelTimer();
@@ -185,13 +185,13 @@ export class Link {
       this.#machine.received(this.#clock.now());
       this.failover.receivedData();
     };
-    channel.listen({
+    socket.listen({
       alive,
       frame: (text, message) => {
         alive();
         this.#handler.frame(text, message);
       },
-      closed: (end) => this.#onClosed(channel, end),
+      closed: (end) => this.#onClosed(socket, end),
     });
   }
 
@@ -204,14 +204,14 @@ export class Link {
     });
   }
 
-  #onClosed(channel: Channel, end: TransportEnd): void {
-    if (channel === this.#channel) this.#onLost(end);
+  #onClosed(socket: MemberSocket, end: TransportEnd): void {
+    if (socket === this.#socket) this.#onLost(end);
   }
 
-  #onLost(end: TransportEnd, next?: Channel): void {
+  #onLost(end: TransportEnd, next?: MemberSocket): void {
     const wasUp = this.isUp;
     if (wasUp) this.#state = 'reconnecting';
-    this.#setChannel(undefined);
+    this.#setSocket(undefined);
     if (wasUp) {
       this.#machine.lost(this.#clock.now(), end);
       this.#handler.down(end);

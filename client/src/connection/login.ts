@@ -27,9 +27,9 @@ const retryMs = 500;
  * For this long after a rejected login, calls fail with the login's error. The next call then logs in again, because
  * the user may exist by then.
  */
-const refusedMs = 5_000;
+const rejectionCooldownMs = 5_000;
 /** How often the credentials callback is polled after a rejected login. */
-const rereadMs = 1_000;
+const credentialPollMs = 1_000;
 
 /**
  * Authenticates each connection before its first call; the member delays calls that arrive during a login. Logs in
@@ -81,23 +81,23 @@ export class Login {
 
   reply(result: unknown, error: unknown): void {
     this.#inProgress = false;
-    if (error === undefined) return this.#loggedIn(isObject(result) ? result : {});
+    if (error === undefined) return this.#onLoggedIn(isObject(result) ? result : {});
     const { code, retryable } = dataOf(error);
     if (code === 'auth_not_enabled') return;
     if (code === 'invalid_auth_token' && this.#token !== undefined && this.#isRenewable()) {
       this.#token = undefined;
       this.#renew();
     } else if (retryable === true) {
-      this.#later(retryMs, () => this.#renew());
+      this.#schedule(retryMs, () => this.#renew());
     } else {
       this.#loginError = error;
-      const end = this.#clock.now() + refusedMs;
-      if (this.#read === undefined) this.#later(refusedMs, () => this.#forgive());
+      const end = this.#clock.now() + rejectionCooldownMs;
+      if (this.#read === undefined) this.#schedule(rejectionCooldownMs, () => this.#clearLoginError());
       else this.#pollCredentials(this.#read, end);
     }
   }
 
-  #forgive(): void {
+  #clearLoginError(): void {
     this.#loginError = undefined;
   }
 
@@ -107,12 +107,12 @@ export class Login {
    */
   #pollCredentials(read: () => Promise<ClientAuth | undefined>, end: number): void {
     const rejected = JSON.stringify(this.#auth);
-    this.#later(Math.min(rereadMs, end - this.#clock.now()), async () => {
+    this.#schedule(Math.min(credentialPollMs, end - this.#clock.now()), async () => {
       const given = await read().catch(() => undefined);
       if (this.#loginError === undefined || this.#inProgress) return;
       if (given !== undefined && JSON.stringify(given) !== rejected) this.#renew();
       else if (this.#clock.now() < end) this.#pollCredentials(read, end);
-      else this.#forgive();
+      else this.#clearLoginError();
     });
   }
 
@@ -130,11 +130,11 @@ export class Login {
     return { ...error, data: { ...dataOf(error), retryable: true } };
   }
 
-  #loggedIn({ token, expiresInMs }: Record<string, unknown>): void {
+  #onLoggedIn({ token, expiresInMs }: Record<string, unknown>): void {
     if (typeof token !== 'string' || typeof expiresInMs !== 'number') return;
     this.#token = { text: token, expiresAt: this.#clock.now() + expiresInMs };
     if (!this.#isRenewable()) return;
-    this.#later(Math.max(1_000, expiresInMs * renewAfter), () => {
+    this.#schedule(Math.max(1_000, expiresInMs * renewAfter), () => {
       this.#token = undefined;
       this.#renew();
     });
@@ -144,7 +144,7 @@ export class Login {
     return this.#read !== undefined || !('token' in (this.#auth ?? {}));
   }
 
-  #later(ms: number, run: () => void): void {
+  #schedule(ms: number, run: () => void): void {
     this.#cancelNext();
     this.#cancelNext = this.#clock.after(ms, run);
   }
@@ -162,7 +162,7 @@ export class Login {
         this.#inProgress = false;
         const data = { code: 'auth_failed', retryable: true, ambiguous: false };
         this.#loginError = { message, data };
-        this.#later(retryMs, () => this.#renew());
+        this.#schedule(retryMs, () => this.#renew());
       },
     );
   }

@@ -1,14 +1,14 @@
 import type { HeartbeatParams } from '@lockstep/client/protocol';
-import { Channel, type ChannelOptions } from './channel.ts';
+import { MemberSocket, type SocketOptions } from './channel.ts';
 
 export interface SearchPlan {
   readonly endpoints: readonly string[];
-  readonly options: ChannelOptions;
+  readonly options: SocketOptions;
   /** How long a probe may take before the next one starts alongside it. */
   readonly staggerMs: number;
   accepts(greeting: HeartbeatParams): boolean;
   /** Called once, unless the search is canceled. Takes over the connection that was accepted, if any. */
-  done(found?: Channel): void;
+  done(found?: MemberSocket): void;
 }
 
 /** Probes endpoints in order until one is accepted. Returns a function that cancels the search. */
@@ -20,7 +20,7 @@ export function searchMembers({
   done,
 }: SearchPlan): () => void {
   const untried = [...endpoints];
-  const probes = new Set<Channel>();
+  const probes = new Set<MemberSocket>();
   let cancelStagger = (): void => {};
   const cancel = (): void => {
     cancelStagger();
@@ -33,7 +33,7 @@ export function searchMembers({
     if (endpoint === undefined) return probes.size === 0 ? done() : undefined;
     cancelStagger = options.clock.after(staggerMs, probeNext);
     try {
-      const probe: Channel = new Channel(endpoint, options, {
+      const probe: MemberSocket = new MemberSocket(endpoint, options, {
         greeted(greeting) {
           if (!probes.delete(probe)) return;
           if (accepts(greeting)) {

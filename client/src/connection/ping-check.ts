@@ -1,5 +1,5 @@
 import type { Clock } from '../base/clock.ts';
-import type { Channel } from './channel.ts';
+import type { MemberSocket } from './channel.ts';
 import type { ConnectionSettings } from './connection.ts';
 
 /** Time is counted in timer steps, this many per `silenceMs`. By default, a step is 250 ms. */
@@ -41,7 +41,7 @@ export class PingCheck {
   readonly stepMs: number;
   readonly #options: PingCheckOptions;
   readonly #onSilent: (reason: string) => void;
-  #channel: Channel | undefined;
+  #socket: MemberSocket | undefined;
   #steps = 0;
   #isOverdue = false;
   #overdueAt: number[] = [];
@@ -65,16 +65,16 @@ export class PingCheck {
     );
   }
 
-  monitor(channel: Channel | undefined): void {
-    this.#channel = channel;
+  monitor(socket: MemberSocket | undefined): void {
+    this.#socket = socket;
     this.receivedData();
     this.#cancelStep?.();
     this.#cancelStep = undefined;
-    if (channel?.heartbeat === undefined) this.expectData();
+    if (socket?.heartbeat === undefined) this.expectData();
   }
 
   expectData(): void {
-    if (this.#cancelStep === undefined && this.#channel?.transport.ping !== undefined)
+    if (this.#cancelStep === undefined && this.#socket?.transport.ping !== undefined)
       this.#cancelStep = this.#options.clock.after(this.stepMs, () => this.#step());
   }
 
@@ -91,11 +91,11 @@ export class PingCheck {
   #step(): void {
     const { clock, callsInFlight } = this.#options;
     const calls = [...callsInFlight()];
-    const isGreeted = this.#channel?.heartbeat !== undefined;
+    const isGreeted = this.#socket?.heartbeat !== undefined;
     this.#cancelStep = undefined;
     if (isGreeted && calls.length === 0) return;
     this.expectData();
-    if (++this.#steps === stepsToPing && isGreeted) this.#channel?.transport.ping?.();
+    if (++this.#steps === stepsToPing && isGreeted) this.#socket?.transport.ping?.();
     this.#overdueAt = this.#overdueAt.filter((at) => clock.now() - at < recentMs);
     const bytes = calls.reduce((sum, { frame }) => sum + frame.length, 0);
     const steps = isGreeted ? stepsToAnswer + Math.floor(bytes / bytesPerStep) : stepsToGreet;

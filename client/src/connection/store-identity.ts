@@ -80,7 +80,7 @@ export class StoreIdentity {
     } else {
       known.historyId ??= historyId;
     }
-    this.#witness(revision);
+    this.#advanceEpochs(revision);
     this.isAhead = revision < this.seenRevision;
     return undefined;
   }
@@ -92,10 +92,10 @@ export class StoreIdentity {
   /** Like {@link noteRevision}, for a revision that the connection has sent. */
   received(revision: number): void {
     this.noteRevision(revision);
-    this.#witness(revision);
+    this.#advanceEpochs(revision);
   }
 
-  #witness(revision: number): void {
+  #advanceEpochs(revision: number): void {
     this.#epochs.revision = Math.max(this.#epochs.revision, Math.min(revision, this.epochsUntil));
   }
 

@@ -3,7 +3,7 @@ import {
   checkedCloseOptions,
   checkedReadyOptions,
   reportAwaitedTxns,
-  withVariables,
+  withEnvOptions,
 } from '#platform';
 import { type Clock, onAbort } from '../base/clock.ts';
 import { isObject } from '../base/is-object.ts';
@@ -30,12 +30,12 @@ import type {
 import {
   deleteParams,
   deleteReply,
-  pickSet,
+  pickNonDefault,
   putParams,
   putReply,
   rangeParams,
   rangeReply,
-  refuseCondition,
+  refuseIfRevision,
 } from '../kv/params.ts';
 import { Scan } from '../kv/scan.ts';
 import {
@@ -91,7 +91,7 @@ export class Client implements AsyncDisposable {
    * @throws InvalidError if the variables are incomplete or refer to a file that cannot be read.
    */
   static fromEnv(options: ClientOptions = {}): Client {
-    return new Client(withVariables(options));
+    return new Client(withEnvOptions(options));
   }
 
   /** @throws InvalidError if an option or an endpoint is invalid. */
@@ -312,7 +312,7 @@ export class Client implements AsyncDisposable {
     request: TxnRequest<Success, Failure>,
     options: CallOptions,
   ): Promise<TxnReply<Success, Failure>> {
-    refuseCondition(options);
+    refuseIfRevision(options);
     checkKeyOptions('txn()', options);
     const { params, changes: writes } = txnParams(request);
     const result = await this.#wire.requests.call('kv.txn', params, options, writes);
@@ -343,7 +343,7 @@ export class Client implements AsyncDisposable {
   /** Discards key history older than a revision. @throws CompactedError, InvalidError. */
   async compact(revision: number, options: CompactOptions = {}): Promise<HeaderReply> {
     checkKeyOptions('compact()', options);
-    const params = { revision, ...pickSet(options, ['physical', 'advance']) };
+    const params = { revision, ...pickNonDefault(options, ['physical', 'advance']) };
     const { header } = await this.#wire.requests.call('kv.compact', params, options);
     return { header };
   }

@@ -4,7 +4,7 @@ import {
   type Given,
   loginIn,
   tlsFileIn,
-  type Variables,
+  type EnvVariables,
 } from '../base/environment.ts';
 import { messageOf } from '../base/error-message.ts';
 import { isObject } from '../base/is-object.ts';
@@ -14,7 +14,7 @@ import type { ClientTls } from '../transport/transport.ts';
 import type { ClientOptions } from './client-options.ts';
 
 /** Fills in unset options from environment variables. @throws InvalidError */
-export function withVariables(options: ClientOptions): ClientOptions {
+export function withEnvOptions(options: ClientOptions): ClientOptions {
   if (!isObject(options)) throw invalid('Client.fromEnv() takes an options object or no arguments');
   const { env } = process;
   const given: ClientOptions = options;
@@ -26,7 +26,7 @@ export function withVariables(options: ClientOptions): ClientOptions {
   };
 }
 
-function authIn(env: Variables): ClientAuth | undefined {
+function authIn(env: EnvVariables): ClientAuth | undefined {
   const login = loginIn(env);
   if (login === undefined) return undefined;
   const { name, password } = login;
@@ -37,7 +37,7 @@ function authIn(env: Variables): ClientAuth | undefined {
 }
 
 /** Returns a function that rereads the TLS files, because a service can outlive its certificate. */
-function tlsIn(env: Variables): (() => ClientTls) | undefined {
+function tlsIn(env: EnvVariables): (() => ClientTls) | undefined {
   const [ca, cert, key] = [tlsFileIn(env, 'cacert'), tlsFileIn(env, 'cert'), tlsFileIn(env, 'key')];
   if (cert && !key)
     throw invalid(`${cert.from} requires LOCKSTEP_KEY, the certificate's private key`);

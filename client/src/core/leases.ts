@@ -9,7 +9,7 @@ import { checkLeaseRequest } from '#platform';
 import type { CallOptions } from '../calls/call.ts';
 import type { Requests } from '../calls/requests.ts';
 import { errorFromCode, misuse } from '../errors/errors.ts';
-import { pickSet } from '../kv/params.ts';
+import { pickNonDefault } from '../kv/params.ts';
 
 export interface LeaseRequest {
   /** Time to live in seconds. The cluster raises it to its minimum TTL if necessary. */
@@ -74,7 +74,7 @@ export class Leases {
 
   /** Returns a lease's remaining TTL and keys, or undefined if the lease does not exist. */
   async timeToLive(id: LeaseId, options: TimeToLiveOptions = {}): Promise<LeaseInfo | undefined> {
-    const params = { id, ...pickSet(options, ['keys']) };
+    const params = { id, ...pickNonDefault(options, ['keys']) };
     const result = await this.#requests.call('lease.timeToLive', params, options);
     const { header, ttl, grantedTtl, keys = [] } = result;
     return ttl < 0 ? undefined : { header, id, ttl, grantedTtl, keys };

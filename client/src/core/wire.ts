@@ -19,17 +19,17 @@ import { Link } from '../connection/link.ts';
 import { type ClientAuth, Login, loginId } from '../connection/login.ts';
 import { StoreIdentity } from '../connection/store-identity.ts';
 import { ClosedError, invalid, misuse } from '../errors/errors.ts';
-import { currentValue } from '../options/option-value.ts';
+import { resolveOption } from '../options/option-value.ts';
 import { describeFailures, type Failures } from '../transport/connection-failures.ts';
 import {
   type ClientTls,
   endpointUrl,
-  isDomain,
+  isSrvEndpoint,
   type TransportEnd,
 } from '../transport/transport.ts';
 import type { WatchOptions } from '../watch/watch.ts';
 import type { WatchObserver } from '../watch/watch-state.ts';
-import { type OpenWatch, Watcher, type WatchLink } from '../watch/watcher.ts';
+import { type OpenWatch, WatchManager, type WatchLink } from '../watch/watcher.ts';
 import type { ClientOptions } from './client-options.ts';
 
 /**
@@ -49,7 +49,7 @@ export class Wire {
   readonly clock: Clock;
   readonly life = new LifeCycle();
   readonly requests: Requests;
-  readonly watcher: Watcher;
+  readonly watcher: WatchManager;
   readonly statuses = new ConnectionStatuses();
   readonly options: ClientOptions;
   readonly #machine: ConnectionMachine;
@@ -81,7 +81,7 @@ export class Wire {
     const machine = new ConnectionMachine(checkedEndpoints(endpoints, options.tls), settings);
     this.#machine = machine;
     const { auth, tls } = options;
-    const isRead = typeof tls === 'function' || typeof auth === 'function';
+    const hasCallback = typeof tls === 'function' || typeof auth === 'function';
     const link = new Link(
       {
         machine,
@@ -89,7 +89,7 @@ export class Wire {
         clock,
         connectTimeoutMs: this.connectTimeoutMs,
         dial: options.dial,
-        tls: isRead ? () => this.#prepare() : tls,
+        tls: hasCallback ? () => this.#prepare() : tls,
         callsInFlight: () => this.requests.callsInFlight(),
       },
       {
@@ -126,7 +126,7 @@ export class Wire {
       waitingCallsMax: options.waitingCallsMax ?? 10_000,
       exactlyOnce: options.exactlyOnce ?? true,
     });
-    this.watcher = new Watcher(shared, this.requests, clock, this.store);
+    this.watcher = new WatchManager(shared, this.requests, clock, this.store);
     this.#receiver = {
       reply: (id, result, error) => {
         if (error === undefined) this.#noteResult(result);
@@ -209,7 +209,7 @@ export class Wire {
     if (typeof address !== 'string')
       throw misuse("'host:port' or undefined for the endpoint, followed by the options");
     if (address.includes('://')) return address;
-    const known = [this.endpoint, ...this.endpoints].find((one) => one && !isDomain(one));
+    const known = [this.endpoint, ...this.endpoints].find((one) => one && !isSrvEndpoint(one));
     if (known === undefined)
       throw invalid(`the address needs a scheme: use http://${address} or https://${address}`);
     return `${/^[a-z]+:\/\//.exec(known)?.[0] ?? ''}${address}`;
@@ -227,13 +227,13 @@ export class Wire {
   /** Returns the current value of the option `tls`. @throws InvalidError if its function fails. */
   async tls(): Promise<ClientTls | undefined> {
     const { tls } = this.options;
-    return tls && currentValue('tls', tls, this);
+    return tls && resolveOption('tls', tls, this);
   }
 
   /** Returns the current value of the option `auth`. @throws InvalidError if its function fails. */
   async auth(): Promise<ClientAuth | undefined> {
     const { auth } = this.options;
-    return auth && checkedAuth(await currentValue('auth', auth, this));
+    return auth && checkedAuth(await resolveOption('auth', auth, this));
   }
 
   /**
@@ -325,10 +325,10 @@ export class Wire {
         // Don't learn the address of a single-member cluster. Behind a tunnel or a mapped port it
         // may lead to another store, and all single members with default settings share a cluster
         // ID.
-        const isAlone = members.every(({ memberId }) => memberId === header.memberId);
+        const isSingleMember = members.every(({ memberId }) => memberId === header.memberId);
         // The address is empty until a member has started once.
         const endpoints = members.map(({ clientAddress }) => this.endpointOf(clientAddress));
-        this.#machine.setMembers(isAlone ? [] : endpoints.filter(isEndpoint));
+        this.#machine.setMembers(isSingleMember ? [] : endpoints.filter(isEndpoint));
       },
       () => {},
     );
@@ -385,7 +385,7 @@ function checkedEndpoints(
     throw invalid('endpoints is empty; set at least one, for example 127.0.0.1:2379');
   }
   for (const endpoint of endpoints) {
-    if (isDomain(endpoint)) checkDomain(endpoint);
+    if (isSrvEndpoint(endpoint)) checkDomain(endpoint);
     else endpointUrl(endpoint, tls !== undefined);
   }
   return endpoints;

@@ -39,7 +39,7 @@ export function isProgramRecord(
  * Matches keys that only a fleet has, and captures the fleet's name. They sort before its other
  * keys.
  */
-const fleetMark = /^(.+)\.(?:history\/\d{15}-[^/]+|coordinator\.door)$/s;
+const fleetOnlyKey = /^(.+)\.(?:history\/\d{15}-[^/]+|coordinator\.door)$/s;
 /** The part of a record's key after the fleet name. */
 const fleetKeySuffix =
   /^(?:\.(?:history|notified|untold)\/|\.(?:coordinator\.door|webhook-secret)$|\/(?:fleet|guard|store)$|\/(?:groups|hosts|alive|now|pauses|paces|conditions|breakers|failures)\/)/;
@@ -54,7 +54,7 @@ export function recordFilter(
   const fleets = new Set<string>();
   return (key, value) => {
     if (typeof key !== 'string') return false;
-    const fleet = fleetMark.exec(key)?.[1];
+    const fleet = fleetOnlyKey.exec(key)?.[1];
     if (fleet?.startsWith(selected)) fleets.add(fleet);
     for (const name of fleets)
       if (key.startsWith(name) && fleetKeySuffix.test(key.slice(name.length))) return true;

@@ -9,7 +9,7 @@ import {
   jsonText,
   Word,
 } from './document.ts';
-import { strictJson } from './strict-json.ts';
+import { parseStrictJson } from './strict-json.ts';
 import { isNumberWord, isWord } from './yaml-scalars.ts';
 
 /**
@@ -53,7 +53,7 @@ export const emptyShape: Shape = { indent: '  ', names: new Map(), plainNames: [
  * back to key order.
  */
 export function shapeOf(text: string | undefined): Shape | undefined {
-  const parsed = text === undefined ? undefined : strictJson(text);
+  const parsed = text === undefined ? undefined : parseStrictJson(text);
   if (parsed === undefined || !isDocumentObject(parsed)) return undefined;
   const [indent, names, plain] = [
     parsed.get('indent'),
@@ -66,7 +66,7 @@ export function shapeOf(text: string | undefined): Shape | undefined {
   return {
     indent: /^[ \t]{0,64}$/.test(spaces) ? spaces : '  ',
     names,
-    plainNames: wordsIn(plain),
+    plainNames: parsePlainNames(plain),
     overrides: parsed.get('overrides') === 'true',
     isFlat: parsed.get('flat') === 'true',
   };
@@ -92,7 +92,7 @@ export function shapeText({ indent, names, plainNames, overrides, isFlat }: Shap
  * Keeps only the names that are safe to write unquoted, so that write access to the metadata can't
  * be used to inject YAML into a file.
  */
-function wordsIn(list: DocumentValue | undefined): string[] {
+function parsePlainNames(list: DocumentValue | undefined): string[] {
   if (!Array.isArray(list)) return [];
   return list
     .flatMap((one) => stringIn(one) ?? [])
@@ -115,7 +115,7 @@ export function kindOf(value: DocumentValue): Kind {
   let count = 0;
   mapScalars(value, (one) => {
     if (one instanceof Word) count++;
-    else if (wordIn(one) !== undefined) quoted.push(String(count++));
+    else if (ambiguousTextOf(one) !== undefined) quoted.push(String(count++));
     return one;
   });
   return count === quoted.length ? jsonKind : quoted;
@@ -123,13 +123,13 @@ export function kindOf(value: DocumentValue): Kind {
 
 /** Parses a key's stored text according to its type tag. */
 export function valueIn(text: string, kind: Kind = jsonKind): DocumentValue {
-  const value = (kind === textKind ? undefined : strictJson(text)) ?? JSON.stringify(text);
+  const value = (kind === textKind ? undefined : parseStrictJson(text)) ?? JSON.stringify(text);
   if (typeof kind === 'string') return value;
   if (isWord(text)) return new Word(text);
   const quoted = new Set(kind);
   let count = 0;
   return mapScalars(value, (one) => {
-    const word = wordIn(one);
+    const word = ambiguousTextOf(one);
     return word !== undefined && !quoted.has(String(count++)) ? new Word(word) : one;
   });
 }
@@ -140,7 +140,7 @@ export function isAlwaysText(text: string): boolean {
 }
 
 /** Returns a JSON scalar's text if it would be ambiguous in unquoted YAML (a {@link Word}). */
-function wordIn(scalar: string | Word): string | undefined {
+function ambiguousTextOf(scalar: string | Word): string | undefined {
   if (scalar instanceof Word) return undefined;
   const text = stringIn(scalar);
   return (text === undefined ? isNumberWord(scalar) : isWord(text)) ? (text ?? scalar) : undefined;
@@ -234,7 +234,7 @@ export function outerShape(
 /**
  * Returns the part of the type metadata that describes a subfolder, or undefined if there is none.
  */
-function subshapeOf(shape: Shape, folder: string): Shape | undefined {
+function subfolderMetadataOf(shape: Shape, folder: string): Shape | undefined {
   const below = (names: DocumentObject, rest: string): DocumentObject => {
     let found: DocumentObject = new Map();
     const cut = new Map<string, DocumentValue>();
@@ -256,7 +256,7 @@ function subshapeOf(shape: Shape, folder: string): Shape | undefined {
  */
 export function describedBy(above: ReadonlyMap<string, Shape>, prefix: string): Shape | undefined {
   const parts = [...above].flatMap(
-    ([folder, shape]) => subshapeOf(shape, prefix.slice(folder.length)) ?? [],
+    ([folder, shape]) => subfolderMetadataOf(shape, prefix.slice(folder.length)) ?? [],
   );
   const whole = parts.reduceRight<Shape | undefined>(joined, undefined);
   return whole && overridden(whole, parts);
@@ -305,14 +305,14 @@ export function addNames(
 ): Map<string, DocumentValue> {
   for (const [name, value] of more) {
     const now = all.get(name);
-    if (now === undefined || (!isDocumentObject(value) && isVacant(now))) all.set(name, value);
+    if (now === undefined || (!isDocumentObject(value) && hasNoType(now))) all.set(name, value);
     else if (isDocumentObject(now) && isDocumentObject(value))
       all.set(name, mergeNames(value, now));
   }
   return all;
 }
 
-function isVacant(value: DocumentValue): boolean {
+function hasNoType(value: DocumentValue): boolean {
   const isBare = (one: DocumentValue): boolean =>
     isDocumentObject(one) && [...one.values()].every(isBare);
   return value === unknownKind || isBare(value);

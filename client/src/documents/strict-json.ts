@@ -4,18 +4,18 @@ import { type DocumentValue, depthMax } from './document.ts';
  * Parses exactly one JSON value, preserving all digits and the order of names. Returns undefined
  * for invalid JSON, duplicate names or excessive nesting.
  */
-export function strictJson(text: string): DocumentValue | undefined {
+export function parseStrictJson(text: string): DocumentValue | undefined {
   // Fast path: most configuration values are plain text.
   if (!/^\s*(?:["[{\d-]|true|false|null)/.test(text)) return undefined;
   try {
     JSON.parse(text);
-    return new ValidJson(text).value(0);
+    return new ValidJsonParser(text).value(0);
   } catch {
     return undefined;
   }
 }
 
-class ValidJson {
+class ValidJsonParser {
   readonly #text: string;
   readonly #token = /[[\]{}"]|[^\s,:[\]{}]+/g;
 

@@ -11,7 +11,7 @@ import { LeaseNotFoundError } from '../errors/errors.ts';
 import { untilGone } from '../runtime/process-table-node.ts';
 import type { GuardedLease } from '../session/lease-guard.ts';
 import { type Instructions, parseInstructions } from './messages-node.ts';
-import { endWork, locateCommand } from './orphan-processes-node.ts';
+import { killWorkload, locateCommand } from './orphan-processes-node.ts';
 
 /**
  * The time limit for each cleanup step. It is short because a supervisor may wait for the guardian
@@ -29,7 +29,7 @@ export async function actAfterDeath(): Promise<never> {
   const instructions = parseInstructions(await text(process.stdin));
   if (instructions === undefined) process.exit(0);
   try {
-    await untilWorkHasEnded(instructions);
+    await stopWorkload(instructions);
     await revokeAll(instructions);
     process.exit(0);
   } catch (error) {
@@ -40,12 +40,12 @@ export async function actAfterDeath(): Promise<never> {
   }
 }
 
-async function untilWorkHasEnded(instructions: Instructions): Promise<void> {
+async function stopWorkload(instructions: Instructions): Promise<void> {
   const known = { ...instructions, work: await locateCommand(instructions) };
   let survivor: string | undefined = 'its work';
   const isAlive = async (): Promise<boolean> => {
     // Scan twice, because a single scan can miss a process that forks and exits meanwhile.
-    survivor = (await endWork(known)) ?? (await endWork(known));
+    survivor = (await killWorkload(known)) ?? (await killWorkload(known));
     return survivor !== undefined;
   };
   if (!(await untilGone(isAlive, waitMsMax))) throw new Error(`${survivor} may still be running`);

@@ -54,7 +54,7 @@ export class Guardian {
   /** @throws InvalidError if the guardian does not start. */
   static async guard(client: Client, lease: GuardedLease): Promise<Guard> {
     const guardian =
-      Guardian.#byClient.get(client) ?? new Guardian(client, programFile(), 'program');
+      Guardian.#byClient.get(client) ?? new Guardian(client, findGuardianScript(), 'program');
     guardian.#leases.add(lease);
     try {
       await guardian.#refresh();
@@ -93,7 +93,7 @@ export class Guardian {
   async #refresh(): Promise<void> {
     const [tls, auth] = await Promise.all([this.#wire.tls(), this.#wire.auth()]);
     const holder = (await ownProcess()) ?? null;
-    const credentials = { tls: tls && asText(tls), auth };
+    const credentials = { tls: tls && tlsAsStrings(tls), auth };
     const { endpoints } = this.#wire;
     const leases = [...this.#leases];
     assertDelivered(await this.#process.tell({ holder, credentials, endpoints, leases }));
@@ -116,7 +116,7 @@ function assertDelivered(failure: Error | undefined): void {
   );
 }
 
-function asText({ ca, cert, key, serverName }: ClientTls): ClientTls {
+function tlsAsStrings({ ca, cert, key, serverName }: ClientTls): ClientTls {
   const text = (pem: ClientTls['ca']): string | undefined =>
     pem instanceof Uint8Array ? Buffer.from(pem).toString() : pem;
   return { ca: text(ca), cert: text(cert), key: text(key), serverName };
@@ -127,7 +127,7 @@ function asText({ ca, cert, key, serverName }: ClientTls): ClientTls {
  * @throws InvalidError if the guardian would fail to run after the holder dies, when it is too late
  * to report.
  */
-function programFile(): string {
+function findGuardianScript(): string {
   // A new Deno process would not inherit this one's permissions.
   if ('Deno' in globalThis) throw invalid('releaseOnDeath requires Node');
   // Undefined in a CommonJS bundle.

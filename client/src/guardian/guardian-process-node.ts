@@ -50,7 +50,7 @@ export class GuardianProcess {
   tell(instructions: Partial<Omit<Instructions, 'pids'>>): Promise<Error | undefined> {
     let text = '';
     for (const [name, value] of Object.entries(instructions)) {
-      const line = lineOf(name, value);
+      const line = formatInstruction(name, value);
       if (this.#lines.get(name) !== line) text += line;
       this.#lines.set(name, line);
     }
@@ -71,10 +71,10 @@ export class GuardianProcess {
     if (child.pid === undefined) this.#written = failure;
     child.stdin?.on('error', () => {}); // The callback of the write gets the error too.
     child.once('exit', (_code, signal) => {
-      if (signal !== null && stopSignals.has(signal)) this.#child = this.#start();
+      if (signal !== null && restartSignals.has(signal)) this.#child = this.#start();
     });
     child.unref();
-    const pids = lineOf('pids', { holder: process.pid, guardian: child.pid });
+    const pids = formatInstruction('pids', { holder: process.pid, guardian: child.pid });
     this.#write(child, [pids, ...this.#lines.values()].join(''));
     return child;
   }
@@ -91,9 +91,9 @@ export class GuardianProcess {
  * The guardian is restarted if one of these signals kills it. It isn't restarted after a crash,
  * which would only recur.
  */
-const stopSignals: ReadonlySet<string> = new Set(['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGHUP']);
+const restartSignals: ReadonlySet<string> = new Set(['SIGKILL', 'SIGTERM', 'SIGINT', 'SIGHUP']);
 
-function lineOf(name: string, value: unknown): string {
+function formatInstruction(name: string, value: unknown): string {
   return `${name} ${JSON.stringify(value)}\n`;
 }
 
@@ -101,7 +101,7 @@ function spawnGuardian(file: string | undefined): ChildProcess {
   const { execPath, execArgv, env } = process;
   // Pass on only the CA trust flags. Other flags would load the holder's code or open its debugger
   // port.
-  const trust = [env.NODE_OPTIONS, ...execArgv].join(' ').match(/--use-\w+-ca\b/g) ?? [];
+  const caFlags = [env.NODE_OPTIONS, ...execArgv].join(' ').match(/--use-\w+-ca\b/g) ?? [];
   const options: SpawnOptions = {
     // In a session of its own, the guardian survives a kill of the holder's process group.
     detached: true,
@@ -109,7 +109,7 @@ function spawnGuardian(file: string | undefined): ChildProcess {
     stdio: ['pipe', 'ignore', 'inherit'],
     env: {
       ...env,
-      NODE_OPTIONS: trust.join(' '),
+      NODE_OPTIONS: caFlags.join(' '),
       // Pass these in the environment. As arguments, they would make `pkill -f lockstep` kill the
       // guardian along with the holder.
       GUARDIAN_NODE: execPath,

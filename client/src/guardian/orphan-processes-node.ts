@@ -13,18 +13,18 @@ import type { Instructions, Workload } from './messages-node.ts';
 /** Finds a command whose holder died before reporting its PID. */
 export async function locateCommand({ work, holder }: Instructions): Promise<Workload> {
   if (work.kind !== 'starting command') return work;
-  const first = await oldestWith(work.variable, (await processesSince(holder)) ?? []);
+  const first = await oldestWithVariable(work.variable, (await processesSince(holder)) ?? []);
   return first ? { kind: 'command', variable: work.variable, pid: first.session } : work;
 }
 
 /**
  * Kills a command's remaining processes. Describes what may still be running, or returns undefined.
  */
-export async function endWork(instructions: Instructions): Promise<string | undefined> {
+export async function killWorkload(instructions: Instructions): Promise<string | undefined> {
   const { pids, holder, work } = instructions;
   const group = work.kind === 'command' ? sendSignal(-work.pid, 'SIGKILL') : 'gone';
   const all = await processesSince(holder);
-  const survivor = all && (await survivorOf(instructions, all));
+  const survivor = all && (await findSurvivor(instructions, all));
   if (survivor !== undefined) return `its process ${survivor.pid}`;
   // Only the process list can distinguish a zombie from a live process.
   const mayBeAlive = (answer: typeof group): boolean =>
@@ -41,7 +41,7 @@ async function processesSince(
   return (await livingProcesses())?.filter(({ startedAt }) => startedAt >= since);
 }
 
-async function survivorOf(
+async function findSurvivor(
   { pids, holder, work }: Instructions,
   all: readonly ListedProcess[],
 ): Promise<ListedProcess | undefined> {
@@ -57,10 +57,10 @@ async function survivorOf(
   for (const { pid } of left) sendSignal(pid, 'SIGKILL');
   // Report, but don't kill, a descendant that started its own Unix session. It may be a daemon or
   // an installer.
-  return left[0] ?? oldestWith(work.variable, all);
+  return left[0] ?? oldestWithVariable(work.variable, all);
 }
 
-async function oldestWith(
+async function oldestWithVariable(
   variable: string,
   all: readonly ListedProcess[],
 ): Promise<ListedProcess | undefined> {

@@ -5,7 +5,7 @@ import { ConflictError, invalid, KeyExistsError, misuse, quoteKey } from '../err
 import { type Bytes, KeyValue, type Selector, toWireBytes } from './key-value.ts';
 import { checkKeyOptions } from './option-names.ts';
 import type { DeleteOptions, DeleteReply, HeaderReply, PutOptions, PutReply } from './options.ts';
-import { refuseCondition } from './params.ts';
+import { refuseIfRevision } from './params.ts';
 import { compare, type Operation, op } from './txn.ts';
 import type { TxnBuilder } from './txn-builder.ts';
 
@@ -36,8 +36,8 @@ export function create(
   value: Bytes,
   { ifRevision = 0, ...options }: PutOptions,
 ): Promise<WrittenReply> {
-  if (ifRevision !== 0) refuseCondition({ ifRevision });
-  const exists: Conflict = (name, modRevision) =>
+  if (ifRevision !== 0) refuseIfRevision({ ifRevision });
+  const exists: ConflictFactory = (name, modRevision) =>
     new KeyExistsError(
       `${name} already exists (last written at revision ${modRevision})`,
       modRevision,
@@ -59,7 +59,7 @@ export function putIf(
   key: Bytes,
   value: Bytes,
   options: PutOptions & { readonly ignoreValue?: boolean | undefined },
-  conflict?: Conflict,
+  conflict?: ConflictFactory,
 ): Promise<PutReply> {
   const { lease, prevKv, ignoreLease, ignoreValue } = options;
   const step = { lease, prevKv, ignoreLease, ignoreValue };
@@ -79,9 +79,9 @@ function toWrittenReply({ header }: HeaderReply): WrittenReply {
   return { revision: header.revision };
 }
 
-type Conflict = (name: string, modRevision: number, ifRevision: number) => ConflictError;
+type ConflictFactory = (name: string, modRevision: number, ifRevision: number) => ConflictError;
 
-const modifiedError: Conflict = (name, modRevision, ifRevision) => {
+const modifiedError: ConflictFactory = (name, modRevision, ifRevision) => {
   const now = modRevision === 0 ? 'does not exist' : `is at revision ${modRevision}`;
   return new ConflictError(`${name} ${now}, but ifRevision is ${ifRevision}`, modRevision);
 };
@@ -123,7 +123,7 @@ export async function modify(
   options: CallOptions & { readonly lease?: string | undefined },
 ): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {
   if (typeof change !== 'function') throw misuse('modify(key, (current) => newValue)');
-  refuseCondition(options);
+  refuseIfRevision(options);
   checkKeyOptions('modify()', options);
   const { lease, timeoutMs, signal } = options;
   const call = { timeoutMs, signal };

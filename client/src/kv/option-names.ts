@@ -15,17 +15,17 @@ import type {
   RangeOptions,
   ScanOptions,
 } from './options.ts';
-import { refuseCondition } from './params.ts';
+import { refuseIfRevision } from './params.ts';
 
 type Names<Options> = Readonly<Record<keyof Options, 1>>;
-type OfStep<Options> = Names<Omit<Options, keyof CallOptions | 'ifRevision'>>;
+type OperationNames<Options> = Names<Omit<Options, keyof CallOptions | 'ifRevision'>>;
 
 const call: Names<CallOptions> = { timeoutMs: 1, signal: 1 };
 const selector = { key: 1, rangeEnd: 1, prefix: 1, fromKey: 1 };
 const read = { revision: 1, serializable: 1, limit: 1, keysOnly: 1 } as const;
-const put: OfStep<KeepValueOptions> = { lease: 1, prevKv: 1, ignoreValue: 1, ignoreLease: 1 };
-const remove: OfStep<DeleteOptions> = { prevKv: 1 };
-const range: OfStep<RangeOptions> = {
+const put: OperationNames<KeepValueOptions> = { lease: 1, prevKv: 1, ignoreValue: 1, ignoreLease: 1 };
+const remove: OperationNames<DeleteOptions> = { prevKv: 1 };
+const range: OperationNames<RangeOptions> = {
   ...read,
   countOnly: 1,
   sortOrder: 1,
@@ -51,7 +51,7 @@ const watch: Names<WatchOptions> = {
 };
 const write = { ...put, ifRevision: 1, ...call };
 
-const known = {
+const optionsByMethod = {
   'put()': write,
   'create()': write,
   'update()': write,
@@ -79,11 +79,11 @@ const hints = {
  * selector.
  * @throws InvalidError if the selector contains a condition.
  */
-export function checkKeyOptions(what: keyof typeof known, options: object, keys?: Selector): void {
+export function checkKeyOptions(what: keyof typeof optionsByMethod, options: object, keys?: Selector): void {
   if (options === null) throw nullOptions(what);
-  checkOptionNames(what, options, known[what], hints);
+  checkOptionNames(what, options, optionsByMethod[what], hints);
   if (typeof keys !== 'object' || keys === null || keys instanceof Uint8Array) return;
-  refuseCondition(keys);
+  refuseIfRevision(keys);
   // Check only plain objects. The fields of a class instance, such as a result of `get`, are not
   // misplaced options.
   if (keys.constructor === Object)

@@ -30,13 +30,13 @@ export function putParams(
   value: Bytes | undefined,
   options: PutOptions & { readonly ignoreValue?: boolean | undefined },
 ): AllFields<Omit<PutParams, 'once'>> {
-  refuseCondition(options);
+  refuseIfRevision(options);
   const { lease = noLease } = options;
   return {
     key: toWireBytes(key),
     value: value === undefined ? undefined : toWireBytes(value),
     lease: lease === noLease ? undefined : lease,
-    ...pickSet(options, ['prevKv', 'ignoreValue', 'ignoreLease']),
+    ...pickNonDefault(options, ['prevKv', 'ignoreValue', 'ignoreLease']),
   };
 }
 
@@ -59,7 +59,7 @@ type OtherRangeParams = Omit<
 
 export function rangeParams(selector: Selector, options: RangeOptions): RangeParams {
   const { sortOrder = 'none', sortTarget = 'key' } = options;
-  const others: AllFields<OtherRangeParams> = pickSet(options, rangeOptionNames);
+  const others: AllFields<OtherRangeParams> = pickNonDefault(options, rangeOptionNames);
   const range = Object.assign(wireSelector(selector), others);
   if (sortOrder !== 'none') Object.assign(range, { sortOrder });
   if (sortTarget !== 'key') Object.assign(range, { sortTarget });
@@ -67,20 +67,20 @@ export function rangeParams(selector: Selector, options: RangeOptions): RangePar
 }
 
 export function deleteParams(selector: Selector, options: DeleteOptions): DeleteRangeParams {
-  refuseCondition(options);
-  return Object.assign(wireSelector(selector), pickSet(options, ['prevKv']));
+  refuseIfRevision(options);
+  return Object.assign(wireSelector(selector), pickNonDefault(options, ['prevKv']));
 }
 
 /**
  * @throws InvalidError if a write's options include a condition that its request cannot express.
  */
-export function refuseCondition(options: object): void {
+export function refuseIfRevision(options: object): void {
   if ((options as { readonly ifRevision?: unknown })?.ifRevision !== undefined)
     throw invalid('only put, update and delete accept ifRevision; in a transaction, use compare');
 }
 
 /** Picks the options that are set. False and 0 are the defaults on the wire, so they are omitted too. */
-export function pickSet<Options extends object, const Name extends keyof Options>(
+export function pickNonDefault<Options extends object, const Name extends keyof Options>(
   options: Options,
   names: readonly Name[],
 ): { readonly [Each in Name]-?: Exclude<Options[Each], undefined> | undefined } {

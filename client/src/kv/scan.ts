@@ -2,7 +2,7 @@ import type { KeySelector, ScanParams, ScanResult } from '@lockstep/client/proto
 import { onAbort } from '../base/clock.ts';
 import { KeyValue } from './key-value.ts';
 import type { ScanOptions } from './options.ts';
-import { pickSet } from './params.ts';
+import { pickNonDefault } from './params.ts';
 
 type Fetch = (params: ScanParams, signal: AbortSignal) => Promise<ScanResult>;
 
@@ -86,7 +86,7 @@ export class Scan implements AsyncIterable<KeyValue> {
     const params = {
       ...this.#selector,
       after,
-      ...pickSet(this.#options, ['keysOnly', 'queueOnly', 'serializable']),
+      ...pickNonDefault(this.#options, ['keysOnly', 'queueOnly', 'serializable']),
       revision: this.#revision,
       limit: limit || undefined,
       minRevision: minRevision || undefined,

@@ -42,7 +42,7 @@ import {
   putReply,
   rangeParams,
   rangeReply,
-  refuseCondition,
+  refuseIfRevision,
 } from './params.ts';
 
 /** A transaction condition, created by {@link compare}. */
@@ -135,15 +135,15 @@ export interface GetOutcome {
  * The options for one operation in a transaction. Omits the timeout, signal and condition, which
  * apply to the whole transaction.
  */
-type Step<Options> = Omit<Options, 'timeoutMs' | 'signal' | 'ifRevision'>;
+type InTxn<Options> = Omit<Options, 'timeoutMs' | 'signal' | 'ifRevision'>;
 
 /** Writes a key, like {@link Client.put}. */
-function put(key: Bytes, value: Bytes, options?: Step<PutOptions>): Operation<PutOutcome>;
-function put(key: Bytes, value: undefined, options: Step<KeepValueOptions>): Operation<PutOutcome>;
+function put(key: Bytes, value: Bytes, options?: InTxn<PutOptions>): Operation<PutOutcome>;
+function put(key: Bytes, value: undefined, options: InTxn<KeepValueOptions>): Operation<PutOutcome>;
 function put(
   key: Bytes,
   value: Bytes | undefined,
-  options: Step<PutOptions> = {},
+  options: InTxn<PutOptions> = {},
 ): Operation<PutOutcome> {
   if (options === null) throw nullOptions('op.put()');
   const wire = { put: putParams(key, value, options) };
@@ -152,12 +152,12 @@ function put(
 }
 
 /** Reads a range, like {@link Client.range}. */
-function range(selector: Selector, options: Step<RangeOptions> = {}): Operation<RangeOutcome> {
+function range(selector: Selector, options: InTxn<RangeOptions> = {}): Operation<RangeOutcome> {
   checkKeyOptions('op.range()', options, selector);
   return read(selector, options);
 }
 
-function read(selector: Selector, options: Step<RangeOptions>): Operation<RangeOutcome> {
+function read(selector: Selector, options: InTxn<RangeOptions>): Operation<RangeOutcome> {
   return new Operation(
     { range: rangeParams(selector, options) },
     false,
@@ -168,7 +168,7 @@ function read(selector: Selector, options: Step<RangeOptions>): Operation<RangeO
 /** Reads a key. The result's `kv` is undefined if the key does not exist. */
 function get(
   key: Bytes,
-  options: Step<ReadOptions> & { readonly keysOnly?: boolean | undefined } = {},
+  options: InTxn<ReadOptions> & { readonly keysOnly?: boolean | undefined } = {},
 ): Operation<GetOutcome> {
   checkKeyOptions('op.get()', options);
   return read(key, options).map(({ kvs, more, revision }) =>
@@ -190,7 +190,7 @@ function evictedOutcome(revision: number): GetOutcome {
 }
 
 /** Deletes a key or a range, like {@link Client.delete}. */
-function remove(selector: Selector, options: Step<DeleteOptions> = {}): Operation<DeleteOutcome> {
+function remove(selector: Selector, options: InTxn<DeleteOptions> = {}): Operation<DeleteOutcome> {
   if (options === null) throw nullOptions('op.delete()');
   const wire = { deleteRange: deleteParams(selector, options) };
   checkKeyOptions('op.delete()', options, selector);
@@ -281,7 +281,7 @@ const requestFields = { compare: 1, success: 1, failure: 1, large: 1 };
 
 /** Warns of an unknown field. @throws InvalidError if it holds a condition. */
 function checkField(request: object, name: string): void {
-  refuseCondition(request);
+  refuseIfRevision(request);
   if ([request[name as keyof object]].flat().some((one: unknown) => one instanceof Compare))
     throw invalid(`transaction conditions belong in "compare", not in "${name}"`);
   checkOptionNames('txn()', request, requestFields);

@@ -60,7 +60,7 @@ class FolderWatch implements FollowedFolders {
   readonly #client: Client;
   readonly #folders: readonly [{ readonly prefix: string }, ...{ readonly prefix: string }[]];
   readonly #signal: AbortSignal | undefined;
-  readonly #shapes: readonly string[];
+  readonly #metadataKeys: readonly string[];
   readonly #started: StartedCache<KeyValue>;
   readonly #unwatched = new Map<string, ShapeReading>();
   /** The history from which the cache was loaded. */
@@ -79,7 +79,7 @@ class FolderWatch implements FollowedFolders {
     this.#client = client;
     this.#signal = options.signal;
     this.#folders = [{ prefix }, ...others.map((other) => ({ prefix: other }))];
-    this.#shapes = [...above].map((folder) => folder + shapeName);
+    this.#metadataKeys = [...above].map((folder) => folder + shapeName);
     this.#started = startCache(client, this.#ranges, options, {
       ...options,
       shape: (kv) => kv,
@@ -102,7 +102,7 @@ class FolderWatch implements FollowedFolders {
   }
 
   get #ranges(): readonly [Selector, ...Selector[]] {
-    return [...this.#folders, ...this.#shapes.filter((key) => !this.#unwatched.has(key))];
+    return [...this.#folders, ...this.#metadataKeys.filter((key) => !this.#unwatched.has(key))];
   }
 
   /** Polls only while the cache is up to date. A closed cache counts as stale. */
@@ -160,7 +160,7 @@ class FolderWatch implements FollowedFolders {
   async #checkPermissions(): Promise<boolean> {
     const before = this.#unwatched.size;
     try {
-      const denied = await deniedAmong(this.#client, [...this.#shapes, ...this.#folders]);
+      const denied = await deniedAmong(this.#client, [...this.#metadataKeys, ...this.#folders]);
       const shapes = denied.filter((key) => typeof key === 'string');
       // The folder itself is denied, and whatever grants access to it may cover the shapes too.
       if (shapes.length < denied.length) return false;

@@ -53,7 +53,7 @@ const optionRules: OptionRules<SchemaOptions<unknown>> = {
   fallback: rule.object,
 };
 
-const namedKeysMax = 10;
+const keysInWarningMax = 10;
 
 interface Content<Value> {
   readonly value: Value;
@@ -146,7 +146,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       const document = new LiveDocument(followed, lost, valid, folders, client.clock);
       // Validate every revision, so that the last valid value doesn't depend on when it is read.
       if (schema !== undefined || valid.isFallback)
-        followed.cache.subscribe(() => document.#state());
+        followed.cache.subscribe(() => document.#fingerprint());
       return document;
     } catch (error) {
       followed.cache.close();
@@ -211,12 +211,12 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
    */
   readonly subscribe = (changed: () => void): (() => void) => {
     if (typeof changed !== 'function') throw misuse('subscribe(() => { ... })');
-    let seen = this.#state();
+    let seen = this.#fingerprint();
     let cancel: (() => void) | undefined;
     const compare = (): void => {
       cancel = undefined;
       const before = seen;
-      seen = this.#state();
+      seen = this.#fingerprint();
       if (seen.some((part, at) => part !== before[at])) changed();
     };
     const stop = this.#cache.subscribe(() => {
@@ -242,7 +242,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     this.close();
   }
 
-  #state(): readonly unknown[] {
+  #fingerprint(): readonly unknown[] {
     try {
       const { value, omitted } = this.#current();
       return [value, this.isStale, JSON.stringify(omitted)];
@@ -294,9 +294,9 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const added = [...keys].filter((key) => !this.#inexact.has(key));
     this.#inexact = keys;
     if (added.length === 0) return;
-    const more = added.length > namedKeysMax ? ` and ${added.length - namedKeysMax} more keys` : '';
+    const more = added.length > keysInWarningMax ? ` and ${added.length - keysInWarningMax} more keys` : '';
     warn(
-      `LiveDocument cannot represent a number in ${added.slice(0, namedKeysMax).join(', ')}${more}, which JavaScript rounds or turns into Infinity; to keep its digits, store it as a string, in double quotes`,
+      `LiveDocument cannot represent a number in ${added.slice(0, keysInWarningMax).join(', ')}${more}, which JavaScript rounds or turns into Infinity; to keep its digits, store it as a string, in double quotes`,
     );
   }
 
@@ -304,8 +304,8 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const [prefix] = this.#folders;
     const troubles = new Map<string, string>();
     for (const [at, folder] of this.#folders.entries()) {
-      const doubt = doubtOfTypes(folder, layers[at] as AgedLayer, this.#followed.hidden);
-      if (doubt !== undefined) troubles.set(`types of ${folder}`, doubt);
+      const typeWarning = doubtOfTypes(folder, layers[at] as AgedLayer, this.#followed.hidden);
+      if (typeWarning !== undefined) troubles.set(`types of ${folder}`, typeWarning);
     }
     if (displaced.length > 0) {
       const why = 'it conflicts with another key or is nested too deeply';

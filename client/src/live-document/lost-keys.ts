@@ -55,7 +55,7 @@ export class LostKeys {
         lost.flatMap((kv) => (typeof kv.wireKey === 'string' ? [[kv.wireKey, kv]] : [])),
       );
     }
-    const imported = this.#folders.flatMap((folder) => this.#importedParts(folder, puts));
+    const imported = this.#folders.flatMap((folder) => this.#importedFolders(folder, puts));
     for (const key of imported.length > 0 ? this.#keys.keys() : [])
       if (imported.some((part) => key.startsWith(part))) this.#keys.delete(key);
     for (const { wireKey } of puts) if (typeof wireKey === 'string') this.#keys.delete(wireKey);
@@ -65,7 +65,7 @@ export class LostKeys {
   }
 
   /** Returns the folder or subfolders that these writes imported. */
-  #importedParts(folder: string, puts: readonly KeyValue[]): string[] {
+  #importedFolders(folder: string, puts: readonly KeyValue[]): string[] {
     return puts.flatMap((kv) => {
       const described = typeof kv.wireKey === 'string' ? describedFolder(kv.wireKey) : undefined;
       if (described?.startsWith(folder)) return described;

@@ -29,7 +29,7 @@ const statesByClient = new WeakMap<object, Record<string, CallbackState>>();
  * attempt calls the function again and takes whichever result comes first.
  * @throws if its function fails, or exceeds the timeout.
  */
-export function currentValue<Value extends object>(
+export function resolveOption<Value extends object>(
   name: string,
   option: OptionValue<Value>,
   client: { readonly clock: Clock; readonly connectTimeoutMs: number },

@@ -3,7 +3,7 @@ import { messageOf } from '../base/error-message.ts';
 import { bundleAdvice } from '../errors/errors.ts';
 import { acceptErrorsOfOtherCopies } from '../errors/instanceof-node.ts';
 import { isPermitted } from '../runtime/deno-permissions-node.ts';
-import { shared } from '../runtime/process-globals-node.ts';
+import { processGlobal } from '../runtime/process-globals-node.ts';
 import { onStopSignal } from '../shutdown/signals-node.ts';
 import { startDebugLog } from '../tracing/debug-log-node.ts';
 import type { HttpGet } from '../transport/transport.ts';
@@ -11,7 +11,7 @@ import { printDocumentedFields } from './inspect-node.ts';
 import type { Platform } from './platform.ts';
 
 export { checkDomain, lookUpDomain } from '../connection/dns-discovery-node.ts';
-export { withVariables } from '../core/env-options-node.ts';
+export { withEnvOptions } from '../core/env-options-node.ts';
 export * from '../core/option-checks-node.ts';
 export * from '../kv/awaited-txns-node.ts';
 export * from '../runtime/async-context-node.ts';
@@ -26,7 +26,7 @@ startDebugLog();
  * accepts a client from another copy. The number is the version of the `Wire` class: increment it
  * for incompatible changes.
  */
-export const connections: WeakMap<object, unknown> = shared('connections 2', () => new WeakMap());
+export const connections: WeakMap<object, unknown> = processGlobal('connections 2', () => new WeakMap());
 
 /**
  * Uses `ws`, because it can send several frames in one system call, and because Node has no built-in WebSocket client

@@ -89,7 +89,7 @@ export function isFinishing(client: Client): boolean {
 
 /** Returns a signal that aborts when a graceful shutdown begins, before the client is closed. */
 export function stoppingOf(client: Client): AbortSignal {
-  return life.stopping(wireOf(client).life).signal;
+  return life.stopControllerOf(wireOf(client).life).signal;
 }
 
 /** Begins a graceful shutdown, which may take up to `drainMs`. */
@@ -99,11 +99,11 @@ export function announceStop(client: Client, drainMs: number): void {
 
 /** Returns a function that checks whether the current caller may still acquire a lock. */
 export function admissionOf(client: Client, caller: 'plain' | 'under a task'): () => boolean {
-  return life.admission(wireOf(client).life, caller);
+  return life.createLockAdmission(wireOf(client).life, caller);
 }
 
 /** Registers a held lock with a closing client until the returned function is called. */
-export function holdInClose(client: Client, lock: life.HeldInClose): () => void {
+export function holdInClose(client: Client, lock: life.HeldLockInfo): () => void {
   return life.addLock(wireOf(client).life, lock);
 }
 
@@ -118,7 +118,7 @@ export function keepOpen(
   client: Client,
   isCaller: () => boolean,
   session?: Session,
-  name?: life.WorkName,
+  name?: life.TaskLabel,
 ): () => void {
   return life.tasksOf(wireOf(client).life).begin(isCaller, session, name);
 }

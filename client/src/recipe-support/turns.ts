@@ -48,7 +48,7 @@ export class Turns {
    */
   readonly #expected = new TransientMap<unknown, Turn>();
   /** False once the member of this connection has refused `kv.countQueue`. */
-  #mayCount = true;
+  #supportsCount = true;
 
   private constructor(wire: Wire) {
     this.#wire = wire;
@@ -56,12 +56,12 @@ export class Turns {
     const others = wire.onTurn;
     wire.onTurn = (notice) => {
       others?.(notice);
-      if (notice === undefined) this.#askAllAgain();
+      if (notice === undefined) this.#invalidateAll();
       else this.#onNotice(notice);
     };
     // `whenReplaced` is missing on a 1.0 client, which receives no `watch.turn` notifications
     // anyway.
-    wire.whenReplaced?.add(() => this.#askAllAgain());
+    wire.whenReplaced?.add(() => this.#invalidateAll());
   }
 
   static of(client: Client): Turns {
@@ -104,12 +104,12 @@ export class Turns {
    * @throws any read error.
    */
   async count(params: CountQueueParams, call: CallOptions): Promise<CountQueueResult | undefined> {
-    if (!this.#mayCount) return undefined;
+    if (!this.#supportsCount) return undefined;
     try {
       return await this.#wire.requests.call('kv.countQueue', params, call);
     } catch (error) {
       if (!(error instanceof LockstepError) || error.code !== 'unknown_method') throw error;
-      this.#mayCount = false;
+      this.#supportsCount = false;
       return undefined;
     }
   }
@@ -141,8 +141,8 @@ export class Turns {
     turn.wake?.();
   }
 
-  #askAllAgain(): void {
-    this.#mayCount = true;
+  #invalidateAll(): void {
+    this.#supportsCount = true;
     for (const key of [...this.#expected.keys()]) this.#onNotice({ key: key as string });
   }
 }

@@ -87,7 +87,7 @@ function killAll(): void {
   for (const group of killedOnExit) group.send('SIGKILL');
 }
 
-function startFailure(file: string, { code, message }: NodeJS.ErrnoException): string {
+function describeSpawnError(file: string, { code, message }: NodeJS.ErrnoException): string {
   if (code === 'ENOENT') return `"${file}" was not found`;
   if (code === 'EACCES') return `"${file}" is not executable`;
   if (code === 'E2BIG') return 'the arguments and the environment are too large for this system';
@@ -96,6 +96,6 @@ function startFailure(file: string, { code, message }: NodeJS.ErrnoException): s
 
 /** Returns `exit code 3`, `signal SIGKILL`, or why the command was not started. */
 export function exitText(file: string, { code, signal, error }: Exit): string {
-  if (error !== undefined) return startFailure(file, error);
+  if (error !== undefined) return describeSpawnError(file, error);
   return signal === null ? `exit code ${code}` : `signal ${signal}`;
 }

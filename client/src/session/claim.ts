@@ -8,7 +8,7 @@ import { LinkedController } from '../base/linked-controller.ts';
 import type { Client } from '../core/client.ts';
 import { wireOf } from '../core/wire.ts';
 import { KeepAliveLoop } from './keep-alive.ts';
-import { Lifetime, momentOf } from './lease-lifetime.ts';
+import { Lifetime, timestampOf } from './lease-lifetime.ts';
 
 const retryMs = 500;
 
@@ -38,7 +38,7 @@ export async function keepClaim(client: Client, claim: Claim): Promise<void> {
  */
 async function writeAndKeep(client: Client, claim: Claim): Promise<void> {
   const { prefix, host, ttlMs, signal } = claim;
-  const lifetime = new Lifetime(client.clock, ttlMs, momentOf(client.clock));
+  const lifetime = new Lifetime(client.clock, ttlMs, timestampOf(client.clock));
   const { id: leaseId } = await client.leases.grant({ ttl: Math.ceil(ttlMs / 1_000) });
   const renewals = new KeepAliveLoop(wireOf(client), { leaseId, ttlMs, lifetime });
   const over = new LinkedController(signal);

@@ -5,20 +5,20 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import { Client } from '../core/client.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import {
-  type Assignment,
+  type StartMessage,
   type ConnectionInfo,
   type FromThread,
   hrtimeMs,
   type ToThread,
 } from './renewal-thread-node.ts';
 
-const askEveryMs = 1_000;
+const credentialRequestMs = 1_000;
 /**
  * Caps the reconnect backoff, because after an outage the lease may have only a few seconds left.
  */
 const reconnectMsMax = 500;
 
-function serve({ lease, access: first, port, clockOffsetMs }: Assignment): void {
+function serve({ lease, access: first, port, clockOffsetMs }: StartMessage): void {
   const clock: Clock = { ...systemClock, now: () => hrtimeMs() - clockOffsetMs };
   let latest: ConnectionInfo = first;
   const { endpoints, learnEndpoints, tls, auth } = first;
@@ -37,12 +37,12 @@ function serve({ lease, access: first, port, clockOffsetMs }: Assignment): void 
   const post = (message: FromThread): void => port.postMessage(message);
   let askedAt = Number.NEGATIVE_INFINITY;
   // Asks the main thread for fresh credentials, in case a renewal failed because they were rotated.
-  const askForAccess = (): void => {
-    if (clock.now() - askedAt < askEveryMs) return;
+  const requestCredentials = (): void => {
+    if (clock.now() - askedAt < credentialRequestMs) return;
     askedAt = clock.now();
     post({ kind: 'failing' });
   };
-  const renewer = new LeaseRenewer(client, lease, post, askForAccess);
+  const renewer = new LeaseRenewer(client, lease, post, requestCredentials);
   port.on('message', (message: ToThread) => {
     if (message.kind === 'access') latest = message.access;
     else renewer.handle(message);

@@ -1,10 +1,10 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Wire } from '../core/wire.ts';
 import { DeadlineError } from '../errors/errors.ts';
-import { type Lifetime, type Moment, momentOf } from './lease-lifetime.ts';
+import { type Lifetime, type Timestamp, timestampOf } from './lease-lifetime.ts';
 
 export interface KeepAliveEvents {
-  renewed(sent: Moment): void;
+  renewed(sent: Timestamp): void;
   gone(): void;
   readonly failed?: (() => void) | undefined;
 }
@@ -65,7 +65,7 @@ export class KeepAliveLoop {
   /** Sends one keep-alive and schedules the next, or a retry after a failure. Never rejects. */
   async #attempt(): Promise<void> {
     const { clock, requests } = this.#wire;
-    const sent = momentOf(clock);
+    const sent = timestampOf(clock);
     const timeoutMs = Math.min(attemptMsMax, this.#ttlMs / (2 * renewalsPerTtl));
     try {
       const params = { id: this.#leaseId };

@@ -17,7 +17,7 @@ import {
   type KeyRead,
   LeaseRenewer,
   type RenewerChannel,
-  type Report,
+  type RenewerReport,
 } from './lease-renewer.ts';
 
 /** A request for the lease renewer to keep a lease alive while a job's task runs. */
@@ -35,7 +35,7 @@ export interface LeaseHold {
   release(): void;
 }
 
-interface HoldsOptions extends HeldLease {
+interface ControllerOptions extends HeldLease {
   readonly lifetime: Lifetime;
   /** `loop` never uses the thread and `worker` always does. By default, only job tasks use it. */
   readonly keepAlive: 'loop' | 'worker' | undefined;
@@ -68,13 +68,13 @@ export function simulateThread(client: Client, threadClient: () => Client): void
  * The session's interface to its {@link LeaseRenewer}. The renewer starts with the first *hold* (a
  * request to keep the lease alive) and stops when idle.
  */
-export class LeaseHolds {
+export class RenewerController {
   readonly #client: Client;
-  readonly #options: HoldsOptions;
+  readonly #options: ControllerOptions;
   readonly #holds = new Map<number, Hold>();
   /** Maps a hold's ID to the lease of the claim key that was written for its task. */
   readonly #claims = new Map<number, LeaseId>();
-  readonly #followed = new Map<string, Set<(kv: KeyRead) => void>>();
+  readonly #keyListeners = new Map<string, Set<(kv: KeyRead) => void>>();
   #state: ChannelState = { kind: 'none' };
   /** The session's keep-alive callbacks. Undefined before the session begins and after it ends. */
   #session: KeepAliveEvents | undefined;
@@ -83,7 +83,7 @@ export class LeaseHolds {
   #lastId = 0;
   #releasedAt = 0;
 
-  constructor(client: Client, options: HoldsOptions) {
+  constructor(client: Client, options: ControllerOptions) {
     this.#client = client;
     this.#options = options;
   }
@@ -144,12 +144,12 @@ export class LeaseHolds {
   follow(key: string, onRead: (kv: KeyRead) => void): (() => void) | undefined {
     const isRead = this.#holdsAllKeys;
     if (!isRead && !isJobEntry(key)) return undefined;
-    const all = this.#followed.get(key) ?? new Set();
-    this.#followed.set(key, all.add(onRead));
+    const all = this.#keyListeners.get(key) ?? new Set();
+    this.#keyListeners.set(key, all.add(onRead));
     if (isRead) this.#channel?.send({ kind: 'follow', key });
     return () => {
       if (!all.delete(onRead) || all.size > 0) return;
-      this.#followed.delete(key);
+      this.#keyListeners.delete(key);
       if (isRead) this.#channel?.send({ kind: 'unfollow', key });
     };
   }
@@ -266,11 +266,11 @@ export class LeaseHolds {
     channel.close();
   }
 
-  #receive(report: Report): void {
+  #receive(report: RenewerReport): void {
     if (report.kind === 'renewed') this.#session?.renewed(report.sent);
     else if (report.kind === 'gone') this.#session?.gone();
     else if (report.kind === 'claimed') this.#claims.set(report.id, report.leaseId);
-    else for (const onRead of [...(this.#followed.get(report.key) ?? [])]) onRead(report.kv);
+    else for (const onRead of [...(this.#keyListeners.get(report.key) ?? [])]) onRead(report.kv);
   }
 }
 

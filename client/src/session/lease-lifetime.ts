@@ -1,11 +1,11 @@
 import type { Clock } from '../base/clock.ts';
 
-export interface Moment {
+export interface Timestamp {
   readonly now: number;
   readonly wall: number;
 }
 
-export function momentOf(clock: Clock): Moment {
+export function timestampOf(clock: Clock): Timestamp {
   return { now: clock.now(), wall: clock.wall() };
 }
 
@@ -17,20 +17,20 @@ export function momentOf(clock: Clock): Moment {
 export class Lifetime {
   readonly #clock: Clock;
   readonly #validMs: number;
-  #sent: Moment;
+  #sent: Timestamp;
 
-  constructor(clock: Clock, validMs: number, sent: Moment) {
+  constructor(clock: Clock, validMs: number, sent: Timestamp) {
     this.#clock = clock;
     this.#validMs = validMs;
     this.#sent = sent;
   }
 
-  get sent(): Moment {
+  get sent(): Timestamp {
     return this.#sent;
   }
 
   /** Records when a successful keep-alive was sent; ignores earlier times than the last one. */
-  renewed(sent: Moment): void {
+  renewed(sent: Timestamp): void {
     if (sent.now > this.#sent.now) this.#sent = sent;
   }
 

@@ -5,7 +5,7 @@ import type { KeyValue } from '../kv/key-value.ts';
 import { op } from '../kv/txn.ts';
 import { type Claim, keepClaim } from './claim.ts';
 import { KeepAliveLoop, renewalsPerTtl } from './keep-alive.ts';
-import { Lifetime, type Moment } from './lease-lifetime.ts';
+import { Lifetime, type Timestamp } from './lease-lifetime.ts';
 
 export interface HeldLease {
   readonly leaseId: LeaseId;
@@ -29,7 +29,7 @@ export interface HoldMessage {
   /** When the hold ends, and a job's entry is deleted, by the monotonic clock. */
   readonly until: number;
   /** When the last renewal of the session was sent. */
-  readonly renewed: Moment;
+  readonly renewed: Timestamp;
 }
 
 /**
@@ -45,8 +45,8 @@ export type RenewerMessage =
 /** The result of the renewer reading a key, or undefined if the key does not exist. */
 export type KeyRead = Pick<KeyValue, 'createRevision' | 'wireValue'> | undefined;
 
-export type Report =
-  | { readonly kind: 'renewed'; readonly sent: Moment }
+export type RenewerReport =
+  | { readonly kind: 'renewed'; readonly sent: Timestamp }
   | { readonly kind: 'gone' }
   | { readonly kind: 'claimed'; readonly id: number; readonly leaseId: LeaseId }
   | { readonly kind: 'read'; readonly key: string; readonly kv: KeyRead };
@@ -60,7 +60,7 @@ export interface RenewerChannel {
 }
 
 export interface RenewerEvents {
-  report(report: Report): void;
+  report(report: RenewerReport): void;
   /** The thread of the lease renewer has ended. */
   broken(reason: unknown): void;
 }
@@ -83,30 +83,30 @@ interface Hold {
 export class LeaseRenewer {
   readonly #client: Client;
   readonly #lease: HeldLease;
-  readonly #report: (report: Report) => void;
+  readonly #report: (report: RenewerReport) => void;
   readonly #onFailure: (() => void) | undefined;
   readonly #holds = new Map<number, Hold>();
   readonly #followed = new Set<string>();
   #renewals: KeepAliveLoop | undefined;
-  #heardAt: number;
+  #lastHeartbeatAt: number;
   #isChecking = false;
 
   /** @param client must use the session's clock. */
   constructor(
     client: Client,
     lease: HeldLease,
-    report: (report: Report) => void,
+    report: (report: RenewerReport) => void,
     onFailure?: () => void,
   ) {
     this.#client = client;
     this.#lease = lease;
     this.#report = report;
     this.#onFailure = onFailure;
-    this.#heardAt = client.clock.now();
+    this.#lastHeartbeatAt = client.clock.now();
   }
 
   handle(message: RenewerMessage): void {
-    if (message.kind === 'alive') this.#heardAt = this.#client.clock.now();
+    if (message.kind === 'alive') this.#lastHeartbeatAt = this.#client.clock.now();
     else if (message.kind === 'hold') this.#hold(message);
     else if (message.kind === 'release') this.#release(message.id);
     else if (message.kind === 'follow') this.#followed.add(message.key);
@@ -141,7 +141,7 @@ export class LeaseRenewer {
     this.#renewals = undefined;
   }
 
-  #renewFrom(renewed: Moment): KeepAliveLoop {
+  #renewFrom(renewed: Timestamp): KeepAliveLoop {
     const { leaseId, ttlMs } = this.#lease;
     const lifetime = new Lifetime(this.#client.clock, ttlMs, renewed);
     const renewals = new KeepAliveLoop(wireOf(this.#client), { leaseId, ttlMs, lifetime });
@@ -170,7 +170,7 @@ export class LeaseRenewer {
   }
 
   get #silentMs(): number {
-    return this.#client.clock.now() - this.#heardAt;
+    return this.#client.clock.now() - this.#lastHeartbeatAt;
   }
 
   get #heldKeys(): readonly (string | undefined)[] {

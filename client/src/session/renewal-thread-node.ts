@@ -13,14 +13,14 @@ import { systemClock } from '../base/clock.ts';
 import type { ClientAuth } from '../connection/login.ts';
 import type { Wire } from '../core/wire.ts';
 import { isPermitted } from '../runtime/deno-permissions-node.ts';
-import { shared } from '../runtime/process-globals-node.ts';
+import { processGlobal } from '../runtime/process-globals-node.ts';
 import type { ClientTls } from '../transport/transport.ts';
 import type {
   HeldLease,
   RenewerChannel,
   RenewerEvents,
   RenewerMessage,
-  Report,
+  RenewerReport,
 } from './lease-renewer.ts';
 import { withoutPreloads } from './preloads-node.ts';
 
@@ -33,7 +33,7 @@ export interface ConnectionInfo {
 }
 
 /** The message that creates a lease renewer. It ends when its port is closed. */
-export interface Assignment {
+export interface StartMessage {
   readonly lease: HeldLease;
   readonly access: ConnectionInfo;
   readonly port: MessagePort;
@@ -45,7 +45,7 @@ export type ToThread =
   | RenewerMessage
   | { readonly kind: 'access'; readonly access: ConnectionInfo };
 /** Messages from the thread. `failing` asks for the current {@link ConnectionInfo}. */
-export type FromThread = Report | { readonly kind: 'failing' };
+export type FromThread = RenewerReport | { readonly kind: 'failing' };
 
 interface Thread {
   readonly started: Promise<Worker>;
@@ -59,13 +59,13 @@ interface Thread {
  * Holds the thread that all copies of this package share. The number is the message format's
  * version: increment it for incompatible changes.
  */
-const processState = shared<{ thread?: Thread | undefined }>('stand-in thread 2', () => ({}));
+const processState = processGlobal<{ thread?: Thread | undefined }>('stand-in thread 2', () => ({}));
 
 /**
  * How often to send the thread fresh credentials unprompted, because a blocked event loop cannot
  * answer its requests.
  */
-const accessMsMax = 60_000;
+const credentialRefreshMs = 60_000;
 /**
  * How long to wait for the thread to start before continuing. A thread that starts later still gets
  * its messages.
@@ -95,21 +95,21 @@ export async function startRenewer(
   const worker = await thread.started;
   isOpen = true;
   const clockOffsetMs = hrtimeMs() - systemClock.now();
-  worker.postMessage({ lease, access, port: port2, clockOffsetMs } satisfies Assignment, [port2]);
-  let accessAt = systemClock.now();
-  const sendAccess = (): void => {
-    accessAt = systemClock.now();
+  worker.postMessage({ lease, access, port: port2, clockOffsetMs } satisfies StartMessage, [port2]);
+  let credentialsSentAt = systemClock.now();
+  const sendCredentials = (): void => {
+    credentialsSentAt = systemClock.now();
     connectionInfoOf(wire)
       .then((next) => port.postMessage({ kind: 'access', access: next } satisfies ToThread))
       .catch(() => {}); // The thread keeps the earlier values.
   };
   const receive = (message: FromThread): void =>
-    message.kind === 'failing' ? sendAccess() : events.report(message);
+    message.kind === 'failing' ? sendCredentials() : events.report(message);
   port.on('message', receive).unref();
   return {
     send(message) {
       port.postMessage(message);
-      if (systemClock.now() - accessAt >= accessMsMax) sendAccess();
+      if (systemClock.now() - credentialsSentAt >= credentialRefreshMs) sendCredentials();
     },
     poll() {
       for (let next = receiveMessageOnPort(port); next; next = receiveMessageOnPort(port))

@@ -10,7 +10,7 @@ type State<Session> =
   | { readonly kind: 'opened'; readonly session: Session };
 
 /** Gives all callers the same session, and opens the next one when that session has ended. */
-export class SessionSupply<Session extends SessionLike> {
+export class SessionProvider<Session extends SessionLike> {
   readonly #open: () => Promise<Session>;
   #state: State<Session> = { kind: 'empty' };
 

@@ -17,10 +17,10 @@ import { checkedOptions, type OptionRules, rule } from '../options/option-rules.
 import { checkTtl } from '../options/option-warnings.ts';
 import { type KeepAliveEvents, KeepAliveLoop } from './keep-alive.ts';
 import type { Guard, GuardedLease } from './lease-guard.ts';
-import { type LeaseHold, LeaseHolds } from './lease-holds.ts';
-import { Lifetime, momentOf } from './lease-lifetime.ts';
+import { type LeaseHold, RenewerController } from './lease-holds.ts';
+import { Lifetime, timestampOf } from './lease-lifetime.ts';
 import type { HeldEntry, KeyRead } from './lease-renewer.ts';
-import { SessionSupply } from './session-supply.ts';
+import { SessionProvider } from './session-supply.ts';
 
 /** The `keepAlive` option. `undefined` is a separate branch so that tools can list its values. */
 type KeepAliveOption =
@@ -93,7 +93,7 @@ const optionRules: OptionRules<SessionOptions> = {
   timeoutMs: rule.ms,
 };
 export const ttlDefault = 10;
-const marginShare = 0.1;
+const marginFraction = 0.1;
 const marginMsMin = 500;
 const checkMsMax = 1_000;
 
@@ -124,7 +124,7 @@ export class Session implements AsyncDisposable {
   readonly #clock: Clock;
   readonly #lifetime: Lifetime;
   readonly #keepAlive: KeepAliveLoop;
-  readonly #holds: LeaseHolds;
+  readonly #holds: RenewerController;
   readonly #lost = new AbortController();
   readonly #revoke: () => Promise<unknown>;
   readonly #stopListening: () => void;
@@ -135,7 +135,7 @@ export class Session implements AsyncDisposable {
    * Provides the replacement once this session is lost. All of its successors share the same
    * provider.
    */
-  #replacements = new SessionSupply<Session>(() => this.#openReplacement());
+  #replacements = new SessionProvider<Session>(() => this.#openReplacement());
   #cancelCheck: () => void = () => {};
   #closing: Promise<void> | undefined;
 
@@ -146,7 +146,7 @@ export class Session implements AsyncDisposable {
     readonly marginMs: number;
     readonly clock: Clock;
     readonly lifetime: Lifetime;
-    readonly holds: LeaseHolds;
+    readonly holds: RenewerController;
     readonly revoke: () => Promise<unknown>;
     readonly ended: () => void;
     readonly options: SessionOptions;
@@ -219,7 +219,7 @@ export class Session implements AsyncDisposable {
     const { clock, requests } = wire;
     const call = { signal, timeoutMs };
     signal?.throwIfAborted();
-    let sent = momentOf(clock);
+    let sent = timestampOf(clock);
     const delay = Math.ceil(handoverDelayMs / 1_000);
     // Choose the id here, so that the lease can be revoked if the grant is canceled.
     const leaseId = randomLeaseId();
@@ -235,7 +235,7 @@ export class Session implements AsyncDisposable {
     // Exclude the handover delay from this session's TTL. It affects only other clients, which wait
     // for the lease to expire.
     const ttlMs = (granted - delay) * 1_000;
-    const { marginMs = Math.max(marginMsMin, ttlMs * marginShare) } = options;
+    const { marginMs = Math.max(marginMsMin, ttlMs * marginFraction) } = options;
     try {
       if (!(marginMs >= 0 && marginMs < ttlMs)) {
         throw invalid(
@@ -243,18 +243,18 @@ export class Session implements AsyncDisposable {
         );
       }
       if (options.releaseOnDeath)
-        guard = await inBackground(() => guardOf(client, { leaseId, ttlMs, handoverDelayMs }));
+        guard = await inBackground(() => guardLease(client, { leaseId, ttlMs, handoverDelayMs }));
       // Renew right away if the grant was slow, for example while connecting, so that a short lease
       // isn't already used up.
       if (clock.now() - sent.now > ttlMs / 4) {
-        sent = momentOf(clock);
+        sent = timestampOf(clock);
         const renewed = await requests.call('lease.keepAlive', { id: leaseId }, call);
         if (renewed.ttl <= 0)
           throw new LeaseLostError('the lease expired before the session was open');
       }
       const lifetime = new Lifetime(clock, ttlMs - marginMs, sent);
       const lease = { leaseId, ttlMs, lifetime };
-      const holds = new LeaseHolds(client, { ...lease, handoverDelayMs, keepAlive });
+      const holds = new RenewerController(client, { ...lease, handoverDelayMs, keepAlive });
       if (keepAlive === 'worker') await holds.holdForSession();
       const parts = { ...lease, client, marginMs, clock, holds };
       const session = inBackground(() => new Session({ ...parts, revoke, ended, options }));
@@ -327,7 +327,7 @@ export class Session implements AsyncDisposable {
    * session is lost. Accurate even if the event loop was blocked.
    */
   remainingMs(): number {
-    this.#expire();
+    this.#endIfExpired();
     return this.lost.aborted ? 0 : this.#lifetime.remainingMs();
   }
 
@@ -336,7 +336,7 @@ export class Session implements AsyncDisposable {
    * @throws LeaseLostError; ClosedError.
    */
   assertValid(): void {
-    this.#expire();
+    this.#endIfExpired();
     this.lost.throwIfAborted();
   }
 
@@ -365,7 +365,7 @@ export class Session implements AsyncDisposable {
     return this.close();
   }
 
-  #expire(): void {
+  #endIfExpired(): void {
     this.#holds.poll();
     if (this.lost.aborted || this.#lifetime.remainingMs() > 0) return;
     const seconds = (this.ttlMs / 1_000).toString();
@@ -378,7 +378,7 @@ export class Session implements AsyncDisposable {
   /** Ends the session if its lease may have expired; otherwise schedules the next check. */
   #check(): void {
     this.#cancelCheck();
-    this.#expire();
+    this.#endIfExpired();
     if (this.lost.aborted) return;
     // Check at least every second: timers stop while the system is suspended, but the wall clock does not.
     const ms = Math.min(checkMsMax, Math.ceil(Math.max(1, this.#lifetime.remainingMs())));
@@ -445,7 +445,7 @@ function randomLeaseId(): LeaseId {
   return String(random >> 1n || 1n);
 }
 
-async function guardOf(client: Client, lease: GuardedLease): Promise<Guard | undefined> {
+async function guardLease(client: Client, lease: GuardedLease): Promise<Guard | undefined> {
   if (platform.guard === undefined) throw invalid('releaseOnDeath requires Node');
   // Skip the guardian for a test cluster (recognized by its simulated clock), which dies with this
   // process.

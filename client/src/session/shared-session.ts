@@ -1,7 +1,7 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Client } from '../core/client.ts';
 import { type LeaseOptions, Session, ttlDefault } from './session.ts';
-import { SessionSupply } from './session-supply.ts';
+import { SessionProvider } from './session-supply.ts';
 
 type Kind = 'locks' | 'jobs' | `locks of tasks within ${number} ms`;
 
@@ -11,7 +11,7 @@ const byClient = new WeakMap<Client, Map<string, SharedSession>>();
  * The session shared by all of a client's locks, or all of its jobs, that have the same lease
  * options.
  */
-export class SharedSession extends SessionSupply<Session> {
+export class SharedSession extends SessionProvider<Session> {
   /** A wait whose session is lost continues with the next session. */
   readonly outlastsLoss = true;
   readonly client: Client;

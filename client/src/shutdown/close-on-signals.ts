@@ -1,6 +1,6 @@
 import { platform } from '#platform';
 import { type Clock, waitAtMost } from '../base/clock.ts';
-import { namesOf } from '../connection/close-phases.ts';
+import { taskLabelsOf } from '../connection/close-phases.ts';
 import type { Client } from '../core/client.ts';
 import { wireOf } from '../core/wire.ts';
 import { invalid } from '../errors/errors.ts';
@@ -61,18 +61,18 @@ export function closeOnSignals(client: Client, given: CloseOnSignalsOptions = {}
   }
   const { drainMs = drainMsDefault } = options;
   const { life } = wireOf(client);
-  let hasNamedWork = false;
+  let hasWarned = false;
   const cutOff = (): void => {
-    hasNamedWork = true;
+    hasWarned = true;
     warn(
-      `closeOnSignals(): ${namesOf(life.cutOff).join(', ') || 'work under a lock'} did not finish within ` +
+      `closeOnSignals(): ${taskLabelsOf(life.cutOff).join(', ') || 'work under a lock'} did not finish within ` +
         'drainMs and will be interrupted; stop the work when its signal aborts, or increase drainMs',
     );
   };
   platform.onStopSignal({
     drainMs,
     stop: () => stop(client, { ...options, drainMs }, cutOff),
-    unfinished: () => (hasNamedWork ? [] : namesOf(life.tasks?.keys())),
+    unfinished: () => (hasWarned ? [] : taskLabelsOf(life.tasks?.keys())),
   });
 }
 

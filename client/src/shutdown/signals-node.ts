@@ -4,7 +4,7 @@ import { isMainThread } from 'node:worker_threads';
 import { pause, systemClock } from '../base/clock.ts';
 import { reasonBehind } from '../base/linked-controller.ts';
 import { ClosedError, invalid } from '../errors/errors.ts';
-import { shared } from '../runtime/process-globals-node.ts';
+import { processGlobal } from '../runtime/process-globals-node.ts';
 import type { Service } from './close-on-signals.ts';
 import { onNpmShellKilled, warnIfPm2KillsEarly } from './npm-and-pm2-node.ts';
 
@@ -22,8 +22,8 @@ export function onStopSignal({ drainMs, stop, unfinished }: Service): void {
       'call closeOnSignals() from the main thread; worker threads do not receive signals',
     );
   warnIfPm2KillsEarly(drainMs);
-  shared('stops 1', listen).push(stop);
-  shared('unfinished work 1', listenForExit).push(unfinished);
+  processGlobal('stops 1', listen).push(stop);
+  processGlobal('unfinished work 1', listenForExit).push(unfinished);
 }
 
 /**

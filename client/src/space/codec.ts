@@ -1,6 +1,6 @@
 import { invalid } from '../errors/errors.ts';
 import type { Bytes } from '../kv/key-value.ts';
-import { keepNumbers, stringify } from './exact-numbers.ts';
+import { preserveNumbers, stringify } from './exact-numbers.ts';
 import { jsonCodecs } from './json-codecs.ts';
 import { isStandardSchema, issueText, type StandardSchema, validate } from './standard-schema.ts';
 
@@ -71,7 +71,7 @@ function jsonWith<Value>(check: (value: unknown) => Value): Codec<Value> {
     },
     decode(value) {
       const text = jsonDecoder.decode(value);
-      return keepNumbers(text, check(JSON.parse(text)));
+      return preserveNumbers(text, check(JSON.parse(text)));
     },
   };
 }

@@ -10,23 +10,23 @@ interface Originals {
    * The original text of every long number in the document. Used for copied arrays, which lose
    * their symbol property.
    */
-  readonly all: ByNumber;
+  readonly all: TextByNumber;
 }
 
 /**
  * Maps a rounded number to its original text, or to undefined if several numbers round to it. Short
  * results are omitted: a 1 rounded from 1.00000000000000001 is indistinguishable from any other 1.
  */
-type ByNumber = Map<number, string | undefined>;
+type TextByNumber = Map<number, string | undefined>;
 
 /**
  * An object or array in the document, both as parsed with placeholders (`marked`) and as decoded
  * (`value`).
  */
-interface Part {
+interface JsonNode {
   readonly marked: object;
   readonly value: Container;
-  readonly parent: Part | undefined;
+  readonly parent: JsonNode | undefined;
   own?: Map<string, string> | undefined;
 }
 
@@ -42,17 +42,17 @@ const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
 /**
  * A unique prefix for the placeholder strings that replace numbers while JSON is parsed or written.
  */
-const mark = `number ${Math.random()} `;
-const markedNumbers = new RegExp(`"${mark}(.+?)"`, 'g');
+const placeholderPrefix = `number ${Math.random()} `;
+const placeholders = new RegExp(`"${placeholderPrefix}(.+?)"`, 'g');
 
 /**
  * Whether any decoded value has had a rounded number. Until then, the faster `JSON.stringify`
  * without a replacer is enough.
  */
-let hasMarked = false;
+let hasOriginals = false;
 
 /** Adds the original text of the rounded numbers in `text` to the value that was decoded from it. */
-export function keepNumbers<Value>(text: string, value: Value): Value {
+export function preserveNumbers<Value>(text: string, value: Value): Value {
   if (!mayBeRounded.test(text) || !isContainer(value)) return value;
   let isString = false;
   let hasRounded = false;
@@ -60,18 +60,18 @@ export function keepNumbers<Value>(text: string, value: Value): Value {
     if (token === '"') isString = !isString;
     if (isString || !mayBeRounded.test(token)) return token;
     hasRounded ||= String(Number(token)) !== token;
-    return `"${mark}${token}"`;
+    return `"${placeholderPrefix}${token}"`;
   });
   if (!hasRounded) return value;
-  hasMarked = true;
-  const all: ByNumber = new Map();
-  const root: Part = { marked: JSON.parse(marked), value, parent: undefined };
+  hasOriginals = true;
+  const all: TextByNumber = new Map();
+  const root: JsonNode = { marked: JSON.parse(marked), value, parent: undefined };
   const parts = [root];
   for (const part of parts) {
     for (const [key, item] of Object.entries(part.marked)) {
       const decoded = part.value[key];
-      if (typeof item === 'string' && item.startsWith(mark)) {
-        const original = item.slice(mark.length);
+      if (typeof item === 'string' && item.startsWith(placeholderPrefix)) {
+        const original = item.slice(placeholderPrefix.length);
         if (decoded !== Number(original)) continue;
         if (mayBeRounded.test(String(decoded))) add(all, decoded, original);
         attachOriginals(part, all).set(key, original);
@@ -93,8 +93,8 @@ function copyWith<Value extends object>(value: Value, numbers: Originals): Value
 }
 
 /** Adds the symbol property to an object or array and all that contain it. */
-function attachOriginals(part: Part, all: ByNumber): Map<string, string> {
-  for (let at: Part | undefined = part; at !== undefined && !at.own; at = at.parent) {
+function attachOriginals(part: JsonNode, all: TextByNumber): Map<string, string> {
+  for (let at: JsonNode | undefined = part; at !== undefined && !at.own; at = at.parent) {
     at.own = new Map();
     if (Object.isExtensible(at.value)) at.value[originals] = { own: at.own, all };
   }
@@ -110,9 +110,9 @@ export function stringify(value: unknown): {
   readonly text: string | undefined;
   readonly isMarked: boolean;
 } {
-  if (!hasMarked) return { text: JSON.stringify(value), isMarked: false };
-  const documents = new Set<ByNumber>();
-  const all: ByNumber = new Map();
+  if (!hasOriginals) return { text: JSON.stringify(value), isMarked: false };
+  const documents = new Set<TextByNumber>();
+  const all: TextByNumber = new Map();
   const text = JSON.stringify(value, function (this: Container, key: string, item: unknown) {
     const document = isContainer(item) ? item[originals]?.all : undefined;
     if (document !== undefined && !documents.has(document)) {
@@ -122,17 +122,17 @@ export function stringify(value: unknown): {
     if (typeof item !== 'number') return item;
     const own = this[originals]?.own.get(key);
     const original = Number(own) === item ? own : all.get(item);
-    if (original !== undefined) return mark + original;
+    if (original !== undefined) return placeholderPrefix + original;
     if (!all.has(item)) return item;
     throw new TypeError(
       `${JSON.stringify(key)} is ambiguous: JavaScript rounded several different numbers to ${item}; store them as strings`,
     );
   });
   const isMarked = documents.size > 0;
-  return { text: isMarked ? text.replace(markedNumbers, '$1') : text, isMarked };
+  return { text: isMarked ? text.replace(placeholders, '$1') : text, isMarked };
 }
 
-function add(all: ByNumber, rounded: number, original: string | undefined): void {
+function add(all: TextByNumber, rounded: number, original: string | undefined): void {
   all.set(rounded, all.has(rounded) && all.get(rounded) !== original ? undefined : original);
 }
 

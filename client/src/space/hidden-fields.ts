@@ -1,7 +1,7 @@
 /** Protects stored fields that a codec drops when it decodes, such as those of a newer release. */
 
 import { type DocumentValue, isDocumentObject, jsonText } from '../documents/document.ts';
-import { strictJson } from '../documents/strict-json.ts';
+import { parseStrictJson } from '../documents/strict-json.ts';
 import type { Bytes, KeyValue } from '../kv/key-value.ts';
 import type { Codec } from './codec.ts';
 import { jsonCodecs } from './json-codecs.ts';
@@ -91,7 +91,7 @@ function treeOf(bytes: Bytes | undefined): DocumentValue | undefined {
   if (!/^[[{]/.test(text)) return undefined;
   try {
     // Unlike `JSON.parse`, `strictJson` keeps all digits, but rejects duplicate names.
-    return strictJson(text) ?? strictJson(JSON.stringify(JSON.parse(text)));
+    return parseStrictJson(text) ?? parseStrictJson(JSON.stringify(JSON.parse(text)));
   } catch {
     return undefined;
   }

@@ -77,7 +77,7 @@ export type SpaceRange =
   | { readonly from: string; readonly to?: string | undefined };
 
 /** Returns true for the metadata key in which an import stores a folder's types. */
-export function isShapeKey({ wireKey }: KeyValue): boolean {
+export function isMetadataKey({ wireKey }: KeyValue): boolean {
   return typeof wireKey === 'string' && describedFolder(wireKey) !== undefined;
 }
 
@@ -153,7 +153,7 @@ export class SpaceKeys<Value> {
     { type, kv, prevKv, isInitial }: WatchEvent,
     onDecodeError: DecodeOptions['onDecodeError'],
   ): SpaceEvent<Value> | typeof skipped {
-    if (isShapeKey(kv)) return skipped;
+    if (isMetadataKey(kv)) return skipped;
     const entry = type === 'put' ? tryDecode(this.entry(kv), onDecodeError) : undefined;
     if (type === 'put' && entry === undefined) return skipped;
     const event: SpaceEvent<Value> = {

@@ -21,7 +21,7 @@ import { withHiddenFields } from './hidden-fields.ts';
 import {
   type DecodeOptions,
   type Entry,
-  isShapeKey,
+  isMetadataKey,
   type SpaceEvent,
   SpaceKeys,
   type SpaceRange,
@@ -80,7 +80,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
   /** Returns an entry, or undefined if the key does not exist. */
   async get(key: string, options?: ReadOptions): Promise<Entry<Value> | undefined> {
     const kv = await this.client.get(this.#keys.key(key), options);
-    return kv === undefined || isShapeKey(kv) ? undefined : this.#keys.entry(kv);
+    return kv === undefined || isMetadataKey(kv) ? undefined : this.#keys.entry(kv);
   }
 
   /** Reads all or part of the space at a single revision, with no limit on the number of keys. */
@@ -97,7 +97,7 @@ export class Space<Value> implements CacheOrigin<Entry<Value>> {
       const scan = this.client.scan(selector, { ...options, limit, revision });
       let count = 0;
       for await (const kv of scan) {
-        if (++count <= seen || isShapeKey(kv)) continue;
+        if (++count <= seen || isMetadataKey(kv)) continue;
         yield this.#keys.entry(kv);
         if (--left === 0) return;
       }

@@ -6,7 +6,7 @@ import type { PutOptions } from '../kv/options.ts';
 import type { Operation } from '../kv/txn.ts';
 import type { Space } from '../space/space.ts';
 import type { Entry, SpaceRange } from '../space/space-keys.ts';
-import { type Dependency, Reads } from './reads.ts';
+import { type Dependency, ReadSet } from './reads.ts';
 
 /** The handle that an {@link stm} callback uses to read and write. Valid only during that run. */
 export interface Transaction<Value> {
@@ -38,13 +38,13 @@ interface Write {
 
 export class Attempt<Value> implements Transaction<Value> {
   readonly #space: Space<Value>;
-  readonly #reads: Reads;
+  readonly #reads: ReadSet;
   readonly #writes = new Map<string, Write>();
   #hasEnded = false;
 
   constructor(space: Space<Value>, call: CallOptions) {
     this.#space = space;
-    this.#reads = new Reads(space.client, call);
+    this.#reads = new ReadSet(space.client, call);
   }
 
   async get(name: string): Promise<Value | undefined> {

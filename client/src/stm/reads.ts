@@ -21,7 +21,7 @@ interface RangeRead {
  * The reads of one run. The first read returns the current revision; all others read the same revision. Missing keys
  * and empty ranges are recorded too.
  */
-export class Reads {
+export class ReadSet {
   readonly #client: Client;
   readonly #call: CallOptions;
   readonly #keys = new Map<string, { readonly reading: Promise<KeyValue | undefined> }>();

@@ -120,9 +120,9 @@ class StmRunner<Value> {
     try {
       for (;;) {
         this.#signal?.throwIfAborted();
-        if (this.#isLate || this.#count > this.#retries) throw this.#timeoutError();
+        if (this.#isOutOfTime || this.#count > this.#retries) throw this.#timeoutError();
         this.#count++;
-        const attempt = new Attempt(this.#space, this.#call());
+        const attempt = new Attempt(this.#space, this.#callOptions());
         const ended = await this.#attempt(attempt, change);
         if (ended !== undefined && (await this.#commit(attempt))) return ended.result;
         await this.#pause();
@@ -133,7 +133,7 @@ class StmRunner<Value> {
   }
 
   /** True if another commit might not finish before the deadline. Failing earlier avoids an unknown outcome. */
-  get #isLate(): boolean {
+  get #isOutOfTime(): boolean {
     return this.#leftMs <= this.#commitMs;
   }
 
@@ -141,7 +141,7 @@ class StmRunner<Value> {
     return this.#timeout.remainingMs();
   }
 
-  #call(): CallOptions {
+  #callOptions(): CallOptions {
     const signal = this.#signal;
     return { timeoutMs: this.#leftMs, signal };
   }
@@ -190,7 +190,7 @@ class StmRunner<Value> {
           `a transaction allows at most ${txnOperationsMax} of each`,
       );
     }
-    if (this.#isLate) throw this.#timeoutError();
+    if (this.#isOutOfTime) throw this.#timeoutError();
     const leftMsBefore = this.#leftMs;
     const asked = dependencies.slice(0, lookupsMax);
     const reply = await this.#space.client.txn(
@@ -199,11 +199,11 @@ class StmRunner<Value> {
         success,
         failure: asked.map((dependency) => lookupOf(dependency, attempt.revision)),
       },
-      this.#call(),
+      this.#callOptions(),
     );
     if (reply.succeeded) return true;
     this.#commitMs = leftMsBefore - this.#leftMs;
-    this.#conflict = conflict(asked, reply.results, reply.header.revision);
+    this.#conflict = conflictErrorOf(asked, reply.results, reply.header.revision);
     return false;
   }
 
@@ -262,7 +262,7 @@ function lookupOf(
   return op.range(selector, { keysOnly: true, limit: 1, minModRevision: revision + 1 });
 }
 
-function conflict(
+function conflictErrorOf(
   asked: readonly Dependency[],
   found: readonly RangeOutcome[],
   revision: number,
@@ -272,7 +272,7 @@ function conflict(
     if (modRevision === undefined) {
       if (kv === undefined) continue;
       return new ConflictError(
-        `${writtenAt(kv)}, in a range that had already been read`,
+        `${describeWrite(kv)}, in a range that had already been read`,
         kv.modRevision,
       );
     }
@@ -281,7 +281,7 @@ function conflict(
       const { key = '' } = wireSelector(selector);
       return new ConflictError(`${quoteKey(key)} was deleted after it was read`, 0);
     }
-    return new ConflictError(`${writtenAt(kv)}, after it was read`, kv.modRevision);
+    return new ConflictError(`${describeWrite(kv)}, after it was read`, kv.modRevision);
   }
   return new ConflictError(
     `a key changed after it was read, at or before revision ${revision}`,
@@ -289,6 +289,6 @@ function conflict(
   );
 }
 
-function writtenAt({ wireKey, modRevision }: KeyValue): string {
+function describeWrite({ wireKey, modRevision }: KeyValue): string {
   return `${quoteKey(wireKey)} was written at revision ${modRevision}`;
 }

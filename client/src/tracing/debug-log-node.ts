@@ -1,7 +1,7 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { debuglog } from 'node:util';
 import { messageOf } from '../base/error-message.ts';
-import { shared } from '../runtime/process-globals-node.ts';
+import { processGlobal } from '../runtime/process-globals-node.ts';
 
 const topics = ['connection', 'session', 'watch', 'lock'];
 
@@ -9,7 +9,7 @@ const topics = ['connection', 'session', 'watch', 'lock'];
 export function startDebugLog(): void {
   const log = debuglog('lockstep');
   if (!log.enabled) return;
-  shared('debug log', () => {
+  processGlobal('debug log', () => {
     for (const topic of topics) {
       subscribe(`lockstep.${topic}`, (message) => log('%s %s', topic, fieldsOf(message)));
     }

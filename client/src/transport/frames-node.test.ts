@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { test } from 'node:test';
-import { parseBinaryMessage, textFrames } from './frames-node.ts';
+import { parseBinaryMessage, encodeTextFrames } from './frames-node.ts';
 
 /** The parser of `ws` has no published type. */
 const { Receiver } = createRequire(import.meta.url)('ws');
@@ -12,12 +12,12 @@ test('a server reads text frames of all three forms of length', () => {
   const received: string[] = [];
   const receiver = new Receiver({ isServer: true });
   receiver.on('message', (data: Buffer) => received.push(data.toString()));
-  receiver.write(textFrames(texts));
+  receiver.write(encodeTextFrames(texts));
   assert.deepEqual(received, texts);
 });
 
 test('each frame has a new mask', () => {
-  const masks = Array.from({ length: 3_000 }, () => textFrames(['a']).readUInt32BE(2));
+  const masks = Array.from({ length: 3_000 }, () => encodeTextFrames(['a']).readUInt32BE(2));
   assert.ok(new Set(masks).size > 2_990);
 });
 

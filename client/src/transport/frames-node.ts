@@ -13,7 +13,7 @@ const masks = new Int32Array(1024);
 let usedMasks = masks.length;
 
 /** Returns masked text frames in one buffer. `ws` would write two buffers for each frame. */
-export function textFrames(texts: readonly string[]): Buffer {
+export function encodeTextFrames(texts: readonly string[]): Buffer {
   let bytesMax = 0;
   for (const text of texts) bytesMax += headerBytesMax + Buffer.byteLength(text);
   const target = Buffer.allocUnsafe(bytesMax);

@@ -5,7 +5,7 @@ import { bytesSubprotocol, subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
 import { isObject } from '../base/is-object.ts';
 import type { ConnectionFault } from './connection-failures.ts';
-import { parseBinaryMessage, textFrames } from './frames-node.ts';
+import { parseBinaryMessage, encodeTextFrames } from './frames-node.ts';
 import { routeTo } from './proxy-node.ts';
 import {
   abnormalEnd,
@@ -79,7 +79,7 @@ export const dialNode: Dial = (url, handler, tls) => {
       // Drop the frames if the socket is closing. The 'close' event reports the failure to all
       // calls in flight.
       if (socket.readyState !== WebSocket.OPEN) return;
-      if (stream) stream.write(textFrames(frames));
+      if (stream) stream.write(encodeTextFrames(frames));
       else for (const frame of frames) socket.send(frame);
     },
     ping() {
@@ -138,7 +138,7 @@ export function describeError(error: Error & { code?: string; errors?: readonly 
 }
 
 /** How much of an error response to read. This is enough for a member's or proxy's message. */
-const bytesMax = 4096;
+const errorBodyBytesMax = 4096;
 
 async function refusalOf(response: IncomingMessage, url: string): Promise<TransportEnd> {
   const text = await readBodyStart(response);
@@ -172,12 +172,12 @@ async function readBodyStart(response: IncomingMessage): Promise<string> {
     for await (const chunk of response as AsyncIterable<Buffer>) {
       chunks.push(chunk);
       length += chunk.length;
-      if (length >= bytesMax) break;
+      if (length >= errorBodyBytesMax) break;
     }
   } catch {
     // The connection closed early. Use what has arrived, since the status code is already known.
   }
-  return Buffer.concat(chunks).subarray(0, bytesMax).toString();
+  return Buffer.concat(chunks).subarray(0, errorBodyBytesMax).toString();
 }
 
 /** Returns the message of a member's error response [W-40]. */

@@ -48,7 +48,7 @@ export interface Transport {
 }
 
 /** Returns true for an endpoint such as `srv://example.com`, whose members are in the DNS. */
-export function isDomain(endpoint: string): boolean {
+export function isSrvEndpoint(endpoint: string): boolean {
   return endpoint.startsWith('srv:');
 }
 

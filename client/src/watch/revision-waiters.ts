@@ -9,13 +9,13 @@ interface Waiter {
   readonly reject: (reason: unknown) => void;
 }
 
-const askAgainMs = 20;
+const progressRetryMs = 20;
 
 /** Callers that wait for a watch, cache or mirror to reach a revision. */
 export class RevisionWaiters {
   readonly #clock: Clock;
   readonly #waiters = new Set<Waiter>();
-  #asking = false;
+  #isRequesting = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -76,16 +76,16 @@ export class RevisionWaiters {
    */
   ask(watch: () => Watch | undefined): void {
     const asked = watch();
-    if (this.#asking || this.#waiters.size === 0 || asked === undefined) return;
-    this.#asking = true;
+    if (this.#isRequesting || this.#waiters.size === 0 || asked === undefined) return;
+    this.#isRequesting = true;
     asked
       .requestProgress()
       .catch(() => undefined)
       .then(() => {
-        this.#asking = false;
+        this.#isRequesting = false;
         // Request progress again while waiters remain. It is ordered with the events, so one
         // request may not be enough.
-        if (this.#waiters.size > 0) this.#clock.after(askAgainMs, () => this.ask(watch));
+        if (this.#waiters.size > 0) this.#clock.after(progressRetryMs, () => this.ask(watch));
       })
       .catch(() => {});
   }

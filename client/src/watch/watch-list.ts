@@ -17,7 +17,7 @@ const eventBytes = 100;
  * @throws CompactedError if the revision was compacted during the listing; `known` then contains the keys queued so
  * far.
  */
-export async function readList(
+export async function listExistingKeys(
   subscription: Subscription,
   requests: Requests,
   seenRevision: () => number,

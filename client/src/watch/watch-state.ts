@@ -2,7 +2,7 @@ import type { KeySelector, WatchCreateParams, WatchEndReason } from '@lockstep/c
 import { watchChannel } from '#platform';
 import type { StoreHistory } from '../connection/store-identity.ts';
 import { invalid, type LockstepError } from '../errors/errors.ts';
-import { pickSet } from '../kv/params.ts';
+import { pickNonDefault } from '../kv/params.ts';
 import { BatchQueue } from './batch-queue.ts';
 import type { KnownKeys } from './known-keys.ts';
 import { parseResumeToken, type WatchEvent, type WatchItem, type WatchOptions } from './watch.ts';
@@ -13,7 +13,7 @@ export const watchBufferBytes = 8 * 1024 * 1024;
  * Reasons for ending a watch that would apply on any member, so the watch restarts without a
  * failover.
  */
-export const sameOnEveryMember: ReadonlySet<WatchEndReason> = new Set([
+export const noFailoverReasons: ReadonlySet<WatchEndReason> = new Set([
   'slow_consumer',
   'permission_denied',
 ]);
@@ -174,7 +174,7 @@ export function createParams(ranges: readonly KeySelector[], options: WatchOptio
     fragment: true,
     // Without progress notifications, an idle watch would have to resume at an old revision, which may be compacted.
     progressNotify: true,
-    ...pickSet(options, ['prevKv', 'noPut', 'noDelete', 'keysOnly']),
+    ...pickNonDefault(options, ['prevKv', 'noPut', 'noDelete', 'keysOnly']),
   };
 }
 

@@ -159,8 +159,8 @@ export const skipped: unique symbol = Symbol('skipped');
  */
 export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDisposable {
   readonly #source: WatchSource;
-  readonly #shape: (event: WatchEvent) => Event | typeof skipped;
-  #taken = 0;
+  readonly #convert: (event: WatchEvent) => Event | typeof skipped;
+  #consumedRevision = 0;
   /**
    * The store lineage that `#consumedRevision` belongs to. Set only after the store has been
    * replaced.
@@ -170,7 +170,7 @@ export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDis
   /** @internal Use `client.watch` or `space.watch`. */
   constructor(source: WatchSource, shape: (event: WatchEvent) => Event | typeof skipped) {
     this.#source = source;
-    this.#shape = shape;
+    this.#convert = shape;
   }
 
   /**
@@ -196,9 +196,9 @@ export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDis
    */
   get resumeToken(): string | undefined {
     const history = this.#history ?? this.#source.history;
-    if (this.#taken === 0 || history === undefined) return undefined;
+    if (this.#consumedRevision === 0 || history === undefined) return undefined;
     const { clusterId, historyId } = history;
-    const revision = Math.max(this.#taken, this.#source.idleRevision);
+    const revision = Math.max(this.#consumedRevision, this.#source.idleRevision);
     return `${clusterId}:${revision}${historyId === undefined ? '' : `:${historyId}`}`;
   }
 
@@ -220,17 +220,17 @@ export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDis
         const item = next.value;
         if (item.type === 'events') {
           const events = item.events
-            .map(this.#shape)
+            .map(this.#convert)
             .filter((event): event is Event => event !== skipped);
           if (events.length > 0) yield { ...item, events };
-          if (!item.isListed) this.#taken = item.revision;
+          if (!item.isListed) this.#consumedRevision = item.revision;
         } else {
           yield item;
           const reset = item.type === 'relisted' ? item.reset : undefined;
           this.#history = reset ?? this.#history;
           // Move backward only on a reset. With `overflow: 'latest'`, a marker can follow newer
           // events.
-          this.#taken = reset ? item.revision : Math.max(this.#taken, item.revision);
+          this.#consumedRevision = reset ? item.revision : Math.max(this.#consumedRevision, item.revision);
         }
       }
     } finally {

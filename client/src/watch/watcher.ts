@@ -31,13 +31,13 @@ import {
   type WatchOptions,
   type WatchSource,
 } from './watch.ts';
-import { readList } from './watch-list.ts';
+import { listExistingKeys } from './watch-list.ts';
 import {
   createParams,
   createSubscription,
   enterState,
   type Subscription,
-  sameOnEveryMember,
+  noFailoverReasons,
   type WatchObserver,
   watchBufferBytes,
 } from './watch-state.ts';
@@ -48,7 +48,7 @@ const retryMs = 500;
  * is pointless.
  */
 const refusedRetryMs = 2_000;
-const markBytes = 128;
+const markerBytes = 128;
 
 export interface WatchLink {
   readonly life: LifeCycle;
@@ -64,7 +64,7 @@ export interface OpenWatch extends WatchSource {
   select(ranges: readonly KeySelector[]): void;
 }
 
-export class Watcher {
+export class WatchManager {
   readonly #link: WatchLink;
   readonly #requests: Requests;
   readonly #clock: Clock;
@@ -84,7 +84,7 @@ export class Watcher {
       synced: (subscription, revision) => {
         subscription.synced = true;
         subscription.nextRevision = Math.max(subscription.nextRevision, revision + 1);
-        this.#push(subscription, { type: 'synced', revision }, markBytes);
+        this.#push(subscription, { type: 'synced', revision }, markerBytes);
       },
       retry: (subscription) => this.#retryLater(subscription),
     });
@@ -99,7 +99,7 @@ export class Watcher {
       get ranges() {
         return subscription.ranges;
       },
-      select: (others) => this.#select(subscription, others),
+      select: (others) => this.#setRanges(subscription, others),
       queue: subscription.queue,
       started: subscription.started.promise,
       get isRunning() {
@@ -161,7 +161,7 @@ export class Watcher {
       if (subscription === undefined || params.revision < subscription.nextRevision) continue;
       events ??= params.events.map((event) => new WatchEvent(event));
       if (params.fragment === true || subscription.partial !== undefined) {
-        this.#fragment(subscription, params, events, bytes);
+        this.#onFragment(subscription, params, events, bytes);
       } else this.#onReceived(subscription, params.revision, events, bytes);
     }
   }
@@ -188,7 +188,7 @@ export class Watcher {
       return;
     }
     this.#retryLater(subscription);
-    if (sameOnEveryMember.has(reason)) return;
+    if (noFailoverReasons.has(reason)) return;
     const symptom = reason === 'corrupt' ? reason : 'canceled';
     this.#link.failover.report(symptom, `the member canceled a watch: ${reason}`);
   }
@@ -199,7 +199,7 @@ export class Watcher {
     for (const subscription of this.#all) this.#fail(subscription, new ClosedError());
   }
 
-  #select(subscription: Subscription, ranges: readonly KeySelector[]): void {
+  #setRanges(subscription: Subscription, ranges: readonly KeySelector[]): void {
     if (subscription.state === 'ended') return;
     this.#stop(subscription);
     enterState(subscription, 'stopped');
@@ -212,7 +212,7 @@ export class Watcher {
   }
 
   /** Collects the fragments of a revision and delivers them as one batch. */
-  #fragment(
+  #onFragment(
     subscription: Subscription,
     { revision, fragment }: WatchEventsParams,
     events: readonly WatchEvent[],
@@ -261,7 +261,7 @@ export class Watcher {
     const { queue } = subscription;
     const { overflow = 'block' } = subscription.options;
     queue.push(item, bytes);
-    if (queue.isFull && overflow === 'latest') queue.replace(latestOnly);
+    if (queue.isFull && overflow === 'latest') queue.replace(coalesceByKey);
     if (!queue.isFull) return;
     this.#stop(subscription);
     if (overflow !== 'error') return;
@@ -282,7 +282,7 @@ export class Watcher {
     }
     const { revision } = result.header;
     if (this.#onProgress(subscription, revision))
-      this.#push(subscription, { type: 'progress', revision }, markBytes);
+      this.#push(subscription, { type: 'progress', revision }, markerBytes);
     return revision;
   }
 
@@ -375,7 +375,7 @@ export class Watcher {
     if (subscription.synced) return;
     if (startRevision > revision) {
       subscription.synced = true;
-      this.#push(subscription, { type: 'synced', revision: startRevision - 1 }, markBytes);
+      this.#push(subscription, { type: 'synced', revision: startRevision - 1 }, markerBytes);
       return;
     }
     this.#syncRequests.add(subscription);
@@ -386,7 +386,7 @@ export class Watcher {
     const { signal } = giveUp;
     enterState(subscription, 'listing');
     subscription.listing = giveUp;
-    readList(subscription, this.#requests, () => this.#store.seenRevision, signal).then(
+    listExistingKeys(subscription, this.#requests, () => this.#store.seenRevision, signal).then(
       (revision) => {
         if (subscription.listing === giveUp) this.#onListed(subscription, revision);
       },
@@ -406,11 +406,11 @@ export class Watcher {
     subscription.knowsAllKeys = true;
     if (list === 'initial') {
       subscription.synced = true;
-      this.#push(subscription, { type: 'synced', revision }, markBytes);
+      this.#push(subscription, { type: 'synced', revision }, markerBytes);
     } else {
       const reset = isReplaced ? this.#store.history : undefined;
       const mark = { type: 'relisted', revision, complete } as const;
-      this.#push(subscription, reset === undefined ? mark : { ...mark, reset }, markBytes);
+      this.#push(subscription, reset === undefined ? mark : { ...mark, reset }, markerBytes);
     }
     this.#start(subscription);
   }
@@ -584,7 +584,7 @@ class SyncRequests {
  * Merges the queued items into one batch with the last event of each key, in revision order, followed by the last
  * mark of each type.
  */
-function latestOnly(waiting: readonly Sized<WatchItem>[]): readonly Sized<WatchItem>[] {
+function coalesceByKey(waiting: readonly Sized<WatchItem>[]): readonly Sized<WatchItem>[] {
   const latest = new Map<string, { readonly event: WatchEvent; readonly size: number }>();
   const marks = new Map<WatchMark['type'], Sized<WatchItem>>();
   let revision = 0;

@@ -39,7 +39,7 @@ export class ActionLog {
     this.#revision = latest.modRevision;
     new KeyHistory(this.#client).changes(actionKey, { limit: actionsShown }).then(
       ({ events }) => {
-        this.#actions = events.flatMap(({ kv }) => actionIn(kv) ?? []);
+        this.#actions = events.flatMap(({ kv }) => parseAction(kv) ?? []);
         this.#changed();
       },
       () => {
@@ -49,7 +49,7 @@ export class ActionLog {
   }
 }
 
-function actionIn({
+function parseAction({
   wireValue,
   writtenAt,
   author,

@@ -54,7 +54,7 @@ class ConfirmDialog implements Dialog {
           <label for="reason">Reason ${needsReason ? nothing : html`<span class="quiet">optional</span>`}</label>
           <input id="reason" type="text" maxlength="500" autocomplete="off" ?required=${needsReason}
             ?readonly=${isRunning} @input=${type}>
-          <span class="quiet">${this.#recordText}</span>
+          <span class="quiet">${this.#loggingNotice}</span>
         </p>
         ${fault('dialog-fault', this.#fault)}
         <p role="status">${this.#progress ?? nothing}</p>
@@ -69,7 +69,7 @@ class ConfirmDialog implements Dialog {
     return this.#console.currentUser.mayWrite(actionKey as ByteString);
   }
 
-  get #recordText(): string {
+  get #loggingNotice(): string {
     const { name, requiresLogin } = this.#console.currentUser;
     if (!this.#mayLog)
       return `This will not appear under Recent actions because you do not have permission to write ${actionKey}.`;
@@ -97,7 +97,7 @@ class ConfirmDialog implements Dialog {
     };
     this.#show('Working…');
     try {
-      await this.#confirm();
+      await this.#checkUnchanged();
       const by = `${currentUser.name ?? 'someone'} in the console`;
       const result = await this.#action.run({ client, by, reason, begun });
       const isDone = typeof result === 'string';
@@ -116,7 +116,7 @@ class ConfirmDialog implements Dialog {
    * Checks that the action still matches what the user confirmed.
    * @throws Error if it has changed. The dialog then shows the updated action, if any.
    */
-  async #confirm(): Promise<void> {
+  async #checkUnchanged(): Promise<void> {
     const asked = this.#action;
     const { current, title } = asked;
     if (current === undefined) return;

@@ -5,7 +5,7 @@ import { countOf } from '../page/format.ts';
 import { focus } from '../page/rendering.ts';
 import { fault, writeInfo } from '../page/widgets.ts';
 import { formLabels } from '../values/value-form.ts';
-import { differenceBox, formChoice } from '../values/value-view.ts';
+import { differenceBox, formatPicker } from '../values/value-view.ts';
 import { type Draft, type OpenKey, valueIn } from './open-key.ts';
 import { schemaBoxes, validationLine } from './schema-view.ts';
 import { valueField } from './value-field.ts';
@@ -36,13 +36,13 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
   const label = `New value, as ${formLabels[form]}`;
   return html`
     <form class="value ${isScalar && !text.includes('\n') ? 'scalar' : ''}" @submit=${save} @keydown=${submitOnCtrlEnter}>
-      <div role="alert">${open.hasConflict ? conflict(console, open, draft) : nothing}</div>
+      <div role="alert">${open.hasConflict ? conflictNotice(console, open, draft) : nothing}</div>
       <div class="bar">
         <h3>New value</h3>
-        ${type === 'boolean' && form === 'text' ? nothing : formChoice('draft-form', draft.form, (chosen) => open.chooseDraft(chosen))}
+        ${type === 'boolean' && form === 'text' ? nothing : formatPicker('draft-form', draft.form, (chosen) => open.chooseDraft(chosen))}
       </div>
       ${valueField('draft', { text, isJson: form === 'json', label, edited: (typed) => open.type(typed) })}
-      <div role="status">${typeChange(console, open, draft)}</div>
+      <div role="status">${typeChangeWarning(console, open, draft)}</div>
       <div class="actions">
         <button class="primary" type="submit" ?disabled=${open.isBusy || open.hasConflict}
           aria-keyshortcuts="Control+Enter">${open.isBusy ? 'Saving…' : 'Save'}</button>
@@ -59,7 +59,7 @@ export function draftForm(console: Console, open: OpenKey, draft: Draft): Templa
  * Warns if the edit changes the value's type. For example, a program treats the string "False" as
  * true, and the number 1.10 as 1.1.
  */
-function typeChange({ types }: Console, { kv }: OpenKey, { text, form }: Draft): unknown {
+function typeChangeWarning({ types }: Console, { kv }: OpenKey, { text, form }: Draft): unknown {
   if (kv === undefined || (form !== 'text' && form !== 'json')) return nothing;
   const [was, will] = [types.of(kv), types.of({ wireKey: kv.wireKey, wireValue: text })];
   if (was === undefined || will === undefined || was === will) return nothing;
@@ -67,7 +67,7 @@ function typeChange({ types }: Console, { kv }: OpenKey, { text, form }: Draft):
 }
 
 /** Warns that another client has written the key since the edit began. The user must decide whether to overwrite it. */
-function conflict({ now }: Console, open: OpenKey, { base }: Draft): TemplateResult {
+function conflictNotice({ now }: Console, open: OpenKey, { base }: Draft): TemplateResult {
   const { kv } = open;
   const choose = (act: () => void) => () => {
     act();

@@ -15,12 +15,12 @@ import { focus } from '../page/rendering.ts';
 import { fault, readOnlyTag, toolButton, writeButton, writeInfo } from '../page/widgets.ts';
 import { startRestore, startTransfer } from '../transfer/open-dialogs.ts';
 import { maskedValue } from '../values/secrets.ts';
-import { bestForm } from '../values/value-form.ts';
+import { detectFormat } from '../values/value-form.ts';
 import {
   differenceBox,
-  flagSwitch,
-  formChoice,
-  hasSwitch,
+  booleanToggle,
+  formatPicker,
+  hasToggle,
   typeTag,
   valueBox,
 } from '../values/value-view.ts';
@@ -153,7 +153,7 @@ function value(console: Console, open: OpenKey, shown: KeyValue): TemplateResult
   const { key, form, kv, shownVersion } = open;
   // Show the type only for the current version, because an earlier one may have had another.
   const type = shown === kv ? console.types.of(kv) : undefined;
-  const isFlag = shown === kv && form === 'text' && hasSwitch(kv, type);
+  const isFlag = shown === kv && form === 'text' && hasToggle(kv, type);
   const isReadOnly = !console.currentUser.mayWrite(key);
   const hiddenKey = console.hidesSecretsOf(open) ? key : undefined;
   const reveal = () => {
@@ -163,12 +163,12 @@ function value(console: Console, open: OpenKey, shown: KeyValue): TemplateResult
   const content = () => {
     if (isFlag) {
       const flip = () => console.writer.flip(kv);
-      return html`<div id="value" class="box flag">${flagSwitch(kv, { name: 'Value', tabIndex: 0, isReadOnly, flip })}</div>`;
+      return html`<div id="value" class="box flag">${booleanToggle(kv, { name: 'Value', tabIndex: 0, isReadOnly, flip })}</div>`;
     }
     const masked = hiddenKey && maskedValue(valueIn(shown), hiddenKey);
     if (!masked || masked.secrets.length === 0) return valueBox(valueIn(shown), form);
     return html`
-      ${valueBox(masked.value, bestForm(masked.value))}
+      ${valueBox(masked.value, detectFormat(masked.value))}
       <div class="actions">${toolButton('eye', 'Show the secret', reveal)}</div>`;
   };
   const comparison = () => html`
@@ -180,7 +180,7 @@ function value(console: Console, open: OpenKey, shown: KeyValue): TemplateResult
       <div class="bar">
         <h3>Value</h3>
         ${typeTag(type)}
-        ${formChoice('form', form, (chosen) => open.choose(chosen))}
+        ${formatPicker('form', form, (chosen) => open.choose(chosen))}
       </div>
       ${guard([shown, form, isFlag, isReadOnly, hiddenKey], content)}
     </div>`;

@@ -3,7 +3,7 @@ import { arrayFromBytes, type ByteString, noLease } from '@lockstep/client/proto
 import { bytesOf, failureText, keyText } from '../page/format.ts';
 import type { Toast } from '../page/toast.ts';
 
-const flags = [
+const booleanPairs = [
   ['true', 'false'],
   ['on', 'off'],
 ] as const;
@@ -12,7 +12,7 @@ const flags = [
 export function flagOf({
   wireValue,
 }: KeyValue): { readonly isOn: boolean; readonly opposite: string } | undefined {
-  const [on, off] = flags.find((pair) => pair.some((word) => word === wireValue)) ?? [];
+  const [on, off] = booleanPairs.find((pair) => pair.some((word) => word === wireValue)) ?? [];
   if (on === undefined || off === undefined) return undefined;
   return { isOn: wireValue === on, opposite: wireValue === on ? off : on };
 }
@@ -35,7 +35,7 @@ export class KeyWriter {
   readonly #client: Client;
   readonly #toast: Toast;
   /** The keys with a running write, so that a double click writes once. */
-  readonly #busy = new Set<ByteString>();
+  readonly #pendingKeys = new Set<ByteString>();
 
   constructor(client: Client, toast: Toast) {
     this.#client = client;
@@ -44,10 +44,10 @@ export class KeyWriter {
 
   /** @throws ConflictError if the key has changed, and any error of the store. */
   async write({ key, seen, value, outcome }: Write): Promise<void> {
-    const revision = await this.#guarded(key, seen?.modRevision ?? 0, value);
+    const revision = await this.#writeIfUnchanged(key, seen?.modRevision ?? 0, value);
     const undo = () =>
-      this.#reporting(key, async () => {
-        await this.#guarded(
+      this.#runWithErrorToast(key, async () => {
+        await this.#writeIfUnchanged(
           key,
           value === undefined ? 0 : revision,
           seen && bytesOf(seen.wireValue),
@@ -61,7 +61,7 @@ export class KeyWriter {
 
   /** Runs {@link write} in the background, and shows any error in a toast. */
   start(write: Write): void {
-    this.#reporting(write.key, () => this.write(write));
+    this.#runWithErrorToast(write.key, () => this.write(write));
   }
 
   /** Toggles a boolean value. Does nothing for any other value. */
@@ -71,20 +71,20 @@ export class KeyWriter {
       this.start({ key: bytesOf(seen.wireKey), seen, value, outcome: `is now ${value}` });
   }
 
-  #reporting(key: ByteString, write: () => Promise<void>): void {
-    if (this.#busy.has(key)) return;
-    this.#busy.add(key);
+  #runWithErrorToast(key: ByteString, write: () => Promise<void>): void {
+    if (this.#pendingKeys.has(key)) return;
+    this.#pendingKeys.add(key);
     write()
       .catch((error: unknown) =>
         this.#toast.show({ text: failureText(error, 'change this key'), isFault: true }),
       )
-      .finally(() => this.#busy.delete(key));
+      .finally(() => this.#pendingKeys.delete(key));
   }
 
   /**
    * Writes or deletes the key if it is still at `modRevision`. Returns the revision of the write.
    */
-  async #guarded(
+  async #writeIfUnchanged(
     key: ByteString,
     modRevision: number,
     value: ByteString | undefined,

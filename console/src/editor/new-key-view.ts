@@ -3,7 +3,7 @@ import { html, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import { focus } from '../page/rendering.ts';
 import { fault, inputValueOf } from '../page/widgets.ts';
-import { formChoice } from '../values/value-view.ts';
+import { formatPicker } from '../values/value-view.ts';
 import { submitOnCtrlEnter } from './draft-view.ts';
 import type { NewKey } from './new-key.ts';
 import { schemaBoxes, validationLine } from './schema-view.ts';
@@ -38,7 +38,7 @@ export function newKeyPanel(console: Console, made: NewKey): TemplateResult {
         ${fault('new-key-fault', made.keyFault)}
         <div class="bar">
           <h3>Value</h3>
-          ${formChoice('new-form', form, (chosenForm) => made.type({ chosenForm }))}
+          ${formatPicker('new-form', form, (chosenForm) => made.type({ chosenForm }))}
         </div>
         ${valueField('new-value', { text, isJson: form === 'json', label: 'Value', edited: (typed) => made.type({ text: typed }) })}
         <div class="actions">

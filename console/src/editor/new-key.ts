@@ -1,18 +1,18 @@
 import { ConflictError } from '@lockstep/client';
 import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
 import { failureText } from '../page/format.ts';
-import { parse, type ValueForm } from '../values/value-form.ts';
+import { parseValue, type ValueFormat } from '../values/value-form.ts';
 import type { KeyWriter } from './key-writer.ts';
-import { unsaved } from './open-key.ts';
+import { unsavedWarning } from './open-key.ts';
 
 export class NewKey {
   key: string;
   text = '';
   /** The value format that the user selected, if any. */
-  chosenForm: ValueForm | undefined;
+  chosenForm: ValueFormat | undefined;
   readonly #writer: KeyWriter;
   /** The key whose whitespace the user has been warned about. */
-  #warnedOf: string | undefined;
+  #warnedKey: string | undefined;
   readonly #changed: () => void;
   #isBusy = false;
   #keyFault: string | undefined;
@@ -29,7 +29,7 @@ export class NewKey {
    * The value's format. Unless the user selected one, text that starts like JSON is treated as
    * JSON.
    */
-  get form(): ValueForm {
+  get form(): ValueFormat {
     return this.chosenForm ?? (/^\s*[[{]/.test(this.text) ? 'json' : 'text');
   }
 
@@ -60,21 +60,21 @@ export class NewKey {
   }
 
   remind(): void {
-    this.#fault = unsaved;
+    this.#fault = unsavedWarning;
     this.#changed();
   }
 
   /** Resolves with the new key, or undefined if it could not be created. Never rejects. */
   async create(): Promise<ByteString | undefined> {
     const key = bytesFromText(this.key);
-    const typed = parse(this.text, this.form, undefined);
+    const typed = parseValue(this.text, this.form, undefined);
     this.#fault = undefined;
     this.#keyFault = undefined;
     this.#valueFault = 'fault' in typed ? typed.fault : undefined;
     if (this.key === '') this.#keyFault = 'The key cannot be empty.';
     else if (key === undefined) this.#keyFault = 'This key contains an invalid Unicode character.';
-    else if (/(?:^|\/)\s|\s(?:\/|$)/.test(this.key) && this.#warnedOf !== this.key) {
-      this.#warnedOf = this.key;
+    else if (/(?:^|\/)\s|\s(?:\/|$)/.test(this.key) && this.#warnedKey !== this.key) {
+      this.#warnedKey = this.key;
       this.#keyFault =
         'Part of this key starts or ends with a space. If that is intentional, select Create again.';
     }

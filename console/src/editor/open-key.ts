@@ -4,17 +4,17 @@ import { arrayFromBytes, type ByteString, emptyBytes, noLease } from '@lockstep/
 import { KeyVersions } from '../history/key-versions.ts';
 import { bytesOf, failureText } from '../page/format.ts';
 import { normalizeLineBreaks } from '../values/line-breaks.ts';
-import { type Merged, merge } from '../values/merge.ts';
-import { bestForm, parse, show, type ValueForm } from '../values/value-form.ts';
+import { type MergeResult, merge } from '../values/merge.ts';
+import { detectFormat, parseValue, formatValue, type ValueFormat } from '../values/value-form.ts';
 import type { KeyWriter, Write } from './key-writer.ts';
 
 const retryMs = 1_000;
 
-export const unsaved = 'You have unsaved changes. Save or cancel them first.';
+export const unsavedWarning = 'You have unsaved changes. Save or cancel them first.';
 
 export interface Draft {
   readonly text: string;
-  readonly form: ValueForm;
+  readonly form: ValueFormat;
   /** The version that a save replaces; undefined if the key does not exist. */
   readonly base: KeyValue | undefined;
   /** The original value, whose line breaks and JSON formatting are preserved. */
@@ -36,14 +36,14 @@ export class OpenKey {
   #state: 'reading' | 'present' | 'absent' = 'reading';
   #kv: KeyValue | undefined;
   #fault: string | undefined;
-  #form: ValueForm | undefined;
-  #bestForm: { readonly of: KeyValue | undefined; readonly form: ValueForm } | undefined;
+  #form: ValueFormat | undefined;
+  #bestForm: { readonly of: KeyValue | undefined; readonly form: ValueFormat } | undefined;
   #shownVersion: KeyValue | undefined;
   #draft: Draft | undefined;
   /** The version whose deletion is awaiting confirmation. */
   #toDelete: KeyValue | undefined;
   #isBusy = false;
-  #refusal: string | undefined;
+  #editError: string | undefined;
 
   constructor(client: Client, writer: KeyWriter, key: ByteString, changed: () => void) {
     this.key = key;
@@ -96,7 +96,7 @@ export class OpenKey {
 
   /** Why the last change failed. */
   get refusal(): string | undefined {
-    return this.#refusal;
+    return this.#editError;
   }
 
   /** True if another client has changed the key since the edit began. */
@@ -109,15 +109,15 @@ export class OpenKey {
     );
   }
 
-  get form(): ValueForm {
+  get form(): ValueFormat {
     const { shown } = this;
     if (this.#bestForm === undefined || this.#bestForm.of !== shown) {
-      this.#bestForm = { of: shown, form: bestForm(valueIn(shown)) };
+      this.#bestForm = { of: shown, form: detectFormat(valueIn(shown)) };
     }
     return this.#form ?? this.#bestForm.form;
   }
 
-  choose(form: ValueForm): void {
+  choose(form: ValueFormat): void {
     this.#form = form;
     this.#changed();
   }
@@ -137,7 +137,7 @@ export class OpenKey {
     const value = valueIn(this.shown);
     this.#setDraft(
       value,
-      'fault' in show(value, this.form) ? bestForm(value) : this.form,
+      'fault' in formatValue(value, this.form) ? detectFormat(value) : this.form,
       this.#kv,
     );
     this.#shownVersion = undefined;
@@ -146,33 +146,33 @@ export class OpenKey {
   type(text: string): void {
     if (this.#draft === undefined) return;
     this.#draft = { ...this.#draft, text };
-    this.#refuse(undefined);
+    this.#setEditError(undefined);
   }
 
   /** Converts the draft to another format, such as hex, if the draft is valid. */
-  chooseDraft(form: ValueForm): void {
+  chooseDraft(form: ValueFormat): void {
     if (this.#draft === undefined) return;
-    const typed = parse(this.#draft.text, this.#draft.form, this.#draft.model);
-    if ('fault' in typed) this.#refuse(typed.fault);
+    const typed = parseValue(this.#draft.text, this.#draft.form, this.#draft.model);
+    if ('fault' in typed) this.#setEditError(typed.fault);
     else this.#setDraft(typed.bytes, form, this.#draft.base);
   }
 
   remind(): void {
-    this.#refuse(unsaved);
+    this.#setEditError(unsavedWarning);
   }
 
   cancel(): void {
     this.#draft = undefined;
     this.#toDelete = undefined;
-    this.#refuse(undefined);
+    this.#setEditError(undefined);
   }
 
   /** Writes the draft if the key has not changed since the edit began. Never rejects. */
   async save(): Promise<void> {
     const draft = this.#draft;
     if (draft === undefined || this.hasConflict) return;
-    const typed = parse(draft.text, draft.form, draft.model);
-    if ('fault' in typed) this.#refuse(typed.fault);
+    const typed = parseValue(draft.text, draft.form, draft.model);
+    if ('fault' in typed) this.#setEditError(typed.fault);
     else if (await this.#write({ seen: draft.base, value: typed.bytes, outcome: 'was saved' }))
       this.cancel();
   }
@@ -181,15 +181,15 @@ export class OpenKey {
   keepDraft(): void {
     if (this.#draft === undefined) return;
     this.#draft = { ...this.#draft, base: this.#kv, unchanged: undefined };
-    this.#refuse(undefined);
+    this.#setEditError(undefined);
   }
 
   /** Returns the draft with the changes of the current version. Undefined if the values are not text. */
-  get merged(): Merged | undefined {
+  get merged(): MergeResult | undefined {
     const draft = this.#draft;
     if (draft?.base === undefined || (draft.form !== 'text' && draft.form !== 'json'))
       return undefined;
-    const [base, theirs] = [draft.base, this.#kv].map((kv) => kv && show(valueIn(kv), draft.form));
+    const [base, theirs] = [draft.base, this.#kv].map((kv) => kv && formatValue(valueIn(kv), draft.form));
     if (!base || !theirs || 'fault' in base || 'fault' in theirs) return undefined;
     return merge(normalizeLineBreaks(base.text), draft.text, normalizeLineBreaks(theirs.text));
   }
@@ -209,7 +209,7 @@ export class OpenKey {
 
   askToDelete(): void {
     this.#toDelete = this.#kv;
-    this.#refuse(undefined);
+    this.#setEditError(undefined);
   }
 
   /** Deletes the key unless it has changed since the user was asked to confirm. Never rejects. */
@@ -219,7 +219,7 @@ export class OpenKey {
     if (seen === undefined) return;
     const isReplaced = seen.modRevision === this.#kv?.modRevision && !isSameVersion(seen, this.#kv);
     if (isReplaced)
-      this.#refuse('Nothing was deleted because the value has changed in the meantime.');
+      this.#setEditError('Nothing was deleted because the value has changed in the meantime.');
     else await this.#write({ seen, value: undefined, outcome: 'was deleted' });
   }
 
@@ -227,18 +227,18 @@ export class OpenKey {
     this.#stop.abort();
   }
 
-  #setDraft(model: ByteString, form: ValueForm, base: KeyValue | undefined): void {
-    const [shown, old] = [show(model, form), base && show(valueIn(base), form)];
+  #setDraft(model: ByteString, form: ValueFormat, base: KeyValue | undefined): void {
+    const [shown, old] = [formatValue(model, form), base && formatValue(valueIn(base), form)];
     if ('text' in shown) {
       const unchanged =
         old !== undefined && 'text' in old ? normalizeLineBreaks(old.text) : undefined;
       this.#draft = { text: normalizeLineBreaks(shown.text), form, base, model, unchanged };
     }
-    this.#refuse('fault' in shown ? shown.fault : undefined);
+    this.#setEditError('fault' in shown ? shown.fault : undefined);
   }
 
-  #refuse(why: string | undefined): void {
-    this.#refusal = why;
+  #setEditError(why: string | undefined): void {
+    this.#editError = why;
     this.#changed();
   }
 
@@ -246,7 +246,7 @@ export class OpenKey {
   async #write(write: Omit<Write, 'key'>): Promise<boolean> {
     if (this.#isBusy) return false;
     this.#isBusy = true;
-    this.#refuse(undefined);
+    this.#setEditError(undefined);
     try {
       await this.#writer.write({ key: this.key, ...write });
       return true;
@@ -254,7 +254,7 @@ export class OpenKey {
       // A conflicting draft needs no error message, because the editor shows the conflict as soon
       // as the watch reports the other value.
       const isShown = error instanceof ConflictError && this.#draft !== undefined;
-      if (!isShown) this.#refusal = failureText(error, 'change this key');
+      if (!isShown) this.#editError = failureText(error, 'change this key');
       return false;
     } finally {
       this.#isBusy = false;

@@ -9,7 +9,7 @@ import {
 } from '@lockstep/client/protocol';
 import { folderOf, pathTo } from '../page/address.ts';
 import { bytesOf } from '../page/format.ts';
-import { parse, type ValueForm } from '../values/value-form.ts';
+import { parseValue, type ValueFormat } from '../values/value-form.ts';
 
 const debounceMs = 150;
 /** How long a folder's schemas and other keys are cached. */
@@ -37,7 +37,7 @@ export interface SchemaResponse {
 export interface Input {
   readonly key: ByteString;
   readonly text: string;
-  readonly form: ValueForm;
+  readonly form: ValueFormat;
 }
 
 export interface Validation {
@@ -58,7 +58,7 @@ export class SchemaCheck {
   #id = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #validation: Validation | undefined;
-  #read: { folder: ByteString; at: number; scopes: Promise<SchemaScope[]> } | undefined;
+  #cachedScopes: { folder: ByteString; at: number; scopes: Promise<SchemaScope[]> } | undefined;
   #worker: Worker | undefined;
 
   constructor(client: Client, changed: () => void) {
@@ -90,13 +90,13 @@ export class SchemaCheck {
     clearTimeout(this.#timer);
     this.#id++;
     this.#worker?.terminate();
-    this.#input = this.#validation = this.#read = this.#worker = undefined;
+    this.#input = this.#validation = this.#cachedScopes = this.#worker = undefined;
   }
 
   async #check({ key, text, form }: Input, id: number): Promise<void> {
     const scopes = await this.#scopesOf(folderOf(key));
     if (id !== this.#id) return;
-    const typed = parse(text, form, undefined);
+    const typed = parseValue(text, form, undefined);
     const show = (result: Pick<Validation, 'fault' | 'problems'>): void => {
       this.#validation = { key, scopes, ...result };
       this.#changed();
@@ -112,12 +112,12 @@ export class SchemaCheck {
   }
 
   #scopesOf(folder: ByteString): Promise<SchemaScope[]> {
-    if (this.#read?.folder !== folder || performance.now() > this.#read.at + cacheMs) {
+    if (this.#cachedScopes?.folder !== folder || performance.now() > this.#cachedScopes.at + cacheMs) {
       const all = pathTo(folder).map((one) => scopeOf(this.#client, one).catch(() => undefined));
       const scopes = Promise.all(all).then((found) => found.filter((one) => one !== undefined));
-      this.#read = { folder, at: performance.now(), scopes };
+      this.#cachedScopes = { folder, at: performance.now(), scopes };
     }
-    return this.#read.scopes;
+    return this.#cachedScopes.scopes;
   }
 }
 

@@ -1,8 +1,8 @@
 import { html, type TemplateResult } from 'lit-html';
-import { OnDemand } from '../page/on-demand.ts';
+import { LazyModule } from '../page/on-demand.ts';
 import type { CodeEditor, FieldState } from './code-editor.ts';
 
-const codeEditor = new OnDemand(() => import('./code-editor.ts'));
+const codeEditor = new LazyModule(() => import('./code-editor.ts'));
 
 interface Field extends FieldState {
   edited(text: string): void;

@@ -19,9 +19,9 @@ export type Revision = readonly [LoggedEvent, ...LoggedEvent[]];
 export class EventLog {
   #max: number;
   #events: LoggedEvent[] = [];
-  #missed: LoggedEvent[] = [];
-  #missedCount = 0;
-  #filledUpTo = 0;
+  #buffered: LoggedEvent[] = [];
+  #bufferedCount = 0;
+  #loadedRevision = 0;
   /** What is pausing the log: the Pause button, or the pointer hovering over the list. */
   readonly #pausedBy = new Set<'button' | 'pointer'>();
 
@@ -55,7 +55,7 @@ export class EventLog {
   }
 
   get missedCount(): number {
-    return this.#missedCount;
+    return this.#bufferedCount;
   }
 
   /** Raises the size limit, so that older events can be loaded. */
@@ -65,21 +65,21 @@ export class EventLog {
 
   add(event: LoggedEvent): void {
     const isShown = this.#pausedBy.size === 0;
-    const list = isShown ? this.#events : this.#missed;
+    const list = isShown ? this.#events : this.#buffered;
     // The event may already have been loaded from the history.
     if (
-      event.modRevision <= this.#filledUpTo &&
+      event.modRevision <= this.#loadedRevision &&
       this.#events.some((one) => idOf(one) === idOf(event))
     )
       return;
-    if (!isShown && list[0]?.modRevision !== event.modRevision) this.#missedCount++;
+    if (!isShown && list[0]?.modRevision !== event.modRevision) this.#bufferedCount++;
     if (list.unshift(event) > this.#max) list.pop();
   }
 
   /** Merges in events from the store's history, newest first, skipping duplicates. */
   fill(events: readonly LoggedEvent[]): void {
-    const known = new Set([...this.#events, ...this.#missed].map(idOf));
-    this.#filledUpTo = Math.max(this.#filledUpTo, ...events.map(({ modRevision }) => modRevision));
+    const known = new Set([...this.#events, ...this.#buffered].map(idOf));
+    this.#loadedRevision = Math.max(this.#loadedRevision, ...events.map(({ modRevision }) => modRevision));
     this.#events = [...this.#events, ...events.filter((event) => !known.has(idOf(event)))]
       .sort((a, b) => b.modRevision - a.modRevision)
       .slice(0, this.#max);
@@ -92,9 +92,9 @@ export class EventLog {
   resume(by: 'button' | 'pointer'): void {
     this.#pausedBy.delete(by);
     if (this.#pausedBy.size > 0) return;
-    this.#events = [...this.#missed, ...this.#events].slice(0, this.#max);
-    this.#missed = [];
-    this.#missedCount = 0;
+    this.#events = [...this.#buffered, ...this.#events].slice(0, this.#max);
+    this.#buffered = [];
+    this.#bufferedCount = 0;
   }
 }
 

@@ -16,7 +16,7 @@ export function historySection(console: Console, open: OpenKey): TemplateResult 
   const { changes, state, fault } = open.history;
   const oldest = changes.at(-1);
   if (oldest === undefined && fault === undefined) return nothing;
-  const isCut = state === 'complete' && oldest !== undefined && changeKindOf(oldest) !== 'created';
+  const isTruncated = state === 'complete' && oldest !== undefined && changeKindOf(oldest) !== 'created';
   return html`
     <section class="history" aria-label="History">
       <h3>History</h3>
@@ -24,16 +24,16 @@ export function historySection(console: Console, open: OpenKey): TemplateResult 
         ${repeat(
           changes,
           ({ kv }) => kv.modRevision,
-          (change) => version(console, open, change),
+          (change) => versionItem(console, open, change),
         )}
       </ol>
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
-      ${isCut ? html`<p class="quiet">Older versions are no longer available.</p>` : nothing}
+      ${isTruncated ? html`<p class="quiet">Older versions are no longer available.</p>` : nothing}
       ${state === 'partial' ? html`<button @click=${() => open.history.readMore()}>Older versions</button>` : nothing}
     </section>`;
 }
 
-function version(console: Console, open: OpenKey, change: KeyChange): TemplateResult {
+function versionItem(console: Console, open: OpenKey, change: KeyChange): TemplateResult {
   const { now, currentUser } = console;
   const hiddenKey = console.hidesSecretsOf(open) ? open.key : undefined;
   const { type, kv, prevKv } = change;

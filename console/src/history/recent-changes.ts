@@ -15,7 +15,7 @@ const loggedMax = 100;
  * The page sizes of successive history requests. Busy locks can fill the history, so reading
  * continues until there are `shownMin` changes to show.
  */
-const limits = [30, 100, 300, 600];
+const pageSizes = [30, 100, 300, 600];
 const shownMin = 30;
 /** Reading stops once the loaded values total this many characters. */
 const charactersMax = 1_000_000;
@@ -38,7 +38,7 @@ export class RecentChanges {
   #isWatched = false;
   #isRead = false;
   /** Where to continue in each range that has older changes. */
-  #older: ReadCursor[] = [];
+  #olderCursors: ReadCursor[] = [];
   #fault: string | undefined;
   #stop = new AbortController();
 
@@ -57,7 +57,7 @@ export class RecentChanges {
   }
 
   get hasOlder(): boolean {
-    return this.#older.length > 0;
+    return this.#olderCursors.length > 0;
   }
 
   get fault(): string | undefined {
@@ -69,7 +69,7 @@ export class RecentChanges {
     this.#folder = folder;
     this.#withInternal = withInternal;
     this.#log = new EventLog(loggedMax);
-    this.#older = [];
+    this.#olderCursors = [];
     this.#isRead = false;
     if (this.#isWatched) this.read();
   }
@@ -88,35 +88,35 @@ export class RecentChanges {
   }
 
   readOlder(): void {
-    this.#fill(this.#older).catch(() => {});
+    this.#fill(this.#olderCursors).catch(() => {});
   }
 
   add(change: KeyChange): void {
-    if (this.#shows(change)) this.#log.add(toLoggedEvent(change));
+    if (this.#shouldShow(change)) this.#log.add(toLoggedEvent(change));
   }
 
   close(): void {
     this.#stop.abort();
   }
 
-  #shows({ type, kv, prevKv = kv }: KeyChange): boolean {
+  #shouldShow({ type, kv, prevKv = kv }: KeyChange): boolean {
     if (this.#folder === undefined || !bytesOf(kv.wireKey).startsWith(this.#folder)) return false;
     return this.#withInternal || !isInternal(type === 'put' ? kv : prevKv);
   }
 
-  async #fill(places: readonly ReadCursor[]): Promise<void> {
+  async #fill(cursors: readonly ReadCursor[]): Promise<void> {
     const { signal } = this.#stop;
-    this.#older = [];
+    this.#olderCursors = [];
     this.#fault = undefined;
     try {
       const rest = await new LinkedController(signal)
         .abortAfter(systemClock, readMsMax)
-        .during((inTime) => Promise.all(places.map((place) => this.#fillFrom(place, inTime))));
-      this.#older = rest.filter((place) => place !== undefined);
+        .during((inTime) => Promise.all(cursors.map((cursor) => this.#fillFrom(cursor, inTime))));
+      this.#olderCursors = rest.filter((cursor) => cursor !== undefined);
     } catch (error) {
       if (signal.aborted) return;
-      const isLate = error instanceof DOMException && error.name === 'TimeoutError';
-      this.#fault = isLate
+      const isTimeout = error instanceof DOMException && error.name === 'TimeoutError';
+      this.#fault = isTimeout
         ? 'Timed out loading earlier changes.'
         : failureText(error, 'read earlier changes');
     }
@@ -130,18 +130,18 @@ export class RecentChanges {
     signal: AbortSignal,
   ): Promise<ReadCursor | undefined> {
     let [shown, characters] = [0, 0];
-    for (const limit of limits) {
+    for (const limit of pageSizes) {
       const { events, more } = await this.#history.changes(selector, { limit, before, signal });
       signal.throwIfAborted();
-      const wanted = events.filter((event) => this.#shows(event)).slice(0, loggedMax);
-      const isCut = wanted.length === loggedMax;
+      const wanted = events.filter((event) => this.#shouldShow(event)).slice(0, loggedMax);
+      const isTruncated = wanted.length === loggedMax;
       if (before !== undefined) this.#log.grow(wanted.length);
       this.#log.fill(wanted.map(toLoggedEvent));
       this.#changed();
-      before = (isCut ? wanted : events).at(-1);
+      before = (isTruncated ? wanted : events).at(-1);
       shown += wanted.length;
       for (const { kv, prevKv = kv } of events) characters += lengthOf(kv) + lengthOf(prevKv);
-      if (!more && !isCut) return undefined;
+      if (!more && !isTruncated) return undefined;
       // Stop once enough is loaded, or if the store has no timestamps. Such a store keeps no
       // separate history, and would resend all of its revisions for each page.
       if (shown >= shownMin || characters > charactersMax || !before?.kv.writtenAt) break;

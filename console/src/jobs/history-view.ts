@@ -2,7 +2,7 @@ import type { JobResult, JobRunStatus, JobStatus } from '@lockstep/election';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import { recipes } from '../locks/lock-state.ts';
-import { millisecondsText, momentText, nameText, secondsText } from '../page/format.ts';
+import { millisecondsText, formatTime, nameText, secondsText } from '../page/format.ts';
 
 type State = JobResult['state'] | JobRunStatus['state'];
 
@@ -20,7 +20,7 @@ export function stateTag(state: State): TemplateResult {
   return html`<span class="tag ${levels[state]}">${state === 'unknown' ? 'result unknown' : state}</span>`;
 }
 
-export function lengthText(ms: number): string {
+export function formatDuration(ms: number): string {
   return ms < 10_000 ? millisecondsText(Math.round(ms)) : secondsText(ms / 1000);
 }
 
@@ -37,24 +37,24 @@ export function historyView(console: Console, { name, history }: JobStatus): Tem
 
 function resultView(console: Console, result: JobResult): TemplateResult {
   const remark = recipes.now?.remarkOn(result);
-  const facts = [recipes.now?.subjectOf(result), ...factsOf(result, console.now)];
+  const facts = [recipes.now?.subjectOf(result), ...runDetails(result, console.now)];
   return html`
     <li>
-      <span>${momentText(result.scheduledAt.getTime(), console.now)}</span>
+      <span>${formatTime(result.scheduledAt.getTime(), console.now)}</span>
       <span>${stateTag(result.state)}</span>
       <span>${facts.filter(Boolean).join(' · ')}
         ${remark ? html`<span class=${result.state === 'failed' ? 'fault' : 'sub'}>${console.shownText(remark)}</span>` : nothing}</span>
     </li>`;
 }
 
-function factsOf(result: JobResult, now: number): readonly (string | false)[] {
+function runDetails(result: JobResult, now: number): readonly (string | false)[] {
   if ('count' in result)
-    return [result.count > 1 && `until ${momentText(result.lastScheduledAt.getTime(), now)}`];
+    return [result.count > 1 && `until ${formatTime(result.lastScheduledAt.getTime(), now)}`];
   const start = result.startedAt.getTime();
   const lateMs = start - result.scheduledAt.getTime();
   return [
     result.host !== undefined && `on ${nameText(result.host)}`,
-    lateMs >= 1_000 && `started ${lengthText(lateMs)} late`,
-    'endedAt' in result && `took ${lengthText(result.endedAt.getTime() - start)}`,
+    lateMs >= 1_000 && `started ${formatDuration(lateMs)} late`,
+    'endedAt' in result && `took ${formatDuration(result.endedAt.getTime() - start)}`,
   ];
 }

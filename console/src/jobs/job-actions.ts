@@ -105,7 +105,7 @@ export function problemsOf(job: JobStatus, now: number): readonly JobProblem[] {
   return recipes.now?.jobProblems(job, now) ?? [];
 }
 
-export function sentenceOf({ detail }: JobProblem): string {
+export function formatProblem({ detail }: JobProblem): string {
   return `${detail.charAt(0).toUpperCase()}${detail.slice(1).replace(/\.?$/, '.')}`;
 }
 
@@ -115,16 +115,16 @@ export function jobConcerns({ name, state }: ShownLock, now: number): Concern[] 
   const [first] = problems;
   if (job === undefined || first === undefined) return [];
   // Offer no actions for a job started by cron, because removing it would only hide its problem.
-  const isCommand = job.schedule?.kind === 'command';
+  const isCronJob = job.schedule?.kind === 'command';
   return [
     {
       level: first.kind === 'failed' ? 'bad' : 'warn',
       title: `Job ${name} ${first.summary}`,
       address: viewAddress('jobs', name),
       link: 'View history',
-      detail: problems.map(sentenceOf).join(' '),
+      detail: problems.map(formatProblem).join(' '),
       since: first.since?.getTime(),
-      actions: isCommand ? [] : jobActions(job),
+      actions: isCronJob ? [] : jobActions(job),
     },
   ];
 }

@@ -7,10 +7,10 @@ import { locksShown, type ShownLock } from '../locks/lock-board.ts';
 import { clientLink } from '../locks/locks-view.ts';
 import { fragmentOf, viewAddress } from '../page/address.ts';
 import { emptyPage } from '../page/first-steps.ts';
-import { agoText, countOf, countText, momentText, nameText, secondsText } from '../page/format.ts';
-import { columnHeads } from '../page/widgets.ts';
-import { historyView, lengthText, stateTag } from './history-view.ts';
-import { jobActions, problemsOf, sentenceOf } from './job-actions.ts';
+import { agoText, countOf, countText, formatTime, nameText, secondsText } from '../page/format.ts';
+import { tableHeader } from '../page/widgets.ts';
+import { historyView, formatDuration, stateTag } from './history-view.ts';
+import { jobActions, problemsOf, formatProblem } from './job-actions.ts';
 
 /** Shows each scheduled job with its last and its next run. */
 export function jobsPanel(console: Console): TemplateResult {
@@ -29,7 +29,7 @@ export function jobsPanel(console: Console): TemplateResult {
       ${
         jobs?.length
           ? html`<table class="sheet jobs">
-              ${columnHeads('Name', 'Last run', 'Next run', 'Runs on')}
+              ${tableHeader('Name', 'Last run', 'Next run', 'Runs on')}
               ${repeat(
                 jobs,
                 ({ name }) => name,
@@ -91,7 +91,7 @@ function lastRun(console: Console, job: JobStatus): TemplateResult {
   const problems = problemsOf(job, console.now).filter(
     ({ kind }) => kind !== 'late' && kind !== 'no-process',
   );
-  const fault = problems.map(sentenceOf).join(' ') || run?.error;
+  const fault = problems.map(formatProblem).join(' ') || run?.error;
   const faultView = fault ? html`<span class="fault">${console.shownText(fault)}</span>` : nothing;
   if (run === undefined) return html`<span class="quiet">never</span>${faultView}`;
   const { number, state, startedAt, endedAt, attempt, isRequested } = run;
@@ -100,8 +100,8 @@ function lastRun(console: Console, job: JobStatus): TemplateResult {
     `run ${countText(number)}`,
     attempt && `attempt ${attempt}`,
     isRequested && 'on request',
-    momentText(start, console.now),
-    endedAt && `took ${lengthText(endedAt.getTime() - start)}`,
+    formatTime(start, console.now),
+    endedAt && `took ${formatDuration(endedAt.getTime() - start)}`,
   ];
   return html`
     ${stateTag(run.wasStopped ? 'interrupted' : state)} ${agoText(console.now - start)}
@@ -128,5 +128,5 @@ function nextRun(job: JobStatus, now: number): TemplateResult {
   const span = secondsText(Math.abs(time - now) / 1000);
   return html`
     ${kinds.includes('late') ? html`<span class="tag warn">late</span> by ${span}` : time <= now ? 'now' : `${run?.retryAt ? 'retry ' : ''}in ${span}`}
-    <span class="sub">${momentText(time, now)}</span>`;
+    <span class="sub">${formatTime(time, now)}</span>`;
 }

@@ -1,6 +1,6 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import { type Address, keyAddress, pathTo, viewAddress } from '../page/address.ts';
-import type { KeyFeed } from './key-feed.ts';
+import type { KeyLoader } from './key-feed.ts';
 import type { KeyIndex } from './key-index.ts';
 import {
   contentOf,
@@ -17,7 +17,7 @@ const freezeMs = 1_500;
 
 /** The state of the tree of folders and of the table of keys. */
 export class KeyBrowser {
-  readonly feed: KeyFeed;
+  readonly feed: KeyLoader;
   /** The folders whose subfolders the tree shows. */
   readonly expanded = new Set<ByteString>();
   /** The row selected with the keyboard, and its last position. */
@@ -30,14 +30,14 @@ export class KeyBrowser {
   /** Cached listings, by folder. The search results are stored under `undefined`. */
   readonly #listings = new Map<ByteString | undefined, Listing>();
   #flat: { readonly nested: Listing; readonly listing: Listing } | undefined;
-  #listed: { readonly index: KeyIndex; readonly version: number } | undefined;
+  #cachedIndex: { readonly index: KeyIndex; readonly version: number } | undefined;
 
   /** The rows in their frozen order, and the listing that supplies their content. */
   #frozen: { readonly shown: Listing; readonly source: Listing } | undefined;
   #freezeTimer: ReturnType<typeof setTimeout> | undefined;
   readonly #changed: () => void;
 
-  constructor(feed: KeyFeed, changed: () => void) {
+  constructor(feed: KeyLoader, changed: () => void) {
     this.feed = feed;
     this.#changed = changed;
   }
@@ -166,9 +166,9 @@ export class KeyBrowser {
 
   #listing(folder: ByteString | undefined): Listing {
     const { index } = this.feed;
-    if (this.#listed?.index !== index || this.#listed.version !== index.version) {
+    if (this.#cachedIndex?.index !== index || this.#cachedIndex.version !== index.version) {
       this.#listings.clear();
-      this.#listed = { index, version: index.version };
+      this.#cachedIndex = { index, version: index.version };
     }
     const { internal } = this.#address;
     const listing =

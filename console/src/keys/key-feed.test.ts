@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { createTestCluster } from '@lockstep/server/testing';
 import { CurrentUser } from '../login/current-user.ts';
-import { KeyFeed } from './key-feed.ts';
+import { KeyLoader } from './key-feed.ts';
 import { contentOf, isFolder } from './listing.ts';
 
 test('in a store with too many keys, every folder is listed, and read when it is opened', async (t) => {
@@ -14,7 +14,7 @@ test('in a store with too many keys, every folder is listed, and read when it is
   for (const key of ['a/1', 'a/2', 'a/3', 'a/4', 'b', 'c/1', 'c/2'])
     await client.put(key, `of ${key}`);
   const events = new EventEmitter();
-  const feed = new KeyFeed({
+  const feed = new KeyLoader({
     client,
     user: new CurrentUser(client, undefined),
     changed: () => events.emit('changed'),

@@ -11,11 +11,11 @@ import type { KeyChange } from '../history/key-change.ts';
 import type { CurrentUser } from '../login/current-user.ts';
 import { bytesOf, failureText, keyText } from '../page/format.ts';
 import { type Entry, type IndexLimits, KeyIndex } from './key-index.ts';
-import { after, type KeyRange, rangeOf, selectorOf } from './key-range.ts';
+import { keyAfter, type KeyRange, rangeOf, selectorOf } from './key-range.ts';
 
 const pageLimits: IndexLimits = { keys: 50_000, characters: 16_000_000 };
 /** Maximum number of requests that look for folders after the last listed key. */
-const hopsMax = 100;
+const folderProbesMax = 100;
 /** How much of a value to keep for its table row if the whole value doesn't fit in the index. */
 const previewBytes = 512;
 const previewsMax = 1_000;
@@ -23,7 +23,7 @@ const previewsMax = 1_000;
 const renderEveryMs = 400;
 const retryMs = 1_000;
 
-export interface KeyFeedOptions {
+export interface KeyLoaderOptions {
   readonly client: Client;
   readonly user: CurrentUser;
   readonly changed: () => void;
@@ -34,19 +34,19 @@ export interface KeyFeedOptions {
 }
 
 /** Reads all keys that the user may read, then watches them. If they are too many, it reads only the needed prefix. */
-export class KeyFeed {
-  readonly #options: KeyFeedOptions;
+export class KeyLoader {
+  readonly #options: KeyLoaderOptions;
   readonly #limits: IndexLimits;
   #index: KeyIndex;
   #scope: ByteString | undefined;
-  #needed = emptyBytes;
+  #neededPrefix = emptyBytes;
   #ranges: readonly KeyRange[] = [];
   #state: 'reading' | 'live' | 'denied' = 'reading';
   #fault: string | undefined;
   #stop = new AbortController();
   readonly #previews = new Map<KeyValue, ByteString | undefined>();
 
-  constructor(options: KeyFeedOptions) {
+  constructor(options: KeyLoaderOptions) {
     this.#options = options;
     this.#limits = options.limits ?? pageLimits;
     this.#index = new KeyIndex(this.#limits);
@@ -80,7 +80,7 @@ export class KeyFeed {
 
   /** Loads the keys under a prefix, unless the index already has all of them. */
   need(prefix: ByteString): void {
-    this.#needed = prefix;
+    this.#neededPrefix = prefix;
     if (this.#scope === undefined) this.#follow(emptyBytes);
     else if (prefix !== this.#scope && (this.isPartial || !prefix.startsWith(this.#scope)))
       this.#follow(prefix);
@@ -131,7 +131,7 @@ export class KeyFeed {
     const source: KeySource = async () => {
       const revision = await this.#read(signal);
       this.#options.wasRead();
-      this.need(this.#needed);
+      this.need(this.#neededPrefix);
       return { ranges: this.#ranges.map(selectorOf), revision };
     };
     const retryAfter = (error: unknown): number => {
@@ -140,7 +140,7 @@ export class KeyFeed {
       if (error instanceof DeniedError && error.code === 'permission_denied') {
         this.#state = 'denied';
         this.#index = new KeyIndex(this.#limits);
-        this.need(this.#needed);
+        this.need(this.#neededPrefix);
       }
       this.#options.changed();
       return retryMs;
@@ -187,7 +187,7 @@ export class KeyFeed {
       const scan = client.scan(selectorOf({ from, to: range.to }), { ...at, keysOnly, limit });
       for await (const chunk of scan.chunks()) {
         for (const kv of chunk) index.put(kv, !keysOnly);
-        from = after(bytesOf(chunk.at(-1)?.wireKey ?? ''));
+        from = keyAfter(bytesOf(chunk.at(-1)?.wireKey ?? ''));
         if (performance.now() >= nextRenderAt) {
           nextRenderAt = performance.now() + renderEveryMs;
           changed();
@@ -214,10 +214,10 @@ export class KeyFeed {
     const folders = new Map(index.laterFolders);
     let rest = await first(from);
     const more = index.more + rest.count;
-    for (let hop = 0; hop < hopsMax && rest.count > 0; hop++) {
+    for (let hop = 0; hop < folderProbesMax && rest.count > 0; hop++) {
       const key = bytesOf(rest.kvs[0]?.wireKey ?? '');
       const folder = key.slice(0, key.indexOf('/', this.scope.length) + 1) as ByteString;
-      const start = folder === '' ? after(key) : prefixEnd(folder);
+      const start = folder === '' ? keyAfter(key) : prefixEnd(folder);
       const isLast = to !== fromKeyEnd && start >= to;
       const next = isLast ? { ...rest, count: 0 } : await first(start);
       if (folder !== '') folders.set(folder, rest.count - next.count);

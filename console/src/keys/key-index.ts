@@ -37,11 +37,11 @@ export function isInternal({
 export class KeyIndex {
   readonly #limits: IndexLimits;
   readonly #entries: Entry[] = [];
-  #more = 0;
+  #overflowCount = 0;
   #characters = 0;
   #withoutValue = 0;
   #version = 0;
-  #laterFolders: ReadonlyMap<ByteString, number> = new Map();
+  #overflowByFolder: ReadonlyMap<ByteString, number> = new Map();
 
   constructor(limits: IndexLimits) {
     this.#limits = limits;
@@ -53,7 +53,7 @@ export class KeyIndex {
 
   /** The number of keys that didn't fit in the index. They all sort after the last entry. */
   get more(): number {
-    return this.#more;
+    return this.#overflowCount;
   }
 
   /**
@@ -61,7 +61,7 @@ export class KeyIndex {
    * folders.
    */
   get laterFolders(): ReadonlyMap<ByteString, number> {
-    return this.#laterFolders;
+    return this.#overflowByFolder;
   }
 
   /** The number of entries without their value. */
@@ -80,8 +80,8 @@ export class KeyIndex {
 
   /** Records how many keys didn't fit, in total and by folder. Called once the index is full. */
   cut(more: number, laterFolders: ReadonlyMap<ByteString, number>): void {
-    this.#more = more;
-    this.#laterFolders = laterFolders;
+    this.#overflowCount = more;
+    this.#overflowByFolder = laterFolders;
     this.#version++;
   }
 
@@ -94,19 +94,19 @@ export class KeyIndex {
     const key = bytesOf(kv.wireKey);
     const at = this.indexFor(key);
     const old = this.#entries[at]?.key === key ? this.#entries[at] : undefined;
-    if (at === this.#entries.length && (this.#more > 0 || this.capacityLeft === 0)) {
-      if (kv.version === 1) this.#more++;
+    if (at === this.#entries.length && (this.#overflowCount > 0 || this.capacityLeft === 0)) {
+      if (kv.version === 1) this.#overflowCount++;
       return undefined;
     }
-    if (old !== undefined) this.#count(old, -1);
+    if (old !== undefined) this.#updateTotals(old, -1);
     const hasValue = isRead && this.#characters + lengthOf(kv) <= this.#limits.characters;
     const kept = hasValue ? kv : new KeyValue({ ...kv.toJSON(), value: '' });
     const entry = { key, name: keyText(key), kv: kept, hasValue, isInternal: isInternal(kv) };
     this.#entries.splice(at, old === undefined ? 0 : 1, entry);
-    this.#count(entry, 1);
+    this.#updateTotals(entry, 1);
     if (this.capacityLeft < 0) {
       this.#remove(this.#entries.length - 1);
-      this.#more++;
+      this.#overflowCount++;
     }
     return old;
   }
@@ -116,7 +116,7 @@ export class KeyIndex {
     this.#version++;
     const at = this.indexFor(key);
     if (this.#entries[at]?.key === key) return this.#remove(at);
-    this.#more = Math.max(0, this.#more - 1);
+    this.#overflowCount = Math.max(0, this.#overflowCount - 1);
     return undefined;
   }
 
@@ -143,11 +143,11 @@ export class KeyIndex {
 
   #remove(at: number): Entry | undefined {
     const [entry] = this.#entries.splice(at, 1);
-    if (entry !== undefined) this.#count(entry, -1);
+    if (entry !== undefined) this.#updateTotals(entry, -1);
     return entry;
   }
 
-  #count({ kv, hasValue }: Entry, sign: 1 | -1): void {
+  #updateTotals({ kv, hasValue }: Entry, sign: 1 | -1): void {
     this.#characters += sign * lengthOf(kv);
     if (!hasValue) this.#withoutValue += sign;
   }

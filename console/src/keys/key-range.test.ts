@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ByteString, fromKeyEnd } from '@lockstep/client/protocol';
 import fc from 'fast-check';
-import { type KeyRange, partsIn, rangeOf } from './key-range.ts';
+import { type KeyRange, intersectRanges, rangeOf } from './key-range.ts';
 
 test('the parts of ranges have each key of both sides exactly once', () => {
   const text = fc
@@ -16,7 +16,7 @@ test('the parts of ranges have each key of both sides exactly once', () => {
     (ranges, within, key) => {
       const has = ({ from, to }: KeyRange) => from <= key && (to === fromKeyEnd || key < to);
       assert.equal(
-        partsIn(ranges, within).filter(has).length,
+        intersectRanges(ranges, within).filter(has).length,
         Number(has(within) && ranges.some(has)),
       );
     },

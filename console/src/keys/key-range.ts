@@ -11,21 +11,21 @@ export interface KeyRange {
 }
 
 /** Returns the lowest key that is greater than `key`. */
-export function after(key: ByteString): ByteString {
+export function keyAfter(key: ByteString): ByteString {
   return `${key}\0` as ByteString;
 }
 
 export function rangeOf(prefix: ByteString): KeyRange {
-  return { from: prefix || after(prefix), to: prefixEnd(prefix) };
+  return { from: prefix || keyAfter(prefix), to: prefixEnd(prefix) };
 }
 
 export function selectorOf({ from, to }: KeyRange): WatchSelector {
   const key = arrayFromBytes(from);
-  return to === after(from) ? { key } : { key, rangeEnd: arrayFromBytes(to) };
+  return to === keyAfter(from) ? { key } : { key, rangeEnd: arrayFromBytes(to) };
 }
 
 /** Returns the parts of `ranges` that are in `within`, in order and without overlaps. */
-export function partsIn(ranges: readonly KeyRange[], within: KeyRange): KeyRange[] {
+export function intersectRanges(ranges: readonly KeyRange[], within: KeyRange): KeyRange[] {
   const parts: KeyRange[] = [];
   let start = within.from;
   for (const range of ranges.toSorted((a, b) => (a.from < b.from ? -1 : 1))) {

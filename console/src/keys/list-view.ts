@@ -35,7 +35,7 @@ export function listPanel(console: Console): TemplateResult {
         ${writeButton(mayWrite, 'plus', 'New key', create, 'primary')}
       </div>
       <div class="place">
-        ${search.isEmpty ? html`${path(console)}${schemaTag(console)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(console, folder, mayWrite)}` : html`<h2>Results in ${feed.scope === '' ? 'all folders' : keyText(feed.scope)}</h2>`}
+        ${search.isEmpty ? html`${breadcrumbs(console)}${schemaTag(console)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(console, folder, mayWrite)}` : html`<h2>Results in ${feed.scope === '' ? 'all folders' : keyText(feed.scope)}</h2>`}
       </div>
       ${feed.fault === undefined ? nothing : html`<p class="fault">${feed.fault}</p>`}
       ${subfolders(console)}
@@ -74,7 +74,7 @@ function searchField(console: Console): TemplateResult {
     </div>`;
 }
 
-function path({ keys }: Console): TemplateResult {
+function breadcrumbs({ keys }: Console): TemplateResult {
   const { folder } = keys.address;
   const step = (one: ByteString) => html`
     <li><a href=${fragmentOf(keys.folderAddress(one))} aria-current=${one === folder ? 'location' : 'false'}

@@ -91,7 +91,7 @@ export function flatContentOf(
 /** Words that must all occur in a key or its value, in any order and case. `*` separates words, as a space does. */
 export class Search {
   readonly #words: readonly RegExp[];
-  readonly #any: RegExp;
+  readonly #highlightPattern: RegExp;
 
   constructor(text: string) {
     const words = text
@@ -103,7 +103,7 @@ export class Search {
     const longestFirst = words
       .filter(({ length }) => length > 1)
       .sort((a, b) => b.length - a.length);
-    this.#any = new RegExp(`(${longestFirst.join('|') || '[]'})`, 'i');
+    this.#highlightPattern = new RegExp(`(${longestFirst.join('|') || '[]'})`, 'i');
   }
 
   get isEmpty(): boolean {
@@ -116,23 +116,23 @@ export class Search {
     const byValue: Entry[] = [];
     let internal = 0;
     for (const entry of index.entries) {
-      const place = this.#placeIn(entry);
-      if (place === undefined) continue;
-      if (place === 'value' && !withSecrets && this.#isOnlyInSecret(entry)) continue;
+      const field = this.#matchedField(entry);
+      if (field === undefined) continue;
+      if (field === 'value' && !withSecrets && this.#isOnlyInSecret(entry)) continue;
       if (entry.isInternal) internal++;
-      if (withInternal || !entry.isInternal) (place === 'name' ? byName : byValue).push(entry);
+      if (withInternal || !entry.isInternal) (field === 'name' ? byName : byValue).push(entry);
     }
     return { rows: byName.concat(byValue), count: byName.length + byValue.length, internal };
   }
 
   /** Splits text around the search words. The parts at odd indexes are the matches to highlight. */
   split(text: string): string[] {
-    return text.split(this.#any);
+    return text.split(this.#highlightPattern);
   }
 
   /** Returns the index of the first match in the text, or -1. */
   positionIn(text: string): number {
-    return text.search(this.#any);
+    return text.search(this.#highlightPattern);
   }
 
   #isOnlyInSecret({ name, kv: { wireValue } }: Entry): boolean {
@@ -140,13 +140,13 @@ export class Search {
     return secrets.length > 0 && !this.#words.every((word) => word.test(name) || word.test(text));
   }
 
-  #placeIn({ name, kv: { wireValue } }: Entry): 'name' | 'value' | undefined {
-    let place: 'name' | 'value' = 'name';
+  #matchedField({ name, kv: { wireValue } }: Entry): 'name' | 'value' | undefined {
+    let field: 'name' | 'value' = 'name';
     for (const word of this.#words) {
       if (word.test(name)) continue;
       if (typeof wireValue !== 'string' || !word.test(wireValue)) return undefined;
-      place = 'value';
+      field = 'value';
     }
-    return place;
+    return field;
   }
 }

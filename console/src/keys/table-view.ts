@@ -10,7 +10,7 @@ import { icon } from '../page/icons.ts';
 import { drawNow, focus, isNarrow } from '../page/rendering.ts';
 import { readOnlyText, truncateStart, writeInfo } from '../page/widgets.ts';
 import { maskedText, maskedValue } from '../values/secrets.ts';
-import { flagSwitch, hasSwitch, isAmbiguousString, typeTag } from '../values/value-view.ts';
+import { booleanToggle, hasToggle, isAmbiguousString, typeTag } from '../values/value-view.ts';
 import type { Entry } from './key-index.ts';
 import { folderName, isFolder, type Row, type Search } from './listing.ts';
 
@@ -144,9 +144,9 @@ function valueCell({ keys, writer, currentUser, types }: Console, entry: Entry):
   const isReadOnly = !currentUser.mayWrite(key);
   const type = types.of(kv);
   return guard([kv, type, search, showsSecrets, isReadOnly], () => {
-    if (hasSwitch(kv, type)) {
+    if (hasToggle(kv, type)) {
       const flip = (): void => writer.flip(kv);
-      return html`${flagSwitch(kv, { name, tabIndex: -1, isReadOnly, flip })}${typeTag(type === 'text' ? type : undefined)}`;
+      return html`${booleanToggle(kv, { name, tabIndex: -1, isReadOnly, flip })}${typeTag(type === 'text' ? type : undefined)}`;
     }
     const { wireValue } = kv;
     if (wireValue === '') return html`<span class="quiet">empty</span>`;
@@ -184,16 +184,16 @@ function onKey(event: KeyboardEvent, console: Console): void {
     End: rows.length,
   };
   const step = steps[event.key];
-  if (step !== undefined) activate(console, box, keys.active + step);
+  if (step !== undefined) selectRow(console, box, keys.active + step);
   else if (event.key === 'Enter' || event.key === 'ArrowRight') {
     if (row !== undefined) openRow(console, row);
   } else if (event.key === ' ') {
-    if (row !== undefined && !isFolder(row) && hasSwitch(row.kv, console.types.of(row.kv)))
+    if (row !== undefined && !isFolder(row) && hasToggle(row.kv, console.types.of(row.kv)))
       console.writer.flip(row.kv);
   } else if ((event.key === 'ArrowLeft' || event.key === 'Backspace') && folder !== '') {
     console.go(keys.folderAddress(parentOf(folder)));
     drawNow();
-    activate(
+    selectRow(
       console,
       box,
       keys.listing.rows.findIndex(({ key }) => key.startsWith(folder)),
@@ -203,7 +203,7 @@ function onKey(event: KeyboardEvent, console: Console): void {
 }
 
 /** Moves the keyboard selection to a row and scrolls it into view. */
-function activate({ keys }: Console, box: HTMLElement, at: number): void {
+function selectRow({ keys }: Console, box: HTMLElement, at: number): void {
   keys.active = Math.max(0, Math.min(keys.listing.rows.length - 1, at));
   const top = keys.active * rowHeight();
   const viewHeight = box.clientHeight - (box.firstElementChild?.clientHeight ?? 0) - rowHeight();

@@ -23,7 +23,7 @@ export interface ShownLease {
   readonly endsAt: number;
 }
 
-export class LeaseBoard {
+export class LeasesModel {
   readonly #client: Client;
   readonly #changed: () => void;
   #leases: readonly ShownLease[] | undefined;
@@ -77,14 +77,14 @@ export class LeaseBoard {
   async refresh(chosen?: LeaseId): Promise<void> {
     try {
       const ids = await this.#client.leases.list();
-      const places = new Map(this.#leases?.map(({ id }, at) => [id, at]));
-      const placeOf = (id: LeaseId): number => places.get(id) ?? places.size;
+      const positions = new Map(this.#leases?.map(({ id }, at) => [id, at]));
+      const positionOf = (id: LeaseId): number => positions.get(id) ?? positions.size;
       const first = ids
-        .toSorted((a, b) => placeOf(a) - placeOf(b))
+        .toSorted((a, b) => positionOf(a) - positionOf(b))
         .filter((id, at) => at < leasesShown || id === chosen);
       const found = await this.#withNames(await Promise.all(first.map((id) => this.#read(id))));
       this.#total = ids.length;
-      this.#leases = found.sort((a, b) => placeOf(a.id) - placeOf(b.id) || byName(a, b));
+      this.#leases = found.sort((a, b) => positionOf(a.id) - positionOf(b.id) || byName(a, b));
       this.#fault = undefined;
     } catch (error) {
       this.#fault = failureText(error, 'view leases');
@@ -132,11 +132,11 @@ export class LeaseBoard {
     const { leases } = this.#client;
     try {
       const lease = await leases.timeToLive(id, { keys: true });
-      return lease && shown(lease, true);
+      return lease && toShownLease(lease, true);
     } catch (error) {
       if (!(error instanceof DeniedError)) throw error;
       const lease = await leases.timeToLive(id);
-      return lease && shown(lease, false);
+      return lease && toShownLease(lease, false);
     }
   }
 
@@ -154,7 +154,7 @@ export class LeaseBoard {
   }
 }
 
-function shown({ id, ttl, grantedTtl, keys }: LeaseInfo, areKnown: boolean): ShownLease {
+function toShownLease({ id, ttl, grantedTtl, keys }: LeaseInfo, areKnown: boolean): ShownLease {
   const endsAt = performance.now() + ttl * 1000;
   const sorted = areKnown ? keys.map(bytesOf).sort() : undefined;
   const [first] = sorted ?? [];

@@ -7,7 +7,7 @@ import { lockWarning } from '../locks/lock-warning.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { countOf, countText, keyText, shortId } from '../page/format.ts';
 import { focus } from '../page/rendering.ts';
-import { columnHeads, fault, timeLeft, truncateStart } from '../page/widgets.ts';
+import { tableHeader, fault, timeLeft, truncateStart } from '../page/widgets.ts';
 import { leasesShown, nameOfKey, type ShownLease } from './lease-board.ts';
 
 const keysShown = 8;
@@ -26,7 +26,7 @@ export function leasesPanel(console: Console): TemplateResult {
       ${
         leases?.length
           ? html`<table class="sheet leases" data-rows>
-              ${columnHeads('Name', 'Keys', 'Time left')}
+              ${tableHeader('Name', 'Keys', 'Time left')}
               ${repeat(
                 leases,
                 ({ id }) => id,

@@ -24,7 +24,7 @@ export function isHolder(client: LockClient): client is LockHolder {
 }
 
 /** Returns the action that forces a holder to release its lock, like `lockstep unlock`. */
-export function release(name: string, holder: LockHolder): Action {
+export function releaseAction(name: string, holder: LockHolder): Action {
   const who = clientText(holder);
   return {
     label: 'Release',
@@ -56,14 +56,14 @@ export function release(name: string, holder: LockHolder): Action {
  * Returns when the first waiter began waiting, if that was long ago. Election candidates may wait
  * forever.
  */
-export function longWaitOf({ kind, state }: ShownLock, now: number): number | undefined {
+export function longWaitSince({ kind, state }: ShownLock, now: number): number | undefined {
   const since = state?.waiting[0]?.since?.getTime();
   const isLong = kind !== 'election' && since !== undefined && now - since > longWaitMs;
   return isLong ? since : undefined;
 }
 
 export function lockConcerns(lock: ShownLock, now: number): Concern[] {
-  const since = longWaitOf(lock, now);
+  const since = longWaitSince(lock, now);
   if (since === undefined || lock.state === undefined) return [];
   const {
     name,
@@ -79,7 +79,7 @@ export function lockConcerns(lock: ShownLock, now: number): Concern[] {
       address: viewAddress('locks', name),
       detail: `${who}, and ${countOf(waiting.length, 'client is', 'clients are')} waiting.`,
       since,
-      actions: only && !other ? [release(name, only)] : [],
+      actions: only && !other ? [releaseAction(name, only)] : [],
     },
   ];
 }

@@ -31,7 +31,7 @@ export interface LeaseEnd {
   readonly endsAt: number;
 }
 
-export interface LockBoardOptions {
+export interface LocksModelOptions {
   readonly client: Client;
   readonly user: CurrentUser;
   readonly changed: () => void;
@@ -43,7 +43,7 @@ export interface LockBoardOptions {
  * Tracks all locks, semaphores, elections and jobs. Starts watching their keys when it is first
  * opened.
  */
-export class LockBoard {
+export class LocksModel {
   readonly #client: Client;
   readonly #user: CurrentUser;
   readonly #changed: () => void;
@@ -58,10 +58,10 @@ export class LockBoard {
   #fault: string | undefined;
   /** The names of the locks that have changed since they were read. */
   readonly #stale = new Set<string>();
-  #isDue = false;
+  #needsRead = false;
   #isReading = false;
 
-  constructor({ client, user, changed, isVisible }: LockBoardOptions) {
+  constructor({ client, user, changed, isVisible }: LocksModelOptions) {
     this.#client = client;
     this.#user = user;
     this.#changed = changed;
@@ -109,9 +109,9 @@ export class LockBoard {
    * @param chosen a lock to read even if it is beyond the `locksShown` limit.
    */
   open(chosen: string | undefined): void {
-    this.#isDue ||= chosen !== this.#chosen;
+    this.#needsRead ||= chosen !== this.#chosen;
     this.#chosen = chosen;
-    if (this.#isDue) this.#read();
+    if (this.#needsRead) this.#read();
     if (this.#isFollowing) return;
     this.#isFollowing = true;
     this.#run(this.#closing.signal).catch(() => {});
@@ -124,7 +124,7 @@ export class LockBoard {
   /** Reads the remaining times of the holders' leases, and locks that have changed or whose read has failed. Never rejects. */
   async refresh(): Promise<void> {
     this.#markStale(({ fault }) => fault !== undefined);
-    if (this.#isDue) this.#read();
+    if (this.#needsRead) this.#read();
     if (this.#isVisible()) await this.#readLeases();
   }
 
@@ -132,7 +132,7 @@ export class LockBoard {
     for (const lock of this.#all) {
       if (!isStale(lock)) continue;
       this.#stale.add(lock.name);
-      this.#isDue = true;
+      this.#needsRead = true;
     }
   }
 
@@ -164,9 +164,9 @@ export class LockBoard {
         const name = this.#queues?.apply(event);
         if (name === undefined) continue;
         this.#stale.add(name);
-        this.#isDue = true;
+        this.#needsRead = true;
       }
-      if (this.#isDue) this.#read();
+      if (this.#needsRead) this.#read();
     }
   }
 
@@ -184,7 +184,7 @@ export class LockBoard {
     this.#queues = queues;
     this.#fault = undefined;
     this.#markStale(() => true);
-    this.#isDue = true;
+    this.#needsRead = true;
     return { ranges, revision };
   }
 
@@ -197,7 +197,7 @@ export class LockBoard {
       .catch(() => {})
       .finally(() => {
         this.#isReading = false;
-        if (this.#isDue) this.#read();
+        if (this.#needsRead) this.#read();
       });
   }
 
@@ -205,13 +205,13 @@ export class LockBoard {
   async #readChanged(): Promise<void> {
     const stale = new Set(this.#stale);
     this.#stale.clear();
-    this.#isDue = false;
+    this.#needsRead = false;
     const locks = await Promise.all(
       (this.#queues?.list(locksShown, this.#chosen) ?? []).map(async (queue) => {
         const id = JSON.stringify([queue.name, queue.kind]);
         const known = this.#locks?.get(id);
         const isKnown = known !== undefined && !stale.has(queue.name);
-        return [id, isKnown ? known : await this.#lock(queue)] as const;
+        return [id, isKnown ? known : await this.#readLock(queue)] as const;
       }),
     );
     this.#locks = new Map(locks);
@@ -220,7 +220,7 @@ export class LockBoard {
     await pause(systemClock, pauseMs, this.#closing.signal);
   }
 
-  async #lock(queue: QueueId): Promise<ShownLock> {
+  async #readLock(queue: QueueId): Promise<ShownLock> {
     try {
       const state = await lockStateOf(this.#client, queue);
       return { ...queue, state, fault: undefined };

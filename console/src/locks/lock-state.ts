@@ -3,9 +3,9 @@ import type { ElectionCandidate, JobStatus } from '@lockstep/election';
 import type { LockHolder, PermitHolder, RwLockHolder } from '@lockstep/locks';
 import type { QueueId } from '@lockstep/locks/internal/name';
 import { shortId } from '../page/format.ts';
-import { OnDemand } from '../page/on-demand.ts';
+import { LazyModule } from '../page/on-demand.ts';
 
-export const recipes = new OnDemand(() => import('./recipes.ts'));
+export const recipes = new LazyModule(() => import('./recipes.ts'));
 
 /** A holder or waiter of a lock, semaphore or election. */
 export type LockClient = LockHolder | PermitHolder | RwLockHolder | ElectionCandidate;

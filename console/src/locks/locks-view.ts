@@ -5,9 +5,9 @@ import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
 import { emptyPage } from '../page/first-steps.ts';
-import { countText, momentText, nameText, secondsText } from '../page/format.ts';
-import { columnHeads, timeLeft } from '../page/widgets.ts';
-import { isHolder, longWaitOf, release } from './lock-actions.ts';
+import { countText, formatTime, nameText, secondsText } from '../page/format.ts';
+import { tableHeader, timeLeft } from '../page/widgets.ts';
+import { isHolder, longWaitSince, releaseAction } from './lock-actions.ts';
 import { locksShown, type ShownLock } from './lock-board.ts';
 import { clientText, type LockClient } from './lock-state.ts';
 
@@ -29,14 +29,14 @@ export function locksPanel(console: Console): TemplateResult {
         <h2>Locks and elections <span class="quiet">${locks === undefined ? 'Loading…' : isHidden ? 'none visible to you' : `${countText(total)} in use${more}`}</span></h2>
         <a class="button plain" href=${fragmentOf(viewAddress('leases'))}>Leases</a>
       </div>
-      ${isFree ? noHolder(console, chosen) : nothing}
+      ${isFree ? noHolderNotice(console, chosen) : nothing}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
       ${console.currentUser.isLimited ? html`<p class="quiet">Only the locks you have permission to read are listed.</p>` : nothing}
       ${used?.length === 0 && !isHidden ? html`<div class="empty">${emptyPage('locks', 'There are no active locks or elections.')}</div>` : nothing}
       ${
         used?.length
           ? html`<table class="sheet locks">
-              ${columnHeads('Name', 'Client', 'State', 'Lease')}
+              ${tableHeader('Name', 'Client', 'State', 'Lease')}
               ${repeat(
                 used,
                 ({ name, kind }) => `${kind} ${name}`,
@@ -48,7 +48,7 @@ export function locksPanel(console: Console): TemplateResult {
     </section>`;
 }
 
-function noHolder({ locks }: Console, name: string): TemplateResult {
+function noHolderNotice({ locks }: Console, name: string): TemplateResult {
   return locks.jobs?.some((job) => job.name === name)
     ? html`<p class="notice">${nameText(name)} is <a href=${fragmentOf(viewAddress('jobs', name))}>a job</a>.</p>`
     : html`<p class="notice">No client is holding or waiting for ${nameText(name)}.</p>`;
@@ -86,9 +86,9 @@ function holderCells(console: Console, name: string, one: LockClient): TemplateR
   const isExact = !isHolder(one) || 'weight' in one;
   return html`
     <td>${clientLink(one)}</td>
-    <td><span class="tag good">${isHolder(one) ? 'held' : 'leader'}</span> ${isExact ? since(console, one, 'for') : since(console, one, 'requested', ' ago')}</td>
+    <td><span class="tag good">${isHolder(one) ? 'held' : 'leader'}</span> ${isExact ? elapsedLabel(console, one, 'for') : elapsedLabel(console, one, 'requested', ' ago')}</td>
     <td>${lease && timeLeft(lease)}</td>
-    <td class="end">${isHolder(one) ? actionButtons(console, [release(name, one)]) : nothing}</td>`;
+    <td class="end">${isHolder(one) ? actionButtons(console, [releaseAction(name, one)]) : nothing}</td>`;
 }
 
 function waiterCells(
@@ -97,10 +97,10 @@ function waiterCells(
   one: LockClient,
   at: number,
 ): TemplateResult {
-  const isLong = at === 0 && longWaitOf(lock, console.now) !== undefined;
+  const isLong = at === 0 && longWaitSince(lock, console.now) !== undefined;
   return html`
     <td><span class="place-in-queue">${at + 1}</span>${clientLink(one)}</td>
-    <td colspan="3"><span class="tag ${isLong ? 'warn' : ''}">waiting</span> ${since(console, one, 'for')}</td>`;
+    <td colspan="3"><span class="tag ${isLong ? 'warn' : ''}">waiting</span> ${elapsedLabel(console, one, 'for')}</td>`;
 }
 
 /** Renders a holder's or waiter's name as a link to its queue entry. */
@@ -109,7 +109,7 @@ export function clientLink(one: LockClient): TemplateResult {
   return html`<a class="name" href=${bytes ? fragmentOf(keyAddress(bytes, true)) : nothing} title=${nameText(one.process ?? `Lease ${one.lease}`)}>${nameText(clientText(one))}</a>`;
 }
 
-function since(
+function elapsedLabel(
   { now }: Console,
   one: LockClient,
   words: string,
@@ -117,5 +117,5 @@ function since(
 ): TemplateResult | typeof nothing {
   const time = one.since?.getTime();
   if (time === undefined || Number.isNaN(time)) return nothing;
-  return html`<span class="quiet" title=${momentText(time, now)}>${words} ${secondsText((now - time) / 1000)}${end}</span>`;
+  return html`<span class="quiet" title=${formatTime(time, now)}>${words} ${secondsText((now - time) / 1000)}${end}</span>`;
 }

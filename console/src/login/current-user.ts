@@ -1,7 +1,7 @@
 import { Auth, type Client, type Permission, UnauthenticatedError } from '@lockstep/client';
 import { reservedStart } from '@lockstep/client/internal';
 import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
-import { after, type KeyRange, partsIn, rangeOf } from '../keys/key-range.ts';
+import { keyAfter, type KeyRange, intersectRanges, rangeOf } from '../keys/key-range.ts';
 import { folderOf } from '../page/address.ts';
 import { bytesOf } from '../page/format.ts';
 
@@ -11,7 +11,7 @@ export class CurrentUser {
   readonly name: string | undefined;
   readonly #auth: Auth;
   #requiresLogin = false;
-  #isKnown = true;
+  #isAuthenticated = true;
   /**
    * The ranges that the user may read. Empty if all keys are readable or the permissions are
    * unknown.
@@ -34,7 +34,7 @@ export class CurrentUser {
 
   /** True if the cluster requires a login and the user is not or no longer authenticated. */
   get mustLogIn(): boolean {
-    return this.#requiresLogin && !this.#isKnown;
+    return this.#requiresLogin && !this.#isAuthenticated;
   }
 
   /** True if the user may read only some of the keys. */
@@ -53,13 +53,13 @@ export class CurrentUser {
    * that reading it produces the store's permission error.
    */
   rangesIn(prefix: ByteString): readonly KeyRange[] {
-    const parts = partsIn(this.#readable, rangeOf(prefix));
+    const parts = intersectRanges(this.#readable, rangeOf(prefix));
     return parts.length === 0 ? [rangeOf(prefix)] : parts;
   }
 
   /** Returns whether the user may read at least one key with a prefix, as far as is known. */
   mayReadSome(prefix: ByteString): boolean {
-    return this.#writable === undefined || partsIn(this.#readable, rangeOf(prefix)).length > 0;
+    return this.#writable === undefined || intersectRanges(this.#readable, rangeOf(prefix)).length > 0;
   }
 
   /** A limited user's first writable folder, or else the first readable one. */
@@ -71,7 +71,7 @@ export class CurrentUser {
   }
 
   mayWrite(key: ByteString): boolean {
-    return this.#mayWriteIn({ from: key, to: after(key) });
+    return this.#mayWriteIn({ from: key, to: keyAfter(key) });
   }
 
   /** Returns whether the user may write at least one key with a prefix. */
@@ -80,7 +80,7 @@ export class CurrentUser {
   }
 
   #mayWriteIn(range: KeyRange): boolean {
-    return this.#writable === undefined || partsIn(this.#writable, range).length > 0;
+    return this.#writable === undefined || intersectRanges(this.#writable, range).length > 0;
   }
 
   /**
@@ -96,30 +96,30 @@ export class CurrentUser {
       }
       // Users may always read their own roles. Without a login, this call fails as unauthenticated for any name.
       const roles = await this.#auth.rolesOf(this.name ?? 'root');
-      this.#isKnown = true;
+      this.#isAuthenticated = true;
       if (this.name === undefined) return;
       const permissions = await Promise.all(roles.map((role) => this.#auth.permissionsOf(role)));
       const isRoot = roles.includes('root');
       this.#readable = isRoot ? [] : rangesOf(permissions.flat(), 'read');
       this.#writable = isRoot ? undefined : rangesOf(permissions.flat(), 'write');
     } catch (error) {
-      if (error instanceof UnauthenticatedError) this.#isKnown = false;
+      if (error instanceof UnauthenticatedError) this.#isAuthenticated = false;
       // The user of a client certificate is authenticated, but may not read the roles of `root`.
-      else if (this.name === undefined && this.#requiresLogin) this.#isKnown = true;
+      else if (this.name === undefined && this.#requiresLogin) this.#isAuthenticated = true;
     }
   }
 }
 
 function rangesOf(
   permissions: readonly Permission[],
-  right: 'read' | 'write',
+  access: 'read' | 'write',
 ): readonly KeyRange[] {
   // Skip ranges that start with the byte 0xFF, where a gateway keeps write receipts that clients
   // may not read.
   return permissions
-    .filter(({ permission, key }) => permission.includes(right) && bytesOf(key) < '\xff')
+    .filter(({ permission, key }) => permission.includes(access) && bytesOf(key) < '\xff')
     .map(({ key, rangeEnd }) => ({
       from: bytesOf(key),
-      to: rangeEnd === undefined ? after(bytesOf(key)) : bytesOf(rangeEnd),
+      to: rangeEnd === undefined ? keyAfter(bytesOf(key)) : bytesOf(rangeEnd),
     }));
 }

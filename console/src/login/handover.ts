@@ -13,11 +13,11 @@ export interface Credentials {
 }
 
 const storageKey = `lockstep-login ${pageBase}`;
-const padSeconds = 60;
+const padCookieSeconds = 60;
 /** The credentials are padded to a multiple of this size, to hide the password's length. */
 const blockBytes = 256;
 
-export function handOver({ name, password }: Credentials): void {
+export function saveCredentials({ name, password }: Credentials): void {
   const text = new TextEncoder().encode(JSON.stringify({ name, password }));
   const plain = new Uint8Array(Math.ceil(text.length / blockBytes) * blockBytes).fill(0x20);
   plain.set(text);
@@ -26,14 +26,14 @@ export function handOver({ name, password }: Credentials): void {
   const cookie = `lockstep-pad-${crypto.getRandomValues(new Uint32Array(1))}`;
   try {
     sessionStorage.setItem(storageKey, `${cookie} ${base64(xor(plain, pad))}`);
-    setCookie(cookie, base64(pad), padSeconds);
+    setCookie(cookie, base64(pad), padCookieSeconds);
   } catch {
     // The browser blocks storage, so the next page asks for the password.
   }
 }
 
 /** Returns the credentials that this tab saved before reloading, and deletes them from storage. */
-export function takeOver(): Credentials | undefined {
+export function takeSavedCredentials(): Credentials | undefined {
   try {
     const [cookie = '', secret] = sessionStorage.getItem(storageKey)?.split(' ') ?? [];
     if (secret === undefined) return undefined;

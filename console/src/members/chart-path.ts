@@ -22,13 +22,13 @@ export function chartPath(points: readonly ChartPoint[], area: ChartArea, gapMs:
     const x = ((timeMs - fromMs) / (toMs - fromMs)) * width;
     const y = height * (1 - value / (valueMax || 1));
     // A zero-length line draws a dot for a point between two gaps.
-    path += timeMs - lastMs > gapMs ? `M${place(x, y)}h0` : `L${place(x, y)}`;
+    path += timeMs - lastMs > gapMs ? `M${formatPoint(x, y)}h0` : `L${formatPoint(x, y)}`;
     lastMs = timeMs;
   }
   return path;
 }
 
-function place(x: number, y: number): string {
+function formatPoint(x: number, y: number): string {
   return `${x.toFixed(1)} ${y.toFixed(1)}`;
 }
 

@@ -40,7 +40,7 @@ export class MemberClock {
 }
 
 /** The status of the connected member, and its member list. */
-export class ClusterBoard {
+export class ClusterModel {
   readonly clock = new MemberClock();
   readonly #client: Client;
   readonly #changed: () => void;

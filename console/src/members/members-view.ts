@@ -9,12 +9,12 @@ import {
   countText,
   failureText,
   millisecondsText,
-  momentText,
+  formatTime,
 } from '../page/format.ts';
 import { axisMax, type ChartPoint, chartPath } from './chart-path.ts';
 import { originOf } from './notices-view.ts';
 import { type DownMember, faultToleranceText } from './outage.ts';
-import type { RateBoard } from './rate-board.ts';
+import type { RequestRatesModel } from './rate-board.ts';
 
 export function membersPanel(console: Console): TemplateResult {
   const { cluster, rates } = console;
@@ -34,16 +34,16 @@ export function membersPanel(console: Console): TemplateResult {
 function card({ cluster, rates, now }: Console, member: MemberInfo): TemplateResult {
   const { status, leader, members } = cluster;
   const down = cluster.down.find((one) => one.member === member);
-  const isOwn = member.memberId === status?.header.memberId;
+  const isConnectedMember = member.memberId === status?.header.memberId;
   const isLeader = member.memberId === leader?.memberId;
   const role = down ? down.state : isLeader ? 'leader' : member.isLearner ? 'learner' : 'follower';
   const alarms = status?.alarms.filter(({ memberId }) => memberId === member.memberId) ?? [];
-  const origin = isOwn || down ? undefined : originOf(member);
+  const origin = isConnectedMember || down ? undefined : originOf(member);
   const address = member.clientAddress || '–';
   return html`
     <li class="card ${down ? 'down' : ''}">
       <div class="bar">
-        <h3 title="ID ${member.memberId}">${member.name || 'not started yet'}${isOwn ? html` <span class="quiet">this member</span>` : nothing}</h3>
+        <h3 title="ID ${member.memberId}">${member.name || 'not started yet'}${isConnectedMember ? html` <span class="quiet">this member</span>` : nothing}</h3>
         <span class="tag ${down ? 'bad' : isLeader ? 'good' : ''}">${role}</span>
       </div>
       <dl class="pairs">
@@ -52,11 +52,11 @@ function card({ cluster, rates, now }: Console, member: MemberInfo): TemplateRes
         <dt>Peers</dt><dd>${member.peerAddress}</dd>
         ${alarms.length === 0 ? nothing : html`<dt>Alarms</dt><dd>${alarms.map(({ alarm }) => alarm).join(', ')}</dd>`}
       </dl>
-      ${down ? outage(down, status?.name ?? '', now) : members.length > 1 ? shareOf(member, rates) : nothing}
+      ${down ? outageNotice(down, status?.name ?? '', now) : members.length > 1 ? memberRequestRate(member, rates) : nothing}
     </li>`;
 }
 
-function outage(
+function outageNotice(
   { state, since, reason }: DownMember,
   seenFrom: string,
   now: number,
@@ -66,13 +66,13 @@ function outage(
   const when =
     since === undefined
       ? nothing
-      : html` since ${momentText(since, now).slice(0, -3)} (${agoText(now - since)})`;
+      : html` since ${formatTime(since, now).slice(0, -3)} (${agoText(now - since)})`;
   return html`
     <p class="fault"><strong>Unreachable${since === undefined ? nothing : ` from ${seenFrom}`}</strong>${when}</p>
     ${reason === undefined ? nothing : html`<p class="quiet">${failureText(reason)}</p>`}`;
 }
 
-function shareOf({ memberId }: MemberInfo, { samples }: RateBoard): TemplateResult {
+function memberRequestRate({ memberId }: MemberInfo, { samples }: RequestRatesModel): TemplateResult {
   const rate = samples.at(-1)?.members.find((one) => one.memberId === memberId);
   if (rate === undefined)
     return html`<p class="quiet">No request statistics, because the member has just started or runs an older version.</p>`;
@@ -111,7 +111,7 @@ function storageDetails(status: StatusResult): TemplateResult {
     </div>`;
 }
 
-const shownMs = 600_000;
+const chartWindowMs = 600_000;
 /**
  * A chart's line breaks where samples are further apart than this, meaning that two are missing.
  */
@@ -167,8 +167,8 @@ function chart(
 ): TemplateResult {
   const toMs = last?.timeMs ?? Date.now();
   const valueMax = axisMax(highest(lines));
-  const area = { fromMs: toMs - shownMs, toMs, valueMax, width, height };
-  const times = [1, 0.5, 0].map((part) => clockText(new Date(toMs - part * shownMs)).slice(0, 5));
+  const area = { fromMs: toMs - chartWindowMs, toMs, valueMax, width, height };
+  const times = [1, 0.5, 0].map((part) => clockText(new Date(toMs - part * chartWindowMs)).slice(0, 5));
   return html`
     <div class="chart">
       <div class="axis values">${[1, 0.5, 0].map((part) => html`<span>${valueText(part * valueMax)}</span>`)}</div>

@@ -4,7 +4,7 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import type { Console } from '../console.ts';
 import { fragmentOf } from '../page/address.ts';
 import { clockText, failureText } from '../page/format.ts';
-import { isBelowPath, isOtherCluster, pageBase } from '../page/site.ts';
+import { isUnderSubpath, isOtherCluster, pageBase } from '../page/site.ts';
 import { faultToleranceText, statesOf } from './outage.ts';
 
 export const alarmMeanings = {
@@ -60,8 +60,8 @@ function clusterNotices(console: Console): readonly TemplateResult[] {
     );
   }
   for (const error of status.errors) {
-    const isSaid = error === noLeaderProblem || down.some(({ reason }) => reason === error);
-    if (!isSaid) lines.push(html`<p class="notice">${failureText(error)}</p>`);
+    const isAlreadyShown = error === noLeaderProblem || down.some(({ reason }) => reason === error);
+    if (!isAlreadyShown) lines.push(html`<p class="notice">${failureText(error)}</p>`);
   }
   for (const { memberId, alarm } of status.alarms) {
     const { name = memberId } = members.find((member) => member.memberId === memberId) ?? {};
@@ -84,5 +84,5 @@ function failoverNotice({ base, cluster, address }: Console): TemplateResult | t
 /** Returns the origin of a member's console, or undefined for an invalid address and behind a proxy. */
 export function originOf({ clientAddress }: MemberInfo): string | undefined {
   const isAddress = /^(\[[0-9a-f:.]+\]|[\w.-]+):\d+$/i.test(clientAddress);
-  return isAddress && !isBelowPath ? `${location.protocol}//${clientAddress}` : undefined;
+  return isAddress && !isUnderSubpath ? `${location.protocol}//${clientAddress}` : undefined;
 }

@@ -5,7 +5,7 @@ import { failureText } from '../page/format.ts';
 const intervalMs = 5_000;
 
 /** The request rates of all members during the last ten minutes, which each member records. */
-export class RateBoard {
+export class RequestRatesModel {
   readonly #maintenance: Maintenance;
   readonly #changed: () => void;
   #samples: readonly RequestSample[] = [];

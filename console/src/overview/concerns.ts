@@ -1,7 +1,7 @@
 import type { Console } from '../console.ts';
 import { jobConcerns } from '../jobs/job-actions.ts';
 import { lockConcerns } from '../locks/lock-actions.ts';
-import type { ClusterBoard } from '../members/cluster-board.ts';
+import type { ClusterModel } from '../members/cluster-board.ts';
 import { alarmMeanings } from '../members/notices-view.ts';
 import { viewAddress } from '../page/address.ts';
 import type { Concern } from './concern.ts';
@@ -22,7 +22,7 @@ export function concernsOf({ cluster, fleet, locks, now }: Console): Concern[] {
  * Returns the cluster's problems. The console has no actions for members, so the text says what to
  * do.
  */
-function memberConcerns({ status, members, down }: ClusterBoard): Concern[] {
+function memberConcerns({ status, members, down }: ClusterModel): Concern[] {
   const concern = (title: string, detail: string, since?: number): Concern => ({
     level: 'bad',
     title,

@@ -7,7 +7,7 @@ import { locksShown } from '../locks/lock-board.ts';
 import { statesOf } from '../members/outage.ts';
 import { fragmentOf, type View, viewAddress } from '../page/address.ts';
 import { useCaseList } from '../page/first-steps.ts';
-import { countOf, countText, momentText, nameText, secondsText } from '../page/format.ts';
+import { countOf, countText, formatTime, nameText, secondsText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { writeInfo } from '../page/widgets.ts';
 import type { Concern } from './concern.ts';
@@ -18,7 +18,7 @@ const concernsShown = 30;
 /** Shows what needs an operator, then the totals and the latest actions. */
 export function overviewPanel(console: Console): TemplateResult {
   const concerns = concernsOf(console);
-  const gaps = gapsOf(console);
+  const gaps = uncheckedNotes(console);
   const rest = concerns.length - concernsShown;
   const state = console.isChecking
     ? html`<p class="calm quiet">Loading…</p>`
@@ -38,7 +38,7 @@ export function overviewPanel(console: Console): TemplateResult {
       ${rest > 0 ? html`<p class="quiet">and ${countText(rest)} more</p>` : nothing}
       ${gaps.map((text) => html`<p class="quiet">${text}</p>`)}
       ${
-        gaps.length === 0 && isUnused(console)
+        gaps.length === 0 && isStoreEmpty(console)
           ? html`<div class="bar"><h2>The store is empty. What would you like to do?</h2></div>${useCaseList()}`
           : html`<div class="bar"><h2>Cluster</h2></div><ul class="tiles">${tiles(console)}</ul>`
       }
@@ -46,7 +46,7 @@ export function overviewPanel(console: Console): TemplateResult {
     </section>`;
 }
 
-function isUnused({ isChecking, keys, fleet, locks }: Console): boolean {
+function isStoreEmpty({ isChecking, keys, fleet, locks }: Console): boolean {
   const hosts = fleet?.picture?.status.hosts.length ?? 0;
   return (
     !isChecking && keys.contentOf(emptyBytes).count + hosts + locks.total + locks.jobTotal === 0
@@ -54,7 +54,7 @@ function isUnused({ isChecking, keys, fleet, locks }: Console): boolean {
 }
 
 /** Lists what the console was unable to check. */
-function gapsOf({ currentUser, cluster, locks, fleet, fleetFault, lostAt }: Console): string[] {
+function uncheckedNotes({ currentUser, cluster, locks, fleet, fleetFault, lostAt }: Console): string[] {
   if (lostAt !== undefined) return ['Changes since the connection was lost are not shown.'];
   if (currentUser.isLimited)
     return ['Only the hosts, jobs and locks you have permission to read are checked.'];
@@ -78,7 +78,7 @@ function concernRow(console: Console, concern: Concern): TemplateResult {
       ${icon(level === 'bad' ? 'alert' : 'clock')}
       <div>
         <h3><a class="name" href=${fragmentOf(address)}>${nameText(title)}</a>
-          ${since === undefined ? nothing : html`<span class="quiet" title=${momentText(since, now)}>${secondsText((now - since) / 1000)}</span>`}</h3>
+          ${since === undefined ? nothing : html`<span class="quiet" title=${formatTime(since, now)}>${secondsText((now - since) / 1000)}</span>`}</h3>
         <p>${console.shownText(detail)}</p>
       </div>
       <div class="actions">

@@ -68,11 +68,11 @@ export function pathTo(folder: ByteString): ByteString[] {
 
 export function fragmentOf({ view, name, folder, key, search, prefix, internal }: Address): string {
   const isInFolder = key !== undefined && key !== folder && folderOf(key) === folder;
-  const path = name === undefined ? encoded(isInFolder ? key : folder) : encodedText(name);
+  const path = name === undefined ? percentEncode(isInFolder ? key : folder) : percentEncodeText(name);
   const query = [
-    search === '' ? '' : `search=${encodedText(search)}`,
-    key === undefined || isInFolder ? '' : `key=${encoded(key)}`,
-    prefix === undefined ? '' : `prefix=${encoded(prefix)}`,
+    search === '' ? '' : `search=${percentEncodeText(search)}`,
+    key === undefined || isInFolder ? '' : `key=${percentEncode(key)}`,
+    prefix === undefined ? '' : `prefix=${percentEncode(prefix)}`,
     internal ? 'internal' : '',
   ].filter((part) => part !== '');
   return `#${view}${path === '' ? '' : `/${path}`}${query.length === 0 ? '' : `?${query.join('&')}`}`;
@@ -87,11 +87,11 @@ export function addressOf(fragment: string): Address {
   const fields = new Map(
     query.split('&').map((part) => {
       const [name, ...value] = part.split('=');
-      return [name, decoded(value.join('='))];
+      return [name, percentDecode(value.join('='))];
     }),
   );
   const internal = fields.has('internal');
-  const place = decoded(path);
+  const place = percentDecode(path);
   if (view !== 'keys') return { ...viewAddress(view, textFromBytes(place) || undefined), internal };
   const folder = folderOf(place);
   const key = fields.get('key') || (place === folder ? undefined : place);
@@ -99,18 +99,18 @@ export function addressOf(fragment: string): Address {
   return { view, name: undefined, folder, key, search, prefix: fields.get('prefix'), internal };
 }
 
-function encoded(bytes: ByteString): string {
+function percentEncode(bytes: ByteString): string {
   const percent = (byte: string): string =>
     `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
   // Also escape a trailing period or colon, which chat apps would leave out of the link.
   return bytes.replace(/[^\w./:@~-]|[.:]$/g, percent);
 }
 
-function encodedText(text: string): string {
-  return encoded(bytesFromText(text) ?? emptyBytes);
+function percentEncodeText(text: string): string {
+  return percentEncode(bytesFromText(text) ?? emptyBytes);
 }
 
-function decoded(text: string): ByteString {
+function percentDecode(text: string): ByteString {
   const byte = (_: string, digits: string): string =>
     String.fromCharCode(Number.parseInt(digits, 16));
   return (bytesFromText(text) ?? '').replace(/%([\da-f]{2})/gi, byte) as ByteString;

@@ -23,17 +23,17 @@ export function keyText(key: ByteString): string {
   const text = textFromBytes(key);
   return text === undefined
     ? `0x${hex(key)}`
-    : escapeInvisible(text).replace(outerSpaces, shownSpaces);
+    : escapeInvisible(text).replace(outerSpaces, visualizeSpaces);
 }
 
 export function preview(value: ByteString, charactersMax = 120): string {
   // Keep four bytes per character, more than is usually needed, because truncation may split a
   // UTF-8 sequence.
-  const isCut = value.length > charactersMax * 4;
-  const begin = (isCut ? value.slice(0, charactersMax * 4) : value) as ByteString;
-  const text = textFromBytes(begin) ?? (isCut ? decodeTruncated(begin) : undefined);
+  const isTruncated = value.length > charactersMax * 4;
+  const begin = (isTruncated ? value.slice(0, charactersMax * 4) : value) as ByteString;
+  const text = textFromBytes(begin) ?? (isTruncated ? decodeTruncated(begin) : undefined);
   if (text === undefined) return `0x${hex(begin.slice(0, charactersMax / 2))}`;
-  return textPreview(isCut ? `${text}…` : text, charactersMax);
+  return textPreview(isTruncated ? `${text}…` : text, charactersMax);
 }
 
 /** Returns the start of a text as one line. */
@@ -48,7 +48,7 @@ export function textPreview(text: string, charactersMax = 120): string {
  */
 export function valuePreview(text: string, charactersMax = 120): string {
   const isPlain = text.length > charactersMax || /[\r\n]/.test(text.trim());
-  return textPreview(isPlain ? text : text.replace(/^\s+|\s+$/g, shownSpaces), charactersMax);
+  return textPreview(isPlain ? text : text.replace(/^\s+|\s+$/g, visualizeSpaces), charactersMax);
 }
 
 /** Escapes invisible characters, which any client can write into a name. */
@@ -59,7 +59,7 @@ export function nameText(name: string): string {
 /** Matches spaces at the start or end of any path segment of a key. */
 const outerSpaces = /(?<=^|\/) +|(?<! ) +(?=\/|$)/g;
 
-function shownSpaces(spaces: string): string {
+function visualizeSpaces(spaces: string): string {
   return spaces.replace(/\r?\n/g, '↵').replace(/\s/g, '␣');
 }
 
@@ -91,10 +91,10 @@ export function bytesText(count: number): string {
   return `${power === 0 || amount >= 100 ? Math.round(amount) : amount.toFixed(1)} ${units[power]}`;
 }
 
-const numbers = new Intl.NumberFormat('en');
+const numberFormat = new Intl.NumberFormat('en');
 
 export function countText(count: number): string {
-  return numbers.format(count);
+  return numberFormat.format(count);
 }
 
 export function countOf(count: number, one: string, many = `${one}s`): string {
@@ -126,20 +126,20 @@ export function agoText(ms: number): string {
     : `${countText(Math.floor(minutes / 1440))} days ago`;
 }
 
-const moment = {
+const dateTimeFields = {
   day: 'numeric',
   month: 'short',
   hour: '2-digit',
   minute: '2-digit',
   second: '2-digit',
 } as const;
-const inThisYear = new Intl.DateTimeFormat('en-GB', { weekday: 'short', ...moment });
-const inOtherYear = new Intl.DateTimeFormat('en-GB', { year: 'numeric', ...moment });
+const thisYearFormat = new Intl.DateTimeFormat('en-GB', { weekday: 'short', ...dateTimeFields });
+const otherYearFormat = new Intl.DateTimeFormat('en-GB', { year: 'numeric', ...dateTimeFields });
 
 /** Formats a date and time in the browser's time zone. @param time Unix milliseconds. */
-export function momentText(time: number, now = Date.now()): string {
+export function formatTime(time: number, now = Date.now()): string {
   const isThisYear = new Date(time).getFullYear() === new Date(now).getFullYear();
-  return (isThisYear ? inThisYear : inOtherYear).format(time);
+  return (isThisYear ? thisYearFormat : otherYearFormat).format(time);
 }
 
 /** Shortens a 19-digit ID to its last four digits, which are enough to tell IDs apart. */

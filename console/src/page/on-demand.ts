@@ -1,7 +1,7 @@
 import { redraw } from './rendering.ts';
 
 /** A lazily loaded module. build.js emits one file per `import()`. */
-export class OnDemand<Module> {
+export class LazyModule<Module> {
   readonly #import: () => Promise<Module>;
   #loading: Promise<Module> | undefined;
   #module: Module | undefined;

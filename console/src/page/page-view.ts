@@ -17,11 +17,11 @@ import { overviewPanel } from '../overview/overview-view.ts';
 import { fragmentOf, type View, viewAddress, views } from './address.ts';
 import { countText, keyText } from './format.ts';
 import { icon } from './icons.ts';
-import { OnDemand } from './on-demand.ts';
+import { LazyModule } from './on-demand.ts';
 import { clusterLabel } from './site.ts';
 import { clusterTag, toolButton } from './widgets.ts';
 
-export const fleetView = new OnDemand(() => import('../reboots/fleet-view.ts'));
+export const fleetView = new LazyModule(() => import('../reboots/fleet-view.ts'));
 
 const titles: Readonly<Record<View, string>> = {
   overview: 'Overview',
@@ -35,7 +35,7 @@ const titles: Readonly<Record<View, string>> = {
 };
 
 /** Maps each view that has no tab of its own to the tab that is highlighted for it. */
-const tabOf: Readonly<Partial<Record<View, View>>> = { events: 'keys', leases: 'locks' };
+const parentTabs: Readonly<Partial<Record<View, View>>> = { events: 'keys', leases: 'locks' };
 
 const panels: Readonly<Record<View, (console: Console) => TemplateResult>> = {
   overview: overviewPanel,
@@ -94,8 +94,8 @@ function dialog(console: Console): unknown {
   const { dialog: shown } = console;
   if (shown === undefined) return nothing;
   const keep = (event: Event) => {
-    const isLeaving = !(event instanceof KeyboardEvent) || event.key === 'Escape';
-    if (isLeaving && shown.staysOpen?.()) event.preventDefault();
+    const isDismissal = !(event instanceof KeyboardEvent) || event.key === 'Escape';
+    if (isDismissal && shown.staysOpen?.()) event.preventDefault();
   };
   const closed = () => {
     if (console.dialog === shown) console.showDialog(undefined);
@@ -125,13 +125,13 @@ function header(console: Console): TemplateResult {
     const isCurrent = console.view === view;
     // From another view, the Keys tab returns to the folder and key that were last open.
     const address = view === 'keys' && !isCurrent ? console.keys.address : viewAddress(view);
-    const isMarked = isCurrent || tabOf[console.view] === view;
-    return html`<a href=${fragmentOf(address)} aria-current=${isMarked ? 'page' : 'false'}>${titles[view]}${view === 'overview' && concerns.length > 0 ? count : nothing}</a>`;
+    const isHighlighted = isCurrent || parentTabs[console.view] === view;
+    return html`<a href=${fragmentOf(address)} aria-current=${isHighlighted ? 'page' : 'false'}>${titles[view]}${view === 'overview' && concerns.length > 0 ? count : nothing}</a>`;
   };
   return html`
     <header class=${clusterLabel === undefined ? nothing : 'labelled'}>
       <h1><img src="console.svg" alt="" width="22" height="22"><span class="product">Lockstep</span>${clusterTag()}</h1>
-      <nav class="views" aria-label="Views">${views.filter((view) => !(view in tabOf)).map(link)}</nav>
+      <nav class="views" aria-label="Views">${views.filter((view) => !(view in parentTabs)).map(link)}</nav>
       ${connection(console)}
       ${
         mustLogIn

@@ -1,7 +1,7 @@
 let draw = (): void => {};
 let frame: number | undefined;
 
-export function drawWith(drawPage: () => void): void {
+export function setRenderer(drawPage: () => void): void {
   draw = drawPage;
 }
 

@@ -7,7 +7,7 @@ export const pageBase = new URL('.', location.href).href;
  * Whether the page is served under a subpath. That implies a proxy, so the page never connects to
  * members directly.
  */
-export const isBelowPath = pageBase !== `${location.origin}/`;
+export const isUnderSubpath = pageBase !== `${location.origin}/`;
 
 const [name = '', color = 'blue'] = (document.documentElement.dataset.label ?? '').split(':');
 
@@ -20,7 +20,7 @@ export let clusterLabel = name === '' ? undefined : { name, color };
 let firstClusterId: string | undefined;
 export let isOtherCluster = false;
 
-export function noteCluster(clusterId: string): void {
+export function trackClusterId(clusterId: string): void {
   firstClusterId ??= clusterId;
   isOtherCluster ||= clusterId !== firstClusterId;
   if (isOtherCluster) clusterLabel = undefined;

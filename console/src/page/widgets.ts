@@ -1,11 +1,11 @@
 /** Small templates that several views use. */
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
-import { agoText, momentText, secondsText } from './format.ts';
+import { agoText, formatTime, secondsText } from './format.ts';
 import { type Icon, icon } from './icons.ts';
 import { clusterLabel } from './site.ts';
 
-export function choice<Value extends string>(
+export function radioGroup<Value extends string>(
   { name, legend }: { readonly name: string; readonly legend: string },
   labels: Readonly<Record<Value, string>>,
   chosen: Value,
@@ -68,7 +68,7 @@ export function readOnlyTag(): TemplateResult {
 }
 
 /** Returns the head of a table. The last column has the actions. */
-export function columnHeads(...names: readonly string[]): TemplateResult {
+export function tableHeader(...names: readonly string[]): TemplateResult {
   return html`<thead><tr>${names.map((name) => html`<th scope="col">${name}</th>`)}<th scope="col"><span class="hidden">Actions</span></th></tr></thead>`;
 }
 
@@ -111,7 +111,7 @@ export function writeInfo(
   now: number,
 ): TemplateResult {
   if (writtenAt === undefined) return html`<span class="when">at revision ${modRevision}</span>`;
-  const exact = momentText(writtenAt.getTime(), now);
+  const exact = formatTime(writtenAt.getTime(), now);
   return html`
     <span class="when" title=${exact}>${agoText(now - writtenAt.getTime())}${
       author === undefined ? nothing : html` by <span class="author">${author}</span>`

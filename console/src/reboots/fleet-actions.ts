@@ -4,9 +4,9 @@ import { hostName, orderText, redCheckOf } from '@lockstep/reboot-coordinator/in
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { type Action, withRecheck } from '../actions/action.ts';
-import { OnDemand } from '../page/on-demand.ts';
+import { LazyModule } from '../page/on-demand.ts';
 
-export const operatorModule = new OnDemand(() => import('./operator.ts'));
+export const operatorModule = new LazyModule(() => import('./operator.ts'));
 
 const keys = new FleetKeys();
 

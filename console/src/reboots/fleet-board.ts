@@ -8,7 +8,7 @@ import {
   voterFault,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import type { HistoryEntry } from '@lockstep/reboot-coordinator/policy';
-import type { ClusterBoard } from '../members/cluster-board.ts';
+import type { ClusterModel } from '../members/cluster-board.ts';
 import type { Concern } from '../overview/concern.ts';
 import { failureText } from '../page/format.ts';
 import { operatorModule } from './fleet-actions.ts';
@@ -33,17 +33,17 @@ type DetailLevel = 'hosts' | 'concerns' | 'count';
 /** The state of the fleet view. It watches the records of the reboot coordinator, and their history once the view is open. */
 export class FleetBoard {
   readonly #client: Client;
-  readonly #cluster: ClusterBoard;
+  readonly #cluster: ClusterModel;
   readonly #changed: () => void;
   readonly #keys = new FleetKeys();
   #fleet: Fleet | undefined;
-  #picture: FleetViewModel | undefined;
+  #viewModel: FleetViewModel | undefined;
   #fault: string | undefined;
-  #chosen: string | undefined;
+  #selected: string | undefined;
   #active: string | undefined;
-  #only: HostSign | undefined;
+  #filter: HostSign | undefined;
   #concerns: readonly Concern[] = [];
-  #shown: DetailLevel = 'count';
+  #detailLevel: DetailLevel = 'count';
   #drawnAt = Number.NEGATIVE_INFINITY;
   #followsHistory = false;
   #history: readonly HistoryEntry[] = [];
@@ -55,7 +55,7 @@ export class FleetBoard {
   #isDue = false;
   #nextUpdateAt = 0;
 
-  constructor(client: Client, cluster: ClusterBoard, changed: () => void) {
+  constructor(client: Client, cluster: ClusterModel, changed: () => void) {
     this.#client = client;
     this.#cluster = cluster;
     this.#changed = changed;
@@ -82,7 +82,7 @@ export class FleetBoard {
 
   /** The fleet's view model; undefined until all records and the member's time have been read. */
   get picture(): FleetViewModel | undefined {
-    return this.#picture;
+    return this.#viewModel;
   }
 
   /** The error of the last attempt to read the records. */
@@ -92,9 +92,9 @@ export class FleetBoard {
 
   /** The ID of the selected host, which the page's URL identifies by ID or by name. */
   get chosen(): string | undefined {
-    const given = this.#chosen;
-    if (given === undefined || this.#picture?.hosts.has(given) !== false) return given;
-    return this.#picture.status.hosts.find(({ name }) => name === given)?.id ?? given;
+    const given = this.#selected;
+    if (given === undefined || this.#viewModel?.hosts.has(given) !== false) return given;
+    return this.#viewModel.status.hosts.find(({ name }) => name === given)?.id ?? given;
   }
 
   get active(): string | undefined {
@@ -103,7 +103,7 @@ export class FleetBoard {
 
   /** The filter for hosts; undefined shows all hosts. */
   get only(): HostSign | undefined {
-    return this.#only;
+    return this.#filter;
   }
 
   /**
@@ -111,17 +111,17 @@ export class FleetBoard {
    * @param id the selected host, if the hosts are shown.
    */
   show(shown: DetailLevel, id: string | undefined): void {
-    if (shown !== this.#shown) this.#cellsMax = cellsPerFrame;
-    this.#shown = shown;
-    this.#chosen = shown === 'hosts' ? id : undefined;
-    this.#active = this.#chosen ?? this.#active;
+    if (shown !== this.#detailLevel) this.#cellsMax = cellsPerFrame;
+    this.#detailLevel = shown;
+    this.#selected = shown === 'hosts' ? id : undefined;
+    this.#active = this.#selected ?? this.#active;
     if (shown === 'hosts' && !this.#followsHistory) this.#followHistory().catch(() => {});
     this.refresh();
     this.#changed();
   }
 
   showOnly(sign: HostSign | undefined): void {
-    this.#only = sign;
+    this.#filter = sign;
     this.#changed();
   }
 
@@ -149,7 +149,7 @@ export class FleetBoard {
 
   refresh(): void {
     if (this.#isDue || this.#fleet === undefined) return;
-    if (this.#shown === 'count' && performance.now() < this.#drawnAt + countMsMin) return;
+    if (this.#detailLevel === 'count' && performance.now() < this.#drawnAt + countMsMin) return;
     this.#isDue = true;
     setTimeout(() => this.#draw(), Math.max(0, this.#nextUpdateAt - performance.now()));
   }
@@ -161,8 +161,8 @@ export class FleetBoard {
     const begun = performance.now();
     const memberFault = memberFaultOf(this.#cluster);
     const what = { now, memberFault };
-    this.#picture = viewModelOf(statusOf(this.#fleet, what));
-    this.#concerns = fleetConcerns(this.#picture);
+    this.#viewModel = viewModelOf(statusOf(this.#fleet, what));
+    this.#concerns = fleetConcerns(this.#viewModel);
     const ended = performance.now();
     this.#drawnAt = ended;
     this.#nextUpdateAt = ended + Math.max(updateMsMin, (ended - begun) * pauseFactor);
@@ -183,7 +183,7 @@ export class FleetBoard {
       for await (const entry of new Operator(this.#client, { by: '' }).followHistory(options)) {
         this.#history = [...this.#history.slice(1 - historyMax), entry];
         this.#rollouts = undefined;
-        if (this.#shown === 'hosts') this.#changed();
+        if (this.#detailLevel === 'hosts') this.#changed();
       }
     } catch (error) {
       this.#historyFault = failureText(error, "read the fleet's history");
@@ -214,7 +214,7 @@ export class FleetBoard {
  * Returns why a host that runs a store member must wait, based on the status of the connected member only. The
  * coordinator checks all members.
  */
-function memberFaultOf({ status, members }: ClusterBoard): string | undefined {
+function memberFaultOf({ status, members }: ClusterModel): string | undefined {
   if (status?.leaderId === null) return 'the cluster has no leader';
   const voters = members.filter(({ isLearner }) => !isLearner);
   if (voters.length === 0) return undefined;

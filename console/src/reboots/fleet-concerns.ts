@@ -21,28 +21,28 @@ import { fleetActions, groupActions, hostActions, versionActions } from './fleet
 import type { FleetViewModel } from './fleet-view-model.ts';
 
 /** Returns a card for each incident, and one for a paused fleet. */
-export function fleetConcerns(picture: FleetViewModel): Concern[] {
-  const { status } = picture;
+export function fleetConcerns(model: FleetViewModel): Concern[] {
+  const { status } = model;
   const { incidents = [] } = status;
   const paused = status.blocks.find(({ kind }) => kind === 'paused');
   const isMinor = ({ kind, version, problems: [first] }: Incident): boolean =>
-    version === undefined && kind === first.kind && kind in warnings;
+    version === undefined && kind === first.kind && kind in minorTitles;
   return [
-    ...incidents.filter((one) => !isMinor(one)).map((one) => incidentConcern(one, picture)),
+    ...incidents.filter((one) => !isMinor(one)).map((one) => incidentConcern(one, model)),
     ...(paused === undefined
       ? []
-      : [ofFleet('The fleet is paused', withoutCure(paused), fleetActions(status))]),
-    ...Object.entries(warnings).flatMap(([kind, [, several]]) =>
+      : [fleetCard('The fleet is paused', withoutCure(paused), fleetActions(status))]),
+    ...Object.entries(minorTitles).flatMap(([kind, [, several]]) =>
       summarize(
         incidents.filter((one) => one.kind === kind && isMinor(one)),
         several,
-        picture,
+        model,
       ),
     ),
   ];
 }
 
-function ofFleet(title: string, detail: string, actions: readonly Action[] = []): Concern {
+function fleetCard(title: string, detail: string, actions: readonly Action[] = []): Concern {
   const address = viewAddress('fleet');
   return { level: 'bad', title, address, detail: failureText(detail), since: undefined, actions };
 }
@@ -50,12 +50,12 @@ function ofFleet(title: string, detail: string, actions: readonly Action[] = [])
 /**
  * Returns an incident's card, which shows the first problem to fix, followed by its consequences.
  */
-function incidentConcern(incident: Incident, picture: FleetViewModel): Concern {
-  const concern = symptomConcern(incident.problems[0], picture);
+function incidentConcern(incident: Incident, model: FleetViewModel): Concern {
+  const concern = symptomConcern(incident.problems[0], model);
   return {
     ...concern,
     ...(incident.kind === 'version-stopped' && { level: 'bad' }),
-    detail: [concern.detail, ...consequencesOf(incident, picture.status)].join(' '),
+    detail: [concern.detail, ...consequencesOf(incident, model.status)].join(' '),
   };
 }
 
@@ -92,19 +92,19 @@ function symptomConcern(symptom: Symptom, { status, hosts }: FleetViewModel): Co
   if (symptom.of === 'fleet') {
     const { version } = symptom;
     if (kind === 'undelivered')
-      return ofFleet('Notifications are not being delivered', problemText(symptom));
-    if (version === undefined) return ofFleet('The fleet needs attention', why);
+      return fleetCard('Notifications are not being delivered', problemText(symptom));
+    if (version === undefined) return fleetCard('The fleet needs attention', why);
     const detail = `${why}. A newer version will roll out automatically`;
-    return ofFleet(`Version ${version} is blocked`, detail, versionActions(version, status));
+    return fleetCard(`Version ${version} is blocked`, detail, versionActions(version, status));
   }
   if (symptom.of === 'host') {
     const host = hosts.get(symptom.host);
-    const grave =
+    const severe =
       host && hostConcern({ ...host, problems: withMainProblem(symptom, host) }, status.at);
     return (
-      grave ?? {
+      severe ?? {
         level: 'warn',
-        title: `Host ${symptom.name} ${warnings[symptom.kind]?.[0] ?? 'needs attention'}`,
+        title: `Host ${symptom.name} ${minorTitles[symptom.kind]?.[0] ?? 'needs attention'}`,
         address: viewAddress('fleet', symptom.host),
         detail: failureText(why),
         since: undefined,
@@ -116,7 +116,7 @@ function symptomConcern(symptom: Symptom, { status, hosts }: FleetViewModel): Co
   const breaker = group?.blocks.find((block) => block.kind === 'breaker_open');
   if (group !== undefined && breaker !== undefined && kind === 'breaker-open') {
     const title = `Group ${group.name} is halted`;
-    return { ...ofFleet(title, withoutCure(breaker), groupActions(group)), since };
+    return { ...fleetCard(title, withoutCure(breaker), groupActions(group)), since };
   }
   const blocker = hosts.get(symptom.blockedBy ?? '');
   return {
@@ -175,7 +175,7 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
  * The card titles for minor host problems, in singular and plural. Each follows "Host web-1" or "4
  * hosts".
  */
-const warnings: Partial<Record<HostProblem['kind'], readonly [one: string, several: string]>> = {
+const minorTitles: Partial<Record<HostProblem['kind'], readonly [one: string, several: string]>> = {
   absent: ['is not connected', 'are not connected'],
   red: ['is down', 'are down'],
   'cannot-tell': [
@@ -199,9 +199,9 @@ const cardsMax = 3;
 function summarize(
   incidents: readonly Incident[],
   several: string,
-  picture: FleetViewModel,
+  model: FleetViewModel,
 ): Concern[] {
-  const concerns = incidents.slice(0, cardsMax).map((one) => incidentConcern(one, picture));
+  const concerns = incidents.slice(0, cardsMax).map((one) => incidentConcern(one, model));
   const [first] = concerns;
   if (first === undefined || incidents.length <= cardsMax) return concerns;
   const all = incidents.flatMap(({ problems }) => problems);

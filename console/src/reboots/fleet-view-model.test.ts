@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hostSigns } from '@lockstep/reboot-coordinator/internal/description';
 import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/internal/policy';
-import { symbols, viewModelOf } from './fleet-view-model.ts';
+import { hostIconPaths, viewModelOf } from './fleet-view-model.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
 
@@ -28,5 +28,5 @@ test('viewModelOf() sorts the hosts of a group by name, with numbers by value, a
 });
 
 test('host signs have unique symbols', () => {
-  assert.equal(new Set(Object.values(symbols)).size, hostSigns.length);
+  assert.equal(new Set(Object.values(hostIconPaths)).size, hostSigns.length);
 });

@@ -16,7 +16,7 @@ import { countOf, countText } from '../page/format.ts';
  * The SVG icon path for each host state and badge, on a 16 by 16 grid. Colors alone are not
  * accessible.
  */
-export const symbols: Readonly<Record<HostSign, string>> = {
+export const hostIconPaths: Readonly<Record<HostSign, string>> = {
   idle: 'M8 4.5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7',
   waiting: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M8 5v3.2l2 1.3',
   granted: 'M5 3v10l8-5z',

@@ -19,7 +19,7 @@ import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { fragmentOf, viewAddress } from '../page/address.ts';
 import { emptyPage } from '../page/first-steps.ts';
-import { countOf, countText, failureText, momentText, secondsText } from '../page/format.ts';
+import { countOf, countText, failureText, formatTime, secondsText } from '../page/format.ts';
 import { fleetActions, groupActions, operatorModule, versionActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import { type FleetViewModel, type GroupViewModel, limitOf } from './fleet-view-model.ts';
@@ -73,9 +73,9 @@ function emptyFleet(): TemplateResult {
 /** Lists the hosts that reboot or wait, while no host is chosen. */
 function overview({ status: { hosts, at } }: FleetViewModel): TemplateResult {
   const busy = hosts.filter(({ state }) => state !== 'idle' && state !== 'done');
-  const place = ({ state, position = 0 }: HostStatus) =>
+  const rank = ({ state, position = 0 }: HostStatus) =>
     state === 'failed' || state === 'overdue' ? -1 : state === 'waiting' ? 1 + position : 0;
-  const inOrder = busy.toSorted((a, b) => place(a) - place(b));
+  const inOrder = busy.toSorted((a, b) => rank(a) - rank(b));
   const doing = (host: HostStatus): string => {
     const [time, limit] = [secondsText((at - host.since) / 1000), limitOf(host)];
     return limit ? `waiting ${time} for ${limit}` : `${signText(host.state)} for ${time}`;
@@ -195,7 +195,7 @@ function groupSection(
         <div class="actions">${actionButtons(console, groupActions(status))}</div>
       </div>
       ${progress(hosts)}
-      ${sentencesOf(status).map((text) => html`<p class="notice">${withHostLinks(console.shownText(failureText(text)), picture)}</p>`)}
+      ${groupNotices(status).map((text) => html`<p class="notice">${withHostLinks(console.shownText(failureText(text)), picture)}</p>`)}
       <ul class="cells">${repeat(
         drawn,
         ({ id }) => id,
@@ -205,13 +205,13 @@ function groupSection(
     </section>`;
 }
 
-function sentencesOf({ blocks, heldBack, standstill }: GroupStatus): string[] {
-  const texts = blocks.filter(isWorthASentence).map(withoutCure);
+function groupNotices({ blocks, heldBack, standstill }: GroupStatus): string[] {
+  const texts = blocks.filter(needsNotice).map(withoutCure);
   // Add why the group is stalled, unless that is already listed or is a blocked version, which
   // appears above the groups.
   if (
     standstill &&
-    !isWorthASentence(standstill.block) &&
+    !needsNotice(standstill.block) &&
     standstill.block.kind !== 'version_blocked'
   ) {
     texts.push(`${standstill.name} cannot reboot: ${withoutCure(standstill.block)}`);
@@ -219,7 +219,7 @@ function sentencesOf({ blocks, heldBack, standstill }: GroupStatus): string[] {
   return heldBack === undefined ? texts : [...texts, heldBack];
 }
 
-function isWorthASentence({ kind }: Block): boolean {
+function needsNotice({ kind }: Block): boolean {
   return kind === 'breaker_open' || kind === 'undeclared_group' || kind === 'clock';
 }
 
@@ -231,8 +231,8 @@ function groupTags({ blocks, isBreakerOpen, paused }: GroupStatus): TemplateResu
   return html`
     ${undeclared === undefined ? nothing : tag('bad', 'not declared', undeclared.message)}
     ${isBreakerOpen ? tag('bad', 'halted', '') : nothing}
-    ${paused === undefined ? nothing : tag('warn', `paused${paused.until === undefined ? '' : ` until ${momentText(paused.until)}`} by ${orderText(paused)}`, momentText(paused.at))}
-    ${window === undefined ? nothing : tag('warn', window.until === undefined ? 'window never opens' : `window closed until ${momentText(window.until)}`, window.message)}`;
+    ${paused === undefined ? nothing : tag('warn', `paused${paused.until === undefined ? '' : ` until ${formatTime(paused.until)}`} by ${orderText(paused)}`, formatTime(paused.at))}
+    ${window === undefined ? nothing : tag('warn', window.until === undefined ? 'window never opens' : `window closed until ${formatTime(window.until)}`, window.message)}`;
 }
 
 /** Renders a host's grid cell, but only if it has changed, because a fleet may have thousands. */
@@ -267,7 +267,7 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
           <span class="name cut">${name}</span>
           <span class="doing cut">${signText(state)} <span class="since">${time}</span></span>
           <span class="version cut">${version ?? '–'}</span>
-          ${markLines(host)}
+          ${hostBadges(host)}
         </button>
       </li>`,
   );
@@ -281,7 +281,7 @@ function hiddenProblemOf({ grant, problems, unfitCause }: HostStatus): string | 
   return firstOf(problems, ...doubtKinds) && 'status unknown';
 }
 
-function markLines(host: HostStatus): TemplateResult | typeof nothing {
+function hostBadges(host: HostStatus): TemplateResult | typeof nothing {
   const [found, hiddenProblem] = [marksOf(host), hiddenProblemOf(host)];
   const run = host.grant?.isRunning ? 'running a command' : runText(host) && 'for a run';
   if (found.length === 0 && (hiddenProblem ?? run) === undefined) return nothing;

@@ -19,19 +19,19 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { actionButtons } from '../actions/action-view.ts';
 import type { Console } from '../console.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
-import { countText, failureText, momentText, secondsText } from '../page/format.ts';
+import { countText, failureText, formatTime, secondsText } from '../page/format.ts';
 import { outline } from '../page/icons.ts';
 import { toolButton } from '../page/widgets.ts';
 import { hostActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import { hostConcern } from './fleet-concerns.ts';
-import { type FleetViewModel, symbols } from './fleet-view-model.ts';
+import { type FleetViewModel, hostIconPaths } from './fleet-view-model.ts';
 
 const entriesShown = 12;
 const holdersShown = 10;
 
 export function signIcon(sign: HostSign): TemplateResult {
-  return html`<span class="sign">${outline(symbols[sign])}</span>`;
+  return html`<span class="sign">${outline(hostIconPaths[sign])}</span>`;
 }
 
 function hostLink(host: HostStatus): TemplateResult {
@@ -74,7 +74,7 @@ export function hostDetail(
     .reverse();
   return html`
     <div class="title"><h2>${hostName(host)}</h2>${close}</div>
-    <p class="standing ${host.state}" title=${momentText(host.since)}>
+    <p class="standing ${host.state}" title=${formatTime(host.since)}>
       ${signIcon(host.state)}<strong>${signText(host.state)}</strong> for ${secondsText((at - host.since) / 1000)}
     </p>
     ${marksOf(host).map((mark) => html`<p class="standing ${mark}">${signIcon(mark)}${signText(mark)}</p>`)}
@@ -134,7 +134,7 @@ function whyNot(
       .map((one, at) => html`${at === 0 ? '' : ', '}${hostLink(one)}`);
     return html`
       <li><span>${withHostLinks(console.shownText(message), picture)}</span>${links.length === 0 ? nothing : html` (${links}${holders.length > holdersShown ? ', …' : ''})`}
-        ${until === undefined ? nothing : html`<span class="quiet">until ${momentText(until)}</span>`}</li>`;
+        ${until === undefined ? nothing : html`<span class="quiet">until ${formatTime(until)}</span>`}</li>`;
   };
   return html`<div class="why-not"><h3>Why it is waiting</h3><ul>${blocks.map(reason)}</ul></div>`;
 }
@@ -145,7 +145,7 @@ function historyItem(console: Console, entry: HistoryEntry): TemplateResult {
   return html`
     <li class=${kind === 'failed' || kind === 'overdue' ? 'deleted' : ''}>
       <p><span class="verb">${kind}</span>${reason === '' ? nothing : `: ${reason}`}</p>
-      <p class="sub">${momentText(at)} by ${by}</p>
+      <p class="sub">${formatTime(at)} by ${by}</p>
     </li>`;
 }
 
@@ -155,7 +155,7 @@ function facts(console: Console, host: HostStatus): readonly (TemplateResult | t
     value === undefined || value === ''
       ? nothing
       : html`<dt>${name}</dt><dd>${console.shownText(value)}</dd>`;
-  const moment = (time: number | undefined) => (time === undefined ? undefined : momentText(time));
+  const moment = (time: number | undefined) => (time === undefined ? undefined : formatTime(time));
   const run = runText(host);
   return [
     fact('Run', run),
@@ -172,7 +172,7 @@ function facts(console: Console, host: HostStatus): readonly (TemplateResult | t
       'Last failure',
       host.state === 'failed'
         ? undefined
-        : failure && `${failure.reason} (${momentText(failure.at)})`,
+        : failure && `${failure.reason} (${formatTime(failure.at)})`,
     ),
     fact(host.unfitCause === undefined ? 'Failing check' : 'Balancer', host.unfit),
     fact('Slot returned', request?.gaveBack),

@@ -3,7 +3,7 @@ import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/polic
 import type { HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { fragmentOf, viewAddress } from '../page/address.ts';
-import { clockText, countOf, countText, momentText, secondsText } from '../page/format.ts';
+import { clockText, countOf, countText, formatTime, secondsText } from '../page/format.ts';
 import type { Reboot, Step } from './timeline.ts';
 
 const rebootsShown = 10;
@@ -12,7 +12,7 @@ const rebootsShown = 10;
  * The segments of the progress bar: the host state or badge that gives each its color, and its
  * label.
  */
-const parts = [
+const segments = [
   ['done', 'up to date'],
   ['rebooting', 'in progress'],
   ['failed', 'failed or overdue'],
@@ -20,7 +20,7 @@ const parts = [
   ['absent', 'down or unknown'],
 ] as const;
 
-function partOf({ state, problems }: HostStatus): (typeof parts)[number][0] {
+function segmentOf({ state, problems }: HostStatus): (typeof segments)[number][0] {
   if (state === 'idle' || state === 'done')
     return firstOf(problems, 'left', 'absent', 'red', ...doubtKinds) ? 'absent' : 'done';
   if (firstOf(problems, 'failed', 'overdue')) return 'failed';
@@ -28,11 +28,11 @@ function partOf({ state, problems }: HostStatus): (typeof parts)[number][0] {
 }
 
 export function progress(hosts: readonly HostStatus[]): TemplateResult | typeof nothing {
-  const counted = parts
+  const counted = segments
     .map(([sign, text]) => ({
       sign,
       text,
-      count: hosts.filter((host) => partOf(host) === sign).length,
+      count: hosts.filter((host) => segmentOf(host) === sign).length,
     }))
     .filter(({ count, sign }) => count > 0 || sign === 'done');
   const [done, ...others] = counted;
@@ -66,7 +66,7 @@ export function timeline(all: readonly Reboot[], now: number): TemplateResult | 
     </li>`;
   const timeText = (time: number): string =>
     now - from > 86_400_000
-      ? momentText(time, now).slice(0, -3)
+      ? formatTime(time, now).slice(0, -3)
       : clockText(new Date(time)).slice(0, to - from > 600_000 ? 5 : 8);
   const kinds = new Set(reboots.flatMap(({ steps }) => steps.map(({ kind }) => kind)));
   return html`

@@ -2,7 +2,7 @@ import { type Client, KeyHistory, type KeyValue, WatchEvent } from '@lockstep/cl
 import { describedFolder } from '@lockstep/client/internal';
 import { type ByteString, schemaKeyStart, textFromBytes } from '@lockstep/client/protocol';
 import { isInternal } from '../keys/key-index.ts';
-import { after, type KeyRange, selectorOf } from '../keys/key-range.ts';
+import { keyAfter, type KeyRange, selectorOf } from '../keys/key-range.ts';
 import { folderOf, parentOf } from '../page/address.ts';
 import { bytesOf } from '../page/format.ts';
 
@@ -23,7 +23,7 @@ export async function scopeOfChange(
       keys.add(written.slice(schemaKeyStart.length) as ByteString);
     // Skip internal keys, except for type metadata, which can change the type of any key in its
     // folder. Skip that too if the user may read only the metadata key and not its folder.
-    else if (describedFolder(written) === undefined ? !isInternal(kv) : to !== after(from))
+    else if (describedFolder(written) === undefined ? !isInternal(kv) : to !== keyAfter(from))
       keys.add(written);
   };
   for (const range of readable) {

@@ -12,7 +12,7 @@ import {
   type Comparison,
   type Difference,
   inKeyOrder,
-  isShapeChange,
+  isMetadataChange,
   keyIn,
   overlap,
   planOf,
@@ -73,11 +73,11 @@ export async function comparisonOf(
   const { kind, from, exact = false } = job;
   const { deletes, text, format } = choices;
   const to = targetOf(job, choices);
-  const leftOut = (key: Uint8Array): void =>
+  const noteSkipped = (key: Uint8Array): void =>
     note(`${keyText(bytesFromArray(key))} is skipped because it belongs to a running program.`);
   const noteOf = (sentence: string): void =>
     note(`${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`);
-  if (kind === 'delete') return deleteComparison(from, leftOut);
+  if (kind === 'delete') return deleteComparison(from, noteSkipped);
   if (kind === 'restore' || kind === 'revert')
     return reversalComparison(client, job, choices, noteOf);
   if (kind === 'import') {
@@ -114,9 +114,9 @@ async function reversalComparison(
   const request = { selector, moment, until, isPartial, note };
   const comparison = await revertComparison(client, request);
   if (kind === 'revert') return comparison;
-  const isOfSchema = (one: Difference): boolean =>
+  const isSchemaChange = (one: Difference): boolean =>
     isReserved(textFromBytes(bytesFromArray(keyIn(one))) ?? '');
-  return { ...comparison, includes: (one) => !isOfSchema(one) && comparison.includes(one) };
+  return { ...comparison, includes: (one) => !isSchemaChange(one) && comparison.includes(one) };
 }
 
 /**
@@ -135,19 +135,19 @@ export async function mayChangeTypes(
     );
     return (
       comparison === undefined ||
-      (await planOf(client, comparison, () => {})).changes.some(isShapeChange)
+      (await planOf(client, comparison, () => {})).changes.some(isMetadataChange)
     );
   } catch {
     return true;
   }
 }
 
-function deleteComparison(prefix: string, leftOut: (key: Uint8Array) => void): Comparison {
+function deleteComparison(prefix: string, noteSkipped: (key: Uint8Array) => void): Comparison {
   return {
     selectors: [{ prefix }],
     target: { async *pairs() {}, values: async () => [] },
     includes: ({ current }) => {
-      if (current !== undefined && current.lease !== noLease) leftOut(current.keyBytes);
+      if (current !== undefined && current.lease !== noLease) noteSkipped(current.keyBytes);
       return current?.lease === noLease;
     },
   };
@@ -183,7 +183,7 @@ export function undoComparison(
       if (!keys.has(bytesFromArray(key))) return false;
       // Reject the undo if the type metadata has changed since. Restoring it would drop the types
       // of newer values, and the dialog wouldn't show that.
-      if (isShapeChange({ key }) && one.current && !revisions.includes(one.current.modRevision))
+      if (isMetadataChange({ key }) && one.current && !revisions.includes(one.current.modRevision))
         throw new Error(
           'this document has been modified since your change; undo it from Recent changes instead',
         );

@@ -4,18 +4,18 @@ import {
   bytesFromText,
   emptyBytes,
 } from '@lockstep/client/protocol';
-import { type Difference, isShapeChange, keyIn, shortList, summary } from '@lockstep/editing';
+import { type Difference, isMetadataChange, keyIn, shortList, summarizePlan } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { live } from 'lit-html/directives/live.js';
 import type { Console } from '../console.ts';
 import { parentOf } from '../page/address.ts';
-import { countOf, countText, failureText, keyText, momentText } from '../page/format.ts';
+import { countOf, countText, failureText, keyText, formatTime } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import {
   checkbox,
-  choice,
+  radioGroup,
   clusterTag,
   fault,
   inputValueOf,
@@ -42,12 +42,12 @@ const previewCharactersMax = 50_000;
 
 export function showTransfer(console: Console, job: BulkOperation): void {
   const transfer = new Transfer(console.client, job, console.changed);
-  let moments: readonly RestorePoint[] = [];
+  let restorePoints: readonly RestorePoint[] = [];
   if (job.kind === 'restore' && !job.exact) {
     // Load suggested restore points. Ignore errors, because the user can still enter a time.
     lastRestorePoints(console.client, job.from).then(
       (found) => {
-        moments = found;
+        restorePoints = found;
         console.changed();
       },
       () => {},
@@ -55,7 +55,7 @@ export function showTransfer(console: Console, job: BulkOperation): void {
   }
   console.showDialog({
     size: 'large',
-    content: () => transferContent(console, transfer, moments),
+    content: () => transferContent(console, transfer, restorePoints),
     staysOpen: () => transfer.state === 'writing' || transfer.choices.text !== '',
     close: () => transfer.close(),
   });
@@ -106,7 +106,7 @@ function subjectOf(job: BulkOperation): unknown {
 function transferContent(
   console: Console,
   transfer: Transfer,
-  moments: readonly RestorePoint[],
+  restorePoints: readonly RestorePoint[],
 ): TemplateResult {
   const { job, plan, state } = transfer;
   const { showsSecrets } = console.keys;
@@ -120,7 +120,7 @@ function transferContent(
         : 'Enter the new name.';
   return html`
     <h2 id="dialog-title">${actionLabelOf(job)} ${subjectOf(job)}${clusterTag()}</h2>
-    ${job.kind === 'restore' && !job.exact ? timeFields(console, transfer, moments) : job.kind === 'undo' ? nothing : fields(transfer, job, showsSecrets)}
+    ${job.kind === 'restore' && !job.exact ? timeFields(console, transfer, restorePoints) : job.kind === 'undo' ? nothing : fields(transfer, job, showsSecrets)}
     <div class="plan ${state}" tabindex="0" role="group" aria-label="Differences">
       ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} You can review the changes here before anything is written.` : nothing}</p>`}
     </div>
@@ -149,14 +149,14 @@ function fields(
         ? 'Destination folder'
         : 'New name';
   const source = kind === 'import' ? 'the file' : 'the source';
-  const atEnd = ({ target }: Event) =>
+  const moveCaretToEnd = ({ target }: Event) =>
     (target as HTMLInputElement).setSelectionRange(to.length, to.length);
   return html`
     ${kind === 'import' ? fileFields(transfer, showsSecrets) : nothing}
     <p class="field">
       <label for="target">${label}</label>
       <input id="target" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false" .value=${to}
-        @focus=${{ handleEvent: atEnd, once: true }} @input=${(event: Event) => transfer.choose({ to: inputValueOf(event) })}>
+        @focus=${{ handleEvent: moveCaretToEnd, once: true }} @input=${(event: Event) => transfer.choose({ to: inputValueOf(event) })}>
     </p>
     ${kind === 'rename' || exact ? nothing : checkbox(`Delete keys that are not in ${source}`, deletes, (checked) => transfer.choose({ deletes: checked }))}`;
 }
@@ -164,7 +164,7 @@ function fields(
 function timeFields(
   { now }: Console,
   transfer: Transfer,
-  moments: readonly RestorePoint[],
+  restorePoints: readonly RestorePoint[],
 ): TemplateResult {
   const { time, revision, isPartial } = transfer.choices;
   const typed = (event: Event) =>
@@ -182,10 +182,10 @@ function timeFields(
     return html`
       <label class="check"><input type="radio" name="moment" .checked=${live(time === before.time && revision === before.revision)}
         @change=${() => transfer.choose(before)}>
-        <span class="cut">Before ${changedAt === undefined ? `revision ${first}` : momentText(changedAt, now)} <span class="quiet">${what}</span></span></label>`;
+        <span class="cut">Before ${changedAt === undefined ? `revision ${first}` : formatTime(changedAt, now)} <span class="quiet">${what}</span></span></label>`;
   };
   return html`
-    <fieldset class="moments"><legend class="hidden">Latest changes</legend>${moments.map(option)}</fieldset>
+    <fieldset class="moments"><legend class="hidden">Latest changes</legend>${restorePoints.map(option)}</fieldset>
     <p class="field">
       <label for="time">Point in time</label>
       <input id="time" type="datetime-local" step="1" .value=${time === undefined ? '' : localTime(time)} @input=${typed}>
@@ -216,7 +216,7 @@ function fileFields(transfer: Transfer, showsSecrets: boolean): TemplateResult {
   return html`
     <div class="bar">
       <label class="button">${icon('import')}Choose a file<input class="hidden" type="file" @change=${chosen}></label>
-      ${choice(formatField, formatLabels, format, (one) => transfer.choose({ format: one }))}
+      ${radioGroup(formatField, formatLabels, format, (one) => transfer.choose({ format: one }))}
     </div>
     ${content}`;
 }
@@ -225,7 +225,7 @@ function summaryOf(plan: Plan): string {
   if (plan.changes.length === 0) return 'No differences';
   const { length } = plan.transactions;
   return (
-    summary(plan) +
+    summarizePlan(plan) +
     (length === 1 ? '' : `, in ${countText(length)} separate transactions (not atomic)`)
   );
 }
@@ -238,10 +238,10 @@ function secretKeyOf(job: BulkOperation, key: ByteString): ByteString {
   return 'from' in job && isSecretName(job.from) ? (job.from as ByteString) : key;
 }
 
-type HiddenKey = (key: ByteString) => ByteString | undefined;
+type MaskingKeyOf = (key: ByteString) => ByteString | undefined;
 
-function planList({ shown, changes, retyped, notes }: Plan, hiddenKey: HiddenKey): TemplateResult {
-  const rest = changes.filter((change) => !isShapeChange(change)).length - shown.length;
+function planList({ shown, changes, retyped, notes }: Plan, hiddenKey: MaskingKeyOf): TemplateResult {
+  const rest = changes.filter((change) => !isMetadataChange(change)).length - shown.length;
   return html`
     ${notes.length === 0 ? nothing : html`<p class="notice">${shortList(notes, ' ')}</p>`}
     ${changes.length === 0 ? html`<p class="empty">There is nothing to write.</p>` : nothing}
@@ -252,7 +252,7 @@ function planList({ shown, changes, retyped, notes }: Plan, hiddenKey: HiddenKey
     ${rest === 0 ? nothing : html`<p class="empty">and ${countOf(rest, 'more key')}; deletions and changes are listed first</p>`}`;
 }
 
-function planItem(difference: Difference, hiddenKey: HiddenKey): TemplateResult {
+function planItem(difference: Difference, hiddenKey: MaskingKeyOf): TemplateResult {
   const { type, current, target } = difference;
   const key = bytesFromArray(keyIn(difference));
   const name = keyText(key);
@@ -301,7 +301,7 @@ function exportContent(console: Console, exported: Export): TemplateResult {
   return html`
     <h2 id="dialog-title">Export ${folder === '' ? 'all keys' : html`<code>${folder}</code>`}</h2>
     <div class="bar">
-      ${choice(formatField, formatLabels, format, (one) => set({ format: one }))}
+      ${radioGroup(formatField, formatLabels, format, (one) => set({ format: one }))}
       ${format === 'env' ? checkbox('Write db/host as DB_HOST', upcase, (checked) => set({ upcase: checked })) : nothing}
     </div>
     ${content}

@@ -3,10 +3,10 @@ import { noLease, textFromBytes } from '@lockstep/client/protocol';
 import type { Console } from '../console.ts';
 import { type OpenKey, valueIn } from '../editor/open-key.ts';
 import type { LoggedEvent } from '../history/event-log.ts';
-import { OnDemand } from '../page/on-demand.ts';
+import { LazyModule } from '../page/on-demand.ts';
 import type { BulkOperation } from './comparisons.ts';
 
-export const transferDialogs = new OnDemand(() => import('./dialog-view.ts'));
+export const transferDialogs = new LazyModule(() => import('./dialog-view.ts'));
 
 export function startTransfer(console: Console, job: BulkOperation): void {
   console.attempt(async () => (await transferDialogs.load()).showTransfer(console, job));

@@ -4,7 +4,7 @@ import {
   type Comparison,
   type Difference,
   GuardedWrite,
-  isShapeChange,
+  isMetadataChange,
   type Plan as KeyPlan,
   planOf,
 } from '@lockstep/editing';
@@ -46,7 +46,7 @@ export class Transfer {
   #plan: Plan | undefined;
   #state: 'idle' | 'comparing' | 'writing' = 'idle';
   #fault: string | undefined;
-  #hasForgotten = false;
+  #hasMissingHistory = false;
   #hidesText = false;
   #stop = new AbortController();
 
@@ -97,7 +97,7 @@ export class Transfer {
 
   /** True if the history of some keys no longer reaches back to a selected restore time. */
   get hasForgotten(): boolean {
-    return this.#hasForgotten;
+    return this.#hasMissingHistory;
   }
 
   /**
@@ -150,7 +150,7 @@ export class Transfer {
         (plan) => signal.aborted || this.#end(plan, fault),
         (error: unknown) => {
           if (signal.aborted) return;
-          this.#hasForgotten ||= error instanceof ForgottenError;
+          this.#hasMissingHistory ||= error instanceof ForgottenError;
           this.#end(undefined, fault ?? failureText(error, 'read these keys'));
         },
       );
@@ -168,9 +168,9 @@ export class Transfer {
     try {
       await writing.run();
       const count =
-        changes.filter((change) => !isShapeChange(change)).length +
+        changes.filter((change) => !isMetadataChange(change)).length +
         this.#plan.retyped.filter(({ keepsText }) => keepsText).length;
-      const deleted = changes.filter((one) => one.type === 'delete' && !isShapeChange(one)).length;
+      const deleted = changes.filter((one) => one.type === 'delete' && !isMetadataChange(one)).length;
       return {
         count,
         verb: count > 0 && deleted === count ? 'deleted' : 'changed',

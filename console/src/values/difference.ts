@@ -2,20 +2,20 @@ import type { ByteString, WireBytes } from '@lockstep/client/protocol';
 import { diffArrays } from 'diff';
 import { bytesOf, preview, textPreview, valuePreview } from '../page/format.ts';
 import { lineBreak } from './line-breaks.ts';
-import { bestForm, show } from './value-form.ts';
+import { detectFormat, formatValue } from './value-form.ts';
 
 /** Unchanged lines to show around a change. */
-const context = 1;
+const contextLines = 1;
 /**
  * The maximum edit distance, which limits the time a diff takes. Values that differ more are shown
  * as fully replaced.
  */
 const editsMax = 400;
 /** Unchanged characters to keep before the change in a long line. */
-const leadMax = 60;
+const contextCharsMax = 60;
 const charactersMax = 400;
 
-export interface Line {
+export interface DiffLine {
   /** A gap stands for unchanged lines. */
   readonly kind: 'same' | 'removed' | 'added' | 'gap';
   /** The text before, in and after the part that differs from the other version of the line. */
@@ -29,15 +29,15 @@ export interface Line {
 export function changedLines(
   before: ByteString | undefined,
   after: ByteString | undefined,
-): Line[] {
+): DiffLine[] {
   const [old, recent] = [linesOf(before), linesOf(after)];
   const runs = diffArrays(old, recent, { maxEditLength: editsMax }) ?? [
     { value: old, removed: true, added: false },
     { value: recent, removed: false, added: true },
   ];
   if (!runs.some(({ added, removed }) => added || removed)) return [];
-  return runs.flatMap(({ value, added, removed }, at): Line[] => {
-    if (!added && !removed) return around(value, at > 0, at < runs.length - 1);
+  return runs.flatMap(({ value, added, removed }, at): DiffLine[] => {
+    if (!added && !removed) return contextAround(value, at > 0, at < runs.length - 1);
     const other = runs[added ? at - 1 : at + 1];
     const isPaired = (other?.added || other?.removed) && other.value.length === value.length;
     return value.map((text, line) => ({
@@ -49,16 +49,16 @@ export function changedLines(
 
 function linesOf(value: ByteString | undefined): string[] {
   if (value === undefined) return [];
-  const shown = show(value, bestForm(value));
+  const shown = formatValue(value, detectFormat(value));
   const lines = ('text' in shown ? shown.text : '').split(lineBreak);
   return lines.length > 1 && lines.at(-1) === '' ? lines.slice(0, -1) : lines;
 }
 
-function around(lines: readonly string[], isAfterChange: boolean, isBeforeChange: boolean): Line[] {
-  const same = (text: string): Line => ({ kind: 'same', parts: partsOf(text, undefined) });
-  const [first, last] = [isAfterChange ? context : 0, isBeforeChange ? context : 0];
+function contextAround(lines: readonly string[], isAfterChange: boolean, isBeforeChange: boolean): DiffLine[] {
+  const same = (text: string): DiffLine => ({ kind: 'same', parts: partsOf(text, undefined) });
+  const [first, last] = [isAfterChange ? contextLines : 0, isBeforeChange ? contextLines : 0];
   if (lines.length <= first + last) return lines.map(same);
-  const gap: Line[] =
+  const gap: DiffLine[] =
     isAfterChange && isBeforeChange ? [{ kind: 'gap', parts: ['⋯', '', ''] }] : [];
   return [
     ...lines.slice(0, first).map(same),
@@ -67,12 +67,12 @@ function around(lines: readonly string[], isAfterChange: boolean, isBeforeChange
   ];
 }
 
-function partsOf(text: string, other: string | undefined): Line['parts'] {
+function partsOf(text: string, other: string | undefined): DiffLine['parts'] {
   const cut = (part: string, max: number) => (part.length > max ? `${part.slice(0, max)}…` : part);
   if (other === undefined) return [cut(text, charactersMax), '', ''];
   const [start, end] = changedSpan(text, other);
-  const lead = start > leadMax ? `…${text.slice(start - leadMax, start)}` : text.slice(0, start);
-  return [lead, cut(text.slice(start, end), charactersMax), cut(text.slice(end), leadMax)];
+  const lead = start > contextCharsMax ? `…${text.slice(start - contextCharsMax, start)}` : text.slice(0, start);
+  return [lead, cut(text.slice(start, end), charactersMax), cut(text.slice(end), contextCharsMax)];
 }
 
 /** Returns the span in which one text differs from another, extended to whole words. */

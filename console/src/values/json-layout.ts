@@ -33,7 +33,7 @@ export function compactJson(json: string): string {
  * Formats JSON on one line, with the same spacing as the single-line `model`. @param json valid
  * JSON.
  */
-export function oneLineLike(json: string, model: string): string {
+export function toSingleLine(json: string, model: string): string {
   const inner = model.trim();
   const compact = compactJson(inner);
   if (compactJson(json) === compact) return model;

@@ -17,7 +17,7 @@ export function normalizeLineBreaks(text: string): string {
  * Puts back the line breaks that a text field has replaced. A line of the old text keeps its own, also when it was edited;
  * a new line gets the most frequent one.
  */
-export function withLineBreaks(typed: string, old: string): string {
+export function restoreLineBreaks(typed: string, old: string): string {
   if (!old.includes('\r')) return typed;
   const breaks = old.match(lineBreak) ?? [];
   const count = (kind: string): number => breaks.filter((one) => one === kind).length;

@@ -6,7 +6,7 @@ import { diffArrays } from 'diff';
  */
 const editsMax = 2_000;
 
-export interface Merged {
+export interface MergeResult {
   readonly text: string;
   /** The lines from `theirs` that were dropped because they conflict with `mine`. */
   readonly lost: readonly string[];
@@ -24,13 +24,13 @@ interface Edit {
 }
 
 /** Performs a three-way merge. In a conflict, `mine` wins. */
-export function merge(base: string, mine: string, theirs: string): Merged {
+export function merge(base: string, mine: string, theirs: string): MergeResult {
   const lines = base.split('\n');
   const own = editsOf(lines, mine.split('\n'));
   const other = editsOf(lines, theirs.split('\n'));
   const others = other.filter((one) => !own.some((edit) => isSame(edit, one)));
   const lost = others.filter((one) =>
-    own.some((edit) => collide(edit, one) || addSameName(lines, edit, one)),
+    own.some((edit) => collide(edit, one) || addSameSetting(lines, edit, one)),
   );
   const edits = [...own, ...others.filter((one) => !lost.includes(one))];
   let [result, at]: [string[], number] = [[], 0];
@@ -84,7 +84,7 @@ function collide(a: Edit, b: Edit): boolean {
  * Returns whether both edits add the same setting, as in `"timeout": 5` or `TIMEOUT=5`. Such edits
  * conflict even if they don't overlap.
  */
-function addSameName(base: readonly string[], a: Edit, b: Edit): boolean {
+function addSameSetting(base: readonly string[], a: Edit, b: Edit): boolean {
   const [one = [], other = []] = [a, b].map(({ from, to, lines }) => {
     const replaced = new Set(namesIn(base.slice(from, to)));
     return namesIn(lines).filter((name) => !replaced.has(name));

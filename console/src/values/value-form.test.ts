@@ -4,7 +4,7 @@ import { type ByteString, bytesFromArray, bytesFromText } from '@lockstep/client
 import fc from 'fast-check';
 import { compactJson, indentJson } from './json-layout.ts';
 import { normalizeLineBreaks } from './line-breaks.ts';
-import { bestForm, formLabels, parse, show, type ValueForm } from './value-form.ts';
+import { detectFormat, formLabels, parseValue, formatValue, type ValueFormat } from './value-form.ts';
 
 const bytes = (text: string): ByteString => bytesFromText(text) ?? assert.fail();
 
@@ -17,12 +17,12 @@ test('a value keeps its bytes when it is formatted and parsed again', () => {
         fc.json().map(bytes),
       ),
       (value) => {
-        for (const form of Object.keys(formLabels) as ValueForm[]) {
-          const shown = show(value, form);
+        for (const form of Object.keys(formLabels) as ValueFormat[]) {
+          const shown = formatValue(value, form);
           if ('fault' in shown) continue;
           // Other JSON is formatted again, so only compact JSON keeps its bytes.
           if (form === 'json' && compactJson(textOf(value)) !== textOf(value)) continue;
-          assert.deepEqual(parse(shown.text, form, value), { bytes: value }, form);
+          assert.deepEqual(parseValue(shown.text, form, value), { bytes: value }, form);
         }
       },
     ),
@@ -30,7 +30,7 @@ test('a value keeps its bytes when it is formatted and parsed again', () => {
 });
 
 function textOf(value: ByteString): string {
-  const shown = show(value, 'text');
+  const shown = formatValue(value, 'text');
   return 'text' in shown ? shown.text : assert.fail();
 }
 
@@ -51,15 +51,15 @@ test('indentJson() keeps long numbers, duplicate names and brackets in strings',
 });
 
 test('bestForm() returns JSON for objects and arrays, hex for binary values, and text otherwise', () => {
-  assert.equal(bestForm(bytes(' {"a": 1}')), 'json');
-  assert.equal(bestForm(bytes('12')), 'text');
-  assert.equal(bestForm(bytes('{a}')), 'text');
-  assert.equal(bestForm(bytesFromArray(Uint8Array.of(0xff))), 'hex');
+  assert.equal(detectFormat(bytes(' {"a": 1}')), 'json');
+  assert.equal(detectFormat(bytes('12')), 'text');
+  assert.equal(detectFormat(bytes('{a}')), 'text');
+  assert.equal(detectFormat(bytesFromArray(Uint8Array.of(0xff))), 'hex');
 });
 
 test('parse() returns an error message for invalid input', () => {
   const faultOf = (typed: string, form: 'json' | 'hex' | 'base64' | 'text') => {
-    const result = parse(typed, form, undefined);
+    const result = parseValue(typed, form, undefined);
     return 'fault' in result ? result.fault : assert.fail(typed);
   };
   assert.match(faultOf('{"a":', 'json'), /^Invalid JSON: /);
@@ -72,7 +72,7 @@ test('parse() returns an error message for invalid input', () => {
 test('a value that goes through a text field unchanged keeps its line breaks', () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', '\r', '\n', '\r\n') });
   const property = fc.property(text, (value) => {
-    assert.deepEqual(parse(normalizeLineBreaks(value), 'text', bytes(value)), { bytes: value });
+    assert.deepEqual(parseValue(normalizeLineBreaks(value), 'text', bytes(value)), { bytes: value });
   });
   fc.assert(property, { seed: 1 });
 });
@@ -85,5 +85,5 @@ test('an edit keeps the line break of each old line, and the layout of JSON', ()
     ['json', '{"a": 1, "b": ","}', '{\n  "a": 2,\n  "b": ","\n}', '{"a": 2, "b": ","}'],
   ] as const;
   for (const [form, old, typed, saved] of edits)
-    assert.deepEqual(parse(typed, form, bytes(old)), { bytes: saved });
+    assert.deepEqual(parseValue(typed, form, bytes(old)), { bytes: saved });
 });

@@ -6,12 +6,12 @@ import {
   bytesFromWire,
   textFromBytes,
 } from '@lockstep/client/protocol';
-import { indentJson, isJson, jsonFault, oneLineLike } from './json-layout.ts';
-import { withLineBreaks } from './line-breaks.ts';
+import { indentJson, isJson, jsonFault, toSingleLine } from './json-layout.ts';
+import { restoreLineBreaks } from './line-breaks.ts';
 
-export type ValueForm = 'text' | 'json' | 'base64' | 'hex';
+export type ValueFormat = 'text' | 'json' | 'base64' | 'hex';
 
-export const formLabels: Readonly<Record<ValueForm, string>> = {
+export const formLabels: Readonly<Record<ValueFormat, string>> = {
   text: 'Text',
   json: 'JSON',
   base64: 'Base64',
@@ -24,13 +24,13 @@ export type FormatResult = { readonly text: string } | { readonly fault: string 
 /** The parsed bytes, or an error message for invalid input. */
 export type ParseResult = { readonly bytes: ByteString } | { readonly fault: string };
 
-export function bestForm(bytes: ByteString): ValueForm {
+export function detectFormat(bytes: ByteString): ValueFormat {
   const text = textFromBytes(bytes);
   if (text === undefined) return 'hex';
   return /^\s*[[{]/.test(text) && isJson(text) ? 'json' : 'text';
 }
 
-export function show(bytes: ByteString, form: ValueForm): FormatResult {
+export function formatValue(bytes: ByteString, form: ValueFormat): FormatResult {
   if (form === 'hex') return { text: hexOf(bytes) };
   if (form === 'base64') return { text: btoa(bytes) };
   const text = textFromBytes(bytes);
@@ -47,16 +47,16 @@ export function show(bytes: ByteString, form: ValueForm): FormatResult {
  * @param model the original value. The result keeps its line breaks, and single-line JSON stays on
  * one line.
  */
-export function parse(typed: string, form: ValueForm, model: ByteString | undefined): ParseResult {
+export function parseValue(typed: string, form: ValueFormat, model: ByteString | undefined): ParseResult {
   if (form === 'hex') return parseHex(typed);
   if (form === 'base64') return parseBase64(typed);
   const old = (model && textFromBytes(model)) ?? '';
   if (form === 'json') {
     const fault = jsonFault(typed);
     if (fault !== undefined) return { fault };
-    if (isOneLine(old) && isJson(old)) return parseText(oneLineLike(typed, old));
+    if (isOneLine(old) && isJson(old)) return parseText(toSingleLine(typed, old));
   }
-  return parseText(withLineBreaks(typed, old));
+  return parseText(restoreLineBreaks(typed, old));
 }
 
 function isOneLine(text: string): boolean {

@@ -30,11 +30,11 @@ export class ValueTypes {
   readonly #client: Client;
   readonly #changed: () => void;
   /** The folders whose type metadata the next watch will cover. */
-  readonly #wanted = new Set<string>();
+  readonly #watchedFolders = new Set<string>();
   #reading: AbortController | undefined;
   /** Has each folder that was read; undefined if it has no shape that the user may read. */
-  readonly #shapes = new Map<string, Shape | undefined>();
-  readonly #hidden = new Set<string>();
+  readonly #typeMetadata = new Map<string, Shape | undefined>();
+  readonly #deniedKeys = new Set<string>();
   readonly #kinds = new Map<string, ReadonlyMap<string, Kind>>();
 
   constructor(client: Client, changed: () => void) {
@@ -54,9 +54,9 @@ export class ValueTypes {
     if (isAlwaysText(text)) return 'text';
     const folders = foldersAbove(`${key}.`);
     const folder = folders.at(-1) ?? '';
-    if (!folders.every((one) => this.#shapes.has(one))) return this.#want(folders);
+    if (!folders.every((one) => this.#typeMetadata.has(one))) return this.#watchFolders(folders);
     const kind = this.#kindsIn(folder, folders).get(key.slice(folder.length));
-    if (kind === undefined && cureOfDoubt(folder, [...this.#hidden]) !== undefined)
+    if (kind === undefined && cureOfDoubt(folder, [...this.#deniedKeys]) !== undefined)
       return undefined;
     return typeOf(valueIn(text, kind));
   }
@@ -69,7 +69,7 @@ export class ValueTypes {
     const known = this.#kinds.get(folder);
     if (known !== undefined) return known;
     const above = folders.flatMap((one) => {
-      const shape = this.#shapes.get(one);
+      const shape = this.#typeMetadata.get(one);
       return shape === undefined ? [] : [[one, shape] as const];
     });
     const kinds = kindsIn(describedBy(new Map(above), folder) ?? { names: new Map() });
@@ -77,14 +77,14 @@ export class ValueTypes {
     return kinds;
   }
 
-  #want(folders: readonly string[]): undefined {
-    if (folders.every((one) => this.#wanted.has(one))) return;
-    if (this.#shapes.size > foldersMax) {
-      this.#shapes.clear();
-      this.#wanted.clear();
+  #watchFolders(folders: readonly string[]): undefined {
+    if (folders.every((one) => this.#watchedFolders.has(one))) return;
+    if (this.#typeMetadata.size > foldersMax) {
+      this.#typeMetadata.clear();
+      this.#watchedFolders.clear();
       this.#changed();
     }
-    for (const one of folders) this.#wanted.add(one);
+    for (const one of folders) this.#watchedFolders.add(one);
     this.#reading?.abort();
     const reading = new AbortController();
     this.#reading = reading;
@@ -95,7 +95,7 @@ export class ValueTypes {
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
-    const folders = [...this.#wanted];
+    const folders = [...this.#watchedFolders];
     const keys = folders.map((folder) => folder + shapeName);
     let denied: readonly string[] = [];
     let isPolling = false;
@@ -130,7 +130,7 @@ export class ValueTypes {
       const reply = await readVisibleShape(this.#client, key.slice(0, -shapeName.length));
       if (signal.aborted) return;
       this.#set(key, reply?.shape?.text);
-      if (reply === undefined) this.#hidden.add(key);
+      if (reply === undefined) this.#deniedKeys.add(key);
     };
     while (!signal.aborted) {
       if (!document.hidden) await Promise.allSettled(keys().map(read));
@@ -140,8 +140,8 @@ export class ValueTypes {
   }
 
   #set(key: string, text: string | undefined): void {
-    this.#shapes.set(key.slice(0, -shapeName.length), shapeOf(text));
-    this.#hidden.delete(key);
+    this.#typeMetadata.set(key.slice(0, -shapeName.length), shapeOf(text));
+    this.#deniedKeys.delete(key);
     this.#kinds.clear();
   }
 }

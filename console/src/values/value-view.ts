@@ -4,31 +4,31 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { flagOf } from '../editor/key-writer.ts';
 import { countOf, countText } from '../page/format.ts';
-import { choice, readOnlyText } from '../page/widgets.ts';
-import { changedLines, type Line } from './difference.ts';
+import { radioGroup, readOnlyText } from '../page/widgets.ts';
+import { changedLines, type DiffLine } from './difference.ts';
 import { maskedValue } from './secrets.ts';
-import { formLabels, show, type ValueForm } from './value-form.ts';
+import { formLabels, formatValue, type ValueFormat } from './value-form.ts';
 
 /** Displayed values are truncated to this length, to keep the page fast. */
 const shownCharactersMax = 200_000;
 const coloredCharactersMax = 20_000;
 
-export function formChoice(
+export function formatPicker(
   name: string,
-  chosen: ValueForm,
-  choose: (form: ValueForm) => void,
+  chosen: ValueFormat,
+  choose: (form: ValueFormat) => void,
 ): TemplateResult {
-  return choice({ name, legend: 'Show as' }, formLabels, chosen, choose);
+  return radioGroup({ name, legend: 'Show as' }, formLabels, chosen, choose);
 }
 
-export function valueBox(bytes: ByteString, form: ValueForm, label = 'Value'): TemplateResult {
-  const shown = show(bytes, form);
+export function valueBox(bytes: ByteString, form: ValueFormat, label = 'Value'): TemplateResult {
+  const shown = formatValue(bytes, form);
   if ('fault' in shown) return html`<p class="quiet box">${shown.fault}</p>`;
   if (bytes.length === 0) return html`<p class="quiet box">The value is empty.</p>`;
   const { text } = shown;
   const isColored = form === 'json' && text.length <= coloredCharactersMax;
   return html`
-    <pre id=${label === 'Value' ? 'value' : nothing} class="box" tabindex="0" role="group" aria-label=${label}>${isColored ? colored(text) : text.slice(0, shownCharactersMax)}</pre>
+    <pre id=${label === 'Value' ? 'value' : nothing} class="box" tabindex="0" role="group" aria-label=${label}>${isColored ? highlightJson(text) : text.slice(0, shownCharactersMax)}</pre>
     ${
       text.length > shownCharactersMax
         ? html`<p class="quiet">Showing the first ${countText(shownCharactersMax)} of ${countText(text.length)} characters.</p>`
@@ -36,7 +36,7 @@ export function valueBox(bytes: ByteString, form: ValueForm, label = 'Value'): T
     }`;
 }
 
-function colored(json: string): unknown[] {
+function highlightJson(json: string): unknown[] {
   const parts = json.split(/("(?:[^"\\]|\\.)*"|[\w.+-]+)/);
   return parts.map((part, at) => {
     const isName = /^\s*:/.test(parts[at + 1] ?? '');
@@ -54,7 +54,7 @@ export function isAmbiguousString({ wireValue }: KeyValue, type: string | undefi
  * Returns whether to show a value as a toggle. The string "false" gets none, because a program
  * would treat it as truthy.
  */
-export function hasSwitch(kv: KeyValue, type: string | undefined): boolean {
+export function hasToggle(kv: KeyValue, type: string | undefined): boolean {
   return flagOf(kv) !== undefined && !isAmbiguousString(kv, type);
 }
 
@@ -64,16 +64,16 @@ export function typeTag(type: string | undefined): TemplateResult | typeof nothi
     : html`<span class="tag type" title="The type that programs and exports see when they read this value as part of a document">${type}</span>`;
 }
 
-interface Switch {
+interface ToggleOptions {
   readonly name: string;
   readonly tabIndex: number;
   readonly isReadOnly: boolean;
   flip(): void;
 }
 
-export function flagSwitch(
+export function booleanToggle(
   kv: KeyValue,
-  { name, tabIndex, isReadOnly, flip }: Switch,
+  { name, tabIndex, isReadOnly, flip }: ToggleOptions,
 ): TemplateResult {
   return html`
     <button class="switch" role="switch" aria-checked=${flagOf(kv)?.isOn === true} aria-label=${name} tabindex=${tabIndex}
@@ -125,7 +125,7 @@ function linesBox(
     <div class="difference">${shown.map(lineOf)}${rest > 0 ? html`<div class="gap">${countOf(rest, 'more line')}</div>` : nothing}</div>`;
 }
 
-function lineOf({ kind, parts: [lead, changed, rest] }: Line): TemplateResult {
+function lineOf({ kind, parts: [lead, changed, rest] }: DiffLine): TemplateResult {
   const text = html`${lead}${changed === '' ? nothing : html`<mark>${changed}</mark>`}${rest}`;
   if (kind === 'added') return html`<ins>${text}</ins>`;
   return kind === 'removed' ? html`<del>${text}</del>` : html`<div class=${kind}>${text}</div>`;

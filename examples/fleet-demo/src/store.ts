@@ -24,7 +24,7 @@ interface Member {
 /** Three store members, each a `lockstep serve` process. */
 export class Store {
   readonly #members: readonly Member[];
-  readonly #pauses = new Set<NodeJS.Timeout>();
+  readonly #restartTimers = new Set<NodeJS.Timeout>();
   #isStopping = false;
 
   private constructor(members: readonly Member[]) {
@@ -74,11 +74,11 @@ export class Store {
       if (!isLeader || child === undefined) continue;
       child.kill('SIGKILL');
       const pause = setTimeout(() => {
-        this.#pauses.delete(pause);
+        this.#restartTimers.delete(pause);
         // Continue if the restart fails: the other two members have a quorum.
         this.#run(member).catch((error: Error) => process.stderr.write(`${error.message}\n`));
       }, restartMs);
-      this.#pauses.add(pause);
+      this.#restartTimers.add(pause);
       return `${member.name} (pid ${child.pid})`;
     }
     throw new Error('the cluster has no leader');
@@ -86,8 +86,8 @@ export class Store {
 
   async stop(): Promise<void> {
     this.#isStopping = true;
-    for (const pause of this.#pauses) clearTimeout(pause);
-    await Promise.all(this.#members.map(({ child }) => child && ended(child)));
+    for (const pause of this.#restartTimers) clearTimeout(pause);
+    await Promise.all(this.#members.map(({ child }) => child && stopProcess(child)));
   }
 
   #run(member: Member): Promise<void> {
@@ -111,7 +111,7 @@ export class Store {
   }
 }
 
-async function ended(child: ChildProcess): Promise<void> {
+async function stopProcess(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   const end = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   child.kill('SIGTERM');

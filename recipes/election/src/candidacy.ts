@@ -19,14 +19,14 @@ import { type CandidateRecord, encodeRecord } from './candidate.ts';
 import { mayLead, readCandidates } from './candidate-queue.ts';
 import type { ElectionKeys } from './keys.ts';
 
-export interface Proposal
+export interface CandidateDetails
   extends Omit<CandidateRecord, 'inOffice' | 'since' | 'firstToken' | 'process'> {
   readonly value: Bytes;
   /** Removes older candidates with the same identity first. */
   readonly replaceOwn: boolean;
 }
 
-interface Waiting extends TurnOptions {
+interface CampaignHooks extends TurnOptions {
   /**
    * Called with each queue entry created for this candidate. After an error, the caller deletes the
    * last one.
@@ -42,8 +42,8 @@ interface Waiting extends TurnOptions {
 export async function waitUntilElected(
   session: Session,
   keys: ElectionKeys,
-  proposal: Proposal,
-  { signal, onQueued, entered }: Waiting,
+  proposal: CandidateDetails,
+  { signal, onQueued, entered }: CampaignHooks,
 ): Promise<QueueEntry> {
   const call = { signal, timeoutMs: noDeadline };
   const { client, leaseId: lease } = session;
@@ -82,9 +82,9 @@ export async function waitUntilElected(
   return entry;
 }
 
-type Stage = Pick<CandidateRecord, 'inOffice' | 'since' | 'firstToken'>;
+type CampaignState = Pick<CandidateRecord, 'inOffice' | 'since' | 'firstToken'>;
 
-function rulesOf(keys: ElectionKeys, proposal: Proposal, stage: Stage): QueueRules {
+function rulesOf(keys: ElectionKeys, proposal: CandidateDetails, stage: CampaignState): QueueRules {
   const value = recordOf(proposal, stage);
   return {
     prefix: keys.candidates,
@@ -95,7 +95,7 @@ function rulesOf(keys: ElectionKeys, proposal: Proposal, stage: Stage): QueueRul
   };
 }
 
-function recordOf({ identity, metadata, priority }: Proposal, stage: Stage): string {
+function recordOf({ identity, metadata, priority }: CandidateDetails, stage: CampaignState): string {
   return encodeRecord({ identity, metadata, process: processName(), priority, ...stage });
 }
 

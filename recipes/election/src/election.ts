@@ -59,7 +59,7 @@ import {
   taskOf,
   tracedWork,
 } from './leader-loop.ts';
-import { leaseOptionsIn, ownSession, sharedSession } from './session-handle.ts';
+import { leaseOptionsIn, openOwnSession, joinSharedSession } from './session-handle.ts';
 import { Term } from './term.ts';
 
 /** The lease options apply to the session that each campaign opens. */
@@ -210,19 +210,19 @@ export class Election<Value = string> {
         `this candidate is already ${this.isLeader ? 'the leader of' : 'campaigning in'} the election ${JSON.stringify(this.name)}; resign first, or create another Election`,
       );
     }
-    const value = this.#proposed();
+    const value = this.#encodeOwnValue();
     this.#isCampaigning = true;
     try {
       const { name } = this;
       const details = { client: this.#client, signal: options.signal, kind: this.#keys.kind, name };
-      this.#term = await measuredWait(details, () => this.#elected(value, options, ends));
+      this.#term = await measuredWait(details, () => this.#waitForTerm(value, options, ends));
       return this.#term;
     } finally {
       this.#isCampaigning = false;
     }
   }
 
-  async #elected(
+  async #waitForTerm(
     value: Bytes,
     { signal, timeoutMs, onQueued }: CampaignOptions,
     ends: Pick<WaitEnds, 'outlastsClosing'>,
@@ -232,7 +232,7 @@ export class Election<Value = string> {
     signal?.throwIfAborted();
     const began = clock.now();
     const lease = leaseOptionsIn(this.#options);
-    const open = this.#keys.kind === 'job' ? sharedSession : ownSession;
+    const open = this.#keys.kind === 'job' ? joinSharedSession : openOwnSession;
     const sessionHandle = await open(this.#client, lease, { signal, timeoutMs });
     const { session } = sessionHandle;
     const spent = clock.now() - began;
@@ -306,7 +306,7 @@ export class Election<Value = string> {
   /** Returns the leader, or undefined if there is none. */
   async leader(call: CallOptions = {}): Promise<Leader<Value> | undefined> {
     for (;;) {
-      const first = await this.#first(call);
+      const first = await this.#readFirstCandidate(call);
       if (first === undefined) return undefined;
       // New candidates are added at the end of the queue, so this candidate is the first while its key exists.
       const reply = await this.#client
@@ -323,7 +323,7 @@ export class Election<Value = string> {
   }
 
   /** Returns the first candidate in the queue, perhaps without its record. */
-  async #first(call: CallOptions): Promise<Candidate | undefined> {
+  async #readFirstCandidate(call: CallOptions): Promise<Candidate | undefined> {
     const byAge = { sortTarget: 'create', sortOrder: 'ascend', ...call } as const;
     const {
       kvs: [oldest],
@@ -378,7 +378,7 @@ export class Election<Value = string> {
     return candidates.map((candidate, at) => publicCandidate(candidate, at === 0));
   }
 
-  #proposed(): Bytes {
+  #encodeOwnValue(): Bytes {
     const { value, identity = '', codec } = this.#options;
     if (value !== undefined) return this.#encode(value);
     if (codec === undefined) return identity;

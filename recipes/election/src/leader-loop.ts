@@ -18,7 +18,7 @@ import { LockLostError } from '@lockstep/locks';
 import {
   detectLoss,
   isOutage,
-  isStopReason,
+  isCausedByAbort,
   RightsGap,
   Run,
   traceTask,
@@ -133,7 +133,7 @@ export async function runTerms<Value>(
       );
     } catch (error) {
       if (isStopped() || stopping.aborted) continue;
-      if (restart === 'never' || isFinal(error, permissions)) throw error;
+      if (restart === 'never' || isFatal(error, permissions)) throw error;
       onError(error);
       await pauseUpTo(backoffMs(failures++, backoffMsBase, backoffMsMax));
       continue;
@@ -141,7 +141,7 @@ export async function runTerms<Value>(
     permissions.permitted();
     failures = 0;
     const startedMs = clock.now();
-    const { wasLost, reason, outcome, onlyStopped, metOutage } = await serve(
+    const { wasLost, reason, outcome, onlyStopped, metOutage } = await runTerm(
       term,
       task,
       signal,
@@ -241,7 +241,7 @@ interface TermOutcome {
 }
 
 /** Runs the task, and resigns. `client.close()` waits for both. */
-function serve<Value>(
+function runTerm<Value>(
   term: Term<Value>,
   task: LeaderWork<Value>,
   signal: AbortSignal | undefined,
@@ -250,7 +250,7 @@ function serve<Value>(
   const { session } = term;
   const { client } = session;
   const run = new Run(client, [], term.keys);
-  const served = serveTerm(term, (stop) => run.perform(async () => task(term, stop)), signal);
+  const served = runTaskAndResign(term, (stop) => run.perform(async () => task(term, stop)), signal);
   const end = keepOpen(
     client,
     () => run.awaitsCaller(),
@@ -261,7 +261,7 @@ function serve<Value>(
   return served;
 }
 
-async function serveTerm<Value>(
+async function runTaskAndResign<Value>(
   term: Term<Value>,
   task: (stop: AbortSignal) => Promise<unknown>,
   signal: AbortSignal | undefined,
@@ -281,7 +281,7 @@ async function serveTerm<Value>(
   detectLoss(term);
   const wasLost = term.endedBy === 'loss';
   const { reason } = term.lost;
-  const onlyStopped = 'error' in outcome && isStopReason(outcome.error, stop.signal);
+  const onlyStopped = 'error' in outcome && isCausedByAbort(outcome.error, stop.signal);
   const metOutage = 'error' in outcome && isOutage(outcome.error) && !term.lost.aborted;
   // Resign even after a loss, or the next campaign could wait behind a leftover key.
   await term.resign();
@@ -289,7 +289,7 @@ async function serveTerm<Value>(
 }
 
 /** Returns true for errors that a retry cannot fix. */
-function isFinal(error: unknown, permissions: RightsGap): boolean {
+function isFatal(error: unknown, permissions: RightsGap): boolean {
   if (error instanceof DeniedError) return !permissions.mayReturn();
   return [InvalidError, ClosedError, DecodeError].some((kind) => error instanceof kind);
 }

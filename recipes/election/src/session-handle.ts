@@ -16,7 +16,7 @@ export type AcquireSession = (
 ) => Promise<SessionHandle>;
 
 /** Opens a dedicated session, so the candidate's keys are deleted with its lease. */
-export const ownSession: AcquireSession = async (client, lease, call) => {
+export const openOwnSession: AcquireSession = async (client, lease, call) => {
   const session = await Session.open(client, { ...lease, ...call });
   return { session, end: () => session.close() };
 };
@@ -25,7 +25,7 @@ export const ownSession: AcquireSession = async (client, lease, call) => {
  * Joins the session shared by a client's jobs that have the same lease options. The last one to
  * leave closes it.
  */
-export const sharedSession: AcquireSession = async (client, lease, { signal }) => {
+export const joinSharedSession: AcquireSession = async (client, lease, { signal }) => {
   const shared = SharedSession.of(client, 'jobs', lease);
   shared.users++;
   let hasLeft = false;

@@ -9,7 +9,7 @@ import {
   type Session,
 } from '@lockstep/client';
 import { admit } from './admission.ts';
-import { closedErrorHere, isOutage } from './errors.ts';
+import { closedErrorMapper, isOutage } from './errors.ts';
 import type { Ownership } from './lock.ts';
 import type { LockSpec } from './lock-spec.ts';
 import { abandon, leave, QueueEntry } from './queue-entry.ts';
@@ -47,7 +47,7 @@ export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Hel
   };
   for (let isFirst = true; ; isFirst = false) {
     if (timed?.rejoinAt !== undefined) await waitOutsideQueue(client, ends, timed.rejoinAt);
-    const explain = closedErrorHere(client);
+    const explain = closedErrorMapper(client);
     const deadline = new WaitDeadline({ client }, ends);
     const admission = admit(client, name, specs);
     let lock: Held | undefined;
@@ -113,7 +113,7 @@ export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | 
   const { client, source, name, specs } = request;
   const ends = { signal: request.signal, timeoutMs: undefined, what: name, outlastsClosing: true };
   for (;;) {
-    const explain = closedErrorHere(client);
+    const explain = closedErrorMapper(client);
     const deadline = new WaitDeadline({ client }, ends);
     try {
       const { signal } = deadline;

@@ -41,8 +41,8 @@ export function admit(client: Client, name: string, specs: readonly LockSpec[]):
   const runs = runsOf(client);
   // Use separate local queues for callers that already hold a lock. Deadlock detection sees only
   // waiters in the store, so these must not be held back behind the rest.
-  const isOwn = runs.some((run) => specs.some((spec) => run.isUnder(spec)));
-  const id = `${isOwn ? 'own' : runs.length > 0 ? 'nested' : 'plain'} ${name}`;
+  const holdsSameLock = runs.some((run) => specs.some((spec) => run.isUnder(spec)));
+  const id = `${holdsSameLock ? 'own' : runs.length > 0 ? 'nested' : 'plain'} ${name}`;
   const queues = queuesOf(client);
   const queue = queues.get(id) ?? { queued: 0, limit: queuedWaitsMax, held: undefined };
   queues.set(id, queue);
@@ -64,7 +64,7 @@ export function admit(client: Client, name: string, specs: readonly LockSpec[]):
     if (!isOverflowing || !Contention.of(client).activeShedding(specs))
       queue.limit = queuedWaitsMax;
     else if (wasQueued) throttle(queue, wasGranted);
-    refill(queue);
+    admitWaiting(queue);
     if (queue.queued === 0) queues.delete(id);
   };
   return { turn, leave };
@@ -76,7 +76,7 @@ function throttle(queue: LocalQueue, wasGranted: boolean): void {
   queue.limit = Math.max(1, Math.min(limit, queuedWaitsMax));
 }
 
-function refill(queue: LocalQueue): void {
+function admitWaiting(queue: LocalQueue): void {
   for (const enter of queue.held ?? []) {
     if (queue.queued >= queue.limit) return;
     queue.held?.delete(enter);

@@ -1,7 +1,7 @@
 /** What a client has recently learned about the locks for which its requests time out. */
 import type { Client, Clock } from '@lockstep/client';
 import type { LockSpec } from './lock-spec.ts';
-import { Shedding } from './shedding.ts';
+import { LoadShedder } from './shedding.ts';
 
 const locksMax = 1_000;
 /**
@@ -12,7 +12,7 @@ const lookupCostMs = 100;
 const lookupBudgetMs = 1_000;
 
 export interface LockContention {
-  readonly shedding: Shedding;
+  readonly shedding: LoadShedder;
   /** The latest description of the holder, and when it was read. */
   holder?: { readonly text: string; readonly at: number };
   /** When the queue may be sampled again. Infinity while a sample is in flight. */
@@ -40,17 +40,17 @@ export class Contention {
     return this.#locks.get(lock);
   }
 
-  sheddings(specs: readonly LockSpec[]): readonly Shedding[] {
+  sheddings(specs: readonly LockSpec[]): readonly LoadShedder[] {
     return specs.flatMap((spec) => this.find(spec)?.shedding ?? []);
   }
 
-  activeShedding(specs: readonly LockSpec[]): Shedding | undefined {
+  activeShedding(specs: readonly LockSpec[]): LoadShedder | undefined {
     return this.sheddings(specs).find(({ isActive }) => isActive);
   }
 
   track({ lock }: LockSpec): LockContention {
     const tracked = this.#locks.get(lock) ?? {
-      shedding: new Shedding(this.#clock),
+      shedding: new LoadShedder(this.#clock),
       nextSampleAt: -Infinity,
     };
     this.#locks.delete(lock);

@@ -31,7 +31,7 @@ const waitsMax = 200;
  */
 const awaitedField = 'awaitedUnder';
 
-export interface Wait {
+export interface LockWait {
   readonly client: Client;
   readonly specs: readonly LockSpec[];
   readonly entries: readonly QueueEntry[];
@@ -43,7 +43,7 @@ export interface Wait {
  * itself or tasks are waiting for each other's mutexes. This is only detectable for tasks started
  * by `run`. Other long waits made while holding a lock get a warning.
  */
-export async function untilTurnOrDeadlock(turns: Promise<unknown>, wait: Wait): Promise<void> {
+export async function waitWithDeadlockCheck(turns: Promise<unknown>, wait: LockWait): Promise<void> {
   const { client } = wait;
   let isOver = false;
   let detector: DeadlockDetector | undefined;
@@ -86,7 +86,7 @@ interface ClientChecks {
 const byClient = new WeakMap<Client, ClientChecks>();
 
 class DeadlockDetector {
-  readonly #wait: Wait;
+  readonly #wait: LockWait;
   readonly #clientChecks: ClientChecks;
   readonly #over = new AbortController();
   #callsLeft = callsMax;
@@ -97,7 +97,7 @@ class DeadlockDetector {
   readonly #checkedKeys = { circle: '', reentry: '' };
   #warnedOf: string | undefined;
 
-  constructor(wait: Wait) {
+  constructor(wait: LockWait) {
     this.#wait = wait;
     this.#clientChecks = byClient.get(wait.client) ?? {
       last: Promise.resolve(),
@@ -213,7 +213,7 @@ class DeadlockDetector {
     while (steps.length > 0) {
       const closing = steps.filter(({ key }) => wanted.has(prefixOf(key)));
       const followed = [...new Set([...closing, ...steps])].slice(0, locksMax);
-      const queues = await this.#waitsFor(
+      const queues = await this.#readWaiters(
         followed.map(({ key }) => key),
         revision,
       );
@@ -222,7 +222,7 @@ class DeadlockDetector {
         const waits = queues[at];
         if (waits === undefined) continue;
         if (closing.includes(step)) return new DeadlockError(lockOf(step.key), lockOf(step.from));
-        for (const key of waits.flatMap(awaitedIn)) {
+        for (const key of waits.flatMap(heldMutexesIn)) {
           if (!seen.has(key)) steps.push({ key, from: step.from });
           seen.add(key);
         }
@@ -241,7 +241,7 @@ class DeadlockDetector {
   }
 
   /** Returns the entries behind each holder; undefined for one that no longer exists. */
-  async #waitsFor(
+  async #readWaiters(
     holders: readonly string[],
     revision: number,
   ): Promise<(readonly KeyValue[] | undefined)[]> {
@@ -266,7 +266,7 @@ class DeadlockDetector {
   }
 }
 
-function awaitedIn(kv: KeyValue): readonly string[] {
+function heldMutexesIn(kv: KeyValue): readonly string[] {
   const keys = objectIn(kv)[awaitedField];
   return Array.isArray(keys)
     ? keys.filter((key) => typeof key === 'string' && isMutexKey(key))

@@ -17,7 +17,7 @@ export function isOutage(error: unknown): boolean {
  * Returns a function that replaces a ClosedError, whose stack shows who called `close`, with one
  * that shows the current caller. Other errors pass through.
  */
-export function closedErrorHere({ closing }: Client): (error: unknown) => unknown {
+export function closedErrorMapper({ closing }: Client): (error: unknown) => unknown {
   // Capture the stack now, since an `await` can lose the caller. That is only worth the cost once
   // the client is closing.
   const here = closing.aborted ? new ClosedError() : undefined;

@@ -8,7 +8,7 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { type LockHolder, objectIn } from './holder.ts';
-import { firstFound } from './queue.ts';
+import { watchUntil } from './queue.ts';
 
 export interface FreeOptions {
   /** Who is freeing the lock, as shown in the holder's error. Default: this host and process ID. */
@@ -107,7 +107,7 @@ async function untilDeleted(
   try {
     const watching = { key, startRevision: revision + 1, noPut: true, signal: either };
     // After a compaction, just wait out the timeout.
-    if ((await firstFound(client, watching, () => true)) === undefined)
+    if ((await watchUntil(client, watching, () => true)) === undefined)
       await pause(client.clock, waitMs, either);
   } catch (error) {
     if (!either.aborted) throw error;

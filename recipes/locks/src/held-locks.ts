@@ -108,7 +108,7 @@ export class HeldLocks {
   add(lock: HeldLock): void {
     const { client } = this.#session;
     const unfollow = lock.keys.map((key) =>
-      this.#session.follow(key, (kv) => check(lock, key, kv)),
+      this.#session.follow(key, (kv) => reportIfLost(lock, key, kv)),
     );
     this.#held.set(lock, { since: client.clock.now(), unfollow });
     if (this.#session.lost.aborted) {
@@ -211,7 +211,7 @@ export class HeldLocks {
     const read = async (): Promise<number> => {
       const success = keys.map((key) => op.get(key));
       const { results, header } = await client.txn({ success }, { signal, timeoutMs: noDeadline });
-      for (const [at, key] of keys.entries()) check(byKey.get(key), key, results[at]?.kv);
+      for (const [at, key] of keys.entries()) reportIfLost(byKey.get(key), key, results[at]?.kv);
       return header.revision;
     };
     const source: KeySource = async () => {
@@ -223,7 +223,7 @@ export class HeldLocks {
     // may be granted again.
     for await (const { events } of follow(client, source, { signal, retryAfter: () => retryMs }))
       for (const { type, key, kv } of events)
-        check(byKey.get(key), key, type === 'put' ? kv : undefined);
+        reportIfLost(byKey.get(key), key, type === 'put' ? kv : undefined);
   }
 }
 
@@ -242,7 +242,7 @@ export function workUnder(names: readonly string[]): string {
 }
 
 /** Reports a lock as lost if its key is gone or has been marked as freed. */
-function check(
+function reportIfLost(
   held: HeldLock | undefined,
   key: string,
   kv: Pick<KeyValue, 'createRevision' | 'wireValue'> | undefined,

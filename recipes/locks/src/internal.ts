@@ -31,7 +31,7 @@ export {
 export { type QueueRules, type Relation, waitsBehind } from './queue-rules.ts';
 export { Run, runsOf } from './reentry.ts';
 export { releasedAfter, withLimit } from './run-task.ts';
-export { isStopReason } from './stop-reason.ts';
+export { isCausedByAbort } from './stop-reason.ts';
 export { TaskLocks } from './task-locks.ts';
 export { traceTask } from './traced-task.ts';
 export { measuredWait } from './traced-wait.ts';

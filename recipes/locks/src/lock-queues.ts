@@ -4,7 +4,7 @@ import { jobOfKey } from '@lockstep/client/internal';
 import { type QueueId, queueOfEntry } from './name.ts';
 
 type WireBytes = KeyValue['wireKey'];
-type Named = readonly [name: string, entries: ReadonlyMap<WireBytes, string | undefined>];
+type NamedQueue = readonly [name: string, entries: ReadonlyMap<WireBytes, string | undefined>];
 
 /**
  * Discovers locks, semaphores and elections from their queue entries, and jobs from their records
@@ -27,7 +27,7 @@ export class LockQueues {
 
   /** Returns the name of the lock or election that has changed, if any. */
   apply({ type, kv }: WatchEvent): string | undefined {
-    if (type === 'put') return this.add(kv) ?? this.#resized(kv);
+    if (type === 'put') return this.add(kv) ?? this.#resizedSemaphore(kv);
     const name = this.#names.get(kv.wireKey);
     if (name === undefined) return undefined;
     this.#names.delete(kv.wireKey);
@@ -37,7 +37,7 @@ export class LockQueues {
     return name;
   }
 
-  #resized({ wireKey }: KeyValue): string | undefined {
+  #resizedSemaphore({ wireKey }: KeyValue): string | undefined {
     const [, name = ''] = typeof wireKey === 'string' ? (/^(.+)\/limit$/s.exec(wireKey) ?? []) : [];
     return this.#entries.has(name) ? name : undefined;
   }
@@ -81,7 +81,7 @@ function jobOfClaim({ wireKey }: KeyValue): string | undefined {
     : undefined;
 }
 
-function isJob([, entries]: Named): boolean {
+function isJob([, entries]: NamedQueue): boolean {
   for (const kind of entries.values()) if (kind === 'job') return true;
   return false;
 }

@@ -4,7 +4,7 @@ import type { Clock } from '@lockstep/client';
  * How long to keep retrying after a denial: long enough for an operator to revoke a role and grant
  * it again.
  */
-const gapMsMax = 30_000;
+const denialGraceMs = 30_000;
 
 /** Tells a waiter whether to try again after a DeniedError. */
 export class RightsGap {
@@ -26,6 +26,6 @@ export class RightsGap {
   mayReturn(): boolean {
     if (this.#state === 'never permitted') return false;
     if (this.#state === 'permitted') this.#state = { deniedSince: this.#clock.now() };
-    return this.#clock.now() - this.#state.deniedSince < gapMsMax;
+    return this.#clock.now() - this.#state.deniedSince < denialGraceMs;
   }
 }

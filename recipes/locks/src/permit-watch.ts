@@ -8,7 +8,7 @@ import {
 } from '@lockstep/client/internal';
 import { isQueueEntry } from './name.ts';
 import { PermitQueue, permitIn } from './permit-queue.ts';
-import { firstFound, newestMax, type Queues, type QueuesRequest, readQueues } from './queue.ts';
+import { watchUntil, newestMax, type Queues, type QueuesRequest, readQueues } from './queue.ts';
 import type { QueueEntry } from './queue-entry.ts';
 import { allowsWeight, limitKey, type StoredLimit, validLimitIn } from './semaphore-limit.ts';
 import { noDeadline } from './wait-deadline.ts';
@@ -169,7 +169,7 @@ export class PermitWatch {
       const watched = [...ahead.slice(0, 1), ...ahead.slice(-1)].map((kv) => kv.key);
       const ranges = [...watched, key, limitKey(this.#name)];
       const watching = { ranges, startRevision: read.revision + 1, keysOnly: true, signal };
-      await firstFound(this.#client, watching, () => true);
+      await watchUntil(this.#client, watching, () => true);
     }
   }
 

@@ -28,7 +28,7 @@ import { newEntryId } from './name.ts';
 import { type Queues, type QueuesRequest, readQueues } from './queue.ts';
 import { countQueue } from './queue-count.ts';
 import type { QueueRules } from './queue-rules.ts';
-import { atTheHead, firstView, lookAhead, type QueueView, viewFromTurn } from './queue-view.ts';
+import { atTheHead, firstView, findPredecessor, type QueueView, viewFromTurn } from './queue-view.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 export interface TurnOptions {
@@ -120,7 +120,7 @@ export class QueueEntry {
         (turn) => [
           new QueueEntry({ session, rules, id, token: turn.revision, value }, viewFromTurn(turn)),
         ],
-        (error: unknown) => failedToEnter(session, [put.key], error),
+        (error: unknown) => handleEnqueueError(session, [put.key], error),
       );
   }
 
@@ -214,7 +214,7 @@ export class QueueEntry {
   async waitForTurn({ signal, onQueued }: TurnOptions): Promise<void> {
     let reported = 0;
     for (;;) {
-      const view = this.#view ?? (await lookAhead(this, signal));
+      const view = this.#view ?? (await findPredecessor(this, signal));
       this.#view = view;
       if (view.ahead === undefined) return;
       if (onQueued !== undefined) {
@@ -242,7 +242,7 @@ export class QueueEntry {
 
   /** Returns whether no older key blocks this entry, without waiting. @throws as {@link waitForTurn}. */
   async isNext(signal: AbortSignal): Promise<boolean> {
-    this.#view ??= await lookAhead(this, signal);
+    this.#view ??= await findPredecessor(this, signal);
     return this.hasTurn;
   }
 
@@ -330,12 +330,12 @@ async function withNewIds<Result>(
     return await enter(ids);
   } catch (error) {
     const keys = queues.flatMap((rules, at) => keysOf(rules, ids[at] ?? ''));
-    return failedToEnter(session, keys, error);
+    return handleEnqueueError(session, keys, error);
   }
 }
 
 /** Throws the error for the caller. If the keys may have been written, deletes them in the background. */
-function failedToEnter(session: Session, keys: readonly string[], error: unknown): never {
+function handleEnqueueError(session: Session, keys: readonly string[], error: unknown): never {
   if (error instanceof LeaseNotFoundError) {
     // Mark the session as lost, so that the next acquisition opens a new one.
     session.leaseGone();
@@ -374,7 +374,7 @@ function keysOf(rules: QueueRules, id: string): readonly string[] {
 
 const retryMs = 1_000;
 /** The delay before each removal. The last one is much longer than the timeout of a request. */
-const removalsMs = [0, 100, 1_000, 15_000];
+const removalDelaysMs = [0, 100, 1_000, 15_000];
 
 /**
  * Deletes keys of a session in the background. Retries until it succeeds or the session is lost, because its lease then
@@ -390,7 +390,7 @@ function removeUntilGone(session: Session, remove: () => Promise<unknown>): void
 function removeIfWritten(
   session: Session,
   keys: readonly string[],
-  [ms, ...later]: readonly number[] = removalsMs,
+  [ms, ...later]: readonly number[] = removalDelaysMs,
 ): void {
   if (ms === undefined) return;
   runLater(session, ms, async () => {

@@ -11,7 +11,7 @@ import {
 } from '@lockstep/client';
 import { backoffMs, type Turn, Turns, whenAborted } from '@lockstep/client/internal';
 import { entryGone } from './errors.ts';
-import { firstFound, type Queues } from './queue.ts';
+import { watchUntil, type Queues } from './queue.ts';
 import type { QueueRules, Relation } from './queue-rules.ts';
 import { noDeadline } from './wait-deadline.ts';
 
@@ -40,7 +40,7 @@ export interface QueueView {
 export const atTheHead: QueueView = { ahead: undefined, untilChange: async () => true };
 
 /** Finds the entry directly ahead. @throws LockLostError if the entry does not exist; the signal's reason. */
-export async function lookAhead(entry: Entry, signal: AbortSignal): Promise<QueueView> {
+export async function findPredecessor(entry: Entry, signal: AbortSignal): Promise<QueueView> {
   const { session, rules, key, token } = entry;
   const { client } = session;
   const turns = Turns.of(client);
@@ -114,7 +114,7 @@ async function readView(entry: Entry, signal: AbortSignal): Promise<QueueView> {
 function watchedView(ahead: KeyValue, isOnly: boolean, revision: number): QueueView {
   const untilChange: QueueView['untilChange'] = async ({ session, rules, key: own }, signal) => {
     const watching = { ranges: [ahead.key, own], startRevision: revision + 1, signal };
-    const isCleared = await firstFound(session.client, watching, (events) => {
+    const isCleared = await watchUntil(session.client, watching, (events) => {
       if (events.some(({ type, key }) => type === 'delete' && key === own)) return false;
       const clears = events.some(
         ({ type, key, kv }) =>

@@ -1,11 +1,11 @@
 /** The wait for a lock that is not free. */
 
-import { untilTurnOrDeadlock, type Wait } from './deadlock.ts';
+import { waitWithDeadlockCheck, type LockWait } from './deadlock.ts';
 import type { LockSpec } from './lock-spec.ts';
 import { abandon, type QueueEntry, type TurnOptions } from './queue-entry.ts';
 import type { TimedWait } from './timed-wait.ts';
 
-interface QueueWait extends Wait {
+interface QueueWait extends LockWait {
   readonly onQueued: ((position: number) => void) | undefined;
   /** True if a semaphore had free capacity, but another client joined its queue first. */
   readonly wasFree: boolean;
@@ -21,7 +21,7 @@ export async function waitInQueues(wait: QueueWait): Promise<void> {
     // is cheaper than watching it.
     if (wasFree && (await tryAdmitSingle(specs, entries, deadline.signal))) return;
     deadline.queued();
-    await untilTurnOrDeadlock(waitForTurns(wait), wait);
+    await waitWithDeadlockCheck(waitForTurns(wait), wait);
   } catch (error) {
     deadline.end(error);
     if (timed === undefined) abandon(entries);

@@ -140,7 +140,7 @@ export async function conditionsIfFree(
  * Watches until `find` returns a value for the events of a revision.
  * @returns this value; undefined if the watch was compacted, and the keys have to be read again.
  */
-export async function firstFound<Found>(
+export async function watchUntil<Found>(
   client: Client,
   request: WatchRequest,
   find: (events: readonly WatchEvent[]) => Found | undefined,

@@ -11,7 +11,7 @@ const enclosingRuns = new AsyncLocalStorage<readonly Run[]>();
 const noRuns: readonly Run[] = [];
 
 /** A uniquely named function that shows up in the stack traces of the task it awaits. */
-interface Frame {
+interface MarkerFrame {
   readonly name: string;
   readonly call: <Result>(task: () => Promise<Result> | Result) => Promise<Result>;
 }
@@ -20,14 +20,14 @@ interface Frame {
  * Reusable frames from finished tasks. In V8, creating a new name costs more than the rest of a
  * run.
  */
-const framePool: Frame[] = [];
+const framePool: MarkerFrame[] = [];
 const framePoolMax = 1_000;
 let frames = 0;
 
-function newFrame(): Frame {
+function newFrame(): MarkerFrame {
   const name = `lockstep-run-${++frames}`;
-  const named: Record<string, Frame['call']> = { [name]: async (task) => await task() };
-  return { name, call: named[name] as Frame['call'] };
+  const named: Record<string, MarkerFrame['call']> = { [name]: async (task) => await task() };
+  return { name, call: named[name] as MarkerFrame['call'] };
 }
 
 /**
@@ -41,7 +41,7 @@ export class Run {
   id = '';
   readonly locks: readonly LockId[];
   #isOver = false;
-  #frame: Frame | undefined;
+  #frame: MarkerFrame | undefined;
 
   /** @param keys the keys of the held locks. */
   constructor(client: Client, specs: readonly LockId[], keys: readonly string[] = []) {

@@ -103,7 +103,7 @@ export class ReadLocks extends Lockable {
       prefix: reads,
       scope: writes,
       // A downgraded writer unblocks readers. It held the lock, so there are no older writers.
-      ...waitsBehind({ queues: [writes], kind, clearedBy: downgradedMark }),
+      ...waitsBehind({ queues: [writes], kind, clearedBy: downgradedField }),
       value: () => JSON.stringify(holderRecord(options, client)),
       free: (call) => conditionsIfFree(client, [writes], blocks, call),
     };
@@ -188,7 +188,7 @@ export class WriteLock extends Lock {
     // Readers may be admitted before the response arrives, so mark this lock as lost first.
     this.surrender('the lock was downgraded; use the lock that downgrade() returned');
     const described = holderRecord(this.#options, session.client);
-    const value = JSON.stringify({ ...described, [downgradedMark]: true });
+    const value = JSON.stringify({ ...described, [downgradedField]: true });
     try {
       const { succeeded } = await session.client
         .txn()
@@ -221,8 +221,8 @@ function prefixesOf(name: string): Prefixes {
   return { all: `${name}/`, reads: `${name}/read/`, writes: `${name}/write/` };
 }
 
-const downgradedMark = 'downgraded';
+const downgradedField = 'downgraded';
 
 function isDowngraded(kv: KeyValue): boolean {
-  return objectIn(kv)[downgradedMark] === true;
+  return objectIn(kv)[downgradedField] === true;
 }

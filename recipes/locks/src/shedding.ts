@@ -13,7 +13,7 @@ const smoothing = 1 / 8;
 /** A lock is collapsing if it sits idle for more than this share of the time despite a backlog. */
 const idleShareMax = 0.25;
 /** How long an observation applies. */
-const memoryMs = 5_000;
+const observationTtlMs = 5_000;
 /** The length of the shedding window, in write latencies. */
 const windowWrites = 10;
 /**
@@ -23,7 +23,7 @@ const decay = 3;
 const abortsCompared = 4;
 
 /** Decides when one client sheds its waiters for one lock. */
-export class Shedding {
+export class LoadShedder {
   readonly #clock: Clock;
   #idleShare = 0;
   #writeMs: number | undefined;
@@ -82,6 +82,6 @@ export class Shedding {
   }
 
   #isRecent(at: number): boolean {
-    return this.#clock.now() - at < memoryMs;
+    return this.#clock.now() - at < observationTtlMs;
   }
 }

@@ -3,7 +3,7 @@ import { Contention } from './contention.ts';
 import type { LockSpec } from './lock-spec.ts';
 import type { QueueEntry } from './queue-entry.ts';
 import { abandonAndSample, type Blocker, lookUpHolder } from './queue-sampling.ts';
-import type { Shedding } from './shedding.ts';
+import type { LoadShedder } from './shedding.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
 
 /** Ends the attempt of a waiter that is shed. It never reaches the caller. */
@@ -69,7 +69,7 @@ export class TimedWait {
     this.#unblocked = [];
     if (this.#deadline === deadline) return;
     this.#deadline = deadline;
-    this.#at(shortlyBefore(this.#timeoutMs), () => {
+    this.#scheduleAt(shortlyBefore(this.#timeoutMs), () => {
       const blocker = this.#blocker();
       if (blocker !== undefined) lookUpHolder(blocker, this.#beganAt, deadline.signal);
     });
@@ -109,13 +109,13 @@ export class TimedWait {
     const limitMs = Math.min(this.#timeoutMs, ...aborts);
     const windowMs = Math.max(0, ...known.map((one) => one.windowMs));
     // Decide late, because the collapse may begin during this wait.
-    this.#at(shortlyBefore(limitMs, windowMs), () => {
+    this.#scheduleAt(shortlyBefore(limitMs, windowMs), () => {
       const shedding = this.#contention.activeShedding(this.#specs);
       if (shedding !== undefined) this.#shedBefore(limitMs, shedding, deadline);
     });
   }
 
-  #shedBefore(limitMs: number, shedding: Shedding, deadline: WaitDeadline): void {
+  #shedBefore(limitMs: number, shedding: LoadShedder, deadline: WaitDeadline): void {
     const windowMs = Math.min(shedding.windowMs, limitMs / 2);
     const endsAt = this.#beganAt + limitMs;
     const leave = (): void => {
@@ -123,13 +123,13 @@ export class TimedWait {
       this.rejoinAt = limitMs < this.#timeoutMs ? endsAt + shedding.windowMs : Infinity;
       deadline.end(shedError);
     };
-    this.#at(limitMs - windowMs, () => {
+    this.#scheduleAt(limitMs - windowMs, () => {
       if (this.#admittedAfterMs === Infinity) return leave();
       // Don't shed a waiter that was held back in the local queue for this long. Those have already
       // been thinned out.
       if (this.#admittedAfterMs > Math.max(0, limitMs - 2 * windowMs)) return;
       const leadMs = shedding.pickLeadMs(windowMs, endsAt - this.#client.clock.now());
-      if (leadMs > 0) this.#at(limitMs - leadMs, leave);
+      if (leadMs > 0) this.#scheduleAt(limitMs - leadMs, leave);
     });
   }
 
@@ -145,7 +145,7 @@ export class TimedWait {
   }
 
   /** Calls `run` once the request has waited for this long, which may be never. */
-  #at(waitedMs: number, run: () => void): void {
+  #scheduleAt(waitedMs: number, run: () => void): void {
     if (waitedMs === Infinity) return;
     const { clock } = this.#client;
     const delayMs = Math.round(this.#beganAt + waitedMs - clock.now());

@@ -3,7 +3,7 @@ import { hasSubscribers, taskChannels, traceBegin, traceSettled } from '@lockste
 import { detectLoss } from './detect-loss.ts';
 import type { Lock } from './lock.ts';
 import type { LockSpec } from './lock-spec.ts';
-import { isStopReason } from './stop-reason.ts';
+import { isCausedByAbort } from './stop-reason.ts';
 
 export interface TaskDetails extends Pick<TracedTask, 'kind' | 'name' | 'run' | 'attempt'> {
   readonly lock: Lock;
@@ -49,7 +49,7 @@ async function trace<Result>(
     traced.outcome = interruption() ?? 'succeeded';
     return result;
   } catch (error) {
-    traced.outcome = interruption() ?? (isStopReason(error, signal) ? 'aborted' : 'failed');
+    traced.outcome = interruption() ?? (isCausedByAbort(error, signal) ? 'aborted' : 'failed');
     traced.error = error;
     throw error;
   } finally {

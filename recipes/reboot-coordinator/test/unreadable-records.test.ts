@@ -20,7 +20,7 @@ import { diagnoseGroups, fleetProblems } from '../src/policy/problems.ts';
 import { decide } from '../src/policy/rules/decision.ts';
 import { statusOf } from '../src/policy/status.ts';
 import { expiredSlots } from '../src/policy/steps/deadlines.ts';
-import { entryIn } from '../src/store/history.ts';
+import { parseEntry } from '../src/store/history.ts';
 
 const keys = new FleetKeys();
 const done = { isDone: true } as const;
@@ -122,7 +122,7 @@ test('decisions and descriptions survive any damaged record, and no host reboots
   const rows = kvs.filter(({ key }) => key.startsWith(keys.history));
   const ofHistory = fc.property(damage, ({ which, apply }) => {
     const { key, value } = rows[which % rows.length];
-    const entry = entryIn({ wireKey: key, wireValue: apply(value) });
+    const entry = parseEntry({ wireKey: key, wireValue: apply(value) });
     if (entry === undefined) return;
     for (const text of [
       historyLine(entry),

@@ -119,12 +119,12 @@ export class Fence {
       `${token}`,
       ...rest,
     );
-    if (!Array.isArray(reply)) throw unreadable(this.fenceKey, reply);
+    if (!Array.isArray(reply)) throw invalidTokenError(this.fenceKey, reply);
     const [first, ...replies]: unknown[] = reply;
     // A client with the option `stringNumbers` of ioredis returns numbers as strings.
     const status = Number(first);
     if (status === 0) throw new StaleTokenError(this.fenceKey, token, Number(replies[0]));
-    if (status !== 1) throw unreadable(this.fenceKey, replies[0]);
+    if (status !== 1) throw invalidTokenError(this.fenceKey, replies[0]);
     // Lua tables cannot contain null, so the script returns false. Clients convert it to null or false.
     return replies.map((reply) => (reply === false ? null : reply));
   }
@@ -222,7 +222,7 @@ function fenceKeyOf(name: string, keyPrefix: string): string {
   return `fence:{${whole}}`;
 }
 
-function unreadable(fenceKey: string, found: unknown): InvalidError {
+function invalidTokenError(fenceKey: string, found: unknown): InvalidError {
   return invalid(
     `${JSON.stringify(fenceKey)} in Redis holds ${JSON.stringify(found)}, which is not a token: another program is using this key`,
   );

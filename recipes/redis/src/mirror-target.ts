@@ -2,14 +2,14 @@ import type { Clock } from '@lockstep/client';
 import type { OriginRedis, RedisArgument, RedisConnection } from './redis.ts';
 
 /** A mirror's source and progress, stored in Redis under `markKey`. */
-export interface Mark {
+export interface Checkpoint {
   readonly cluster: string;
   readonly prefix: string;
   readonly revision: number;
 }
 
 /** The commands for one revision. They can be applied if Redis is at revision `after` or later. */
-export interface Step {
+export interface RevisionBatch {
   readonly after: number;
   readonly revision: number;
   readonly commands: readonly RedisArgument[][];
@@ -75,21 +75,21 @@ export class MirrorTarget {
    * Reads the checkpoint and watches it (WATCH), so that the next write fails if another client
    * changes it first.
    */
-  async readMark(): Promise<Mark | undefined> {
+  async readMark(): Promise<Checkpoint | undefined> {
     const { markKey } = this.#options;
     const connection = this.#connection;
     const [, , mark] = await this.#withTimeout(
-      Promise.all([connection.unwatch(), connection.watch(markKey), this.#mark()]),
+      Promise.all([connection.unwatch(), connection.watch(markKey), this.#readCheckpoint()]),
     );
     return mark;
   }
 
   /** Reads the checkpoint without disturbing a concurrent write's WATCH. */
-  peek(): Promise<Mark | undefined> {
-    return this.#withTimeout(this.#mark());
+  peek(): Promise<Checkpoint | undefined> {
+    return this.#withTimeout(this.#readCheckpoint());
   }
 
-  async #mark(): Promise<Mark | undefined> {
+  async #readCheckpoint(): Promise<Checkpoint | undefined> {
     const fields = ['cluster', 'prefix', 'revision'];
     const [cluster, prefix, revision] = await this.#connection.hmget(
       this.#options.markKey,
@@ -104,7 +104,7 @@ export class MirrorTarget {
    * Replaces all keys under the prefix atomically, unless Redis already has the same revision or a later one.
    * @returns the revision of the keys in Redis.
    */
-  async fill(list: ReadonlyMap<string, string | Buffer>, mark: Mark): Promise<number> {
+  async fill(list: ReadonlyMap<string, string | Buffer>, mark: Checkpoint): Promise<number> {
     let highest = 0;
     for (let conflicts = 0; conflicts < conflictsMax; ) {
       const commands = await this.#changesTo(list);
@@ -162,7 +162,7 @@ export class MirrorTarget {
    * Writes one revision's changes and the checkpoint atomically, unless Redis already has them.
    * @throws Error if Redis has lost writes: its revision is lower than `step.after`.
    */
-  async apply(step: Step, of: Omit<Mark, 'revision'>): Promise<void> {
+  async apply(step: RevisionBatch, of: Omit<Checkpoint, 'revision'>): Promise<void> {
     for (let conflicts = 0; conflicts < conflictsMax; conflicts++) {
       const found = await this.readMark();
       if (found === undefined || found.revision < step.after) throw this.behind(found, step.after);
@@ -172,7 +172,7 @@ export class MirrorTarget {
     throw new Error(`${this.#options.markKey} in Redis keeps being changed by another client`);
   }
 
-  behind(found: Mark | undefined, revision: number): Error {
+  behind(found: Checkpoint | undefined, revision: number): Error {
     const shows = found === undefined ? 'is missing' : `is at revision ${found.revision}`;
     return new Error(
       `Redis has lost data: revision ${revision} was written, but ${this.#options.markKey} ${shows}`,
@@ -180,7 +180,7 @@ export class MirrorTarget {
   }
 
   /** Runs the commands in a MULTI. @returns false if another client has changed the checkpoint. */
-  async #execute(commands: readonly RedisArgument[][], mark: Mark): Promise<boolean> {
+  async #execute(commands: readonly RedisArgument[][], mark: Checkpoint): Promise<boolean> {
     const { markKey } = this.#options;
     const { cluster, prefix, revision } = mark;
     const written = ['hset', markKey, ...Object.entries({ cluster, prefix, revision }).flat()];

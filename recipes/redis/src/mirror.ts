@@ -22,7 +22,7 @@ import {
   warn,
 } from '@lockstep/client/internal';
 import { MirrorMismatchError } from './errors.ts';
-import { type Mark, MirrorTarget } from './mirror-target.ts';
+import { type Checkpoint, MirrorTarget } from './mirror-target.ts';
 import type { OriginRedis, RedisArgument } from './redis.ts';
 
 export interface MirrorOptions {
@@ -111,11 +111,11 @@ export class Mirror implements AsyncDisposable {
     this.#client = checkedClient('new Mirror()', client);
     this.#redis = redis;
     this.#options = options;
-    const ofClient = redis.options?.keyPrefix ?? '';
+    const clientPrefix = redis.options?.keyPrefix ?? '';
     const markKey = options.markKey ?? `lockstep:mirror:${options.keyPrefix}`;
     checkPrefixes(options, markKey);
-    this.#keyPrefix = `${ofClient}${options.keyPrefix}`;
-    this.markKey = `${ofClient}${markKey}`;
+    this.#keyPrefix = `${clientPrefix}${options.keyPrefix}`;
+    this.markKey = `${clientPrefix}${markKey}`;
     this.#prefixBytes = Buffer.byteLength(options.prefix);
     this.#waiters = new RevisionWaiters(client.clock);
     this.#staleSince = client.clock.now();
@@ -253,7 +253,7 @@ export class Mirror implements AsyncDisposable {
     let stopChecks = (): void => {};
     try {
       signal.throwIfAborted();
-      const of = await this.#source(target, signal);
+      const of = await this.#verifySource(target, signal);
       const watch = this.#client.watch({ prefix, initial: true, progressNotify: true, signal });
       this.#watch = watch;
       const list = new InitialPairs(this.#options.bytesMax ?? bytesMaxDefault);
@@ -273,7 +273,7 @@ export class Mirror implements AsyncDisposable {
           this.#setLive(position);
           stopChecks = this.#checkPeriodically(target, () => position, life);
         } else {
-          const commands = item.type === 'events' ? item.events.map(this.#command) : [];
+          const commands = item.type === 'events' ? item.events.map(this.#commandFor) : [];
           const { revision } = item;
           if (revision > position) {
             await target.apply({ after: position, revision, commands }, of);
@@ -300,10 +300,10 @@ export class Mirror implements AsyncDisposable {
    * Checks that the checkpoint in Redis is from this cluster and prefix. @throws
    * MirrorMismatchError.
    */
-  async #source(
+  async #verifySource(
     target: MirrorTarget,
     signal: AbortSignal,
-  ): Promise<Omit<Mark, 'revision'> & { readonly found: Mark | undefined }> {
+  ): Promise<Omit<Checkpoint, 'revision'> & { readonly found: Checkpoint | undefined }> {
     const { prefix } = this.#options;
     const found = await target.readMark();
     const { header } = await this.#client.range({ prefix }, { limit: 1, keysOnly: true, signal });
@@ -327,7 +327,7 @@ export class Mirror implements AsyncDisposable {
    * The checkpoint was read before the keys, so a later revision in it means that the store was
    * restored.
    */
-  #throwIfRestored(found: Mark | undefined, revision: number): void {
+  #throwIfRestored(found: Checkpoint | undefined, revision: number): void {
     if (found === undefined || found.revision <= revision) return;
     throw new MirrorMismatchError(
       this.markKey,
@@ -361,7 +361,7 @@ export class Mirror implements AsyncDisposable {
     return () => cancel();
   }
 
-  readonly #command = (event: WatchEvent): RedisArgument[] => {
+  readonly #commandFor = (event: WatchEvent): RedisArgument[] => {
     const key = this.#redisKey(event.kv);
     return event.type === 'put' ? ['set', key, redisValue(event.kv)] : ['del', key];
   };

@@ -6,7 +6,7 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { checkedName } from './name.ts';
-import { type SnapshotOptions, snapshots } from './snapshot.ts';
+import { type SnapshotOptions, watchSnapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
 export interface CloseBarrierOptions extends CallOptions {
@@ -106,7 +106,7 @@ export class Barrier {
 
   async #waitUntilOpen(call: SnapshotOptions): Promise<void> {
     let closedAt: number | undefined;
-    for await (const { kvs } of snapshots(this.#client, [this.name], call)) {
+    for await (const { kvs } of watchSnapshots(this.#client, [this.name], call)) {
       const kv = kvs.get(this.name);
       closedAt ??= kv?.createRevision;
       // A different create revision means that the barrier was open in between.

@@ -10,7 +10,7 @@ import {
 import { checkedClient, invalid } from '@lockstep/client/internal';
 import { ResetError } from './errors.ts';
 import { checkedCount, checkedId, checkedName } from './name.ts';
-import { type SnapshotOptions, snapshots } from './snapshot.ts';
+import { type SnapshotOptions, watchSnapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
 /**
@@ -72,7 +72,7 @@ export class Countdown {
     const [{ kv }, { count: done }] = reply.succeeded
       ? ([reply.results[1], reply.results[2]] as const)
       : reply.results;
-    if (kv !== undefined) return this.#left(kv, done);
+    if (kv !== undefined) return this.#remaining(kv, done);
     throw invalid(
       `the countdown ${JSON.stringify(this.name)} has not started; call start(count) first, from any participant`,
     );
@@ -84,7 +84,7 @@ export class Countdown {
     const reply = await this.#client.txn({ success }, options);
     if (!reply.succeeded) throw new Error('a transaction without conditions did not succeed');
     const [{ kv }, { count: done }] = reply.results;
-    return kv === undefined ? undefined : this.#left(kv, done);
+    return kv === undefined ? undefined : this.#remaining(kv, done);
   }
 
   /**
@@ -113,11 +113,11 @@ export class Countdown {
   async #waitUntilZero(call: SnapshotOptions): Promise<void> {
     const ranges = [this.#countKey, this.#done];
     let startedAt: number | undefined;
-    for await (const { kvs } of snapshots(this.#client, ranges, call)) {
+    for await (const { kvs } of watchSnapshots(this.#client, ranges, call)) {
       const kv = kvs.get(this.#countKey);
       startedAt ??= kv?.createRevision;
       if (kv?.createRevision !== startedAt) throw new ResetError(this.name);
-      if (kv !== undefined && this.#left(kv, kvs.size - 1) === 0) return;
+      if (kv !== undefined && this.#remaining(kv, kvs.size - 1) === 0) return;
     }
   }
 
@@ -125,7 +125,7 @@ export class Countdown {
     return op.range(this.#done, { countOnly: true });
   }
 
-  #left(kv: KeyValue, done: number): number {
+  #remaining(kv: KeyValue, done: number): number {
     return Math.max(0, this.#countOf(kv) - done);
   }
 

@@ -3,7 +3,7 @@ import { invalid, LinkedController } from '@lockstep/client/internal';
 import { ReplacedError } from './errors.ts';
 import { checkedCount, checkedId, checkedName } from './name.ts';
 import { BarrierKeys, type Entrant, type Round } from './round.ts';
-import { type Snapshot, snapshotOf, snapshotReads, snapshots } from './snapshot.ts';
+import { type Snapshot, snapshotOf, snapshotReads, watchSnapshots } from './snapshot.ts';
 import { Visit } from './visit.ts';
 import { unlessAborted, type WaitOptions, withTimeout } from './wait.ts';
 
@@ -32,8 +32,8 @@ export class DoubleBarrier {
   readonly #session: Session;
   readonly #id: string;
   readonly #count: number;
-  readonly #layout: BarrierKeys;
-  #entries = 0;
+  readonly #keys: BarrierKeys;
+  #enterCalls = 0;
 
   /** @throws InvalidError if the name or ID is invalid, or the count is not a positive integer. */
   constructor(session: Session, name: string, { count, id }: DoubleBarrierOptions) {
@@ -41,7 +41,7 @@ export class DoubleBarrier {
     this.name = checkedName(name);
     this.#id = checkedId(id);
     this.#count = checkedCount(count);
-    this.#layout = new BarrierKeys(this.name);
+    this.#keys = new BarrierKeys(this.name);
   }
 
   /**
@@ -65,23 +65,23 @@ export class DoubleBarrier {
   }
 
   async #enter(session: Session, signal: AbortSignal): Promise<Visit> {
-    const entry = ++this.#entries;
+    const entry = ++this.#enterCalls;
     let own: Entrant | undefined;
     try {
       const entered = await this.#writeEntry(session, signal);
       own = entered.own;
-      return await this.#roundStarted(entered.own, entered.snapshot, signal);
+      return await this.#waitForRound(entered.own, entered.snapshot, signal);
     } catch (error) {
       this.#removeEntry(session, own, entry);
       throw error;
     }
   }
 
-  async #roundStarted(own: Entrant, entered: Snapshot, signal: AbortSignal): Promise<Visit> {
+  async #waitForRound(own: Entrant, entered: Snapshot, signal: AbortSignal): Promise<Visit> {
     const { client } = this.#session;
     const immediate = await this.#checkRound(entered, own, signal);
     if (immediate !== undefined) return immediate;
-    const following = snapshots(client, this.#layout.ranges, { signal, after: entered });
+    const following = watchSnapshots(client, this.#keys.ranges, { signal, after: entered });
     for await (const next of following) {
       const visit = await this.#checkRound(next, own, signal);
       if (visit !== undefined) return visit;
@@ -97,12 +97,12 @@ export class DoubleBarrier {
     { client, leaseId: lease }: Session,
     signal: AbortSignal,
   ): Promise<{ own: Entrant; snapshot: Snapshot }> {
-    const key = this.#layout.here(this.#id);
+    const key = this.#keys.here(this.#id);
     const reply = await client.txn(
       {
         success: [
           op.put(key, String(this.#count), { lease }),
-          op.txn({ success: snapshotReads(this.#layout.ranges) }),
+          op.txn({ success: snapshotReads(this.#keys.ranges) }),
         ],
       },
       { signal },
@@ -121,11 +121,11 @@ export class DoubleBarrier {
     own: Entrant,
     signal: AbortSignal,
   ): Promise<Visit | undefined> {
-    const round = this.#layout.roundOf(snapshot);
+    const round = this.#keys.roundOf(snapshot);
     if (round?.entrants.some(({ id, at }) => id === own.id && at === own.at) === true) {
-      return new Visit(this.#session.client, this.#layout, round, own);
+      return new Visit(this.#session.client, this.#keys, round, own);
     }
-    const entrants = this.#layout.entrants(snapshot);
+    const entrants = this.#keys.entrants(snapshot);
     this.#throwIfLost(snapshot, own);
     const [first] = entrants;
     if (first !== undefined && first.kv.value !== String(this.#count)) {
@@ -154,17 +154,17 @@ export class DoubleBarrier {
     await this.#session.client
       .txn()
       .if(
-        compare.modRevision(this.#layout.round, '=', last?.revision ?? 0),
-        this.#layout.isPresent(own),
+        compare.modRevision(this.#keys.round, '=', last?.revision ?? 0),
+        this.#keys.isPresent(own),
       )
-      .do(op.put(this.#layout.round, value), this.#layout.clearLeft)
+      .do(op.put(this.#keys.round, value), this.#keys.clearLeft)
       .commit({ signal });
   }
 
   #throwIfLost(snapshot: Snapshot, own: Entrant): void {
-    if (this.#layout.isHere(snapshot, own)) return;
+    if (this.#keys.isHere(snapshot, own)) return;
     const id = JSON.stringify(own.id);
-    if (snapshot.kvs.has(this.#layout.here(own.id))) {
+    if (snapshot.kvs.has(this.#keys.here(own.id))) {
       throw new ReplacedError(
         `another client has entered the barrier ${JSON.stringify(this.name)} as ${id}`,
       );
@@ -179,11 +179,11 @@ export class DoubleBarrier {
    * the entry was written, removes any entry of this session with the same id, unless `enter` has been called again.
    */
   #removeEntry({ client, leaseId, lost }: Session, own: Entrant | undefined, entry: number): void {
-    const key = this.#layout.here(this.#id);
+    const key = this.#keys.here(this.#id);
     const isOwn =
-      own === undefined ? compare.lease(key, '=', leaseId) : this.#layout.isPresent(own);
+      own === undefined ? compare.lease(key, '=', leaseId) : this.#keys.isPresent(own);
     const attempt = async (): Promise<void> => {
-      while (!lost.aborted && (own !== undefined || entry === this.#entries)) {
+      while (!lost.aborted && (own !== undefined || entry === this.#enterCalls)) {
         try {
           await client.txn().if(isOwn).do(op.delete(key)).commit();
           return;

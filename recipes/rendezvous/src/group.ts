@@ -20,7 +20,7 @@ import {
 import { nanoid } from 'nanoid';
 import { Membership } from './membership.ts';
 import { checkedId, checkedName } from './name.ts';
-import { type Snapshot, snapshots } from './snapshot.ts';
+import { type Snapshot, watchSnapshots } from './snapshot.ts';
 import { unlessAborted, type WaitOptions, waitRules, withTimeout } from './wait.ts';
 
 // `undefined` is a separate member because option values are listed only from string unions.
@@ -214,7 +214,7 @@ export class Group<Value> {
   }
 
   #snapshots(signal: AbortSignal): AsyncGenerator<Snapshot> {
-    return snapshots(this.#client, [{ prefix: this.#space.prefix }], { signal });
+    return watchSnapshots(this.#client, [{ prefix: this.#space.prefix }], { signal });
   }
 
   #membersOf(kvs: ReadonlyMap<unknown, Entry<Value>['kv']>): Map<string, Member<Value>> {

@@ -196,7 +196,7 @@ export class Membership<Value> implements AsyncDisposable {
       } catch (error) {
         written = undefined;
         this.#isWritten = false;
-        if (this.#isFinal(error)) this.#end(error);
+        if (this.#isFatal(error)) this.#end(error);
         else await this.#pause(failures++);
       }
     }
@@ -204,7 +204,7 @@ export class Membership<Value> implements AsyncDisposable {
     await this.#removeEntry();
   }
 
-  #isFinal(error: unknown): boolean {
+  #isFatal(error: unknown): boolean {
     if (error instanceof LeaseLostError) return this.#parts.session !== undefined;
     return (
       error instanceof ReplacedError || error instanceof ClosedError || error instanceof DeniedError

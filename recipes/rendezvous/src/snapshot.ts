@@ -45,7 +45,7 @@ export function snapshotOf(
  * connections. After a compaction, it skips the missed revisions; create revisions then show which keys were deleted
  * and created again. Throws the signal's reason or the error of the watch.
  */
-export async function* snapshots(
+export async function* watchSnapshots(
   client: Client,
   ranges: readonly Selector[],
   { after, ...call }: SnapshotOptions,

@@ -1,7 +1,7 @@
 import { type CallOptions, type Client, compare, LeaseLostError, op } from '@lockstep/client';
 import { ParticipantLostError, ReplacedError } from './errors.ts';
 import type { BarrierKeys, Entrant, Round } from './round.ts';
-import { type Snapshot, snapshotOf, snapshotReads, snapshots } from './snapshot.ts';
+import { type Snapshot, snapshotOf, snapshotReads, watchSnapshots } from './snapshot.ts';
 import { type WaitOptions, withTimeout } from './wait.ts';
 
 /**
@@ -12,18 +12,18 @@ export class Visit {
   /** The IDs of all participants in the round, in the order they entered. */
   readonly participants: readonly string[];
   readonly #client: Client;
-  readonly #layout: BarrierKeys;
+  readonly #keys: BarrierKeys;
   readonly #round: Round;
   readonly #own: Entrant;
   /** True after the first attempt to leave, which may have succeeded without a response. */
   #hasTried = false;
   /** The state of the barrier after this participant had left. */
-  #leftAt: Snapshot | undefined;
+  #stateOnLeave: Snapshot | undefined;
 
   /** @internal Use `doubleBarrier.enter`. */
   constructor(client: Client, layout: BarrierKeys, round: Round, own: Entrant) {
     this.#client = client;
-    this.#layout = layout;
+    this.#keys = layout;
     this.#round = round;
     this.#own = own;
     this.participants = round.entrants.map(({ id }) => id);
@@ -41,22 +41,22 @@ export class Visit {
   async leave(options: WaitOptions = {}): Promise<void> {
     const late = { message: 'not all participants left the barrier', waitedFor: 'others' } as const;
     await withTimeout(this.#client, options, late, async (signal) => {
-      this.#leftAt ??= await this.#left({ signal });
-      await this.#allLeft(this.#leftAt, signal);
+      this.#stateOnLeave ??= await this.#recordLeave({ signal });
+      await this.#waitForOthers(this.#stateOnLeave, signal);
     });
   }
 
-  async #left(call: CallOptions): Promise<Snapshot> {
+  async #recordLeave(call: CallOptions): Promise<Snapshot> {
     const { id, at } = this.#own;
     const isAgain = this.#hasTried;
     this.#hasTried = true;
-    const found = snapshotReads(this.#layout.ranges);
+    const found = snapshotReads(this.#keys.ranges);
     const reply = await this.#client.txn(
       {
-        compare: [this.#layout.isPresent(this.#own)],
+        compare: [this.#keys.isPresent(this.#own)],
         success: [
-          op.delete(this.#layout.here(id)),
-          op.put(this.#layout.left(id), String(at)),
+          op.delete(this.#keys.here(id)),
+          op.put(this.#keys.left(id), String(at)),
           op.txn({ success: found }),
         ],
         failure: found,
@@ -70,9 +70,9 @@ export class Visit {
     }
     const snapshot = snapshotOf(reply.results, revision);
     // An earlier attempt succeeded without a response. The round may have ended since.
-    if (this.#layout.hasLeft(snapshot, this.#own)) return snapshot;
+    if (this.#keys.hasLeft(snapshot, this.#own)) return snapshot;
     if (isAgain && !this.#isCurrent(snapshot)) return snapshot;
-    if (snapshot.kvs.has(this.#layout.here(id))) {
+    if (snapshot.kvs.has(this.#keys.here(id))) {
       throw new ReplacedError(`another client has entered this barrier as ${JSON.stringify(id)}`);
     }
     throw new LeaseLostError(
@@ -80,9 +80,9 @@ export class Visit {
     );
   }
 
-  async #allLeft(leftAt: Snapshot, signal: AbortSignal): Promise<void> {
+  async #waitForOthers(leftAt: Snapshot, signal: AbortSignal): Promise<void> {
     if (await this.#isOver(leftAt)) return;
-    const following = snapshots(this.#client, this.#layout.ranges, { signal, after: leftAt });
+    const following = watchSnapshots(this.#client, this.#keys.ranges, { signal, after: leftAt });
     for await (const snapshot of following) if (await this.#isOver(snapshot)) return;
   }
 
@@ -95,12 +95,12 @@ export class Visit {
       );
     }
     const { entrants } = this.#round;
-    if (entrants.some((entrant) => this.#layout.isHere(snapshot, entrant))) return false;
-    const [first] = entrants.filter((entrant) => this.#layout.hasLeft(snapshot, entrant));
+    if (entrants.some((entrant) => this.#keys.isHere(snapshot, entrant))) return false;
+    const [first] = entrants.filter((entrant) => this.#keys.hasLeft(snapshot, entrant));
     // Only one participant deletes the keys of the round. If that fails, the next round deletes them.
     if (first?.id === this.#own.id) await this.#clearRound().catch(() => {});
     const lost = entrants
-      .filter((entrant) => !this.#layout.hasLeft(snapshot, entrant))
+      .filter((entrant) => !this.#keys.hasLeft(snapshot, entrant))
       .map(({ id }) => id);
     if (lost.length === 0) return true;
     const names = lost.map((id) => JSON.stringify(id)).join(', ');
@@ -111,14 +111,14 @@ export class Visit {
   }
 
   #isCurrent(snapshot: Snapshot): boolean {
-    return this.#layout.roundOf(snapshot)?.revision === this.#round.revision;
+    return this.#keys.roundOf(snapshot)?.revision === this.#round.revision;
   }
 
   async #clearRound(): Promise<void> {
     await this.#client
       .txn()
-      .if(compare.modRevision(this.#layout.round, '=', this.#round.revision))
-      .do(op.delete(this.#layout.round), this.#layout.clearLeft)
+      .if(compare.modRevision(this.#keys.round, '=', this.#round.revision))
+      .do(op.delete(this.#keys.round), this.#keys.clearLeft)
       .commit();
   }
 }

@@ -18,7 +18,7 @@ export function closeAfterwards(response: ServerResponse): void {
  * Whether an If-Match or If-None-Match header matches the ETag. Compares weakly (RFC 9110, 13.1.2),
  * because compressing proxies weaken ETags.
  */
-export function matchesTag(header: string | undefined, etag: string): boolean {
+export function matchesEtag(header: string | undefined, etag: string): boolean {
   if (header === undefined) return false;
   const tags = header.split(',').map((tag) => tag.trim().replace(/^W\//, ''));
   return tags.includes(etag) || tags.includes('*');

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { WebSocket, WebSocketServer } from 'ws';
 import { fuzz } from '../../test/support/fuzz/fuzz.ts';
 import { FrameScanner, limitIncompleteMessages } from './incomplete-messages.ts';
-import { ReceivedBytes } from './received-bytes.ts';
+import { ReceiveBudget } from './received-bytes.ts';
 
 /** Returns a client's frame with the mask 0. */
 function frame(first: number, payload: number): Buffer {
@@ -109,7 +109,7 @@ async function connected(
 }
 
 test('a client is disconnected if its incomplete message exceeds the budget', async (t) => {
-  const unfinished = new ReceivedBytes(1_000);
+  const unfinished = new ReceiveBudget(1_000);
   const client = await connected(t, { unfinished, requestMs: 60_000 });
   client.send('x'.repeat(900), { fin: false });
   client.send('x'.repeat(50), { fin: true });
@@ -122,7 +122,7 @@ test('a client is disconnected if its incomplete message exceeds the budget', as
 });
 
 test('a client is disconnected if its message stays incomplete', async (t) => {
-  const unfinished = new ReceivedBytes(1_000);
+  const unfinished = new ReceiveBudget(1_000);
   const client = await connected(t, { unfinished, requestMs: 1 });
   client.send('x', { fin: false });
   await once(client, 'close');
@@ -136,7 +136,7 @@ test('ws gets no half-masked message from the unread bytes of a closed socket', 
     once(server, 'connection'),
     once(client, 'upgrade'),
   ]);
-  const unfinished = new ReceivedBytes(10_000);
+  const unfinished = new ReceiveBudget(10_000);
   limitIncompleteMessages(webSocket, socket, { unfinished, requestMs: 60_000 });
   const received: Buffer[] = [];
   webSocket.on('message', (data: Buffer) => received.push(data));

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { applyMask } from '@lockstep/client/protocol';
 import type { WebSocket } from 'ws';
-import type { ReceivedBytes } from './received-bytes.ts';
+import type { ReceiveBudget } from './received-bytes.ts';
 
 /** The FIN bit of a WebSocket frame header (RFC 6455, 5.2). */
 const finalBit = 0x80;
@@ -17,7 +17,7 @@ const tryAgainLater = 1013;
 
 export interface IncompleteMessageLimits {
   /** The budget for partially received requests, shared by all connections. */
-  readonly unfinished: ReceivedBytes;
+  readonly unfinished: ReceiveBudget;
   /** Time limit for receiving a message, in milliseconds. */
   readonly requestMs: number;
 }

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { ReceivedBytes } from './received-bytes.ts';
+import { ReceiveBudget } from './received-bytes.ts';
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 test('after a megabyte in one turn, streams pause and continue in later turns', async () => {
-  const received = new ReceivedBytes(1);
+  const received = new ReceiveBudget(1);
   const events: string[] = [];
   const stream = (name: string) => ({
     pause: () => events.push(`${name} pauses`),

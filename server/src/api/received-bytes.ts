@@ -11,7 +11,7 @@ export interface PausableStream {
 }
 
 /** Limits the memory used by partially received requests, and how fast they are read. */
-export class ReceivedBytes extends ByteBudget {
+export class ReceiveBudget extends ByteBudget {
   readonly #paused = new Set<PausableStream>();
   #iterationBytes = 0;
   #isScheduled = false;

@@ -2,7 +2,7 @@
  * Reassembles a revision whose events arrive in several batches, for watches whose clients expect
  * each revision in one message.
  */
-export class RevisionParts<Part> {
+export class RevisionAssembler<Part> {
   readonly #byWatch = new Map<number, Part[]>();
 
   /** Whether any of these watches has an incomplete revision buffered. */

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { UnreadBytes, UnreadShare } from './unread-bytes.ts';
+import { SendBudget, SendBudgetShare } from './unread-bytes.ts';
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
 test('one large response is built per turn, and none for a client that is gone', async () => {
-  const unread = new UnreadBytes(Number.POSITIVE_INFINITY);
+  const unread = new SendBudget(Number.POSITIVE_INFINITY);
   assert.equal(unread.capacity(1_000), undefined);
   assert.equal(unread.capacity(1_000_000), undefined);
   assert.equal(unread.capacity(1_000), undefined, 'small responses do not wait');
@@ -23,8 +23,8 @@ test('one large response is built per turn, and none for a client that is gone',
 });
 
 test('callers wait while the unread bytes are used up, and until the next turn after a megabyte', async () => {
-  const unread = new UnreadBytes(3_000_000);
-  const share = new UnreadShare(unread);
+  const unread = new SendBudget(3_000_000);
+  const share = new SendBudgetShare(unread);
   const retried: string[] = [];
   const retry = () => void retried.push('retried');
   const read = share.add(2_000_000);

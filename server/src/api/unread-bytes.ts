@@ -14,7 +14,7 @@ const resumedMax = 64;
  * Limits the memory used by responses and events that clients haven't read yet. Watches and large
  * responses wait while the budget is exhausted, and yield to other requests after each megabyte.
  */
-export class UnreadBytes extends ByteBudget {
+export class SendBudget extends ByteBudget {
   readonly #waiting = new Set<() => void>();
   #iterationBytes = 0;
   /** When this iteration's first bytes were added, by `performance.now()`. */
@@ -104,14 +104,14 @@ export class UnreadBytes extends ByteBudget {
   };
 }
 
-/** The part of {@link UnreadBytes} that belongs to one response or connection. */
-export class UnreadShare {
-  readonly #all: UnreadBytes;
+/** The part of {@link SendBudget} that belongs to one response or connection. */
+export class SendBudgetShare {
+  readonly #budget: SendBudget;
   #bytes = 0;
   #isClosed = false;
 
-  constructor(all: UnreadBytes) {
-    this.#all = all;
+  constructor(all: SendBudget) {
+    this.#budget = all;
   }
 
   /**
@@ -120,11 +120,11 @@ export class UnreadShare {
   add(bytes: number): () => void {
     if (this.#isClosed) return () => {};
     this.#bytes += bytes;
-    this.#all.add(bytes);
+    this.#budget.add(bytes);
     return () => {
       if (this.#isClosed) return;
       this.#bytes -= bytes;
-      this.#all.release(bytes);
+      this.#budget.release(bytes);
     };
   }
 
@@ -135,6 +135,6 @@ export class UnreadShare {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#all.release(this.#bytes);
+    this.#budget.release(this.#bytes);
   }
 }

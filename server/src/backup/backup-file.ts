@@ -8,7 +8,7 @@ import { BackupError } from '../storage/errors.ts';
 import { BackupDecoder, type BackupHeader } from '../storage/snapshots/backup-decoder.ts';
 import { backupBlockBytes, backupDigestBytes } from '../storage/snapshots/snapshot-format.ts';
 
-const readBytes = 256 * 1024;
+const readBufferBytes = 256 * 1024;
 
 export interface BackupStatus {
   /** Hash of the state, identical on every member at the same log index. */
@@ -48,25 +48,25 @@ export function readBackup(file: string, onChunk?: (chunk: Uint8Array) => void):
     const { size } = fstatSync(descriptor);
     const hasDigest = size % backupBlockBytes === backupDigestBytes;
     const digest = hasDigest ? createHash('sha256') : undefined;
-    const covered = size - backupDigestBytes;
-    const buffer = Buffer.alloc(readBytes);
+    const digestOffset = size - backupDigestBytes;
+    const buffer = Buffer.alloc(readBufferBytes);
     let offset = 0;
-    let found = Buffer.alloc(0);
+    let storedDigest = Buffer.alloc(0);
     for (;;) {
       const count = readSync(descriptor, buffer, 0, buffer.length, offset);
       if (count === 0) break;
       const bytes = buffer.subarray(0, count);
       decoder.push(bytes);
-      const split = Math.max(0, Math.min(count, covered - offset));
+      const split = Math.max(0, Math.min(count, digestOffset - offset));
       digest?.update(bytes.subarray(0, split));
-      if (digest !== undefined) found = Buffer.concat([found, bytes.subarray(split)]);
+      if (digest !== undefined) storedDigest = Buffer.concat([storedDigest, bytes.subarray(split)]);
       offset += count;
     }
     const header = decoder.finish();
-    if (digest?.digest().equals(found) === false) {
+    if (digest?.digest().equals(storedDigest) === false) {
       throw new BackupError(
         file,
-        covered,
+        digestOffset,
         "the file's SHA-256 checksum does not match its contents",
       );
     }

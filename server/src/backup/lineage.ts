@@ -19,7 +19,7 @@ export interface Lineage {
  * How many chunks to read from the start of a backup, enough to include the history ID and recent
  * terms.
  */
-const firstChunks = 5;
+const chunksToRead = 5;
 
 /**
  * Reads a backup's cluster ID, revision and history. Returns undefined if the start of the file is
@@ -33,12 +33,12 @@ export async function lineageOf(
   const restorer = new MachineRestorer(machine);
   let chunks = 0;
   const decoder = new BackupDecoder(file, (chunk) => {
-    if (chunks++ < firstChunks) restorer.push(chunk);
+    if (chunks++ < chunksToRead) restorer.push(chunk);
   });
   try {
     for await (const piece of pieces) {
       decoder.push(piece);
-      if (chunks >= firstChunks) break;
+      if (chunks >= chunksToRead) break;
     }
   } catch {
     // Ignore the error, because the chunks decoded so far may be enough.

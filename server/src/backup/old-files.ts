@@ -13,7 +13,7 @@
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
+import { rethrowWithAdvice, SystemDisk } from '../io/system-disk.ts';
 import { clearUnfinished, identityFile, readDataDirectory } from '../storage/data-directory.ts';
 import { IncompleteDataError } from '../storage/errors.ts';
 import { supersededFile } from '../storage/superseded-marker.ts';
@@ -33,7 +33,7 @@ export function isBeingReplaced(dataDir: string): boolean {
  * Moves the member's files to `old` and returns its path, or undefined if there were no files. An
  * `old` directory from an earlier repair is renamed to `old-1`, `old-2` and so on.
  */
-export function setAside(dataDir: string): string | undefined {
+export function moveToOldDirectory(dataDir: string): string | undefined {
   const identity = fs.existsSync(join(dataDir, identityFile)) ? [identityFile] : [];
   if (identity.length === 0 && logAndSnapshots(dataDir).length === 0) {
     fs.rmSync(join(dataDir, supersededFile), { force: true });
@@ -52,7 +52,7 @@ export function setAside(dataDir: string): string | undefined {
 }
 
 /** Reverts {@link moveToOldDirectory} and removes the new files. */
-export function putBack(dataDir: string): void {
+export function restoreOldFiles(dataDir: string): void {
   const old = oldDirectoryOf(dataDir);
   if (fs.existsSync(join(dataDir, identityFile))) {
     clearUnfinished(new SystemDisk(dataDir));
@@ -115,7 +115,7 @@ export function refuseUnfinished(disk: SystemDisk): void {
   } catch (error) {
     // Leave a corrupt identity file to the caller, which rereads it and may find that the member
     // was replaced.
-    if (!(error instanceof IncompleteDataError)) directoryFailed(disk)(error);
+    if (!(error instanceof IncompleteDataError)) rethrowWithAdvice(disk)(error);
   }
 }
 

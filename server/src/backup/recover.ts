@@ -14,7 +14,7 @@ import {
   recordsOf,
   singleMemberIds,
 } from './new-cluster.ts';
-import { isBeingReplaced, oldDirectoryOf, putBack, restoreOwnership } from './old-files.ts';
+import { isBeingReplaced, oldDirectoryOf, restoreOldFiles, restoreOwnership } from './old-files.ts';
 import { replaceMember, revisionBumpDefault, segmentBytesDefault } from './restore.ts';
 
 export interface RecoverOptions {
@@ -59,7 +59,7 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
   const lock = await lockDirectory(dataDir);
   try {
     const wasInterrupted = isBeingReplaced(dataDir);
-    if (wasInterrupted) putBack(dataDir);
+    if (wasInterrupted) restoreOldFiles(dataDir);
     const found = readDataDirectory(disk);
     if (found === undefined || !found.complete) {
       throw new Error(`${dataDir} is not a member's data directory; specify one with --data-dir`);
@@ -74,7 +74,7 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
     const warnings = [...recovered.warnings, ...warningsOf(machine, identity)];
     if (wasInterrupted)
       warnings.unshift('an earlier recovery was interrupted and has been reverted');
-    const looked = {
+    const summary = {
       name: identity.name,
       oldClusterId: identity.clusterId,
       oldMembers: machine.members
@@ -87,7 +87,7 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
     };
     if (!options.confirmed) {
       const { keys, revision } = machine.store;
-      return { ...looked, clusterId: undefined, memberId: undefined, keys, revision };
+      return { ...summary, clusterId: undefined, memberId: undefined, keys, revision };
     }
     const directoryId = randomBytes(12).toString('hex');
     const member = { name: identity.name, address: self?.peerAddress ?? '' };
@@ -106,7 +106,7 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
       segmentBytes,
     });
     const { keys, revision } = next.store;
-    return { ...looked, clusterId, memberId, keys, revision };
+    return { ...summary, clusterId, memberId, keys, revision };
   } finally {
     await lock.release();
     restoreOwnership(dataDir);

@@ -5,8 +5,8 @@ import type { Machine } from '../core/machine.ts';
 import { membershipOf } from '../core/raft/membership.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
-import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
-import { createWith, genesisIndex, genesisTerm } from '../member/bootstrap.ts';
+import { rethrowWithAdvice, SystemDisk } from '../io/system-disk.ts';
+import { createWithState, genesisIndex, genesisTerm } from '../member/bootstrap.ts';
 import type { InitialMember } from '../member/membership/cluster-identity.ts';
 import type { Disk } from '../ports.ts';
 import {
@@ -27,9 +27,9 @@ import {
 } from './new-cluster.ts';
 import {
   isBeingReplaced,
-  putBack,
+  restoreOldFiles,
   restoreOwnership,
-  setAside,
+  moveToOldDirectory,
   syncDirectory,
 } from './old-files.ts';
 
@@ -80,19 +80,19 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
   const { inPlace = false } = options;
   const dataDir = resolve(options.dataDir);
   if (!inPlace) refuseNonEmpty(dataDir);
-  const member = restoredMember(options);
+  const member = memberFromBackup(options);
   const isNew = !existsSync(dataDir);
   const disk = new SystemDisk(dataDir);
   const lock = await lockDirectory(dataDir);
   let keptAt: string | undefined;
   try {
     if (inPlace) {
-      if (isBeingReplaced(dataDir)) putBack(dataDir);
+      if (isBeingReplaced(dataDir)) restoreOldFiles(dataDir);
       keptAt = await replaceMember(disk, member);
     } else {
       // Check again under the lock, because another restore may have finished in the meantime.
       refuseNonEmpty(dataDir);
-      await makeMember(disk, member).catch(directoryFailed(disk));
+      await writeMemberFiles(disk, member).catch(rethrowWithAdvice(disk));
     }
     if (isNew) syncDirectory(dirname(dataDir));
   } finally {
@@ -104,7 +104,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
   return { clusterId, memberId, revision, keys, ...(keptAt === undefined ? {} : { keptAt }) };
 }
 
-function restoredMember(options: RestoreOptions): NewMember {
+function memberFromBackup(options: RestoreOptions): NewMember {
   const { file, name, revisionBump = revisionBumpDefault, inPlace = false } = options;
   const listed = [...options.initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1));
   const own = listed.find((member) => member.name === name);
@@ -122,12 +122,12 @@ function restoredMember(options: RestoreOptions): NewMember {
   // The file is read twice: the ids depend on its content, and the new state depends on the ids.
   const { header, hash, chunkBytes } = readBackup(file);
   const { index, term } = header.meta;
-  const mark = { clusterId: header.clusterId, index, term, hash, chunkBytes };
+  const fingerprint = { clusterId: header.clusterId, index, term, hash, chunkBytes };
   const directoryId = randomBytes(12).toString('hex');
   const { clusterId, memberIds } =
     inPlace || revisionBump === 'clock'
       ? singleMemberIds(own, header.clusterId, directoryId)
-      : restoredIds(members, options.initialClusterToken, { ...mark, revisionBump });
+      : restoredIds(members, options.initialClusterToken, { ...fingerprint, revisionBump });
   const state = new NewClusterState(recordsOf(members, memberIds), {
     // An etcd snapshot has no cluster ID. Fall back to the one in the data directory, so that the
     // old members can detect the restore.
@@ -164,15 +164,15 @@ export interface NewMember {
 /** Replaces the member in a locked directory. Returns where its files are kept, if it had any. */
 export async function replaceMember(
   disk: SystemDisk,
-  what: NewMember,
+  newMember: NewMember,
 ): Promise<string | undefined> {
   try {
-    const keptAt = setAside(disk.location);
-    await makeMember(disk, what).catch(directoryFailed(disk));
+    const keptAt = moveToOldDirectory(disk.location);
+    await writeMemberFiles(disk, newMember).catch(rethrowWithAdvice(disk));
     return keptAt;
   } catch (error) {
     try {
-      if (isBeingReplaced(disk.location)) putBack(disk.location);
+      if (isBeingReplaced(disk.location)) restoreOldFiles(disk.location);
     } catch {
       // Ignore a failed rollback. The next recovery retries it, and until then no member starts
       // from this directory.
@@ -185,8 +185,8 @@ export async function replaceMember(
  * Creates the files of a member in a locked directory. The identity file marks the directory as incomplete
  * until all files are written.
  */
-export async function makeMember(disk: Disk, what: NewMember): Promise<void> {
-  const { identity, segmentBytes, ...state } = what;
+export async function writeMemberFiles(disk: Disk, newMember: NewMember): Promise<void> {
+  const { identity, segmentBytes, ...state } = newMember;
   await new Promise<void>((resolve, reject) => {
     writeDataDirectory(disk, { identity, complete: false }, (error) =>
       error === undefined ? resolve() : reject(error),
@@ -196,7 +196,7 @@ export async function makeMember(disk: Disk, what: NewMember): Promise<void> {
   if (disk.list().includes(supersededFile)) disk.remove(supersededFile);
   await new Promise<void>((resolve, reject) => {
     const log = { segmentBytes, monotonicMs: () => performance.now(), walFailed: reject };
-    createWith(disk, { identity, ...log }, state, (error, made) => {
+    createWithState(disk, { identity, ...log }, state, (error, made) => {
       if (made === undefined)
         return reject(error ?? new Error(`could not create ${disk.location}`));
       made.wal.close(() => resolve());

@@ -30,7 +30,7 @@ export function plaintextUrl(port: keyof typeof ports, raw: RawConfig): string |
 
 /** Returns a problem for each URL whose scheme does not match its port. */
 export function schemeProblems(raw: RawConfig, nameOf: SettingWording): string[] {
-  const ofPorts = Object.values<Port>(ports).flatMap(({ addresses, certificates }) => {
+  const portProblems = Object.values<Port>(ports).flatMap(({ addresses, certificates }) => {
     const [certificate] = certificates;
     const isTls = certificates.some((key) => raw[key] !== undefined);
     const urls = new Set(addresses.flatMap((key) => urlsIn(raw[key])));
@@ -44,10 +44,10 @@ export function schemeProblems(raw: RawConfig, nameOf: SettingWording): string[]
   });
   const { certificates } = ports.client;
   const isTls = certificates.some((key) => raw[key] !== undefined);
-  const ofMetrics = isTls ? [] : urlsIn(raw.metricsListen).filter(isSecure);
+  const uncertifiedUrls = isTls ? [] : urlsIn(raw.metricsListen).filter(isSecure);
   return [
-    ...ofPorts,
-    ...ofMetrics.map(
+    ...portProblems,
+    ...uncertifiedUrls.map(
       (url) =>
         `${url} requires a certificate; set ${joinWithAnd(certificates.map(nameOf))}, or use ${url.replace('https', 'http')}`,
     ),

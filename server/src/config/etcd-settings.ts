@@ -83,60 +83,60 @@ export function mergeSources(
   file: RawConfig = {},
   { given: givenInFile, where, namedBy }: EtcdFile = { given: {} },
 ): MergedSettings {
-  const besideFile = withoutOverridden(options, environment, namedBy);
-  const ownFlags: Source = {
-    raw: rawFromOptions(besideFile.options),
+  const effective = withoutOverridden(options, environment, namedBy);
+  const nativeFlags: Source = {
+    raw: rawFromOptions(effective.options),
     nameOf: asFlag,
     kind: 'flag',
   };
-  const ownVariables: Source = {
+  const nativeVariables: Source = {
     raw: rawFromEnvironment(environment),
     nameOf: settingVariable,
     kind: 'variable',
   };
-  const inFile = (name: string): string =>
+  const nameInFile = (name: string): string =>
     where === undefined ? `--${name}` : `${name} in ${where}`;
-  const ownFile: Source = {
+  const nativeFile: Source = {
     raw: file,
-    nameOf: (key) => inFile(settingName(key)),
+    nameOf: (key) => nameInFile(settingName(key)),
     kind: 'file',
   };
-  const ownDefaults: Source = {
+  const imageDefaults: Source = {
     raw: rawFromEnvironment(environment, defaultVariable),
     nameOf: defaultVariable,
     kind: 'image',
   };
-  const givenFlags = etcdFromOptions(besideFile.options);
-  const givenVariables = etcdFromEnvironment(besideFile.environment);
+  const givenFlags = etcdFromOptions(effective.options);
+  const givenVariables = etcdFromEnvironment(effective.environment);
   // Resolve the auto-compaction mode across all sources first, because it determines the
   // retention's unit.
   const modeIn = (given: EtcdGiven): RawConfig => ({ autoCompactionMode: given[modeFlag] });
   const { autoCompactionMode: mode } = mergeRaw(
-    ownFlags.raw,
-    ownVariables.raw,
+    nativeFlags.raw,
+    nativeVariables.raw,
     modeIn(givenVariables),
     file,
     modeIn(givenInFile),
   );
-  refuseDuplicates(givenFlags, ownFlags.raw, mode, formatFlag);
-  refuseDuplicates(givenInFile, file, mode, inFile);
+  refuseDuplicates(givenFlags, nativeFlags.raw, mode, formatFlag);
+  refuseDuplicates(givenInFile, file, mode, nameInFile);
   const flags = { ...readEtcd(givenFlags, { mode }), kind: 'flag' as const };
   const variables = {
     ...readEtcd(givenVariables, { mode, say: etcdVariable }),
     kind: 'variable' as const,
   };
-  const etcdFile = { ...readEtcd(givenInFile, { mode, say: inFile }), kind: 'file' as const };
+  const etcdFile = { ...readEtcd(givenInFile, { mode, say: nameInFile }), kind: 'file' as const };
   const sources = withClientUrls(
-    [flags, ownFlags, ownVariables, variables, ownFile, etcdFile, ownDefaults],
+    [flags, nativeFlags, nativeVariables, variables, nativeFile, etcdFile, imageDefaults],
     [variables, etcdFile],
   );
   const found = (key: SettingKey): Source | undefined =>
     sources.find(({ raw }) => raw[key] !== undefined);
   const displayName = (name: string): string => {
     if (givenFlags[name] !== undefined) return formatFlag(name);
-    return givenVariables[name] === undefined ? inFile(name) : etcdVariable(name);
+    return givenVariables[name] === undefined ? nameInFile(name) : etcdVariable(name);
   };
-  const selfSigned = selfSignedOf(
+  const selfSigned = planSelfSigned(
     { ...givenInFile, ...givenVariables, ...givenFlags },
     mergeRaw(...sources.map(({ raw }) => raw)),
     displayName,
@@ -153,11 +153,11 @@ export function mergeSources(
   return {
     raw: merged,
     warnings: [
-      ...besideFile.warnings,
+      ...effective.warnings,
       ...[flags, variables, etcdFile].flatMap(({ warnings }) => warnings),
       ...selfSigned.warnings,
       ...unknown,
-      ...misspeltVariables(environment),
+      ...misspelledVariables(environment),
     ],
     nameOf,
     sourceOf: (key) => found(key)?.kind,
@@ -169,10 +169,10 @@ export function mergeSources(
  * etcd's single list of client URLs maps to `listen` and `alsoListen`, so a higher-precedence
  * source that sets `listen` replaces the whole list.
  */
-function withClientUrls(sources: readonly Source[], ofEtcd: readonly Source[]): readonly Source[] {
+function withClientUrls(sources: readonly Source[], etcdSources: readonly Source[]): readonly Source[] {
   return sources.map((source, at) => {
     const isReplaced = sources.slice(0, at).some(({ raw }) => raw.listen !== undefined);
-    if (!isReplaced || !ofEtcd.includes(source)) return source;
+    if (!isReplaced || !etcdSources.includes(source)) return source;
     return { ...source, raw: { ...source.raw, alsoListen: undefined } };
   });
 }
@@ -217,7 +217,7 @@ function refuseDuplicates(
   mode: unknown,
   say: (name: string) => string,
 ): void {
-  const twice = Object.entries(given).flatMap(([name, value]) => {
+  const duplicates = Object.entries(given).flatMap(([name, value]) => {
     const { set = {} } = etcdReaders.get(name)?.(value, mode) ?? {};
     return (
       settingKeys
@@ -228,7 +228,7 @@ function refuseDuplicates(
         .map((other) => `${say(name)} and ${say(other)} are the same setting; use only one of them`)
     );
   });
-  if (twice.length > 0) throw new ConfigError(twice);
+  if (duplicates.length > 0) throw new ConfigError(duplicates);
 }
 
 /**
@@ -252,7 +252,7 @@ function unknownVariables(environment: Environment): string[] {
  * Returns a warning for each unknown `LOCKSTEP_*` variable that resembles a setting. Variables that
  * resemble none may belong to CLI commands.
  */
-function misspeltVariables(environment: Environment): string[] {
+function misspelledVariables(environment: Environment): string[] {
   const prefix = 'LOCKSTEP_';
   const known = settingKeys.map((key) => settingVariable(key).slice(prefix.length));
   return Object.keys(environment)
@@ -363,7 +363,7 @@ interface SelfSignedSettings {
  * @param say returns the name of a flag as it appears in messages.
  * @throws ConfigError if members must verify each other, which their self-signed certificates do not allow.
  */
-function selfSignedOf(
+function planSelfSigned(
   given: Readonly<Record<string, string>>,
   settings: RawConfig,
   say: (name: string) => string,
@@ -413,8 +413,8 @@ function selfSignedOf(
  */
 function refuseEmptyMemberNames(raw: RawConfig, environment: Environment): void {
   const keys = ['peerCertAllowedCn', 'peerCertAllowedHostname'] as const;
-  const hasOneCa = raw.trustedCaFile !== undefined && raw.trustedCaFile === raw.peerTrustedCaFile;
-  if (!hasOneCa || keys.some((key) => raw[key] !== undefined)) return;
+  const sharesCa = raw.trustedCaFile !== undefined && raw.trustedCaFile === raw.peerTrustedCaFile;
+  if (!sharesCa || keys.some((key) => raw[key] !== undefined)) return;
   const empty = keys.map(settingVariable).find((name) => environment[name] === '');
   if (empty === undefined) return;
   throw new ConfigError([

@@ -58,21 +58,21 @@ const sharedFlags: Readonly<Record<(typeof etcdSharedFlags)[number], SettingKey>
 };
 
 const settings: Readonly<Record<(typeof etcdSettingFlags)[number], FlagReader>> = {
-  'listen-client-urls': clientUrls,
+  'listen-client-urls': readClientUrls,
   // Nothing to set here: `withHttpUrls` merges these URLs into the client URLs.
   'listen-client-http-urls': () => ({}),
-  'advertise-client-urls': oneUrl('advertise'),
-  'listen-peer-urls': oneUrl('peerListen'),
-  'initial-advertise-peer-urls': oneUrl('peerAdvertise'),
-  'listen-metrics-urls': metricsUrls,
+  'advertise-client-urls': singleUrlReader('advertise'),
+  'listen-peer-urls': singleUrlReader('peerListen'),
+  'initial-advertise-peer-urls': singleUrlReader('peerAdvertise'),
+  'listen-metrics-urls': readMetricsUrls,
   'heartbeat-interval': (value) => ({ set: { heartbeatMs: value } }),
   'election-timeout': (value) => ({ set: { electionMs: value } }),
-  'quota-backend-bytes': quota,
-  'auto-compaction-retention': retention,
+  'quota-backend-bytes': readQuota,
+  'auto-compaction-retention': readRetention,
   'snapshot-catchup-entries': (value) => ({ set: { logEntriesKept: value } }),
   'experimental-snapshot-catchup-entries': (value) => ({ set: { logEntriesKept: value } }),
-  'corrupt-check-time': corruptCheck,
-  'experimental-corrupt-check-time': corruptCheck,
+  'corrupt-check-time': readCorruptCheck,
+  'experimental-corrupt-check-time': readCorruptCheck,
   cors: (value) => ({ set: { allowOrigins: value } }),
   debug: booleanFlag((isOn) => (isOn ? { set: { logLevel: 'debug' } } : {})),
   // The self-signed certificate flags are only validated here. `planSelfSigned` applies them.
@@ -84,18 +84,18 @@ const settings: Readonly<Record<(typeof etcdSettingFlags)[number], FlagReader>> 
 };
 
 const fixedFlags: Readonly<Record<(typeof etcdFlagsWithFixedValue)[number], FlagReader>> = {
-  'strict-reconfig-check': fixedTo(
+  'strict-reconfig-check': fixedFlagReader(
     true,
     'membership changes that would break quorum are always rejected',
   ),
-  'pre-vote': fixedTo(true, 'members always use pre-vote'),
-  'initial-election-tick-advance': fixedTo(
+  'pre-vote': fixedFlagReader(true, 'members always use pre-vote'),
+  'initial-election-tick-advance': fixedFlagReader(
     true,
     'a single member always elects itself immediately',
   ),
-  'unsafe-no-fsync': fixedTo(false, 'every write is synced to disk before it is acknowledged'),
-  'enable-v2': fixedTo(false, 'only the v3 API is supported'),
-  'enable-grpc-gateway': fixedTo(true, 'the JSON API is always enabled'),
+  'unsafe-no-fsync': fixedFlagReader(false, 'every write is synced to disk before it is acknowledged'),
+  'enable-v2': fixedFlagReader(false, 'only the v3 API is supported'),
+  'enable-grpc-gateway': fixedFlagReader(true, 'the JSON API is always enabled'),
   metrics: (value) =>
     value === 'basic' ? {} : { warning: 'has no effect: /metrics always includes all metrics' },
   proxy: (value) =>
@@ -147,7 +147,7 @@ function isOff(name: string, value: string): boolean {
 }
 
 /** The first URL becomes `listen`, the others `alsoListen`. */
-function clientUrls(value: string): Translation {
+function readClientUrls(value: string): Translation {
   const urls = urlsOf(value);
   const problem = firstProblem(urls);
   if (problem !== undefined) return { problem };
@@ -155,7 +155,7 @@ function clientUrls(value: string): Translation {
   return { set: { listen: first, alsoListen: others } };
 }
 
-function metricsUrls(value: string): Translation {
+function readMetricsUrls(value: string): Translation {
   const urls = urlsOf(value);
   const problem = firstProblem(urls);
   return problem === undefined ? { set: { metricsListen: urls } } : { problem };
@@ -167,7 +167,7 @@ function firstProblem(urls: readonly string[]): string | undefined {
 }
 
 /** Reads a setting that takes one address here but a list of URLs in etcd. */
-function oneUrl(key: SettingKey): FlagReader {
+function singleUrlReader(key: SettingKey): FlagReader {
   return (value) => {
     const urls = urlsOf(value);
     const problem = firstProblem(urls);
@@ -198,10 +198,10 @@ function initialCluster(value: string): Translation {
 }
 
 function mostReachable(urls: readonly string[]): string {
-  return urls.find(isOwnAddress) ?? urls.find(isNonLoopback) ?? urls[0] ?? '';
+  return urls.find(isRoutable) ?? urls.find(isNonLoopback) ?? urls[0] ?? '';
 }
 
-function isOwnAddress(url: string): boolean {
+function isRoutable(url: string): boolean {
   return isNonLoopback(url) && !['0.0.0.0', '::'].includes(hostOf(url));
 }
 
@@ -231,7 +231,7 @@ function urlProblem(url: string): string | undefined {
   return typeof address === 'string' ? undefined : address.problem;
 }
 
-function quota(value: string): Translation {
+function readQuota(value: string): Translation {
   // As in etcd, 0 means the default.
   if (value === '0') return {};
   if (!/^-\d+$/.test(value)) return { set: { quotaBytes: value } };
@@ -242,7 +242,7 @@ function quota(value: string): Translation {
  * The retention is a duration or a number of revisions, depending on the mode; 0 keeps all history. As in
  * etcd, a duration without a unit is in hours.
  */
-function retention(value: string, mode: unknown): Translation {
+function readRetention(value: string, mode: unknown): Translation {
   if (String(mode).trim().toLowerCase() === 'revision') {
     return { set: { autoCompactionRevisions: value === '0s' ? 0 : value } };
   }
@@ -257,7 +257,7 @@ function logLevel(value: string): Translation {
   return { set: { logLevel: /^d?panic$/i.test(value) ? 'fatal' : value } };
 }
 
-function corruptCheck(value: string): Translation {
+function readCorruptCheck(value: string): Translation {
   // In an etcd configuration file, a bare number means nanoseconds.
   const ms = durationMs(/^\d+$/.test(value) ? `${value}ns` : value);
   if (ms === undefined) return { problem: `is "${value}"; use a duration such as 4h` };
@@ -267,7 +267,7 @@ function corruptCheck(value: string): Translation {
   };
 }
 
-function fixedTo(which: boolean, what: string): FlagReader {
+function fixedFlagReader(which: boolean, what: string): FlagReader {
   return booleanFlag((isOn) => (isOn === which ? {} : { warning: `has no effect: ${what}` }));
 }
 

@@ -62,7 +62,7 @@ export function joinAddressesOf(
 export function checkCluster(
   entries: readonly ClusterEntry[],
   name: string,
-  place: {
+  self: {
     readonly peerAdvertise: string;
     /** False if the advertise address is only the default. */
     readonly isAdvertised: boolean;
@@ -70,7 +70,7 @@ export function checkCluster(
   },
   { problems, warnings, nameOf }: Diagnostics,
 ): void {
-  const { peerAdvertise, isAdvertised, isNew } = place;
+  const { peerAdvertise, isAdvertised, isNew } = self;
   const flag = nameOf('initialCluster');
   if (entries.length === 0 || (isNew && entries.length > membersMax)) {
     problems.push(`${flag} lists ${entries.length} members; it must list 1, 3 or ${membersMax}`);
@@ -80,7 +80,7 @@ export function checkCluster(
       `a cluster of ${entries.length} members tolerates no more failures than a cluster of ${less}; use ${less} or ${more}`,
     );
   }
-  const twice = (
+  const duplicatesOf = (
     pick: (entry: ClusterEntry) => string,
     isSame: (one: string, other: string) => boolean,
   ): Set<string> =>
@@ -89,12 +89,12 @@ export function checkCluster(
         .map(pick)
         .filter((value, at, all) => all.findIndex((other) => isSame(other, value)) !== at),
     );
-  for (const double of twice(({ name }) => name, Object.is)) {
-    problems.push(`${flag} lists "${double}" more than once; member names must be unique`);
+  for (const duplicate of duplicatesOf(({ name }) => name, Object.is)) {
+    problems.push(`${flag} lists "${duplicate}" more than once; member names must be unique`);
   }
-  for (const double of twice(({ address }) => address, isSameAddress)) {
+  for (const duplicate of duplicatesOf(({ address }) => address, isSameAddress)) {
     problems.push(
-      `${flag} assigns ${double} to more than one member; peer addresses must be unique`,
+      `${flag} assigns ${duplicate} to more than one member; peer addresses must be unique`,
     );
   }
   const own = entries.find((entry) => entry.name === name);

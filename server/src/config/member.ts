@@ -121,8 +121,8 @@ export function resolveConfig(
   const given = parseSettings(raw, nameOf);
   const problems: string[] = [];
   const warnings: string[] = [];
-  const peerListen = given.peerListen ?? nextPort(given.listen, problems, nameOf);
-  const advertised = given.peerAdvertise ?? ownEntry(given, peerListen);
+  const peerListen = given.peerListen ?? defaultPeerListen(given.listen, problems, nameOf);
+  const advertised = given.peerAdvertise ?? inferPeerAdvertise(given, peerListen);
   const peerAdvertise = listedAddress(reachableAddress(advertised ?? peerListen), given);
   const own = {
     listen: given.listen,
@@ -130,35 +130,35 @@ export function resolveConfig(
     peerListen,
     peerAdvertise,
   };
-  const asked: Diagnostics = { problems, warnings, nameOf };
+  const diagnostics: Diagnostics = { problems, warnings, nameOf };
   const gatewayOnlyKey = upstreamKeys.find((key) => raw[key] !== undefined);
   if (gatewayOnlyKey !== undefined) {
     problems.push(
       `${nameOf(gatewayOnlyKey)} applies only to gateways; a member has no upstream cluster`,
     );
   }
-  const isLimited =
+  const hasRetention =
     raw.autoCompactionRetentionMs !== undefined || raw.autoCompactionRevisions !== undefined;
-  if (isLimited && raw.archiveBytes === undefined && raw.archiveRetentionMs === undefined) {
+  if (hasRetention && raw.archiveBytes === undefined && raw.archiveRetentionMs === undefined) {
     warnings.push(
       'overwritten and deleted values remain in the archive and in backups after ' +
         'automatic compaction, with no time limit. To limit this, set ' +
         `${nameOf('archiveRetentionMs')} or ${nameOf('archiveBytes')} (0 disables the archive)`,
     );
   }
-  const join = joinAddressesOf(given, asked);
+  const join = joinAddressesOf(given, diagnostics);
   const isDiscovered = given.discoverySrv !== undefined;
-  const ownOnly = isDiscovered ? [] : [{ name: given.name, address: own.peerAdvertise }];
-  const entries = given.initialCluster ?? ownOnly;
+  const defaultEntries = isDiscovered ? [] : [{ name: given.name, address: own.peerAdvertise }];
+  const entries = given.initialCluster ?? defaultEntries;
   const isSingle = join === undefined && entries.length === 1;
   const initialCluster = isSingle
     ? entries.map(({ name, address }) => ({ name, address: reachableAddress(address) }))
     : entries;
   if (!isDiscovered) {
     const place = { ...own, isAdvertised: advertised !== undefined, isNew: join === undefined };
-    checkCluster(initialCluster, given.name, place, asked);
+    checkCluster(initialCluster, given.name, place, diagnostics);
   }
-  checkWildcards({ ...given, peerListen, peerAdvertise: advertised }, own, isSingle, asked);
+  checkWildcards({ ...given, peerListen, peerAdvertise: advertised }, own, isSingle, diagnostics);
   if (isSameAddress(own.listen, peerListen) && portOf(peerListen) !== 0) {
     problems.push(
       `${nameOf('listen')} and ${nameOf('peerListen')} are both ${peerListen}; use different ports`,
@@ -170,11 +170,11 @@ export function resolveConfig(
         `${nameOf('heartbeatMs')}, so ${heartbeatsPerElectionMin * given.heartbeatMs} or more`,
     );
   }
-  const tls = tlsConfig(given, asked);
+  const tls = tlsConfig(given, diagnostics);
   const isPeerPortOpen = tls.peerTls === undefined && !isLoopback(splitAddress(peerListen).host);
-  const isWeakest = tls.clientTls !== undefined && isPeerPortOpen;
-  const isPeerPortOnlyForPeers = isWeakest && peerKeys.every((key) => given[key] === undefined);
-  if (isWeakest && !isPeerPortOnlyForPeers) warnings.push(openPeerPortWarning(peerListen, nameOf));
+  const lacksOnlyPeerTls = tls.clientTls !== undefined && isPeerPortOpen;
+  const isPeerPortOnlyForPeers = lacksOnlyPeerTls && peerKeys.every((key) => given[key] === undefined);
+  if (lacksOnlyPeerTls && !isPeerPortOnlyForPeers) warnings.push(openPeerPortWarning(peerListen, nameOf));
   problems.push(...schemeProblems(raw, nameOf));
   if (problems.length > 0) throw new ConfigError(problems);
   return {
@@ -187,9 +187,9 @@ export function resolveConfig(
     ...tls,
     metricsTls: tlsMetricsAddresses(raw),
     autoCompactionMode: keepsAllHistory(given) ? 'off' : given.autoCompactionMode,
-    ...sizesOf(given, heapBytesMax, asked),
-    ...clampLimit('maxRequestBytes', given, [limits.requestBytesMax, 10 * 1024 * 1024], asked),
-    ...clampLimit('maxTxnOps', given, [limits.txnOperationsMax, limits.largeTxnWritesMax], asked),
+    ...resolveMemorySizes(given, heapBytesMax, diagnostics),
+    ...clampLimit('maxRequestBytes', given, [limits.requestBytesMax, 10 * 1024 * 1024], diagnostics),
+    ...clampLimit('maxTxnOps', given, [limits.txnOperationsMax, limits.largeTxnWritesMax], diagnostics),
     initialCluster: [...initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1)),
     warnings,
   };
@@ -228,7 +228,7 @@ function clampLimit(
  * Returns the sizes that depend on available memory. Of those set explicitly, only the quota is
  * ever reduced.
  */
-function sizesOf(
+function resolveMemorySizes(
   given: { readonly [Key in MemorySize]?: number | undefined },
   heapBytesMax: number,
   { warnings, nameOf }: Diagnostics,
@@ -252,7 +252,7 @@ function sizesOf(
 }
 
 /** Returns the address of this member in the initial cluster if it listens on all addresses with the same port. */
-function ownEntry(
+function inferPeerAdvertise(
   { name, initialCluster }: { name: string; initialCluster?: ClusterEntry[] | undefined },
   peerListen: string,
 ): string | undefined {
@@ -300,7 +300,7 @@ function checkWildcards(
   }
 }
 
-function nextPort(listen: string, problems: string[], nameOf: SettingWording): string {
+function defaultPeerListen(listen: string, problems: string[], nameOf: SettingWording): string {
   const port = portOf(listen);
   if (port === 65_535) {
     problems.push(
@@ -322,7 +322,7 @@ const programBytes = 64 * mebibyte;
  * The share of the heap for each kind of in-memory log entry: those replayed at startup, those kept
  * for slow members, and uncommitted ones. Small entries take four times their encoded size.
  */
-const logShare = 1 / 32;
+const logHeapFraction = 1 / 32;
 const logBytesMin = 2 * mebibyte;
 
 interface MemorySizes {
@@ -341,7 +341,7 @@ function memorySizes(heapBytesMax: number): MemorySizes {
   // again until the history is compacted.
   const stateBytes = Math.min(0.5 * usableBytes, 0.6 * (usableBytes - programBytes));
   // Round down to a multiple of 8, because WAL frames are aligned to 8 bytes.
-  const logBytes = Math.max(logBytesMin, 8 * Math.floor((usableBytes * logShare) / 8));
+  const logBytes = Math.max(logBytesMin, 8 * Math.floor((usableBytes * logHeapFraction) / 8));
   return {
     quotaBytesMax: Math.max(mebibyte, Math.floor(stateBytes)),
     walSegmentBytes: Math.min(logBytes, defaults.walSegmentBytes),

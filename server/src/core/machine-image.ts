@@ -21,7 +21,7 @@ import { writeMessage } from './messages/log-codec.ts';
 import { count, list, Message, since, text, texts } from './messages/message.ts';
 import { keyValueMessage } from './messages/requests.ts';
 import type { History } from './model.ts';
-import { type ArchiveContent, archiveMarksMessage } from './mvcc/archive.ts';
+import { type ArchiveContent, archiveCursorsMessage } from './mvcc/archive.ts';
 import { pageMessage } from './mvcc/archive-page.ts';
 import type { StoreContent } from './mvcc/view.ts';
 
@@ -68,14 +68,14 @@ export const historyMessage: Message<History> = new Message({
   epochs: since(epochsSince, list(0, new Message<Epoch>({ term: count(), revision: count() }))),
 });
 
-export const marksMessage = new Message({
+export const watermarksMessage = new Message({
   /** The time of the latest write, in seconds. */
   time: count(),
   /** The log index of the latest erasure. No file may retain entries or state from before it. */
   erasedIndex: count(),
 });
 
-export type Marks = Readonly<typeof marksMessage.empty>;
+export type Watermarks = Readonly<typeof watermarksMessage.empty>;
 
 export interface MachineTables {
   readonly clusterVersion: number;
@@ -88,7 +88,7 @@ export interface MachineTables {
   readonly hashCheck: HashCheckView;
   readonly auth: AuthState;
   readonly history: History;
-  readonly marks: Marks;
+  readonly marks: Watermarks;
 }
 
 /**
@@ -142,7 +142,7 @@ export class MachineImage {
       yield* listChunks(sections.history, [history], write(historyMessage));
     }
     if (clusterVersion >= epochsSince) {
-      yield* listChunks(sections.marks, [this.#tables.marks], write(marksMessage));
+      yield* listChunks(sections.marks, [this.#tables.marks], write(watermarksMessage));
     }
     yield* listChunks(sections.leases, leases.records(), write(leaseMessage));
     yield* listChunks(sections.replies, replies, (writer, client) =>
@@ -152,7 +152,7 @@ export class MachineImage {
     yield* listChunks(sections.events, store.events(), write(keyValueMessage));
     if (clusterVersion >= archiveSince) {
       const { archive } = this.#tables;
-      yield* listChunks(sections.archiveMarks, [archive.marks], write(archiveMarksMessage));
+      yield* listChunks(sections.archiveMarks, [archive.marks], write(archiveCursorsMessage));
       yield* listChunks(sections.archivePages, archive.pages(), write(pageMessage));
     }
     yield new Writer(1).u8(sections.end).finish();

@@ -11,12 +11,12 @@ import {
   historyMessage,
   imageFormats,
   leaseMessage,
-  marksMessage,
+  watermarksMessage,
   sections,
 } from './machine-image.ts';
 import { readMessage } from './messages/log-codec.ts';
 import { keyValueMessage } from './messages/requests.ts';
-import { archiveMarksMessage } from './mvcc/archive.ts';
+import { archiveCursorsMessage } from './mvcc/archive.ts';
 import { pageMessage } from './mvcc/archive-page.ts';
 
 export class MachineRestorer {
@@ -68,7 +68,7 @@ export class MachineRestorer {
         this.#machine.history = readMessage(reader, historyMessage, version);
         return;
       case sections.marks:
-        this.#machine.marks = readMessage(reader, marksMessage, version);
+        this.#machine.marks = readMessage(reader, watermarksMessage, version);
         return;
       case sections.base:
         while (!reader.atEnd) store.recordBase(readMessage(reader, keyValueMessage, version));
@@ -78,7 +78,7 @@ export class MachineRestorer {
         return;
       case sections.archiveMarks:
         this.#hasArchive = true;
-        return archive.restoreMarks(readMessage(reader, archiveMarksMessage, version));
+        return archive.restoreMarks(readMessage(reader, archiveCursorsMessage, version));
       case sections.archivePages:
         while (!reader.atEnd) archive.restorePage(readMessage(reader, pageMessage, version));
         return;
@@ -122,9 +122,9 @@ export class MachineRestorer {
 
   #readPromotion(reader: Reader): Promotion | undefined {
     if (this.#machine.clusterVersion < promotionsSince) return undefined;
-    const isMarked = reader.flag();
+    const hasPromotion = reader.flag();
     const replaces = reader.text();
-    return isMarked ? { replaces } : undefined;
+    return hasPromotion ? { replaces } : undefined;
   }
 
   #readStatus(reader: Reader): void {

@@ -9,18 +9,18 @@ import {
   archiveSince,
   type Build,
   checkSupported,
-  clientSharesSince,
+  perUserEvictionSince,
   epochsSince,
   leaseUserSince,
   promotionsSince,
   schemasSince,
-  stepsSince,
+  longCommandsSince,
   thisBuild,
 } from './cluster/cluster-version.ts';
 import { HashCheck } from './cluster/hash-check.ts';
 import { newHistory, withTerm } from './cluster/history.ts';
 import { type MemberRecord, MemberTable } from './cluster/member-table.ts';
-import { leaseRefusal, mayRead, staleRefusal } from './commands/caller-check.ts';
+import { leaseRefusal, mayRead, staleAuthRefusal } from './commands/caller-check.ts';
 import { type Command, type Envelope, needsSpace, type Origin } from './commands/command.ts';
 import { decodeCommand, versionOf } from './commands/command-codec.ts';
 import { type Refusal, type Reply, replyBytes } from './commands/reply.ts';
@@ -28,18 +28,18 @@ import { ReplyTable } from './commands/reply-table.ts';
 import { SchemaGuard } from './commands/schema-guard.ts';
 import { spanAt, spanOf } from './key-spans.ts';
 import { LeaseTable } from './lease/lease-table.ts';
-import { MachineImage, type MachineTables, type Marks, marksMessage } from './machine-image.ts';
+import { MachineImage, type MachineTables, type Watermarks, watermarksMessage } from './machine-image.ts';
 import { deleteRangeMessage, pairsIn } from './messages/requests.ts';
 import { type KeyRange, type KeyValue, noLease, type TxnReply } from './model.ts';
 import { Archive } from './mvcc/archive.ts';
 import { unknownOrigin, type WriteOrigin } from './mvcc/key-value.ts';
-import { Pace } from './mvcc/pace.ts';
+import { YieldBudget } from './mvcc/pace.ts';
 import { MvccStore, type RevisionRefusal } from './mvcc/store.ts';
 import type { StoreTxn } from './mvcc/store-txn.ts';
 import { runPut, runTxn, singlePutRefusal, txnKeysReadMax } from './mvcc/txn.ts';
 import type { MembershipChange } from './raft/membership.ts';
 
-export interface Applied {
+export interface ApplyResult {
   readonly origin: Origin;
   readonly reply: Reply;
   /** The store revision after the command. */
@@ -59,7 +59,7 @@ interface RunResult {
 }
 
 const noEvents: readonly KeyValue[] = [];
-const needsSchemaCheck: RunResult = {
+const schemaCheckRefusal: RunResult = {
   reply: { type: 'refused', code: 'schema_check_old' },
   events: noEvents,
 };
@@ -76,7 +76,7 @@ export class Machine {
   readonly auth = new AuthTable();
   readonly #schemas = new SchemaGuard(this.store);
   history = newHistory;
-  marks: Marks = marksMessage.empty;
+  marks: Watermarks = watermarksMessage.empty;
   /**
    * Operation counters for metrics. They are carried over to the new state machine when a snapshot
    * is installed.
@@ -125,7 +125,7 @@ export class Machine {
    * @throws DecodeError if this build does not support the command, ClusterVersionError if it does not support the
    * new cluster version. The member must then stop.
    */
-  apply(payload: Uint8Array, index: number): Applied {
+  apply(payload: Uint8Array, index: number): ApplyResult {
     const applied = finish(this.applySteps(payload, index, this.pace()));
     this.store.publish();
     return applied;
@@ -135,12 +135,12 @@ export class Machine {
    * Like {@link apply}, but pausable. The caller must call `store.publish()` to make the writes
    * visible.
    */
-  *applySteps(payload: Uint8Array, index: number, pace: Pace): Steps<Applied> {
+  *applySteps(payload: Uint8Array, index: number, pace: YieldBudget): Steps<ApplyResult> {
     const envelope = decodeCommand(payload, this.build.versions.highest);
     // Reject a command that needs a higher cluster version. Members never propose one, but every
     // member that can decode it would reject it alike.
     const tooOld = versionOf(payload) > this.#clusterVersion ? 'cluster_too_old' : undefined;
-    const code = tooOld ?? staleRefusal(this.auth.state, envelope);
+    const code = tooOld ?? staleAuthRefusal(this.auth.state, envelope);
     const { origin } = envelope;
     if (code !== undefined) {
       // This rejection isn't stored in the reply table, so the client can retry.
@@ -157,8 +157,8 @@ export class Machine {
     return { origin, reply, revision, events };
   }
 
-  pace(): Pace {
-    return new Pace(this.build.keysPerStep);
+  pace(): YieldBudget {
+    return new YieldBudget(this.build.keysPerStep);
   }
 
   /** Updates the member table. Raft itself tracks the voters. */
@@ -173,7 +173,7 @@ export class Machine {
     if (this.members.get(record.memberId) === undefined) this.members.set(record);
   }
 
-  *#runOnce(envelope: Envelope, index: number, pace: Pace): Steps<RunResult> {
+  *#runOnce(envelope: Envelope, index: number, pace: YieldBudget): Steps<RunResult> {
     const { once } = envelope;
     if (once === undefined) return yield* this.#run(envelope, index, pace);
     const user = this.auth.state.enabled ? (envelope.authInfo?.user ?? '') : undefined;
@@ -190,12 +190,12 @@ export class Machine {
     const ran = yield* this.#run(envelope, index, pace);
     // Don't store this reply: the service revalidates the write and proposes it again with the same
     // sequence number.
-    if (ran === needsSchemaCheck) return ran;
+    if (ran === schemaCheckRefusal) return ran;
     this.replies.record(once, ran.reply, this.store.writtenRevision, replyBytes(ran.reply));
     return ran;
   }
 
-  *#run(envelope: Envelope, index: number, pace: Pace): Steps<RunResult> {
+  *#run(envelope: Envelope, index: number, pace: YieldBudget): Steps<RunResult> {
     const { command } = envelope;
     const denied = leaseRefusal(this.auth.state, this.leases, envelope);
     if (denied !== undefined) return { reply: this.#refusal(denied), events: noEvents };
@@ -207,7 +207,7 @@ export class Machine {
       case 'deleteRange':
       case 'txn': {
         if (this.#clusterVersion >= schemasSince && this.#schemas.needsCheck(envelope))
-          return needsSchemaCheck;
+          return schemaCheckRefusal;
         const txn = this.store.begin(pace, this.#originOf(envelope));
         const reply = yield* this.#write(command, txn);
         return { reply, events: this.store.end(txn) };
@@ -229,7 +229,7 @@ export class Machine {
         yield* this.#erase(command, index, pace);
         return { reply: { type: 'done' }, events: noEvents };
       default:
-        return { reply: this.#change(command, envelope, index), events: noEvents };
+        return { reply: this.#runSingleStep(command, envelope, index), events: noEvents };
     }
   }
 
@@ -237,7 +237,7 @@ export class Machine {
    * Erases a range's past values from the archive and from stored replies. The proposer has already
    * moved them from the store to the archive.
    */
-  *#erase(range: KeyRange, index: number, pace: Pace): Steps<void> {
+  *#erase(range: KeyRange, index: number, pace: YieldBudget): Steps<void> {
     yield* this.archive.erase(range, pace);
     const spans = [spanOf(range)];
     const isErased = ({ key }: KeyValue): boolean => spanAt(spans, key) !== undefined;
@@ -269,7 +269,7 @@ export class Machine {
       return { type: 'deleteRange', ...(yield* txn.deleteRange(command)) };
     }
     const keysReadMax =
-      this.#clusterVersion >= stepsSince ? txnKeysReadMax : Number.POSITIVE_INFINITY;
+      this.#clusterVersion >= longCommandsSince ? txnKeysReadMax : Number.POSITIVE_INFINITY;
     const outcome = yield* runTxn(this.store, txn, command, keysReadMax);
     if ('refused' in outcome) return this.#refusal(outcome.refused);
     this.counts.txn(outcome.reply);
@@ -298,7 +298,7 @@ export class Machine {
     return this.#doneOrRefusal(refused);
   }
 
-  *#advance(revision: number, { proposedAt }: Envelope, pace: Pace): Steps<Reply> {
+  *#advance(revision: number, { proposedAt }: Envelope, pace: YieldBudget): Steps<Reply> {
     const { store, archive } = this;
     if (this.#clusterVersion < advanceArchivesSince)
       return this.#discardArchive(store.advance(revision), proposedAt);
@@ -321,7 +321,7 @@ export class Machine {
   /** All keys of a lease are deleted at one revision. */
   *#revoke(
     keys: readonly ByteString[] | undefined,
-    pace: Pace,
+    pace: YieldBudget,
     origin: WriteOrigin,
   ): Steps<RunResult> {
     if (keys === undefined) return { reply: this.#refusal('lease_not_found'), events: noEvents };
@@ -334,7 +334,7 @@ export class Machine {
   /** Each expired lease has its own revision, as if it had been revoked separately. */
   *#expire(
     command: Extract<Command, { type: 'leaseExpire' }>,
-    pace: Pace,
+    pace: YieldBudget,
     origin: WriteOrigin,
   ): Steps<RunResult> {
     const events: KeyValue[] = [];
@@ -348,7 +348,7 @@ export class Machine {
     return { reply: { type: 'done' }, events };
   }
 
-  #change(
+  #runSingleStep(
     command: Exclude<
       Command,
       {
@@ -371,7 +371,7 @@ export class Machine {
       case 'compact':
         return this.#discardArchive(this.store.compact(command.revision), proposedAt);
       case 'leaseGrant': {
-        const id = command.id === noLease ? this.#freeLeaseId(origin) : command.id;
+        const id = command.id === noLease ? this.#unusedLeaseId(origin) : command.id;
         const user = this.#clusterVersion >= leaseUserSince ? (authInfo?.user ?? '') : '';
         const record = this.leases.grant({ id, ttl: command.ttl, renewals: index, user });
         if (record === undefined) return this.#refusal('lease_exists');
@@ -391,7 +391,7 @@ export class Machine {
       case 'registerClient': {
         const clientId = idOf(origin);
         this.replies.register(clientId, index, authInfo?.user, {
-          sharesByUser: this.#clusterVersion >= clientSharesSince,
+          sharesByUser: this.#clusterVersion >= perUserEvictionSince,
         });
         return { type: 'registerClient', clientId };
       }
@@ -406,13 +406,13 @@ export class Machine {
         this.hashCheck.begin(index);
         return { type: 'hashCheck', check: index };
       case 'hashReport': {
-        this.#hashReport(command);
+        this.#applyHashReport(command);
         return { type: 'done' };
       }
       case 'register': {
         const { type: _, ...record } = command;
-        const isGone = this.members.get(record.memberId) === undefined;
-        if (isGone && this.#clusterVersion >= promotionsSince) {
+        const isRemoved = this.members.get(record.memberId) === undefined;
+        if (isRemoved && this.#clusterVersion >= promotionsSince) {
           // The member was removed after it had sent this request. Ids of removed members are never reused.
           return { type: 'register', refused: { registeredDirectory: '' } };
         }
@@ -438,7 +438,7 @@ export class Machine {
     return record.ttl;
   }
 
-  #hashReport(report: Extract<Command, { type: 'hashReport' }>): void {
+  #applyHashReport(report: Extract<Command, { type: 'hashReport' }>): void {
     const members = this.reporters();
     const differing = this.hashCheck.report(report, members);
     for (const memberId of differing) {
@@ -463,7 +463,7 @@ export class Machine {
   }
 
   /** Generates a lease ID from the proposal's unique origin, skipping IDs that are in use. */
-  #freeLeaseId(origin: Origin): LeaseId {
+  #unusedLeaseId(origin: Origin): LeaseId {
     let id = BigInt(idOf(origin));
     while (id === 0n || this.leases.has(String(id))) id++;
     return String(id);
@@ -504,8 +504,8 @@ export class Machine {
 }
 
 function idOf(origin: Origin): string {
-  const life = BigInt(origin.incarnation) & 0x3fff_ffffn;
-  return String((life << 32n) | (BigInt(origin.sequence) & 0xffff_ffffn));
+  const incarnation = BigInt(origin.incarnation) & 0x3fff_ffffn;
+  return String((incarnation << 32n) | (BigInt(origin.sequence) & 0xffff_ffffn));
 }
 
 /** Number of operations since the process started. Not part of the replicated state. */

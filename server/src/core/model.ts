@@ -43,7 +43,7 @@ export interface ChangesReply {
 }
 
 /** Reads a range as it was at a revision or a time, in chunks. */
-export interface RecallRequest extends KeyRange {
+export interface ReadAsOfRequest extends KeyRange {
   /** 0 if `time` is set. */
   readonly revision: number;
   /** In seconds since 1970; 0 if `revision` is set. */
@@ -53,7 +53,7 @@ export interface RecallRequest extends KeyRange {
   readonly bytesMax: number;
 }
 
-export interface RecallReply {
+export interface ReadAsOfReply {
   readonly kvs: readonly KeyValue[];
   /** For each key whose history does not go back that far, its oldest version without the value. */
   readonly unknown: readonly KeyValue[];

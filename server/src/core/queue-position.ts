@@ -23,27 +23,27 @@ export interface QueuePosition {
  * Finds the entry that blocks a given queue entry. The queue's keys may be fed to it in any order.
  */
 export class PositionFinder {
-  readonly #place: Place;
+  readonly #entry: Place;
   #exists = false;
-  #older = 0;
+  #olderCount = 0;
   #nearest: KeyValue | undefined;
 
   constructor(place: Place) {
-    this.#place = place;
+    this.#entry = place;
   }
 
   /** Processes one of the queue's keys. Returns true if no older key can affect the result. */
   take(kv: KeyValue): boolean {
-    const { key, createRevision } = this.#place;
+    const { key, createRevision } = this.#entry;
     if (kv.createRevision >= createRevision) {
       this.#exists ||= kv.key === key && kv.createRevision === createRevision;
       return false;
     }
-    this.#older++;
+    this.#olderCount++;
     if (kv.createRevision < (this.#nearest?.createRevision ?? 0)) return true;
     // Classify the key without its value, which may be large and only matters for the nearest
     // entry.
-    if (this.#place.relationTo(withoutValue(kv)) === 'unrelated') return false;
+    if (this.#entry.relationTo(withoutValue(kv)) === 'unrelated') return false;
     this.#nearest = kv;
     return true;
   }
@@ -54,7 +54,7 @@ export class PositionFinder {
 
   get queuePosition(): QueuePosition {
     const nearest = this.#exists ? this.#nearest : undefined;
-    const ahead = nearest && this.#place.relationTo(nearest) === 'blocks' ? nearest.key : undefined;
-    return { exists: this.#exists, ahead, isOnly: this.#older === 1 };
+    const ahead = nearest && this.#entry.relationTo(nearest) === 'blocks' ? nearest.key : undefined;
+    return { exists: this.#exists, ahead, isOnly: this.#olderCount === 1 };
   }
 }

@@ -9,7 +9,7 @@ import type { KeyRange, TxnOperation, TxnRequest } from './model.ts';
 
 export const schemaKeyStart: typeof protocolStart = '.lockstep-schema/';
 
-const shapeName: typeof protocolName = '.lockstep-document';
+const metadataKeyName: typeof protocolName = '.lockstep-document';
 /**
  * The longest prefix that can have a schema. This bounds the parent folders that validation reads.
  */
@@ -37,12 +37,12 @@ export function canHaveSchema(prefix: string): boolean {
  * Returns the ranges read when validating a prefix: its keys, and the document metadata key of each
  * parent folder.
  */
-export function checkedRanges(prefix: string): KeyRange[] {
+export function validationRanges(prefix: string): KeyRange[] {
   const above = prefix
     .split('/')
     .slice(0, -1)
     .map((_, depth, names) => {
-      const key = [...names.slice(0, depth), shapeName].join('/');
+      const key = [...names.slice(0, depth), metadataKeyName].join('/');
       return { key, rangeEnd: '' } as KeyRange;
     });
   return [folderRange(prefix), ...above];
@@ -62,7 +62,7 @@ export function allOperations({ success, failure }: TxnRequest): TxnOperation[] 
  */
 export function prefixesToCheck(
   operations: readonly TxnOperation[],
-  described: readonly string[],
+  schemaPrefixes: readonly string[],
 ): Set<string> {
   const found = new Set<string>();
   for (const { type, request } of operations) {
@@ -71,9 +71,9 @@ export function prefixesToCheck(
     const prefix = type === 'put' ? schemaPrefixOf(key) : undefined;
     if (prefix !== undefined) found.add(prefix);
     const end = type === 'put' ? key : spanOf(request).end;
-    const shaped = key.endsWith(shapeName) ? key.slice(0, -shapeName.length) : undefined;
-    for (const one of described) {
-      if (shaped !== undefined && one.startsWith(shaped)) found.add(one);
+    const documentPrefix = key.endsWith(metadataKeyName) ? key.slice(0, -metadataKeyName.length) : undefined;
+    for (const one of schemaPrefixes) {
+      if (documentPrefix !== undefined && one.startsWith(documentPrefix)) found.add(one);
       if (key.startsWith(one) || (key < one && (end === undefined || one < end))) found.add(one);
     }
   }

@@ -21,7 +21,7 @@ import {
   type WatchSpec,
 } from './model.ts';
 import { MvccStore } from './mvcc/store.ts';
-import { type HubStream, WatchHub } from './watch/watch-hub.ts';
+import { type ConnectionWatches, WatchDispatcher } from './watch/watch-hub.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
 const names = ['a', 'a/1', 'a/2', 'b', 'c'].map(bytes);
@@ -114,8 +114,8 @@ class Rig {
   readonly history = new History();
   readonly watchers = new Map<number, Watcher>();
   store = new MvccStore();
-  readonly hub: WatchHub;
-  readonly stream: HubStream;
+  readonly hub: WatchDispatcher;
+  readonly stream: ConnectionWatches;
   ready = true;
   #lastId = 0;
   synced: number[] = [];
@@ -123,7 +123,7 @@ class Rig {
   constructor(seed: number) {
     this.random = new Random(seed);
     // In half of the runs, most revisions are delivered in parts.
-    this.hub = new WatchHub(this.store, seed % 2 === 0 ? 2 : undefined);
+    this.hub = new WatchDispatcher(this.store, seed % 2 === 0 ? 2 : undefined);
     this.stream = this.hub.open({
       ready: () => this.ready,
       events: (ids, batch) => {

@@ -10,15 +10,15 @@ import {
   type ResponseHeader,
 } from '../etcd/gen/rpc_pb.ts';
 import {
-  etcdAdministration,
+  etcdAdminMethods,
   fieldsForEtcd,
   fieldsFromEtcd,
 } from '../etcd/messages/plain-fields.ts';
 import {
   type CustomInEtcd,
   type EtcdCall,
-  type PlainInEtcd,
-  plainMethods,
+  type DerivedInEtcd,
+  passthroughMethods,
 } from '../plain-methods.ts';
 import type { Alarms, MemberChanged, Stamped } from '../store.ts';
 import type { EtcdHandlers, EtcdUser } from './calls.ts';
@@ -29,14 +29,14 @@ const alarmTypes = { nospace: AlarmType.NOSPACE, corrupt: AlarmType.CORRUPT } as
 
 type ClusterMethod = Extract<CustomInEtcd, `cluster.${string}` | `maintenance.${string}`>;
 
-const fromRows = Object.fromEntries<unknown>(
-  plainMethods.flatMap(({ name, etcd }) =>
+const derivedMethods = Object.fromEntries<unknown>(
+  passthroughMethods.flatMap(({ name, etcd }) =>
     typeof etcd === 'object' ? [[name, handlerOf(etcd)]] : [],
   ),
-) as EtcdHandlers<EtcdUser, PlainInEtcd>;
+) as EtcdHandlers<EtcdUser, DerivedInEtcd>;
 
 function handlerOf({ method, request = {}, response = {} }: EtcdCall) {
-  const called: DescMethod = etcdAdministration[method];
+  const called: DescMethod = etcdAdminMethods[method];
   return async (etcd: EtcdUser, values: object): Promise<Stamped<object>> => {
     const answer = await etcd.call(called, fieldsForEtcd(values, request, called.input));
     const stamp = stampOf((answer as { readonly header?: ResponseHeader }).header);
@@ -45,8 +45,8 @@ function handlerOf({ method, request = {}, response = {} }: EtcdCall) {
 }
 
 /** Implements the membership, maintenance and user methods as etcd calls. */
-export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod | UserMethod> = {
-  ...fromRows,
+export const adminMethods: EtcdHandlers<EtcdUser, DerivedInEtcd | ClusterMethod | UserMethod> = {
+  ...derivedMethods,
   ...userMethods,
   'cluster.memberAdd': async (etcd, { peerAddress, learner }) => {
     const peerURLs = [await peerUrl(etcd, peerAddress)];
@@ -93,7 +93,7 @@ export const administration: EtcdHandlers<EtcdUser, PlainInEtcd | ClusterMethod 
     return { hash: answer.hash, compactRevision: 0, appliedIndex, stamp: stampOf(answer.header) };
   },
   'maintenance.hashKv': async (etcd, request, options) => {
-    const reply = await fromRows['maintenance.hashKv'](etcd, request, options);
+    const reply = await derivedMethods['maintenance.hashKv'](etcd, request, options);
     // Infer the hashed revision for etcd versions before 3.6, which don't report it.
     const hashRevision = reply.hashRevision || request.revision || reply.stamp.revision;
     return { ...reply, hashRevision };

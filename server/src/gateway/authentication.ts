@@ -17,9 +17,9 @@ const simpleTokenMs = 300_000;
 /** Log in again if a token has been unused for this long, before it expires. */
 const unusedMsMax = simpleTokenMs / 2;
 /** Log in again this long before a JWT expires. */
-const marginMs = 5_000;
+const expiryMarginMs = 5_000;
 /** How many logins are cached for requests that carry a password. */
-const loginsMax = 1_000;
+const cachedLoginsMax = 1_000;
 /** Maximum concurrent logins. Each costs an etcd member a tenth of a second. */
 const runningMax = 64;
 
@@ -105,18 +105,18 @@ export class UpstreamAuthentication implements Authenticator {
     const now = this.#wallMs();
     if (known !== undefined && now < known.repeatAtMs) {
       this.#logins.set(fingerprint, known);
-      if (known.token !== undefined) known.repeatAtMs = this.#repeatAtMs(known.token);
+      if (known.token !== undefined) known.repeatAtMs = this.#nextLoginAtMs(known.token);
       return known.user;
     }
     const user = this.#logIn(name, password);
     const login: CachedLogin = { user, token: undefined, repeatAtMs: now + unusedMsMax };
     this.#logins.set(fingerprint, login);
     const [oldest] = this.#logins.keys();
-    if (this.#logins.size > loginsMax && oldest !== undefined) this.#logins.delete(oldest);
+    if (this.#logins.size > cachedLoginsMax && oldest !== undefined) this.#logins.delete(oldest);
     user.then(
       ({ token }) => {
         login.token = token;
-        login.repeatAtMs = this.#repeatAtMs(token);
+        login.repeatAtMs = this.#nextLoginAtMs(token);
       },
       () => {
         if (this.#logins.get(fingerprint) === login) this.#logins.delete(fingerprint);
@@ -126,9 +126,9 @@ export class UpstreamAuthentication implements Authenticator {
   }
 
   /** Returns when to log in again, given that the token is being used now. */
-  #repeatAtMs(token: string): number {
-    const { expiresAtMs } = this.#read(token);
-    return expiresAtMs === undefined ? this.#wallMs() + unusedMsMax : expiresAtMs - marginMs;
+  #nextLoginAtMs(token: string): number {
+    const { expiresAtMs } = this.#parseToken(token);
+    return expiresAtMs === undefined ? this.#wallMs() + unusedMsMax : expiresAtMs - expiryMarginMs;
   }
 
   /**
@@ -164,12 +164,12 @@ export class UpstreamAuthentication implements Authenticator {
 
   async login(name: string, password: string): Promise<Login> {
     const user = await this.#logIn(name, password);
-    return this.#loginOf(user, this.#read(user.token).expiresAtMs);
+    return this.#loginOf(user, this.#parseToken(user.token).expiresAtMs);
   }
 
   async loginOf(token: string): Promise<Login> {
     if (!this.#isAuthEnabled()) throw new TableError('auth_not_enabled');
-    const { user, claimedName, expiresAtMs } = this.#read(token);
+    const { user, claimedName, expiresAtMs } = this.#parseToken(token);
     await this.#verify(user, claimedName);
     const name = claimedName ?? user.name;
     if (claimedName === undefined) return { name, token, expiresInMs: simpleTokenMs };
@@ -204,7 +204,7 @@ export class UpstreamAuthentication implements Authenticator {
   }
 
   /** @throws TableError `invalid_auth_token`. */
-  #read(token: string): ParsedToken {
+  #parseToken(token: string): ParsedToken {
     const read = this.#tokens.read(token);
     if (read === undefined) throw new TableError('invalid_auth_token');
     return read;

@@ -9,7 +9,7 @@ import { KV, Maintenance, StatusResponseSchema } from '../etcd/gen/rpc_pb.ts';
 import { grpcCodes } from '../etcd/messages/status.ts';
 import type { UpstreamCalls } from './calls.ts';
 import { UpstreamCluster } from './cluster.ts';
-import { MemberConnections } from './member-connections.ts';
+import { DirectMemberClients } from './member-connections.ts';
 
 interface Answer {
   readonly code?: number;
@@ -85,7 +85,7 @@ test('a learner that refuses to tell its status is healthy', async (t) => {
   );
   const members = [{ ID: '1', name: 'a', clientURLs: [endpoint] }];
   const calls = { call: async () => ({ members }) } as unknown as UpstreamCalls;
-  const connections = new MemberConnections(calls, undefined);
+  const connections = new DirectMemberClients(calls, undefined);
   t.after(() => connections.close());
   await connections.check(undefined);
   assert.deepEqual(connections.health, new Map([['1', {}]]));
@@ -104,7 +104,7 @@ test('a member is healthy only if it answers itself, at any of its URLs', async 
   ];
   const header = { clusterId: '7' };
   const calls = { call: async () => ({ members, header }) } as unknown as UpstreamCalls;
-  const connections = new MemberConnections(calls, undefined);
+  const connections = new DirectMemberClients(calls, undefined);
   t.after(() => connections.close());
   await connections.check(undefined);
   assert.deepEqual(

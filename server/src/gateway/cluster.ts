@@ -11,7 +11,7 @@ import { keysDenied } from '../service/permission-errors.ts';
 import type { KeyRange, SnapshotStream, Stamp } from '../store.ts';
 import type { Upstream } from './calls.ts';
 import { isDenied, tableErrorOf } from './errors.ts';
-import { FutureTokenGuard } from './future-tokens.ts';
+import { StalledTokenGuard } from './future-tokens.ts';
 import { rangeMessage, stampOf } from './key-messages.ts';
 import { withReauth } from './reauthenticate.ts';
 import { UpstreamSnapshot } from './snapshot.ts';
@@ -45,7 +45,7 @@ const stalledMs = 500;
  * The key and revision for permission probes. etcd checks permissions before it rejects a future
  * revision, so such a read costs nothing.
  */
-const firstKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
+const probeKey: KeyRange = { key: '\0' as KeyRange['key'], rangeEnd: emptyBytes };
 const futureRevision = BigInt(Number.MAX_SAFE_INTEGER);
 
 /** The gateway's gRPC connections to the upstream cluster, and its last known status. */
@@ -55,12 +55,12 @@ export class UpstreamCluster implements Upstream {
   readonly #onForeign: UpstreamClusterOptions['foreign'];
   readonly #onReplaced: UpstreamClusterOptions['replaced'];
   readonly #onRefused: UpstreamClusterOptions['refused'];
-  readonly #requests: EtcdClient;
+  readonly #callClient: EtcdClient;
   /** Watches use a separate connection, because unread events would delay responses. */
-  readonly #watches: EtcdClient;
+  readonly #watchClient: EtcdClient;
   /** Token probes use a separate connection, because stalled requests make the member look dead. */
-  readonly #tokenChecks: EtcdClient;
-  readonly #futureTokens = new FutureTokenGuard((token) => this.#isStalled(token));
+  readonly #tokenClient: EtcdClient;
+  readonly #tokenGuard = new StalledTokenGuard((token) => this.#isStalled(token));
   readonly #tls: EtcdTls | undefined;
   #clusterId: ClusterId | undefined;
   /** Maps each endpoint that belongs to a different cluster to that cluster's ID. */
@@ -84,21 +84,21 @@ export class UpstreamCluster implements Upstream {
     this.#onReplaced = replaced;
     this.#onRefused = refused;
     const plain = { endpoints, tls, clock, dial, callTimeoutMs };
-    const checkToken = (token: string | undefined) => this.#futureTokens.check(token);
+    const checkToken = (token: string | undefined) => this.#tokenGuard.check(token);
     const shared = { ...plain, checkToken };
-    this.#requests = new EtcdClient({
+    this.#callClient = new EtcdClient({
       ...shared,
       checkMember: (status, endpoint) => this.#checkMember(status, endpoint),
     });
-    this.#watches = new EtcdClient({
+    this.#watchClient = new EtcdClient({
       ...shared,
       checkMember: (status, endpoint) => {
         this.#checkMember(status, endpoint);
         this.#isProgressExact = hasExactProgress(status.version);
       },
     });
-    this.#tokenChecks = new EtcdClient({ ...plain, callTimeoutMs: stalledMs });
-    this.endpoints = this.#requests.endpoints;
+    this.#tokenClient = new EtcdClient({ ...plain, callTimeoutMs: stalledMs });
+    this.endpoints = this.#callClient.endpoints;
     this.#tls = tls;
   }
 
@@ -116,12 +116,12 @@ export class UpstreamCluster implements Upstream {
 
   /** The connected endpoint. */
   get endpoint(): string {
-    return this.#requests.endpoint;
+    return this.#callClient.endpoint;
   }
 
   /** Why endpoints did not serve the latest requests. */
   get reasons(): ReadonlyMap<string, string> {
-    return this.#requests.reasons;
+    return this.#callClient.reasons;
   }
 
   get isProgressExact(): boolean {
@@ -153,7 +153,7 @@ export class UpstreamCluster implements Upstream {
     message: Uint8Array,
     user: UpstreamUser | undefined,
   ): Promise<Buffer> {
-    return this.#callOver(this.#requests, method, message, user);
+    return this.#callOver(this.#callClient, method, message, user);
   }
 
   #callOver(
@@ -179,7 +179,7 @@ export class UpstreamCluster implements Upstream {
       if (user !== undefined) this.#latestUser = user;
       return answer;
     } catch (error) {
-      throw this.#refusal(error, user);
+      throw this.#handleError(error, user);
     }
   }
 
@@ -187,15 +187,15 @@ export class UpstreamCluster implements Upstream {
     const token = tokenOf(user, this.#tls, this.#version);
     const metadata = { hasleader: 'true', ...(token === undefined ? {} : { token }) };
     try {
-      return await this.#watches.open(Watch.method.watch, metadata);
+      return await this.#watchClient.open(Watch.method.watch, metadata);
     } catch (error) {
-      throw this.#refusal(error, user);
+      throw this.#handleError(error, user);
     }
   }
 
   checkCapacity(): void {
     try {
-      this.#watches.checkCapacity();
+      this.#watchClient.checkCapacity();
     } catch (error) {
       throw tableErrorOf(error);
     }
@@ -204,13 +204,13 @@ export class UpstreamCluster implements Upstream {
   async openSnapshot(user: UpstreamUser | undefined): Promise<SnapshotStream> {
     const token = tokenOf(user, this.#tls, this.#version);
     try {
-      const call = await this.#watches.open(
+      const call = await this.#watchClient.open(
         Maintenance.method.snapshot,
         token === undefined ? {} : { token },
       );
       return await UpstreamSnapshot.begin(call, this.stamp);
     } catch (error) {
-      throw this.#refusal(error, user);
+      throw this.#handleError(error, user);
     }
   }
 
@@ -219,30 +219,30 @@ export class UpstreamCluster implements Upstream {
    * be dead, and returns false if a status request without the token fails too.
    */
   async #isStalled(token: string): Promise<boolean> {
-    const request = { ...rangeMessage(firstKey), revision: futureRevision, serializable: true };
+    const request = { ...rangeMessage(probeKey), revision: futureRevision, serializable: true };
     const message = encodeRequest(KV.method.range, request);
     for (const _ of ['one', 'other']) {
       try {
-        await this.#tokenChecks.callEncoded(KV.method.range, message, { token });
+        await this.#tokenClient.callEncoded(KV.method.range, message, { token });
         return false;
       } catch (error) {
         const isTimeout = error instanceof GrpcError && error.code === grpcCodes.deadlineExceeded;
         if (!isTimeout) return false;
       }
     }
-    return this.#tokenChecks.status().then(
+    return this.#tokenClient.status().then(
       () => true,
       () => false,
     );
   }
 
-  #refusal(error: unknown, user: UpstreamUser | undefined): TableError {
+  #handleError(error: unknown, user: UpstreamUser | undefined): TableError {
     const refusal = this.#tableErrorOf(error, user);
-    const isUnknown = refusal.code === 'invalid_auth_token' || refusal.code === 'user_name_empty';
-    if (isUnknown) this.#isAuthEnabled = true;
+    const needsLogin = refusal.code === 'invalid_auth_token' || refusal.code === 'user_name_empty';
+    if (needsLogin) this.#isAuthEnabled = true;
     if (refusal.code === 'invalid_auth_token' && user !== undefined) this.#onRefused?.(user);
     if (refusal.code === 'auth_not_enabled') this.#isAuthEnabled = false;
-    return isUnknown && user === undefined ? new TableError('user_name_empty') : refusal;
+    return needsLogin && user === undefined ? new TableError('user_name_empty') : refusal;
   }
 
   /**
@@ -266,7 +266,7 @@ export class UpstreamCluster implements Upstream {
         const request = { ...rangeMessage(range), revision: futureRevision, serializable: true };
         try {
           const message = encodeRequest(KV.method.range, request);
-          await this.#callOver(this.#watches, KV.method.range, message, user);
+          await this.#callOver(this.#watchClient, KV.method.range, message, user);
         } catch (error) {
           if (isDenied(error)) throw keysDenied('read', range);
           if (!(error instanceof TableError && error.code === 'future_revision')) throw error;
@@ -289,7 +289,7 @@ export class UpstreamCluster implements Upstream {
   async refresh(): Promise<StatusResponse> {
     for (let triesLeft = this.endpoints.length; ; triesLeft--) {
       try {
-        const status = await this.#requests.status(statusTimeoutMs);
+        const status = await this.#callClient.status(statusTimeoutMs);
         this.#noteHeader(status);
         this.#status = status;
         this.#version = status.version;
@@ -305,7 +305,7 @@ export class UpstreamCluster implements Upstream {
 
   async refreshAuth(): Promise<void> {
     try {
-      await this.authorize(undefined, [firstKey]);
+      await this.authorize(undefined, [probeKey]);
       this.#isAuthEnabled = false;
     } catch (error) {
       if (!(error instanceof TableError && error.code === 'user_name_empty')) throw error;
@@ -314,7 +314,7 @@ export class UpstreamCluster implements Upstream {
 
   async confirmLeader(user: UpstreamUser | undefined): Promise<Stamp> {
     try {
-      return stampOf((await this.call(KV.method.range, rangeMessage(firstKey), user)).header);
+      return stampOf((await this.call(KV.method.range, rangeMessage(probeKey), user)).header);
     } catch (error) {
       // A permission error still confirms the leader, since the cluster checks permissions
       // afterward.
@@ -330,7 +330,7 @@ export class UpstreamCluster implements Upstream {
     if (clusterId === this.#clusterId) {
       this.#foreignIds.delete(endpoint);
       this.#ownEndpoints.add(endpoint);
-      this.#futureTokens.connected(Number(raftAppliedIndex));
+      this.#tokenGuard.connected(Number(raftAppliedIndex));
       this.#onConnected?.();
       return;
     }
@@ -367,9 +367,9 @@ export class UpstreamCluster implements Upstream {
   }
 
   close(): void {
-    this.#requests.close();
-    this.#watches.close();
-    this.#tokenChecks.close();
+    this.#callClient.close();
+    this.#watchClient.close();
+    this.#tokenClient.close();
   }
 }
 

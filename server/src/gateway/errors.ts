@@ -71,14 +71,14 @@ export function codeOfText(message: string): ErrorCode | undefined {
  * Authentication and permission errors. `user_name_empty` rejects anonymous requests once
  * authentication is enabled.
  */
-const refusals: readonly ErrorCode[] = [
+const authErrorCodes: readonly ErrorCode[] = [
   'permission_denied',
   'invalid_auth_token',
   'user_name_empty',
 ];
 
-export function isRefusal(error: unknown): boolean {
-  return hasCode(error, ...refusals);
+export function isAuthError(error: unknown): boolean {
+  return hasCode(error, ...authErrorCodes);
 }
 
 export function isDenied(error: unknown): error is TableError {

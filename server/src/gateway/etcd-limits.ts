@@ -23,31 +23,31 @@ const encodingBytesPerOperation = 48;
 
 /** Returns the limits for an exactly-once write. @param own the gateway's own limits. */
 export async function findLimits(etcd: EtcdUser, own: RequestLimits): Promise<RequestLimits> {
-  const operations = await operationsMax(
+  const operations = await probeOperationsMax(
     etcd,
     Math.min(own.operationsMax, limits.largeTxnWritesMax),
   );
-  const bytes = await bytesMax(etcd, own.bytesMax);
+  const bytes = await probeBytesMax(etcd, own.bytesMax);
   return {
     operationsMax: Math.max(1, operations - receiptOperations),
     bytesMax: bytes - Math.min(receiptBytes + operations * encodingBytesPerOperation, bytes >> 1),
   };
 }
 
-async function operationsMax(etcd: EtcdUser, most: number): Promise<number> {
-  const takes = async (count: number): Promise<boolean> =>
+async function probeOperationsMax(etcd: EtcdUser, most: number): Promise<number> {
+  const accepts = async (count: number): Promise<boolean> =>
     !(await limitError(etcd.call(KV.method.txn, { compare: Array(count).fill({}) })));
   const usual = limits.txnOperationsMax;
-  let [taken, refused] = (await takes(usual + 1)) ? [usual + 1, most + 1] : [0, usual + 1];
-  while (refused - taken > 1) {
-    const count = refused === usual + 1 ? usual : (taken + refused) >> 1;
-    if (await takes(count)) taken = count;
+  let [accepted, refused] = (await accepts(usual + 1)) ? [usual + 1, most + 1] : [0, usual + 1];
+  while (refused - accepted > 1) {
+    const count = refused === usual + 1 ? usual : (accepted + refused) >> 1;
+    if (await accepts(count)) accepted = count;
     else refused = count;
   }
-  return taken;
+  return accepted;
 }
 
-async function bytesMax(etcd: EtcdUser, most: number): Promise<number> {
+async function probeBytesMax(etcd: EtcdUser, most: number): Promise<number> {
   for (let bytes: number = limits.requestBytesMax; ; bytes = Math.min(4 * bytes, most)) {
     const rangeEnd = new Uint8Array(bytes + messageSlackBytes);
     const error = await limitError(etcd.call(KV.method.range, { rangeEnd }));

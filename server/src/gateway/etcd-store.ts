@@ -22,7 +22,7 @@ import {
   type TxnOperationReply,
   type TxnReply,
 } from '../store.ts';
-import { administration } from './administration.ts';
+import { adminMethods } from './administration.ts';
 import type { EtcdHandlers, EtcdUser, Upstream } from './calls.ts';
 import { decodeReply, encodeOperation, stampOf } from './key-messages.ts';
 import { ReadBatches } from './read-batches.ts';
@@ -177,7 +177,7 @@ const methods: Partial<EtcdHandlers<EtcdStore, StoreMethod>> = {
     const answer = await etcd.call(Lease.method.leaseLeases, {});
     return { ids: answer.leases.map(({ ID }) => ID).sort(), stamp: stampOf(answer.header) };
   },
-  ...administration,
+  ...adminMethods,
 };
 
 async function range(

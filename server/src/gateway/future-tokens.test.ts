@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FutureTokenGuard } from './future-tokens.ts';
+import { StalledTokenGuard } from './future-tokens.ts';
 
 const tokenAt = (index: number): string => `${'abcdefghijklmnop'}.${index}`;
 
 test("a token that is newer than the cluster's log is checked once, and then refused immediately", async () => {
   const checked: string[] = [];
   let reached = 500;
-  const tokens = new FutureTokenGuard(async (token) => {
+  const tokens = new StalledTokenGuard(async (token) => {
     checked.push(token);
     return Number(token.split('.')[1]) > reached;
   });

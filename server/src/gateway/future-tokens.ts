@@ -8,7 +8,7 @@ const simpleToken = /^[A-Za-z]{16}\.(\d+)$/;
  * log catches up, in case the member is lagging. After a restore from backup, that can take
  * forever.
  */
-export class FutureTokenGuard {
+export class StalledTokenGuard {
   readonly #isStalled: (token: string) => Promise<boolean>;
   /** The members have reached this index in the log. */
   #reachedIndex = 0;

@@ -25,7 +25,7 @@ const transferMsMax = 10_000;
  * Connects directly to each upstream member, to check its health and to transfer leadership. A
  * gateway's clients can't reach the members themselves.
  */
-export class MemberConnections {
+export class DirectMemberClients {
   readonly #calls: UpstreamCalls;
   readonly #tls: EtcdTls | undefined;
   readonly #ports: ClientPorts;
@@ -33,7 +33,7 @@ export class MemberConnections {
   #health: ReadonlyMap<MemberId, MemberHealth> = new Map();
   /** The URL at which each member has last answered. */
   readonly #urls = new Map<MemberId, string>();
-  #last: { readonly members: readonly Member[]; readonly clusterId?: string | undefined } = {
+  #lastMemberList: { readonly members: readonly Member[]; readonly clusterId?: string | undefined } = {
     members: [],
   };
 
@@ -59,7 +59,7 @@ export class MemberConnections {
       members.map(async (one) => [one.ID, await this.#healthOf(one, header?.clusterId)] as const),
     );
     this.#health = new Map(found);
-    this.#last = { members, clusterId: header?.clusterId };
+    this.#lastMemberList = { members, clusterId: header?.clusterId };
     const urls = new Set(members.flatMap(({ clientURLs }) => clientURLs));
     for (const url of this.#clients.keys()) {
       if (!urls.has(url)) this.#drop(url);
@@ -68,7 +68,7 @@ export class MemberConnections {
 
   /** Returns the health after asking the healthy members again. Does not wait for members that are known to be faulty. */
   async confirmed(): Promise<ReadonlyMap<MemberId, MemberHealth>> {
-    const { members, clusterId } = this.#last;
+    const { members, clusterId } = this.#lastMemberList;
     const found = members.map(async (member) => {
       const known = this.#health.get(member.ID);
       const health = known?.fault === undefined ? await this.#healthOf(member, clusterId) : known;

@@ -1,7 +1,7 @@
 import type { Clock } from '../ports.ts';
 
 /** Resolves after `ms` by the given clock. */
-export function pause(clock: Pick<Clock, 'every'>, ms: number): Promise<void> {
+export function sleep(clock: Pick<Clock, 'every'>, ms: number): Promise<void> {
   return new Promise((resolve) => {
     const cancel = clock.every(ms, () => {
       cancel();

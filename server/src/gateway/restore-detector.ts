@@ -5,8 +5,8 @@ import { KV } from '../etcd/gen/rpc_pb.ts';
 import { arrayOf, bytesOf } from '../etcd/messages/scalars.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 import type { Upstream } from './calls.ts';
-import { isDenied, isRefusal } from './errors.ts';
-import { FreshRevision } from './watch/fresh-revision.ts';
+import { isDenied, isAuthError } from './errors.ts';
+import { CurrentRevisionReader } from './watch/fresh-revision.ts';
 
 export interface RestoreDetectorOptions {
   readonly cluster: Pick<
@@ -33,7 +33,7 @@ const checkpointsMax = 8;
  * A revision jump this large indicates a restore. It is half the usual `--bump-revision`, and would
  * take 14 hours at 10,000 writes a second.
  */
-const bumpMin = 500_000_000;
+const revisionJumpMin = 500_000_000;
 
 /**
  * Whether the cluster still has a change that we saw. `unknown` means that we can never find out,
@@ -48,9 +48,9 @@ type ChangeStatus = 'present' | 'missing' | 'denied' | 'unknown';
  */
 export class RestoreDetector {
   readonly #options: RestoreDetectorOptions;
-  readonly #leaderRevision: FreshRevision;
+  readonly #leaderRevision: CurrentRevisionReader;
   /** The latest change that any client has seen since the last disconnect. */
-  #latest: SeenChange | undefined;
+  #latestChange: SeenChange | undefined;
   /** Changes seen before disconnects, oldest first. The cluster must still have them. */
   #checkpoints: SeenChange[] = [];
   /** Checkpoints that no user could read so far, and each later user's attempt to read them. */
@@ -62,13 +62,13 @@ export class RestoreDetector {
   #index = 0n;
   /** The disconnect count, and its value when the history was last confirmed. */
   #disconnects = 0;
-  #confirmed = 0;
+  #confirmedDisconnects = 0;
   #confirming: Promise<void> | undefined;
   #isReplaced = false;
 
   constructor(options: RestoreDetectorOptions) {
     this.#options = options;
-    this.#leaderRevision = new FreshRevision(async () => {
+    this.#leaderRevision = new CurrentRevisionReader(async () => {
       const { revision } = await options.cluster.confirmLeader(undefined);
       return revision;
     });
@@ -76,7 +76,7 @@ export class RestoreDetector {
 
   /** Notes a change that a client has made, or that a watch has received. */
   received(kv: KeyValue, user: UpstreamUser | undefined): void {
-    if (kv.modRevision >= (this.#latest?.kv.modRevision ?? 0)) this.#latest = { kv, user };
+    if (kv.modRevision >= (this.#latestChange?.kv.modRevision ?? 0)) this.#latestChange = { kv, user };
   }
 
   /**
@@ -85,9 +85,9 @@ export class RestoreDetector {
    */
   lost(): void {
     this.#disconnects++;
-    if (this.#latest === undefined) return;
-    this.#checkpoints.push(this.#latest);
-    this.#latest = undefined;
+    if (this.#latestChange === undefined) return;
+    this.#checkpoints.push(this.#latestChange);
+    this.#latestChange = undefined;
     if (this.#checkpoints.length > checkpointsMax) this.#checkpoints.splice(1, 1);
   }
 
@@ -100,7 +100,7 @@ export class RestoreDetector {
    * answer; `invalid_auth_token` if all users must log in again.
    */
   async confirm(user: UpstreamUser | undefined, kv?: KeyValue): Promise<void> {
-    if (this.#confirmed !== this.#disconnects) {
+    if (this.#confirmedDisconnects !== this.#disconnects) {
       this.#confirming ??= this.#confirm(user, kv).finally(() => {
         this.#confirming = undefined;
       });
@@ -137,7 +137,7 @@ export class RestoreDetector {
 
   /** Whether a restore has been ruled out since the last disconnect. */
   get isConfirmed(): boolean {
-    return this.#confirmed === this.#disconnects && !this.#isReplaced;
+    return this.#confirmedDisconnects === this.#disconnects && !this.#isReplaced;
   }
 
   async #confirm(user: UpstreamUser | undefined, kv: KeyValue | undefined): Promise<void> {
@@ -153,7 +153,7 @@ export class RestoreDetector {
     }
     this.#unverified = [...unread].slice(-checkpointsMax);
     this.#attempts = new WeakMap();
-    this.#confirmed = disconnects;
+    this.#confirmedDisconnects = disconnects;
     if (disconnects === this.#disconnects) this.#checkpoints = checkpoints.slice(-1);
   }
 
@@ -167,7 +167,7 @@ export class RestoreDetector {
       }
     } catch (error) {
       this.#attempts.delete(user);
-      if (!isRefusal(error)) throw error;
+      if (!isAuthError(error)) throw error;
     }
   }
 
@@ -180,7 +180,7 @@ export class RestoreDetector {
     const { cluster } = this.#options;
     const known = Math.max(cluster.stamp.revision, this.#checkpoints.at(-1)?.kv.modRevision ?? 0);
     const current = await cluster.currentRevision();
-    if (this.#isBumped(current)) return this.#markReplaced();
+    if (this.#hasRevisionJumped(current)) return this.#markReplaced();
     if (current >= known && !this.#isBehind()) return;
     // The member may be lagging rather than restored, so force it to catch up with a linearizable
     // read and compare again.
@@ -196,11 +196,11 @@ export class RestoreDetector {
    * Whether the revision has jumped, as after `--bump-revision`. If the log index is unavailable,
    * that is the only sign of a restore that compacted all checkpoints.
    */
-  #isBumped(revision: number): boolean {
+  #hasRevisionJumped(revision: number): boolean {
     const { status, stamp } = this.#options.cluster;
     const before = this.#revision;
     this.#revision = Math.max(revision, stamp.revision);
-    return !status?.raftAppliedIndex && this.#revision - before >= bumpMin;
+    return !status?.raftAppliedIndex && this.#revision - before >= revisionJumpMin;
   }
 
   /** Returns whether the member's log index is lower than one reported earlier. */
@@ -236,7 +236,7 @@ export class RestoreDetector {
         if (!(error instanceof TableError) || error.kind.retryable) throw error;
         if (error.code === 'invalid_auth_token') expired = error;
         else if (isDenied(error)) hasValidToken = true;
-        else if (!isRefusal(error)) return 'unknown';
+        else if (!isAuthError(error)) return 'unknown';
       }
     }
     if (expired !== undefined && !hasValidToken) throw expired;

@@ -5,7 +5,7 @@ import {
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
-import { type AccessRule, attemptsMax, rules } from '../service/access-rules.ts';
+import { type AccessRule, attemptsMax, accessRules } from '../service/access-rules.ts';
 import type { Authenticator } from '../service/auth/authenticator.ts';
 import { type Caller, type UpstreamUser, withoutExpiry } from '../service/caller.ts';
 import type { CountedMethod } from '../service/request-counts.ts';
@@ -129,7 +129,7 @@ class CheckedStore implements CallerStore {
     request: RequestOf<Name>,
     options: RunOptions = {},
   ): Promise<Stamped<ReplyOf<Name>>> {
-    const rule: AccessRule<Name> = rules[name];
+    const rule: AccessRule<Name> = accessRules[name];
     if (rule.kind === 'confirmed') await this.#store.confirmLeadership();
     rule.check?.(request, this.#limits);
     const send = () => this.#store.run(name, request, options);

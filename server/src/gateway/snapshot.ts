@@ -16,7 +16,7 @@ export class UpstreamSnapshot implements SnapshotStream {
   readonly #call: SnapshotCall;
   readonly #answers: ReturnType<SnapshotCall['answers']>;
   /** The next chunk, held back until we know that it isn't the trailing checksum. */
-  #held: Uint8Array | undefined;
+  #nextChunk: Uint8Array | undefined;
 
   private constructor(
     call: SnapshotCall,
@@ -27,7 +27,7 @@ export class UpstreamSnapshot implements SnapshotStream {
     this.#answers = answers;
     this.stamp = first.stamp;
     this.totalBytes = first.totalBytes;
-    this.#held = first.blob;
+    this.#nextChunk = first.blob;
   }
 
   /**
@@ -46,13 +46,13 @@ export class UpstreamSnapshot implements SnapshotStream {
   }
 
   async next(): Promise<Uint8Array | undefined> {
-    const part = this.#held;
-    this.#held = undefined;
+    const part = this.#nextChunk;
+    this.#nextChunk = undefined;
     if (part === undefined) return undefined;
     try {
       const { value, done } = await this.#answers.next();
       if (done === true) return part.length === checksumBytes ? undefined : part;
-      this.#held = value.blob;
+      this.#nextChunk = value.blob;
       return part;
     } catch (error) {
       throw tableErrorOf(error);

@@ -36,9 +36,9 @@ import { findLimits } from './etcd-limits.ts';
 import { EtcdStore, PageSize, type SentCounts } from './etcd-store.ts';
 import { ClientRecords, ExactlyOnceStore } from './exactly-once/exactly-once-store.ts';
 import { writerOf } from './exactly-once/writer.ts';
-import type { LockstepMembers } from './lockstep/lockstep-members.ts';
-import { type MemberConnections, withHealth } from './member-connections.ts';
-import { pause } from './pause.ts';
+import type { CallForwarder } from './lockstep/lockstep-members.ts';
+import { type DirectMemberClients, withHealth } from './member-connections.ts';
+import { sleep } from './pause.ts';
 import { EtcdPermissions, type SharedPermissions } from './permissions/etcd-permissions.ts';
 import { PermissionProbes } from './permissions/permission-probes.ts';
 import type { RestoreDetector } from './restore-detector.ts';
@@ -46,9 +46,9 @@ import type { GatewayStore, UserStore } from './service.ts';
 import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
 import type { UpstreamWatches } from './watch/upstream-watches.ts';
 
-export interface Gateway {
+export interface GatewayParts {
   readonly cluster: Upstream;
-  readonly connections: MemberConnections;
+  readonly connections: DirectMemberClients;
   readonly watches: UpstreamWatches;
   readonly name: string;
   /** Identifies this process in responses, as a member id does. */
@@ -63,13 +63,13 @@ export interface Gateway {
    */
   readonly advertisedIds?: (() => AdvertisedIds) | undefined;
   /** Forwards JSON calls if the upstream cluster is Lockstep; undefined for etcd. */
-  readonly lockstep?: LockstepMembers | undefined;
+  readonly lockstep?: CallForwarder | undefined;
   /** Undefined if serializable reads are not cached. */
   readonly cache?: ReadCache | undefined;
 }
 
 /** What the stores of all users share. */
-interface SharedState extends Gateway, Pick<SharedPermissions, 'checkedLeases' | 'leaseChecks'> {
+interface SharedState extends GatewayParts, Pick<SharedPermissions, 'checkedLeases' | 'leaseChecks'> {
   readonly counts: SentCounts;
   readonly page: PageSize;
   readonly clients: ClientRecords;
@@ -79,7 +79,7 @@ interface SharedState extends Gateway, Pick<SharedPermissions, 'checkedLeases' |
 }
 
 /** The polling interval while waiting for the cluster to reach a revision. */
-const revisionPauseMs = 50;
+const revisionPollMs = 50;
 const revisionWaitMsMax = 5_000;
 
 /** One user's view of the upstream cluster, etcd or Lockstep, as a store. */
@@ -116,7 +116,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
   }
 
   /** Returns the store for requests without a user. */
-  static over(gateway: Gateway): UpstreamStore {
+  static over(gateway: GatewayParts): UpstreamStore {
     const counts = { puts: 0, ranges: 0, deletes: 0, txns: 0, granted: 0, renewed: 0, revoked: 0 };
     const shared = {
       ...gateway,
@@ -163,8 +163,8 @@ export class UpstreamStore implements GatewayStore, UserStore {
     request: RequestOf<Name>,
     options: RunOptions = {},
   ): Promise<Stamped<ReplyOf<Name>>> {
-    const own = this.#methods[name];
-    return own === undefined ? this.#etcd.run(name, request, options) : own(request, options);
+    const handler = this.#methods[name];
+    return handler === undefined ? this.#etcd.run(name, request, options) : handler(request, options);
   }
 
   /** Methods for which a gateway does more than forward the request. */
@@ -247,8 +247,8 @@ export class UpstreamStore implements GatewayStore, UserStore {
     return cluster.openSnapshot(this.#user);
   }
 
-  limitsWithin(own: RequestLimits): Promise<RequestLimits> {
-    return findLimits(this.#plain, own);
+  limitsWithin(handler: RequestLimits): Promise<RequestLimits> {
+    return findLimits(this.#plain, handler);
   }
 
   openWatchStream(sink: WatchSink): UpstreamWatchStream {
@@ -264,7 +264,7 @@ export class UpstreamStore implements GatewayStore, UserStore {
         const sentence = `the cluster has not reached revision ${revision} yet`;
         throw new TableError('timeout', sentence);
       }
-      await pause(clock, revisionPauseMs);
+      await sleep(clock, revisionPollMs);
     }
   }
 

@@ -8,7 +8,7 @@ import {
   timingSafeEqual,
 } from 'node:crypto';
 import type { EtcdTls } from '../etcd/client/dialing.ts';
-import { withoutCertificate } from '../etcd/client/etcd-client.ts';
+import { ignoreCertificateToken } from '../etcd/client/etcd-client.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 
 /**
@@ -19,7 +19,7 @@ const prefix = 'gateway';
  * Maximum token length. A longer header could exceed the limits of the upstream connection, which
  * all users share.
  */
-const charactersMax = 8_192;
+const tokenLengthMax = 8_192;
 const nonceBytes = 12;
 const tagBytes = 16;
 
@@ -62,16 +62,16 @@ export class GatewayTokens {
     const isNamed = first === prefix && rest.length > 0;
     const token = isNamed ? rest.join('.') : text;
     // Reject a token that can't be sent in an HTTP header.
-    if (!/^[\x21-\x7e]+$/.test(token) || token.length > charactersMax) return undefined;
+    if (!/^[\x21-\x7e]+$/.test(token) || token.length > tokenLengthMax) return undefined;
     const hash = createHash('sha256').update(token).digest('base64url');
     if (!isNamed) {
       const { name, expiresAtMs } = claimsOf(token) ?? {};
       return { user: { name: name ?? hash, token }, claimedName: name, expiresAtMs };
     }
     const claimedName = Buffer.from(named, 'base64url').toString();
-    const given = Buffer.from(signature, 'base64url');
+    const actual = Buffer.from(signature, 'base64url');
     const expected = this.#sign(claimedName, token);
-    const isOwn = given.length === expected.length && timingSafeEqual(given, expected);
+    const isOwn = actual.length === expected.length && timingSafeEqual(actual, expected);
     const user = isOwn ? { name: claimedName, token } : { name: hash, token, claimedName };
     return { user, claimedName, expiresAtMs: undefined };
   }
@@ -163,5 +163,5 @@ export function tokenOf(
   version = '',
 ): string | undefined {
   if (user !== undefined || tls?.cert === undefined) return user?.token;
-  return version.startsWith('3.4.') ? withoutCertificate : anonymousToken;
+  return version.startsWith('3.4.') ? ignoreCertificateToken : anonymousToken;
 }

@@ -5,7 +5,7 @@ import { Permission_Type as Kind, type Permission } from '../etcd/gen/auth_pb.ts
 import { Auth, Maintenance, type ResponseHeader } from '../etcd/gen/rpc_pb.ts';
 import { bytesOf } from '../etcd/messages/scalars.ts';
 import type { CustomInEtcd } from '../plain-methods.ts';
-import { checkedHash, refuseLong } from '../service/auth/password-hash.ts';
+import { validateHash, checkPasswordLength } from '../service/auth/password-hash.ts';
 import type { AuthPermission, Stamped } from '../store.ts';
 import type { EtcdHandlers, EtcdUser } from './calls.ts';
 import { rangeMessage, stampOf } from './key-messages.ts';
@@ -23,21 +23,21 @@ export const userMethods: EtcdHandlers<EtcdUser, UserMethod> = {
       return change(etcd, method.userAdd, { name, options: { noPassword: true } });
     }
     if ('password' in password) {
-      refuseLong(password.password);
+      checkPasswordLength(password.password);
       return change(etcd, method.userAdd, { name, ...password });
     }
-    return addWithHash(etcd, name, await hashFor(etcd, password.passwordHash));
+    return addWithHash(etcd, name, await encodeHash(etcd, password.passwordHash));
   },
   'auth.userChangePassword': async (etcd, { name, password }) => {
     if ('passwordHash' in password) {
-      const hashedPassword = await hashFor(etcd, password.passwordHash);
+      const hashedPassword = await encodeHash(etcd, password.passwordHash);
       return change(etcd, method.userChangePassword, { name, hashedPassword });
     }
-    refuseLong(password.password);
+    checkPasswordLength(password.password);
     return change(etcd, method.userChangePassword, { name, ...password });
   },
   'auth.roleGrantPermission': (etcd, { role, permission }) => {
-    const perm = { permType: types[permission.kind], ...rangeMessage(permission) };
+    const perm = { permType: etcdTypes[permission.kind], ...rangeMessage(permission) };
     return change(etcd, method.roleGrantPermission, { name: role, perm });
   },
   'auth.roleRevokePermission': (etcd, { role, range }) =>
@@ -77,8 +77,8 @@ async function addWithHash(
 }
 
 /** Returns a hash as etcd expects it. @throws TableError (rejects) `invalid_params`, `cluster_too_old`. */
-async function hashFor(etcd: EtcdUser, passwordHash: string): Promise<string> {
-  const checked = checkedHash(passwordHash);
+async function encodeHash(etcd: EtcdUser, passwordHash: string): Promise<string> {
+  const checked = validateHash(passwordHash);
   // Read the etcd version as the caller. Some versions report it only to root, but only root
   // manages users.
   const { version } = await etcd.call(Maintenance.method.status, {});
@@ -97,16 +97,16 @@ type ChangeMethod = (typeof method)[
   | `user${'Add' | 'Delete' | 'ChangePassword'}`
   | `role${'Grant' | 'Revoke'}Permission`];
 
-const types = { read: Kind.READ, write: Kind.WRITE, readwrite: Kind.READWRITE } as const;
+const etcdTypes = { read: Kind.READ, write: Kind.WRITE, readwrite: Kind.READWRITE } as const;
 /** Permission kinds, indexed by etcd's Permission.Type enum. */
-const kinds = ['read', 'write', 'readwrite'] as const;
-const firstKey = '\0' as ByteString;
+const permissionKinds = ['read', 'write', 'readwrite'] as const;
+const lowestKey = '\0' as ByteString;
 
 /**
  * Converts an etcd permission. The root role's has an empty key, which stands for the lowest
  * possible key.
  */
 function permissionOf({ permType, key, rangeEnd }: Permission): AuthPermission {
-  const kind = kinds[permType] ?? 'read';
-  return { kind, key: bytesOf(key) || firstKey, rangeEnd: bytesOf(rangeEnd) };
+  const kind = permissionKinds[permType] ?? 'read';
+  return { kind, key: bytesOf(key) || lowestKey, rangeEnd: bytesOf(rangeEnd) };
 }

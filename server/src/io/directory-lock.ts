@@ -32,7 +32,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     for (const server of servers.splice(0)) await close(server);
   };
   try {
-    for (const name of kernelNames(root)) servers.push(await listen(name));
+    for (const name of abstractSocketNames(root)) servers.push(await listen(name));
     const server = await listenInDirectory(root);
     if (server !== undefined) servers.push(server);
   } catch (error) {
@@ -52,7 +52,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   return { release };
 }
 
-function kernelNames(root: string): string[] {
+function abstractSocketNames(root: string): string[] {
   if (process.platform !== 'linux' && process.platform !== 'win32') return [];
   const { dev, ino } = fs.statSync(root, { bigint: true });
   const name = `lockstep-data-${dev}-${ino}`;

@@ -20,22 +20,22 @@ export async function listenOnAll(server: Server, host: string, port: number): P
     found.sort((a, b) => a.family - b.family).map(({ address }) => address),
   );
   const bound: Server[] = [];
-  let missing: unknown;
+  let lastError: unknown;
   for (const address of addresses) {
     const [first] = bound;
-    const next = first === undefined ? server : forwardingTo(server);
+    const next = first === undefined ? server : forwardingListener(server);
     try {
       await listen(next, address, first === undefined ? port : portOf(first));
       bound.push(next);
     } catch (error) {
-      missing = error;
-      if (isMissing(error)) continue;
+      lastError = error;
+      if (isAddressUnavailable(error)) continue;
       for (const one of bound) one.close();
       throw error;
     }
   }
   const [first, ...others] = bound;
-  if (first === undefined) throw missing;
+  if (first === undefined) throw lastError;
   return { bound: addressOf(first), others };
 }
 
@@ -50,7 +50,7 @@ function listen(server: Server, host: string, port: number): Promise<void> {
 }
 
 /** Returns a listener that passes its connections to `server`. */
-export function forwardingTo(server: Server): Server {
+export function forwardingListener(server: Server): Server {
   // Node's `Server` type lacks `allowHalfOpen`.
   const { allowHalfOpen, maxConnections } = server as Server & { allowHalfOpen: boolean };
   const other = createServer({ allowHalfOpen, noDelay: true }, (socket) => {
@@ -60,7 +60,7 @@ export function forwardingTo(server: Server): Server {
   return other;
 }
 
-function isMissing(error: unknown): boolean {
+function isAddressUnavailable(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'EADDRNOTAVAIL' || code === 'EAFNOSUPPORT';
 }

@@ -110,12 +110,12 @@ export class ProcessOutput {
   #fd(): number {
     if (this.#openedFd === undefined) {
       this.#openedFd = openWithoutBlocking(this.#standardFd);
-      process.once('exit', () => this.#finish(this.#fd()));
+      process.once('exit', () => this.#flushOnExit(this.#fd()));
     }
     return this.#openedFd;
   }
 
-  #finish(fd: number): void {
+  #flushOnExit(fd: number): void {
     const untilMs = performance.now() + exitMsMax;
     for (let bytes = this.#takeWaiting(); bytes.length > 0; ) {
       try {

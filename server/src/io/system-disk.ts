@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import type { CreateCallback, Disk, DiskFile, Done } from '../ports.ts';
-import { WriteSpeed } from './write-speed.ts';
+import { WriteLatency } from './write-speed.ts';
 
 const { O_WRONLY } = fs.constants;
 /**
@@ -12,7 +12,7 @@ const { O_WRONLY } = fs.constants;
 const O_DSYNC = process.platform === 'linux' ? fs.constants.O_DSYNC : undefined;
 const ownerOnly = { directory: 0o700, file: 0o600 } as const;
 
-const advice: Readonly<Record<string, string>> = {
+const adviceByCode: Readonly<Record<string, string>> = {
   EROFS: 'the file system is read-only; remount it or choose another directory',
   EACCES:
     'permission denied; use "chown -R" to make the user that runs the member its owner, or choose another directory',
@@ -26,7 +26,7 @@ const advice: Readonly<Record<string, string>> = {
 /** Files in a directory, which is created if it does not exist. */
 export class SystemDisk implements Disk {
   readonly location: string;
-  readonly #writeSpeed = new WriteSpeed();
+  readonly #writeSpeed = new WriteLatency();
 
   /**
    * @param mode `read` creates no directory and writes nothing.
@@ -38,7 +38,7 @@ export class SystemDisk implements Disk {
       if (mode === 'read') checkAccess(this.location);
       else prepareDirectory(this.location);
     } catch (error) {
-      const why = advice[codeOf(error)] ?? messageOf(error);
+      const why = adviceByCode[codeOf(error)] ?? messageOf(error);
       throw new Error(`cannot use the data directory ${this.location} (${codeOf(error)}): ${why}`, {
         cause: error,
       });
@@ -150,10 +150,10 @@ export class SystemDisk implements Disk {
  * Returns an error handler that adds the directory and advice to system errors, and rethrows other
  * errors unchanged.
  */
-export function directoryFailed(disk: Disk): (error: unknown) => never {
+export function rethrowWithAdvice(disk: Disk): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof Error) || !('syscall' in error)) throw error;
-    const next = advice[codeOf(error)] ?? 'check the disk, or choose another directory';
+    const next = adviceByCode[codeOf(error)] ?? 'check the disk, or choose another directory';
     throw new Error(`cannot use the data directory ${disk.location} (${error.message}): ${next}`, {
       cause: error,
     });
@@ -163,7 +163,7 @@ export function directoryFailed(disk: Disk): (error: unknown) => never {
 interface DurableAccess {
   /** Opened with O_DSYNC. */
   readonly descriptor: number;
-  readonly speed: WriteSpeed;
+  readonly speed: WriteLatency;
 }
 
 class SystemFile implements DiskFile {

@@ -66,9 +66,9 @@ export class TcpPeerNetwork implements PeerNetwork {
     const parsed = parseAddress(address);
     const target = parsed?.port === 0 ? undefined : parsed;
     const identity = this.#options.tls;
-    const isDialed = target !== undefined && !this.#closed;
-    const socket = isDialed && identity ? dialTls(target, identity, ip) : new net.Socket();
-    const link = this.#link(socket, address, 'dialed');
+    const canDial = target !== undefined && !this.#closed;
+    const socket = canDial && identity ? dialTls(target, identity, ip) : new net.Socket();
+    const link = this.#createLink(socket, address, 'dialed');
     link.start(handler);
     if (this.#closed) link.fail('this member is shutting down');
     else if (target === undefined) link.fail(`"${address}" is not a valid host:port address`);
@@ -99,7 +99,7 @@ export class TcpPeerNetwork implements PeerNetwork {
   #createServer(): net.Server {
     const { tls: identity, incomingMax, silenceMsMax } = this.#options;
     if (identity === undefined) {
-      return net.createServer({ noDelay: true }, (socket) => this.#take(socket));
+      return net.createServer({ noDelay: true }, (socket) => this.#acceptSocket(socket));
     }
     const server = tls.createServer(
       {
@@ -111,8 +111,8 @@ export class TcpPeerNetwork implements PeerNetwork {
       },
       (socket) => {
         const reason = identity.admit(socket);
-        if (reason === undefined) return this.#take(socket);
-        this.#refused(socket, reason);
+        if (reason === undefined) return this.#acceptSocket(socket);
+        this.#reportRejection(socket, reason);
         socket.destroy();
       },
     );
@@ -129,24 +129,24 @@ export class TcpPeerNetwork implements PeerNetwork {
     // reconnect.
     server.prependListener('connection', () => {
       renew();
-      identity.refresh().then(renew, identityFailed);
+      identity.refresh().then(renew, ignoreRefreshError);
     });
     server.on('tlsClientError', (error, socket) => {
       const reason = clientRefusal(error, socket);
-      if (reason !== undefined) this.#refused(socket, reason);
+      if (reason !== undefined) this.#reportRejection(socket, reason);
       // Node leaves the connection open after the timeout of its handshake.
       socket.destroy();
     });
     return server;
   }
 
-  #refused({ remoteAddress }: net.Socket, reason: string): void {
+  #reportRejection({ remoteAddress }: net.Socket, reason: string): void {
     // `remoteAddress` is undefined once the connection is closed.
     const from = remoteAddress === undefined ? '' : ` from ${remoteAddress}`;
     this.#options.refused?.(`rejected a peer connection${from}: ${reason}`);
   }
 
-  #take(socket: net.Socket): void {
+  #acceptSocket(socket: net.Socket): void {
     if (this.#closed || this.#onLink === undefined || this.#incoming >= this.#options.incomingMax) {
       socket.destroy();
       return;
@@ -156,11 +156,11 @@ export class TcpPeerNetwork implements PeerNetwork {
       this.#incoming--;
     });
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
-    const link = this.#link(socket, address, 'accepted');
+    const link = this.#createLink(socket, address, 'accepted');
     link.start(this.#onLink(link));
   }
 
-  #link(socket: net.Socket, address: string, side: 'dialed' | 'accepted'): TcpPeerLink {
+  #createLink(socket: net.Socket, address: string, side: 'dialed' | 'accepted'): TcpPeerLink {
     const link = new TcpPeerLink(socket, { ...this.#options, address, side });
     this.#links.add(link);
     socket.once('close', () => {
@@ -179,7 +179,7 @@ function dialTls(
   identity: TlsIdentity,
   ip: string | undefined,
 ): tls.TLSSocket {
-  identity.refresh().catch(identityFailed);
+  identity.refresh().catch(ignoreRefreshError);
   const socket: tls.TLSSocket = tls.connect({
     ...identity.context,
     host: ip ?? target.host,
@@ -197,4 +197,4 @@ function dialTls(
 }
 
 /** `refresh` reports errors itself and never rejects. */
-function identityFailed(): void {}
+function ignoreRefreshError(): void {}

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { WriteSpeed } from './write-speed.ts';
+import { WriteLatency } from './write-speed.ts';
 
-function writes(speed: WriteSpeed, clock: { ms: number }, count: number, tookMs: number): void {
+function writes(speed: WriteLatency, clock: { ms: number }, count: number, tookMs: number): void {
   for (let write = 0; write < count; write++) {
     const ended = speed.started(100);
     clock.ms += tookMs;
@@ -13,7 +13,7 @@ function writes(speed: WriteSpeed, clock: { ms: number }, count: number, tookMs:
 describe('a write is expected to be fast', () => {
   it('only while recent writes were fast', () => {
     const clock = { ms: 0 };
-    const speed = new WriteSpeed(() => clock.ms);
+    const speed = new WriteLatency(() => clock.ms);
     assert.equal(speed.isWithin(0.5, 100), false);
     writes(speed, clock, 50, 0.15);
     assert.equal(speed.isWithin(0.5, 100), true);
@@ -27,7 +27,7 @@ describe('a write is expected to be fast', () => {
 
   it('only if it is small', () => {
     const clock = { ms: 0 };
-    const speed = new WriteSpeed(() => clock.ms);
+    const speed = new WriteLatency(() => clock.ms);
     writes(speed, clock, 50, 0.15);
     assert.equal(speed.isWithin(0.5, 1024 * 1024), false);
     const ended = speed.started(1024 * 1024);

@@ -6,7 +6,7 @@ const bytesMax = 64 * 1024;
 const weight = 1 / 16;
 
 /** The average duration of recent writes to a disk. */
-export class WriteSpeed {
+export class WriteLatency {
   readonly #monotonicMs: () => number;
   #averageMs: number | undefined;
 

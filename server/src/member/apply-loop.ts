@@ -1,8 +1,8 @@
 import type { ErrorCode } from '@lockstep/client/protocol';
 import type { Steps } from '../core/base/steps.ts';
-import { stepsSince } from '../core/cluster/cluster-version.ts';
-import type { Applied, Machine } from '../core/machine.ts';
-import type { Pace } from '../core/mvcc/pace.ts';
+import { longCommandsSince } from '../core/cluster/cluster-version.ts';
+import type { ApplyResult, Machine } from '../core/machine.ts';
+import type { YieldBudget } from '../core/mvcc/pace.ts';
 import type { Entry } from '../core/raft/types.ts';
 
 export interface ApplyEvents {
@@ -11,15 +11,15 @@ export interface ApplyEvents {
   /** Called before an entry is applied. */
   starts(entry: Entry): void;
   /** Called after an entry is applied. `result` is undefined if it had no command. */
-  applied(entry: Entry, result: Applied | undefined): void;
+  applied(entry: Entry, result: ApplyResult | undefined): void;
 }
 
-interface Command {
+interface RunningCommand {
   readonly entry: Entry;
-  readonly pace: Pace;
-  readonly steps: Steps<Applied>;
+  readonly pace: YieldBudget;
+  readonly steps: Steps<ApplyResult>;
   /** Set when all steps are done. */
-  result: Applied | undefined;
+  result: ApplyResult | undefined;
 }
 
 /**
@@ -34,7 +34,7 @@ export class ApplyLoop {
   readonly #events: ApplyEvents;
   #entries: Entry[] = [];
   #next = 0;
-  #command: Command | undefined;
+  #command: RunningCommand | undefined;
   #readIndex = 0;
   #onConsistent: ((error: ErrorCode | undefined) => void)[] = [];
 
@@ -61,7 +61,7 @@ export class ApplyLoop {
   get longIndex(): number {
     const command = this.#command;
     if (command?.pace.isLong !== true) return 0;
-    return this.#events.machine().clusterVersion >= stepsSince ? command.entry.index : 0;
+    return this.#events.machine().clusterVersion >= longCommandsSince ? command.entry.index : 0;
   }
 
   /** Calls back as soon as no command is partially applied, which may be immediately. */
@@ -111,7 +111,7 @@ export class ApplyLoop {
    * Runs the command's next step. Returns false if it is unfinished, or its result must not be
    * visible yet.
    */
-  #continue(command: Command): boolean {
+  #continue(command: RunningCommand): boolean {
     if (command.result === undefined) {
       const step = command.steps.next();
       if (!step.done) return false;

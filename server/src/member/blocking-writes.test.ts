@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Message } from '../core/raft/message.ts';
-import { BlockingWrites } from './blocking-writes.ts';
+import { BlockingWriteBudget } from './blocking-writes.ts';
 
 const envelope = { from: '1', to: '2', term: 1 };
 const heartbeat = (round: number): Message => ({
@@ -12,7 +12,7 @@ const heartbeat = (round: number): Message => ({
 });
 
 test('a write may block for 5 ms while no client reads, except at a leader with followers', () => {
-  const writes = new BlockingWrites();
+  const writes = new BlockingWriteBudget();
   assert.deepEqual([writes.msMax(false), writes.msMax(true)], [5, 0.5]);
   writes.read();
   writes.tick();
@@ -23,7 +23,7 @@ test('a write may block for 5 ms while no client reads, except at a leader with 
 
 test('reads at other members count too, and ordinary heartbeats do not', () => {
   const request: Message = { type: 'readIndexRequest', context: 1, ...envelope };
-  const writes = new BlockingWrites();
+  const writes = new BlockingWriteBudget();
   const after = (message: Message) => {
     writes.tick();
     writes.tick();

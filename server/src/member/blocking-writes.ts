@@ -14,7 +14,7 @@ const quietTicks = 2;
  * Decides how long a lone pending write may block the event loop. Blocking saves two thread
  * switches and a loop iteration, but delays any reads that arrive meanwhile.
  */
-export class BlockingWrites {
+export class BlockingWriteBudget {
   #ticksWithoutRead = quietTicks;
   #readRound = 0;
 
@@ -40,7 +40,7 @@ export class BlockingWrites {
    * @param hasFollowers selects the short limit. A leader waits for its followers' disks anyway,
    * and must keep sending heartbeats if its own disk stalls, which is more likely for a slow one.
    */
-  msMax(leadsOthers: boolean): number {
-    return leadsOthers || this.#ticksWithoutRead < quietTicks ? shortMs : longMs;
+  msMax(hasFollowers: boolean): number {
+    return hasFollowers || this.#ticksWithoutRead < quietTicks ? shortMs : longMs;
   }
 }

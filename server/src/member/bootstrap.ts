@@ -84,9 +84,9 @@ function openOrCreate(disk: Disk, options: BootstrapOptions, ready: OpenCallback
     if (found?.complete) {
       const { identity } = found;
       checkDataDirectory(disk, identity, options.identity);
-      const isSameList = identity.clusterId === options.identity.clusterId;
+      const isSameCluster = identity.clusterId === options.identity.clusterId;
       return reopen(disk, { ...options, identity }, (error, recovered) => {
-        const isKept = isSameList || !options.founding || identity.origin !== undefined;
+        const isKept = isSameCluster || !options.founding || identity.origin !== undefined;
         if (recovered === undefined || isKept) ready(error, recovered);
         else if (isUntouched(recovered)) recreate(disk, options, recovered, ready);
         else ready(undefined, withClusterWarning(recovered, disk, options));
@@ -158,7 +158,7 @@ function create(disk: Disk, options: BootstrapOptions, ready: OpenCallback): voi
   writeDataDirectory(disk, { identity, complete: false }, (error) => {
     if (error !== undefined) return ready(error);
     try {
-      createWith(disk, options, { snapshot: genesis(options), machine }, ready);
+      createWithState(disk, options, { snapshot: genesisSnapshot(options), machine }, ready);
     } catch (thrown) {
       ready(asError(thrown));
     }
@@ -170,7 +170,7 @@ function create(disk: Disk, options: BootstrapOptions, ready: OpenCallback): voi
  * member data. It is marked complete just before `ready` is called; a member does not start on an incomplete
  * directory.
  */
-export function createWith(
+export function createWithState(
   disk: Disk,
   options: Omit<BootstrapOptions, 'members' | 'founding' | 'build'>,
   state: { readonly snapshot: SnapshotMeta; readonly machine: Machine },
@@ -188,9 +188,9 @@ export function createWith(
     createWal(disk, identity, { segmentBytes, monotonicMs, onFailure }, (error, wal) => {
       if (error !== undefined || wal === undefined) return ready(error);
       const hardState = { term: snapshot.term, vote: '', commit: snapshot.index };
-      const place = snapshot.index === 0 ? undefined : snapshot;
+      const position = snapshot.index === 0 ? undefined : snapshot;
       wal.appendOrClose(
-        { entries: [], hardState, snapshot: place },
+        { entries: [], hardState, snapshot: position },
         step(() => complete(wal, hardState)),
       );
     });
@@ -212,7 +212,7 @@ export function createWith(
   saveMachine(files, { snapshot, machine }, step(log));
 }
 
-function genesis({ founding, members }: BootstrapOptions): SnapshotMeta {
+function genesisSnapshot({ founding, members }: BootstrapOptions): SnapshotMeta {
   if (!founding) return { index: 0, term: 0, membership: emptyMembership };
   const membership = membershipOf(members.map(({ memberId }) => memberId));
   return { index: genesisIndex, term: genesisTerm, membership };

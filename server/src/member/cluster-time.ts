@@ -19,7 +19,7 @@ export function termAt(wallMs: number): number {
   return termStepMax * Math.min(Math.floor((wallMs - termsStartMs) / 1000), termSecondsMax);
 }
 
-export interface TimeHost {
+export interface TimeContext {
   voters(): readonly string[];
   /** The time of the latest write. */
   storedSeconds(): number;
@@ -32,16 +32,16 @@ export interface TimeHost {
  */
 export class ClusterTime {
   readonly #clock: Clock;
-  readonly #host: TimeHost;
+  readonly #context: TimeContext;
   /** For each other member: its wall clock minus the monotonic clock of this one. */
   readonly #offsetsMs = new Map<string, number>();
   readonly #reported = new Set<string>();
   /** The cluster time minus this member's monotonic clock. */
   #shiftMs = 0;
 
-  constructor(clock: Clock, host: TimeHost) {
+  constructor(clock: Clock, host: TimeContext) {
     this.#clock = clock;
-    this.#host = host;
+    this.#context = host;
   }
 
   recordPeerTime(memberId: string, wallMs: number): void {
@@ -64,7 +64,7 @@ export class ClusterTime {
   }
 
   tick(): void {
-    const voters = this.#host.voters();
+    const voters = this.#context.voters();
     for (const id of this.#offsetsMs.keys()) if (!voters.includes(id)) this.#offsetsMs.delete(id);
     const own = this.#clock.wallMs() - this.#clock.monotonicMs();
     const latestFirst = [own, ...this.#offsetsMs.values()].sort((one, other) => other - one);
@@ -73,7 +73,7 @@ export class ClusterTime {
     const differing = this.#clockSkews();
     for (const id of this.#reported) if (!differing.has(id)) this.#reported.delete(id);
     for (const [id, aheadMs] of differing) {
-      if (!this.#reported.has(id)) this.#host.clockDiffers(id, aheadMs);
+      if (!this.#reported.has(id)) this.#context.clockDiffers(id, aheadMs);
       this.#reported.add(id);
     }
   }
@@ -95,7 +95,7 @@ export class ClusterTime {
 
   /** Returns a warning if new writes would get a timestamp in the future. */
   timestampProblem(): string | undefined {
-    const aheadMs = 1000 * this.#host.storedSeconds() - this.nowMs();
+    const aheadMs = 1000 * this.#context.storedSeconds() - this.nowMs();
     if (aheadMs <= 6 * toleranceMs) return undefined;
     return (
       `an earlier write has a timestamp ${formatDuration(aheadMs)} in the future, and new writes inherit ` +

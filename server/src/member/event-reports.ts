@@ -3,9 +3,9 @@ import type { Alarm } from '@lockstep/client/protocol';
 import type { MemberTable } from '../core/cluster/member-table.ts';
 import type { LostEntries } from '../core/raft/ready.ts';
 import type { Membership } from '../core/raft/types.ts';
-import { discardSentence, type Shortage } from './background/early-discards.ts';
+import { earlyCompactionMessage, type Shortage } from './background/early-discards.ts';
 import { clockSkewMessage } from './cluster-time.ts';
-import { lossSentence } from './disk-losses.ts';
+import { lostEntriesMessage } from './disk-losses.ts';
 import type { MemberEvent, MemberEventName } from './events.ts';
 
 const slowWriteMs = 500;
@@ -17,11 +17,11 @@ const slowWarningTicks = 100;
 const refusalsMax = 256;
 
 /** Reports a member's important events as log messages. Individual requests are not reported. */
-export class EventReports {
+export class EventLogger {
   readonly #emit: (event: MemberEvent) => void;
   readonly #members: () => MemberTable;
   readonly #refusals = new Map<string, string>();
-  #quietTicks = 0;
+  #cooldownTicks = 0;
   #closed = false;
 
   constructor(emit: (event: MemberEvent) => void, members: () => MemberTable) {
@@ -91,7 +91,7 @@ export class EventReports {
   entriesLost(lost: LostEntries): void {
     const { member: ofId, confirmed, present } = lost;
     const of = this.#nameOf(ofId);
-    this.#report('entries_lost', lossSentence(lost, of), { of, ofId, confirmed, present });
+    this.#report('entries_lost', lostEntriesMessage(lost, of), { of, ofId, confirmed, present });
   }
 
   clockDiffers(ofId: string, aheadMs: number): void {
@@ -127,7 +127,7 @@ export class EventReports {
     const nameOf = (id: string): string => this.#nameOf(id);
     const members = shortage.memberIds.map(nameOf).sort().join(', ');
     const fields = { lacking: shortage.of, members };
-    this.#report('history_discarded', discardSentence(shortage, nameOf), fields);
+    this.#report('history_discarded', earlyCompactionMessage(shortage, nameOf), fields);
   }
 
   alarmRaised({ memberId, alarm }: Alarm): void {
@@ -219,9 +219,9 @@ export class EventReports {
 
   /** Called once per tick with the duration of the slowest log write since the last tick. */
   logWriteTook(writeMs: number): void {
-    if (this.#quietTicks > 0) this.#quietTicks--;
-    if (writeMs < slowWriteMs || this.#quietTicks > 0) return;
-    this.#quietTicks = slowWarningTicks;
+    if (this.#cooldownTicks > 0) this.#cooldownTicks--;
+    if (writeMs < slowWriteMs || this.#cooldownTicks > 0) return;
+    this.#cooldownTicks = slowWarningTicks;
     const ms = Math.round(writeMs);
     this.#report('slow_disk', `slow disk: a Raft log write took ${ms} ms`, { ms });
   }

@@ -9,7 +9,7 @@ import type { Peer } from './peers/peer.ts';
  */
 const staggerMs = 10;
 
-export interface FailoverHost {
+export interface FailoverContext {
   readonly raft: Raft;
   readonly links: Links;
   readonly running: boolean;
@@ -23,27 +23,27 @@ export interface FailoverHost {
  * frozen leader or a network partition closes nothing, and costs one election timeout.
  */
 export class Failover {
-  readonly #host: FailoverHost;
+  readonly #member: FailoverContext;
   readonly #clock: Clock;
   #stop: Cancel = () => {};
 
-  constructor(host: FailoverHost, clock: Clock) {
-    this.#host = host;
+  constructor(host: FailoverContext, clock: Clock) {
+    this.#member = host;
     this.#clock = clock;
   }
 
   linkLost(peer: Peer): void {
     // Redial the leader to see whether it is gone. This is deferred, in case the link closed
     // because this member is shutting down.
-    if (peer.id === this.#host.raft.leader)
+    if (peer.id === this.#member.raft.leader)
       this.#clock.defer(() => {
-        if (this.#host.running) this.#host.links.peer(peer.id)?.dialNow();
+        if (this.#member.running) this.#member.links.peer(peer.id)?.dialNow();
       });
   }
 
   /** Called when a dial has failed, or a member has closed its link. */
   check(memberId: string): void {
-    const { raft, links, running } = this.#host;
+    const { raft, links, running } = this.#member;
     if (running && memberId === raft.leader && links.isGone(memberId)) this.#startEarlyElection();
   }
 
@@ -51,15 +51,15 @@ export class Failover {
    * Starts an early election if the leader is about to time out. Must be called before Raft's tick.
    */
   tick(): void {
-    if (this.#host.raft.isLeaderOverdue) this.#startEarlyElection();
+    if (this.#member.raft.isLeaderOverdue) this.#startEarlyElection();
   }
 
   #startEarlyElection(): void {
-    const { raft } = this.#host;
+    const { raft } = this.#member;
     raft.leaderGone();
     const step = (): void => {
-      if (!raft.earlyStep(this.#host.termMin())) this.#stop();
-      this.#host.wakeUp();
+      if (!raft.earlyStep(this.#member.termMin())) this.#stop();
+      this.#member.wakeUp();
     };
     this.#stop();
     this.#stop = this.#clock.every(staggerMs, step);

@@ -6,6 +6,6 @@ const numbersPerIncarnation = 2 ** 20;
  * and selects a range of a million IDs. Overflowing into the next range matters only if replies to
  * an earlier process with that range are still in flight.
  */
-export function firstNumberOf(incarnation: number): number {
+export function firstRequestNumber(incarnation: number): number {
   return (incarnation % 2 ** 32) * numbersPerIncarnation;
 }

@@ -1,13 +1,13 @@
 import type { Machine } from '../core/machine.ts';
 import type { Raft } from '../core/raft/raft.ts';
 import { noMember } from '../core/raft/types.ts';
-import type { EventReports } from './event-reports.ts';
+import type { EventLogger } from './event-reports.ts';
 import type { MemberOptions } from './options.ts';
-import type { Stage } from './peers/frame.ts';
+import type { MemberStage } from './peers/frame.ts';
 import type { Links } from './peers/links.ts';
 
 /** The parts of the member that the tracker reads. Some don't exist yet when it is constructed. */
-interface Host {
+interface LeaderTrackerContext {
   readonly options: MemberOptions;
   readonly raft: Raft;
   readonly machine: Machine;
@@ -25,9 +25,9 @@ interface RaftStatus {
 }
 
 /** Detects leader changes and the lack of a leader, and reports them. */
-export class Leadership {
-  readonly #host: Host;
-  readonly #reports: EventReports;
+export class LeaderTracker {
+  readonly #member: LeaderTrackerContext;
+  readonly #reports: EventLogger;
   #knownLeader = noMember;
   /** The most recent known leader. */
   #lastLeader = noMember;
@@ -36,8 +36,8 @@ export class Leadership {
   /** Number of leader changes (etcd's leader_changes_seen_total). */
   changes = 0;
 
-  constructor(host: Host, reports: EventReports) {
-    this.#host = host;
+  constructor(host: LeaderTrackerContext, reports: EventLogger) {
+    this.#member = host;
     this.#reports = reports;
   }
 
@@ -45,8 +45,8 @@ export class Leadership {
     return this.#leaderlessTicks;
   }
 
-  get stage(): Stage {
-    const { joined, machine, raft } = this.#host;
+  get stage(): MemberStage {
+    const { joined, machine, raft } = this.#member;
     // A member that hasn't joined can only be above the lowest cluster version if it was restored.
     const isRestored = machine.clusterVersion > machine.build.versions.lowest;
     // Only founding members can be `empty` or `restored`. An added member, whose log starts at
@@ -57,13 +57,13 @@ export class Leadership {
   }
 
   tick(): void {
-    const { options, raft } = this.#host;
+    const { options, raft } = this.#member;
     this.#leaderlessTicks = raft.leader === noMember ? this.#leaderlessTicks + 1 : 0;
     const ticks = this.#leaderlessTicks - 3 * options.raft.electionTicks;
     if (ticks < 0) return;
     if (ticks % Math.ceil(reportAgainMs / options.tickMs) !== 0) return;
     const seconds = Math.round((this.#leaderlessTicks * options.tickMs) / 1000);
-    this.#reports.noLeader(seconds, leaderlessReasons(this.#host, this.stage));
+    this.#reports.noLeader(seconds, leaderlessReasons(this.#member, this.stage));
   }
 
   /** Logs any change of leader. Called once per iteration of the member's loop. */
@@ -95,7 +95,7 @@ const waitMessages = {
 };
 
 /** Returns why there is no leader, as far as this member knows. */
-function leaderlessReasons({ options, raft, links, joined }: Host, stage: Stage): string[] {
+function leaderlessReasons({ options, raft, links, joined }: LeaderTrackerContext, stage: MemberStage): string[] {
   const { voters } = raft.membership;
   const count = voters.filter(
     (id) => id === options.memberId || (links.isUp(id) && links.hasLinkFrom(id)),

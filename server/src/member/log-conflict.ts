@@ -8,7 +8,7 @@ const lingerTicks = 2;
 /** The member waits at most this long for a link to the leader. */
 const linkTicksMax = 20;
 
-export interface ConflictHost {
+export interface ConflictContext {
   readonly name: string;
   readonly memberId: string;
   /** The data directory. */
@@ -28,36 +28,36 @@ export interface ConflictHost {
  * hold the only copy of some writes, so an operator must decide what to do with them.
  */
 export class LogConflict {
-  readonly #host: ConflictHost;
+  readonly #context: ConflictContext;
   #ticks = 0;
   /** The tick at which the member stops. */
-  #lastTick = linkTicksMax;
+  #stopAtTick = linkTicksMax;
 
-  constructor(host: ConflictHost) {
-    this.#host = host;
+  constructor(host: ConflictContext) {
+    this.#context = host;
   }
 
   tick(): void {
-    const host = this.#host;
+    const host = this.#context;
     const conflict = host.conflict();
     if (conflict === undefined) return;
     if (this.#ticks++ === 0) host.stopServing();
     // A member that has only lost entries gets them again after a restart, and needs no alarm.
-    if (conflict.type === 'lostEntries') this.#lastTick = 0;
-    else if (this.#lastTick === linkTicksMax && host.isLinkedTo(conflict.leader)) {
-      this.#lastTick = this.#ticks + lingerTicks;
+    if (conflict.type === 'lostEntries') this.#stopAtTick = 0;
+    else if (this.#stopAtTick === linkTicksMax && host.isLinkedTo(conflict.leader)) {
+      this.#stopAtTick = this.#ticks + lingerTicks;
       host.propose({ type: 'raiseAlarm', memberId: host.memberId, alarm: 'corrupt' });
     }
-    if (this.#ticks >= this.#lastTick) host.fail(this.#error(conflict));
+    if (this.#ticks >= this.#stopAtTick) host.fail(this.#error(conflict));
   }
 
   #error({ type, leader, index }: Conflict): Error {
-    const { name, location } = this.#host;
-    const leaderName = this.#host.members().get(leader)?.name ?? leader;
+    const { name, location } = this.#context;
+    const leaderName = this.#context.members().get(leader)?.name ?? leader;
     if (type === 'lostEntries') {
       return new Error(
         `member ${name} has lost log entries that it had acknowledged: its log in ${location} ` +
-          `ends at entry ${this.#host.lastIndex()}, but it acknowledged entry ${index} to the ` +
+          `ends at entry ${this.#context.lastIndex()}, but it acknowledged entry ${index} to the ` +
           `leader, ${leaderName}. The disk was rolled back or lost synced writes. Restart the member ` +
           `to fetch the entries from the leader. If it stops again, ${replaceAdvice(name, location)}`,
       );

@@ -3,14 +3,14 @@ import type { ErrorCode, Once } from '@lockstep/client/protocol';
 import { InvariantError } from '../core/base/assert.ts';
 import { ClusterVersionError } from '../core/cluster/cluster-version.ts';
 import type { Command } from '../core/commands/command.ts';
-import type { Applied, Machine } from '../core/machine.ts';
+import type { ApplyResult, Machine } from '../core/machine.ts';
 import type { AuthInfo } from '../core/model.ts';
 import { isMember, type MembershipChange } from '../core/raft/membership.ts';
 import type { Message } from '../core/raft/message.ts';
 import { Raft } from '../core/raft/raft.ts';
 import type { Ready, WriteBatch } from '../core/raft/ready.ts';
 import { type Entry, noMember, type SnapshotMeta } from '../core/raft/types.ts';
-import { WatchHub } from '../core/watch/watch-hub.ts';
+import { WatchDispatcher } from '../core/watch/watch-hub.ts';
 import type { Cancel, Clock, PeerNetwork } from '../ports.ts';
 import { ReplaceMemberError } from '../storage/errors.ts';
 import type { Wal } from '../storage/wal/wal.ts';
@@ -19,29 +19,29 @@ import { type BackgroundEvents, BackgroundTasks } from './background/background-
 import { DiskSpace } from './background/disk-space.ts';
 import { retainFrom } from './background/log-retention.ts';
 import { Quota } from './background/quota.ts';
-import { BlockingWrites } from './blocking-writes.ts';
+import { BlockingWriteBudget } from './blocking-writes.ts';
 import { genesisIndex, genesisTerm, type Recovered } from './bootstrap.ts';
 import { ClusterTime, termAt, termStepMax } from './cluster-time.ts';
 import { DiskErasure } from './disk-erasure.ts';
-import { DiskLosses } from './disk-losses.ts';
-import { EventReports } from './event-reports.ts';
+import { LostEntryTracker } from './disk-losses.ts';
+import { EventLogger } from './event-reports.ts';
 import { Failover } from './failover.ts';
 import { Health } from './health/health.ts';
 import { StepDown } from './health/step-down.ts';
-import { Leadership } from './leadership.ts';
+import { LeaderTracker } from './leadership.ts';
 import { LogConflict } from './log-conflict.ts';
-import { highestForAll } from './membership/cluster-upgrade.ts';
+import { highestCommonVersion } from './membership/cluster-upgrade.ts';
 import { ForeignPeers } from './membership/foreign-peers.ts';
-import { Joining, refusedError, unknownIdError } from './membership/joining.ts';
+import { EmptyDiskVoteGuard, refusedError, unknownIdError } from './membership/joining.ts';
 import { MembershipKeeper } from './membership/membership-keeper.ts';
 import { Registration } from './membership/registration.ts';
 import type { MemberOptions } from './options.ts';
-import { PausedWork } from './paused-work.ts';
+import { LongReadScheduler } from './paused-work.ts';
 import { CommitNotices } from './peers/commit-notices.ts';
-import { type Introduction, introductionOf, type Presence } from './peers/frame.ts';
-import { Links, type LinksEvents, wipedSentence } from './peers/links.ts';
+import { type HandshakeInfo, handshakeInfoOf, type PeerInfo } from './peers/frame.ts';
+import { Links, type LinksEvents, wipedDiskMessage } from './peers/links.ts';
 import { type Outcome, Proposals } from './proposals.ts';
-import { Reads } from './reads.ts';
+import { LinearizableReads } from './reads.ts';
 import { RevisionWaits } from './revision-waits.ts';
 import { type SavePoint, Snapshots, type SnapshotsEvents } from './snapshots/snapshots.ts';
 
@@ -73,31 +73,31 @@ const eagerProposalsMin = 16;
 export class Member {
   readonly options: MemberOptions;
   readonly raft: Raft;
-  readonly hub: WatchHub;
+  readonly hub: WatchDispatcher;
   readonly links: Links;
   readonly snapshots: Snapshots;
   readonly background: BackgroundTasks;
-  readonly leadership: Leadership;
+  readonly leadership: LeaderTracker;
   readonly health: Health;
   readonly #stepDown: StepDown = new StepDown(this);
   readonly membership: MembershipKeeper;
   readonly foreignPeers: ForeignPeers;
-  readonly losses = new DiskLosses();
-  readonly blockingWrites = new BlockingWrites();
-  readonly #reports: EventReports;
+  readonly losses = new LostEntryTracker();
+  readonly blockingWrites = new BlockingWriteBudget();
+  readonly #reports: EventLogger;
   readonly time: ClusterTime;
   readonly erasure: DiskErasure;
   readonly disk: DiskSpace;
   readonly quota: Quota;
   readonly #loop: LoopScheduler;
-  readonly #paused: PausedWork;
+  readonly #paused: LongReadScheduler;
   readonly #clock: Clock;
   readonly wal: Wal;
   readonly #writes: DurableWrites;
-  readonly #joining: Joining;
+  readonly #joining: EmptyDiskVoteGuard;
   readonly proposals: Proposals;
-  readonly reads: Reads;
-  readonly #waits = new RevisionWaits();
+  readonly reads: LinearizableReads;
+  readonly #revisionWaits = new RevisionWaits();
   readonly applying: ApplyLoop;
   #machine: Machine;
   #appliedIndex: number;
@@ -123,13 +123,13 @@ export class Member {
     this.options = options;
     this.#clock = ports.clock;
     this.#loop = new LoopScheduler(this.#clock, () => this.#runIteration());
-    this.#paused = new PausedWork(this.#clock);
+    this.#paused = new LongReadScheduler(this.#clock);
     this.wal = recovered.wal;
     this.#writes = new DurableWrites(recovered.wal, () => this.wakeUp());
     this.#machine = recovered.machine;
     this.#appliedIndex = recovered.raft.snapshot.index;
     this.#appliedTerm = recovered.raft.snapshot.term;
-    const reports = new EventReports(
+    const reports = new EventLogger(
       (event) => options.events.happened(event),
       () => this.#machine.members,
     );
@@ -140,7 +140,7 @@ export class Member {
       voters: () => this.raft.membership.voters,
       storedSeconds: () => this.#machine.marks.time,
     });
-    this.leadership = new Leadership(this, reports);
+    this.leadership = new LeaderTracker(this, reports);
     this.raft = new Raft(
       { termStepMax, ...options.raft, id: options.memberId, seed: options.seed },
       recovered.raft,
@@ -150,9 +150,9 @@ export class Member {
       machine: () => this.#machine,
       leads: () => this.raft.role === 'leader',
       starts: (entry) => this.proposals.reachedTerm(entry.term),
-      applied: (entry, result) => this.#applied(entry, result),
+      applied: (entry, result) => this.#onApplied(entry, result),
     });
-    this.hub = new WatchHub(this.#machine.store);
+    this.hub = new WatchDispatcher(this.#machine.store);
     this.proposals = new Proposals(options, {
       machine: () => this.#machine,
       highestForAll: () => this.#highestVersion(),
@@ -161,15 +161,15 @@ export class Member {
     });
     // Retry read index requests after an election timeout: long enough for a round trip between
     // distant sites, yet short enough to recover quickly from a lost one.
-    this.reads = new Reads(options.incarnation, options.raft.electionTicks);
+    this.reads = new LinearizableReads(options.incarnation, options.raft.electionTicks);
     this.links = new Links(ports.network, this.#linksEvents());
     this.quota = new Quota(this);
     this.foreignPeers = new ForeignPeers(ports, this);
     this.#notices = new CommitNotices(this.links, this.#clock);
     const { voters } = this.raft.membership;
-    const knowsItself = () => this.#machine.members.get(options.memberId) !== undefined;
+    const isInMemberTable = () => this.#machine.members.get(options.memberId) !== undefined;
     const hasPast = this.raft.term > genesisTerm || this.raft.lastIndex > genesisIndex;
-    this.#joining = new Joining(this.links, voters, { ...options, hasPast }, knowsItself);
+    this.#joining = new EmptyDiskVoteGuard(this.links, voters, { ...options, hasPast }, isInMemberTable);
     this.membership = new MembershipKeeper(this, reports);
     const { files, snapshotBytes: lastBytes } = recovered;
     const { build } = recovered.machine;
@@ -183,7 +183,7 @@ export class Member {
     this.#registration = new Registration({
       members: () => this.#machine.members,
       propose: (command, done) => this.propose(command, done),
-      refused: (name) => this.fail(new ReplaceMemberError(wipedSentence(name))),
+      refused: (name) => this.fail(new ReplaceMemberError(wipedDiskMessage(name))),
     });
     const saveSnapshot = (): void => this.snapshots.saveNow(this.#machine, this.#savePoint());
     this.disk = new DiskSpace(this, files, saveSnapshot);
@@ -274,22 +274,22 @@ export class Member {
   }
 
   /** Calls back when the state of this member includes all writes that were acknowledged before this call. */
-  readIndex(done: Parameters<Reads['add']>[1]): void {
+  readIndex(done: Parameters<LinearizableReads['add']>[1]): void {
     if (this.#state !== 'running') return done('server_stopped');
     this.blockingWrites.read();
     this.reads.add(this.#tick + this.options.callTicks, done);
     this.wakeUp();
   }
 
-  waitForRevision(revision: number, done: Parameters<Reads['add']>[1]): void {
+  waitForRevision(revision: number, done: Parameters<LinearizableReads['add']>[1]): void {
     if (this.#state !== 'running') return done('server_stopped');
     if (revision <= this.#machine.store.revision) return done(undefined);
-    this.#waits.add({ revision, deadlineTick: this.#tick + this.options.callTicks, done });
+    this.#revisionWaits.add({ revision, deadlineTick: this.#tick + this.options.callTicks, done });
   }
 
   /** Proposes a membership change; only on the leader. Returns the reason if the change is refused. */
   changeMembership(change: MembershipChange): string | undefined {
-    const refused = tooFarBehind(this.raft, change) ?? this.raft.proposeMembership(change);
+    const refused = promotionRefusal(this.raft, change) ?? this.raft.proposeMembership(change);
     this.wakeUp();
     return refused;
   }
@@ -320,7 +320,7 @@ export class Member {
     return problems;
   }
 
-  presence(): Presence {
+  presence(): PeerInfo {
     const { name, peerAddress: address, clusterId } = this.options;
     const { id: historyId, formerClusterIds } = this.#machine.history;
     const unbound = this.#machine.members.list().filter(({ directoryId }) => directoryId === '');
@@ -362,7 +362,7 @@ export class Member {
     const caughtUp = this.#processReady();
     this.snapshots.settleReceived();
     this.membership.step();
-    this.#settle();
+    this.#finishIteration();
     const streaming = !this.disk.isRemoving && this.snapshots.step();
     const sweeping = this.background.step();
     const more = streaming || sweeping || this.reads.canStartRound || this.hub.hasWork;
@@ -400,7 +400,7 @@ export class Member {
     // Don't time out proposals while a long command runs. It delays those behind it, which are then
     // applied together.
     if (!this.applying.isPaused) this.proposals.expire(this.#tick);
-    this.#waits.expire(this.#tick);
+    this.#revisionWaits.expire(this.#tick);
     this.reads.tick(this.#tick);
     this.snapshots.tick();
     this.#transfer.expire(this.#tick);
@@ -453,16 +453,16 @@ export class Member {
   }
 
   #write(write: WriteBatch): void {
-    const isAlone = write.entries.length <= 1 && this.proposals.count <= 1;
+    const isOnlyWrite = write.entries.length <= 1 && this.proposals.count <= 1;
     // Send queued messages before a write that may block, so that the other members write in
     // parallel.
-    if (isAlone) this.links.flush();
-    const leadsOthers = this.raft.role === 'leader' && this.raft.membership.voters.length > 1;
-    this.#writes.write(write, isAlone ? this.blockingWrites.msMax(leadsOthers) : 0);
+    if (isOnlyWrite) this.links.flush();
+    const hasFollowers = this.raft.role === 'leader' && this.raft.membership.voters.length > 1;
+    this.#writes.write(write, isOnlyWrite ? this.blockingWrites.msMax(hasFollowers) : 0);
     if (this.joined) this.raft.persisted(this.#writes.durableBatch);
   }
 
-  #applied(entry: Entry, result: Applied | undefined): void {
+  #onApplied(entry: Entry, result: ApplyResult | undefined): void {
     // Set first: a caller that receives the outcome of this entry may read the applied index.
     this.#appliedIndex = entry.index;
     this.#appliedTerm = entry.term;
@@ -493,9 +493,9 @@ export class Member {
   }
 
   /** Answers the callers that waited for the applied state, then sends the queued messages. */
-  #settle(): void {
+  #finishIteration(): void {
     this.reads.applied(this.#appliedIndex);
-    this.#waits.reached(this.#machine.store.revision);
+    this.#revisionWaits.reached(this.#machine.store.revision);
     this.#transfer.leaderIs(this.raft.leader);
     this.leadership.update(this.raft);
     if (this.hub.hasWork) this.hub.work();
@@ -532,10 +532,10 @@ export class Member {
 
   /** Returns the highest cluster version that all members support; undefined while that is not known. */
   #highestVersion(): number | undefined {
-    return highestForAll(this.raft, this.#machine.build, this.links.up());
+    return highestCommonVersion(this.raft, this.#machine.build, this.links.up());
   }
 
-  #received(messages: readonly Message[]): void {
+  #onMessages(messages: readonly Message[]): void {
     // A member that has not joined ignores messages; Raft sends them again.
     if (!this.joined) return;
     for (const message of messages) {
@@ -546,10 +546,10 @@ export class Member {
     this.wakeUp();
   }
 
-  #introduce(): Introduction {
+  #introduce(): HandshakeInfo {
     const fresh = this.raft.lastIndex <= genesisIndex;
     const applied = this.#appliedIndex > genesisIndex;
-    return introductionOf(this.options, { fresh, applied, machine: this.#machine });
+    return handshakeInfoOf(this.options, { fresh, applied, machine: this.#machine });
   }
 
   #linksEvents(): LinksEvents {
@@ -567,7 +567,7 @@ export class Member {
       appliedIndex: () => this.appliedIndex,
       isInRaftConfiguration: (memberId) => isMember(this.raft.membership, memberId),
       raftStatus: () => ({ term: this.raft.term, leads: this.raft.role === 'leader' }),
-      messages: (messages) => this.#received(messages),
+      messages: (messages) => this.#onMessages(messages),
       request: (link, frame) => {
         if (!this.joined && frame.type === 'inquiry') return;
         if (!this.joined) return link.answer({ type: 'snapshotReply', ok: false });
@@ -598,7 +598,7 @@ export class Member {
           // Ignore a removal that is reported by a process outside the member table.
           if (!frame.isMember && this.machine.members.get(peer.id) === undefined) return;
           joining.replied(frame.registeredDirectory, frame.isMember);
-          if (joining.refused) this.fail(new ReplaceMemberError(wipedSentence(name)));
+          if (joining.refused) this.fail(new ReplaceMemberError(wipedDiskMessage(name)));
           else if (joining.removed) this.fail(unknownIdError(this.presence()));
           else if (joining.joined) this.membership.membershipReported(frame);
         } else if (frame.type === 'changeReply') this.membership.replied(peer, frame);
@@ -628,7 +628,7 @@ export class Member {
       refusedIncoming: ({ name, memberId, peerAddress: address }, { sentence }) =>
         this.#reports.memberRefused({ name, memberId, address }, sentence),
       outdated: (sentence) => this.fail(new ClusterVersionError(sentence)),
-      refused: (peer, refusal) => this.#refused(peer, refusal),
+      refused: (peer, refusal) => this.#onRefused(peer, refusal),
       drained: (peer) => this.snapshots.drained(peer),
     };
   }
@@ -648,7 +648,7 @@ export class Member {
     });
   }
 
-  #refused(...[peer, refusal]: Parameters<LinksEvents['refused']>): void {
+  #onRefused(...[peer, refusal]: Parameters<LinksEvents['refused']>): void {
     this.#reports.refused(peer.address, refusal.sentence);
     // A process outside the member table must not stop this member: any process can dial.
     const name = this.machine.members.get(peer.id)?.name;
@@ -662,7 +662,7 @@ export class Member {
 
   #snapshotsEvents(): SnapshotsEvents {
     return {
-      received: (message) => this.#received([message]),
+      received: (message) => this.#onMessages([message]),
       monotonicMs: () => this.#clock.monotonicMs(),
       finished: (peer, index, ok) => {
         this.raft.snapshotFinished(peer, ok);
@@ -710,7 +710,7 @@ export class Member {
     this.proposals.failAll('server_stopped');
     this.reads.failAll('server_stopped');
     this.applying.clear('server_stopped');
-    this.#waits.failAll('server_stopped');
+    this.#revisionWaits.failAll('server_stopped');
     this.#transfer.end('server_stopped');
     this.membership.close();
     this.background.close();
@@ -736,7 +736,7 @@ export class Member {
  * acknowledge entries until it has caught up, so it must first be a learner with nine tenths of the log
  * (etcd's rule).
  */
-function tooFarBehind(raft: Raft, change: MembershipChange): string | undefined {
+function promotionRefusal(raft: Raft, change: MembershipChange): string | undefined {
   for (const { action, member } of change.changes) {
     if (action !== 'addVoter' || raft.membership.voters.includes(member)) continue;
     const match = raft.progress?.get(member)?.match ?? 0;

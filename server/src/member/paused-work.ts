@@ -8,7 +8,7 @@ const stepsPerIteration = 8;
  * order. Node accepts one connection per iteration, so long iterations would add up to long delays
  * for new connections.
  */
-export class PausedWork {
+export class LongReadScheduler {
   readonly #clock: Pick<Clock, 'defer'>;
   readonly #waiting: (() => void)[] = [];
 

@@ -7,10 +7,10 @@ import {
 import type { Command, Origin } from '../core/commands/command.ts';
 import { encodeCommand } from '../core/commands/command-codec.ts';
 import type { Reply } from '../core/commands/reply.ts';
-import type { Applied, Machine } from '../core/machine.ts';
+import type { ApplyResult, Machine } from '../core/machine.ts';
 import type { AuthInfo } from '../core/model.ts';
 import type { DropReason } from '../core/raft/message.ts';
-import { firstNumberOf } from './incarnation.ts';
+import { firstRequestNumber } from './incarnation.ts';
 import type { MemberOptions } from './options.ts';
 import { SequenceQueue } from './sequence-queue.ts';
 
@@ -84,10 +84,10 @@ export class Proposals {
   readonly #incarnation: number;
   readonly #bytesMax: number;
   readonly #machine: () => Pick<Machine, 'build' | 'clusterVersion'>;
-  readonly #highestForAll: () => number | undefined;
+  readonly #highestCommonVersion: () => number | undefined;
   readonly #onProposedAgain: (count: number) => void;
   readonly #seconds: () => number;
-  readonly #earlyTicksMax: number;
+  readonly #upgradeWaitTicksMax: number;
   /** The pending proposals by sequence number, which is also deadline order. */
   readonly #waiting = new SequenceQueue<Waiter>();
   #unsent: Waiter[] = [];
@@ -116,12 +116,12 @@ export class Proposals {
     this.#bytesMax = raft.uncommittedBytesMax;
     // Stop waiting for a cluster upgrade before the call times out, so that the caller gets the
     // more helpful `cluster_too_old`.
-    this.#earlyTicksMax = 3 * raft.electionTicks;
+    this.#upgradeWaitTicksMax = 3 * raft.electionTicks;
     this.#machine = events.machine;
-    this.#highestForAll = events.highestForAll;
+    this.#highestCommonVersion = events.highestForAll;
     this.#onProposedAgain = events.onProposedAgain;
     this.#seconds = events.seconds;
-    this.#lastBatch = firstNumberOf(incarnation);
+    this.#lastBatch = firstRequestNumber(incarnation);
   }
 
   get count(): number {
@@ -194,17 +194,17 @@ export class Proposals {
     propose: (payloads: readonly Uint8Array[], batch: number) => DropReason | undefined,
   ): void {
     const { clusterVersion } = this.#machine();
-    const early: Waiter[] = [];
+    const needUpgrade: Waiter[] = [];
     const unsent = this.#unsent.filter((waiting) => {
       if (!this.#isWaiting(waiting)) return false;
       if (waiting.version <= clusterVersion) return true;
-      early.push(waiting);
+      needUpgrade.push(waiting);
       return false;
     });
     // Reset the queue first, because a rejected proposal's callback may add a new one for the next
     // call.
     this.#unsent = [];
-    const held = early.length === 0 ? early : this.#awaitVersion(early);
+    const held = needUpgrade.length === 0 ? needUpgrade : this.#awaitVersion(needUpgrade);
     let sent = 0;
     while (sent < unsent.length) {
       const chunk = nextBatch(unsent, sent);
@@ -221,9 +221,9 @@ export class Proposals {
    * support. A new cluster starts at the lowest version and reaches the highest common version as soon as its
    * members are linked.
    */
-  #awaitVersion(early: readonly Waiter[]): Waiter[] {
+  #awaitVersion(needUpgrade: readonly Waiter[]): Waiter[] {
     const highest = this.#reachableVersion();
-    return early.filter((waiting) => {
+    return needUpgrade.filter((waiting) => {
       waiting.earlyTicks ??= 0;
       if (waiting.version <= highest) return true;
       this.#settle(waiting, { ok: false, code: 'cluster_too_old' });
@@ -232,7 +232,7 @@ export class Proposals {
   }
 
   #reachableVersion(): number {
-    return this.#highestForAll() ?? Number.POSITIVE_INFINITY;
+    return this.#highestCommonVersion() ?? Number.POSITIVE_INFINITY;
   }
 
   #offerBatch(
@@ -274,7 +274,7 @@ export class Proposals {
   }
 
   /** Calls back the caller of an applied command, if the command was proposed by this member. */
-  applied(applied: Applied, term: number): void {
+  applied(applied: ApplyResult, term: number): void {
     const waiting = this.#callerOf(applied.origin);
     if (waiting === undefined) return;
     this.#settle(waiting, { ok: true, reply: applied.reply, revision: applied.revision, term });
@@ -322,7 +322,7 @@ export class Proposals {
 
   expire(tick: number): void {
     for (const waiting of this.#unsent) {
-      if (waiting.earlyTicks === undefined || ++waiting.earlyTicks <= this.#earlyTicksMax) continue;
+      if (waiting.earlyTicks === undefined || ++waiting.earlyTicks <= this.#upgradeWaitTicksMax) continue;
       if (!this.#isWaiting(waiting)) continue;
       this.#settle(waiting, { ok: false, code: 'cluster_too_old' });
     }

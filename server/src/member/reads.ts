@@ -1,5 +1,5 @@
 import type { ErrorCode } from '@lockstep/client/protocol';
-import { firstNumberOf } from './incarnation.ts';
+import { firstRequestNumber } from './incarnation.ts';
 
 type Done = (error: ErrorCode | undefined) => void;
 
@@ -22,7 +22,7 @@ const waitingMax = 65_536;
  * a time. The context of a round is unique across restarts of the member, so that a late answer never
  * confirms a later read.
  */
-export class Reads {
+export class LinearizableReads {
   #nextContext: number;
   /** Number of rounds that were repeated because no answer arrived in time. */
   slowRounds = 0;
@@ -38,7 +38,7 @@ export class Reads {
   /** @param retryTicks time after which a round without an answer is repeated. */
   constructor(incarnation: number, retryTicks: number) {
     this.#retryTicks = retryTicks;
-    this.#nextContext = firstNumberOf(incarnation);
+    this.#nextContext = firstRequestNumber(incarnation);
   }
 
   add(deadlineTick: number, done: Done): void {

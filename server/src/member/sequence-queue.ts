@@ -1,5 +1,5 @@
 /** The array is copied when it has this many free slots at the front. */
-const freeMax = 1024;
+const freeSlotsMax = 1024;
 
 /**
  * Items with consecutive numbers, oldest first. Used instead of a Map because the discarded hash tables of a
@@ -30,11 +30,11 @@ export class SequenceQueue<Item> {
   }
 
   delete(sequence: number): void {
-    const place = sequence - this.#firstNumber;
-    if (this.#items[place] === undefined) return;
-    this.#items[place] = undefined;
+    const index = sequence - this.#firstNumber;
+    if (this.#items[index] === undefined) return;
+    this.#items[index] = undefined;
     this.#size--;
-    if (place === this.#freeSlots) this.#tidy();
+    if (index === this.#freeSlots) this.#trimFront();
   }
 
   /** Returns a copy, so that items can be deleted during the iteration. */
@@ -46,11 +46,11 @@ export class SequenceQueue<Item> {
     return this.#items[this.#freeSlots];
   }
 
-  #tidy(): void {
+  #trimFront(): void {
     const items = this.#items;
     while (this.#freeSlots < items.length && items[this.#freeSlots] === undefined)
       this.#freeSlots++;
-    if (this.#freeSlots < freeMax || this.#freeSlots * 2 < items.length) return;
+    if (this.#freeSlots < freeSlotsMax || this.#freeSlots * 2 < items.length) return;
     this.#firstNumber += this.#freeSlots;
     this.#items = items.slice(this.#freeSlots);
     this.#freeSlots = 0;

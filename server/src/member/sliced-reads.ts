@@ -6,7 +6,7 @@ import type { LeaseId } from '@lockstep/client/protocol';
 import type { Steps } from '../core/base/steps.ts';
 import { emptyBytes, type KeyValue, type TxnRequest, withoutValue } from '../core/model.ts';
 import { type HistorySource, readAsOf, readChanges } from '../core/mvcc/history-reads.ts';
-import { Pace } from '../core/mvcc/pace.ts';
+import { YieldBudget } from '../core/mvcc/pace.ts';
 import type { MvccStore } from '../core/mvcc/store.ts';
 import type { StoreTxn } from '../core/mvcc/store-txn.ts';
 import { runTxn, type TxnOutcome } from '../core/mvcc/txn.ts';
@@ -16,8 +16,8 @@ import type {
   ChangesRequest,
   RangeReply,
   RangeRequest,
-  RecallReply,
-  RecallRequest,
+  ReadAsOfReply,
+  ReadAsOfRequest,
   ScanReply,
   ScanRequest,
 } from '../store.ts';
@@ -30,8 +30,8 @@ const keysPerSlice = 1_000;
  * Returns a read's yield budget. The first step is short, because thousands of reads may arrive in
  * one iteration, and each runs that step immediately.
  */
-function paceOf(perSlice: number): Pace {
-  return new Pace(perSlice, perSlice / 10);
+function readBudgetOf(perSlice: number): YieldBudget {
+  return new YieldBudget(perSlice, perSlice / 10);
 }
 
 export type Reader = Pick<Member, 'pause'> & { readonly machine: { readonly store: MvccStore } };
@@ -39,7 +39,7 @@ export type Reader = Pick<Member, 'pause'> & { readonly machine: { readonly stor
 /** Reads a range. A small range is returned without a promise. */
 export function readRange(member: Reader, request: RangeRequest): RangeReply | Promise<RangeReply> {
   const { store } = member.machine;
-  const txn = store.read(paceOf(keysPerSlice));
+  const txn = store.read(readBudgetOf(keysPerSlice));
   return runInSlices(member, txn.range(request), () =>
     store.pins.pin(request.revision || txn.revision),
   );
@@ -48,7 +48,7 @@ export function readRange(member: Reader, request: RangeRequest): RangeReply | P
 /** Returns the keys after `after` in key order, until `bytesMax` or `limit` is reached. */
 export async function readScan(member: Reader, request: ScanRequest): Promise<ScanReply> {
   const { store } = member.machine;
-  const txn = store.read(paceOf(keysPerSlice));
+  const txn = store.read(readBudgetOf(keysPerSlice));
   const revision = request.revision || txn.revision;
   const kvs: KeyValue[] = [];
   let bytes = 0;
@@ -72,7 +72,7 @@ export async function readTxn(
   request: TxnRequest,
 ): Promise<{ readonly outcome: TxnOutcome; readonly revision: number }> {
   const { store } = member.machine;
-  const txn = store.read(paceOf(keysPerSlice));
+  const txn = store.read(readBudgetOf(keysPerSlice));
   // Keep all uncompacted history in memory, because the transaction may read earlier revisions.
   const pin = (): (() => void) => store.pins.pin(store.compactRevision);
   const outcome = await runInSlices(member, runTxn(store, txn, request, Infinity), pin);
@@ -85,7 +85,7 @@ export function readQueuePosition(
   place: Place,
 ): QueuePosition | Promise<QueuePosition> {
   const { store } = member.machine;
-  const txn = store.read(paceOf(keysPerSlice));
+  const txn = store.read(readBudgetOf(keysPerSlice));
   return runInSlices(member, positionSteps(txn, place), () => store.pins.pin(txn.revision));
 }
 
@@ -114,14 +114,14 @@ export async function readHistory(
   member: HistoryReader,
   request: ChangesRequest,
 ): Promise<ChangesReply> {
-  return runInSlices(member, readChanges(member.machine, request, paceOf(versionsPerSlice)));
+  return runInSlices(member, readChanges(member.machine, request, readBudgetOf(versionsPerSlice)));
 }
 
-export async function readPast(
+export async function readPastState(
   member: HistoryReader,
-  request: RecallRequest,
-): Promise<RecallReply> {
-  return runInSlices(member, readAsOf(member.machine, request, paceOf(versionsPerSlice)));
+  request: ReadAsOfRequest,
+): Promise<ReadAsOfReply> {
+  return runInSlices(member, readAsOf(member.machine, request, readBudgetOf(versionsPerSlice)));
 }
 
 /** Returns the ids of all leases. */

@@ -46,7 +46,7 @@ import { readingsOf } from './metric-readings.ts';
 import {
   readHistory,
   readLeaseIds,
-  readPast,
+  readPastState,
   readQueuePosition,
   readRange,
   readScan,
@@ -118,7 +118,7 @@ export class MemberStore implements Store {
           'invalid_params',
           `cannot look up a revision by time because ${timestampProblem}`,
         );
-      return { stamp, ...(await readPast(this.#member, request)) };
+      return { stamp, ...(await readPastState(this.#member, request)) };
     },
     'kv.put': (request, options) => this.#change('put', { type: 'put', ...request }, options),
     'kv.deleteRange': (request, options) =>

@@ -1,13 +1,13 @@
 import { TableError } from '@lockstep/client/protocol';
-import type { HubStream } from '../core/watch/watch-hub.ts';
+import type { ConnectionWatches } from '../core/watch/watch-hub.ts';
 import type { WatchRequest, WatchStream } from '../store.ts';
 import type { Member } from './member.ts';
 
 export class MemberWatchStream implements WatchStream {
   readonly #member: Member;
-  readonly #stream: HubStream;
+  readonly #stream: ConnectionWatches;
 
-  constructor(member: Member, stream: HubStream) {
+  constructor(member: Member, stream: ConnectionWatches) {
     this.#member = member;
     this.#stream = stream;
   }

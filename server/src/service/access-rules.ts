@@ -10,10 +10,10 @@ import {
 } from '../store.ts';
 import type { UserSecrets } from './auth/authenticator.ts';
 import {
-  checkedPermission,
-  checkedRevocation,
-  checkedRole,
-  checkedUser,
+  validatePermission,
+  validateRevocation,
+  validateRole,
+  prepareNewUser,
   withHash,
   withSecret,
 } from './auth/users.ts';
@@ -26,7 +26,7 @@ import {
 } from './request-permissions.ts';
 import {
   checkCompaction,
-  checkGrant,
+  checkLeaseGrant,
   checkPeerAddress,
   checkRange,
   checkStandalonePut,
@@ -43,7 +43,7 @@ import {
  *   has applied all earlier acknowledged changes.
  * - `once`: nothing.
  */
-export type Kind = 'read' | 'change' | 'confirmed' | 'once';
+export type ReauthMode = 'read' | 'change' | 'confirmed' | 'once';
 
 /** Limit of attempts when permissions change repeatedly while a request is in progress. */
 export const attemptsMax = 8;
@@ -52,14 +52,14 @@ export const attemptsMax = 8;
  * What a rule may look up while authorizing. `auth` is optional because a gateway doesn't know its
  * cluster's users.
  */
-type KnownPermissions = Pick<Store, 'mayUseLease'> & Partial<Pick<Store, 'auth'>>;
+type AuthLookup = Pick<Store, 'mayUseLease'> & Partial<Pick<Store, 'auth'>>;
 
 export interface AccessRule<Name extends StoreMethod> {
-  readonly kind: Kind | ((request: RequestOf<Name>) => Kind);
+  readonly kind: ReauthMode | ((request: RequestOf<Name>) => ReauthMode);
   /** Validates the request before the caller is authorized. @throws TableError */
   readonly check?: (request: RequestOf<Name>, allowed: RequestLimits) => void;
   /** @throws TableError if the caller lacks a permission that the request needs. */
-  readonly authorize: (caller: Caller, request: RequestOf<Name>, store: KnownPermissions) => void;
+  readonly authorize: (caller: Caller, request: RequestOf<Name>, store: AuthLookup) => void;
   /**
    * Checks and completes the request of an authorized caller. A gateway leaves that to its cluster.
    * @throws TableError (or rejects) if the request is refused.
@@ -77,7 +77,7 @@ export interface AccessRule<Name extends StoreMethod> {
 }
 
 /** Who may run each store method, and what is validated first. */
-export const rules: { readonly [Name in StoreMethod]: AccessRule<Name> } = {
+export const accessRules: { readonly [Name in StoreMethod]: AccessRule<Name> } = {
   'kv.range': { kind: 'read', check: checkKey, authorize: authorizeRead },
   'kv.scan': { kind: 'read', check: checkKey, authorize: authorizeRead },
   'kv.history': { kind: 'read', check: checkKey, authorize: authorizeRead },
@@ -91,7 +91,7 @@ export const rules: { readonly [Name in StoreMethod]: AccessRule<Name> } = {
     authorize: authorizeTxn,
   },
   'kv.compact': { kind: 'change', check: checkCompaction, authorize: requireAdministrator },
-  'lease.grant': { kind: 'change', check: checkGrant, authorize: anyCaller },
+  'lease.grant': { kind: 'change', check: checkLeaseGrant, authorize: anyCaller },
   'lease.revoke': { kind: 'change', authorize: authorizeLease },
   'lease.keepAlive': { kind: 'once', authorize: authorizeLease },
   'lease.timeToLive': {
@@ -131,24 +131,24 @@ export const rules: { readonly [Name in StoreMethod]: AccessRule<Name> } = {
   'auth.status': { kind: 'once', authorize: anyCaller },
   'auth.enable': { kind: 'change', authorize: requireAdministrator, prepare: withSecret },
   'auth.disable': { kind: 'change', authorize: requireAdministrator },
-  'auth.userAdd': { kind: 'change', authorize: requireAdministrator, prepare: checkedUser },
+  'auth.userAdd': { kind: 'change', authorize: requireAdministrator, prepare: prepareNewUser },
   'auth.userDelete': { kind: 'change', authorize: requireAdministrator },
   'auth.userChangePassword': { kind: 'change', authorize: requireAdministrator, prepare: withHash },
   'auth.userGrantRole': { kind: 'change', authorize: requireAdministrator },
   'auth.userRevokeRole': { kind: 'change', authorize: requireAdministrator },
   'auth.userGet': { kind: 'read', authorize: authorizeUserRead },
   'auth.userList': { kind: 'read', authorize: requireAdministrator },
-  'auth.roleAdd': { kind: 'change', authorize: requireAdministrator, prepare: checkedRole },
+  'auth.roleAdd': { kind: 'change', authorize: requireAdministrator, prepare: validateRole },
   'auth.roleDelete': { kind: 'change', authorize: requireAdministrator },
   'auth.roleGrantPermission': {
     kind: 'change',
     authorize: requireAdministrator,
-    prepare: checkedPermission,
+    prepare: validatePermission,
   },
   'auth.roleRevokePermission': {
     kind: 'change',
     authorize: requireAdministrator,
-    prepare: checkedRevocation,
+    prepare: validateRevocation,
   },
   'auth.roleGet': { kind: 'read', authorize: authorizeRoleRead },
   'auth.roleList': { kind: 'read', authorize: requireAdministrator },
@@ -171,7 +171,7 @@ function authorizeUserRead(caller: Caller, { name }: UserRequest): void {
 }
 
 /** Each user may read the permissions of its own roles. */
-function authorizeRoleRead(caller: Caller, { role }: RoleRequest, store: KnownPermissions): void {
+function authorizeRoleRead(caller: Caller, { role }: RoleRequest, store: AuthLookup): void {
   const { authInfo } = caller;
   const roles = authInfo === undefined ? [] : (store.auth?.().user(authInfo.user)?.roles ?? []);
   if (!roles.includes(role)) requireAdministrator(caller);

@@ -11,12 +11,12 @@ import type {
   Store,
   StoreMethod,
 } from '../store.ts';
-import { type AccessRule, attemptsMax, rules } from './access-rules.ts';
+import { type AccessRule, attemptsMax, accessRules } from './access-rules.ts';
 import type { UserSecrets } from './auth/authenticator.ts';
 import { type Caller, requireAdministrator } from './caller.ts';
 import type { AccessControl } from './caller-permissions.ts';
 import type { RequestLimits } from './request-validation.ts';
-import { needsCheck, type ValidatedWrites } from './schemas/validated-writes.ts';
+import { needsSchemaCheck, type ValidatedWrites } from './schemas/validated-writes.ts';
 import type { CallerStore } from './service.ts';
 
 export interface AuthorizedStoreSetup {
@@ -49,7 +49,7 @@ export class AuthorizedStore implements CallerStore {
     options: RunOptions = {},
   ): Promise<Stamped<ReplyOf<Name>>> {
     const { access, secrets } = this.#setup;
-    const rule: AccessRule<Name> = rules[name];
+    const rule: AccessRule<Name> = accessRules[name];
     let caller = this.#caller;
     let prepared = request;
     if (rule.kind === 'confirmed') await this.#confirmAdministrator();
@@ -67,8 +67,8 @@ export class AuthorizedStore implements CallerStore {
         rule.authorizeReply?.(access.withCurrentRights(caller), reply, prepared);
         return reply;
       } catch (error) {
-        if (needsCheck(error) && options.checkedRevision === undefined) {
-          return this.#runChecked(name, request, options);
+        if (needsSchemaCheck(error) && options.checkedRevision === undefined) {
+          return this.#runWithSchemaCheck(name, request, options);
         }
         const isOld = error instanceof TableError && error.code === 'auth_revision_old';
         if (!isOld || triesLeft <= 1) throw error;
@@ -81,7 +81,7 @@ export class AuthorizedStore implements CallerStore {
     }
   }
 
-  #runChecked<Name extends StoreMethod>(
+  #runWithSchemaCheck<Name extends StoreMethod>(
     name: Name,
     request: RequestOf<Name>,
     options: RunOptions,

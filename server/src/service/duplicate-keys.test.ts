@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { TableError, type TxnOperation, type TxnParams } from '@lockstep/client/protocol';
 import { txnRequest } from '../api/json/txn-request.ts';
-import { checkKeys } from './duplicate-keys.ts';
+import { checkDuplicateKeys } from './duplicate-keys.ts';
 
 const put = (key: string): TxnOperation => ({ put: { key, value: '' } });
 const del = (key: string, rangeEnd?: string): TxnOperation => ({
@@ -14,7 +14,7 @@ const txn = (success: TxnOperation[], failure: TxnOperation[] = []): TxnOperatio
 
 function check(params: TxnParams): string {
   try {
-    checkKeys(txnRequest(params));
+    checkDuplicateKeys(txnRequest(params));
   } catch (error) {
     assert.ok(error instanceof TableError && error.code === 'duplicate_key');
     return error.message;

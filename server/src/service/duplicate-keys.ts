@@ -17,7 +17,7 @@ interface Writes {
 }
 
 /** @throws TableError `duplicate_key`, with the key in the message. */
-export function checkKeys(request: TxnRequest): void {
+export function checkDuplicateKeys(request: TxnRequest): void {
   writesOf(request.success);
   writesOf(request.failure);
 }
@@ -28,8 +28,8 @@ function writesOf(branch: readonly TxnOperation[]): Writes {
     branch.flatMap(({ type, request }) => (type === 'deleteRange' ? [spanOf(request)] : [])),
   );
   const add = (key: ByteString): void => {
-    if (puts.has(key)) throw duplicate(key, 'is put twice');
-    if (spanAt(deletes, key) !== undefined) throw duplicate(key, 'is both put and deleted');
+    if (puts.has(key)) throw duplicateKeyError(key, 'is put twice');
+    if (spanAt(deletes, key) !== undefined) throw duplicateKeyError(key, 'is both put and deleted');
     puts.add(key);
   };
   for (const operation of branch) {
@@ -47,7 +47,7 @@ function writesOf(branch: readonly TxnOperation[]): Writes {
   return { puts, deletes };
 }
 
-function duplicate(key: ByteString, how: string): TableError {
+function duplicateKeyError(key: ByteString, how: string): TableError {
   return new TableError(
     'duplicate_key',
     `etcdserver: duplicate key given in txn request; ${JSON.stringify(key.slice(0, 100))} ` +

@@ -33,7 +33,7 @@ const resolved = Promise.resolve();
  * directly ahead, so a release wakes just one. Any other event, such as a lost leader or a revoked
  * permission, makes the caller ask again, and that call reports the error.
  */
-export class WaitingEntries {
+export class LockWaiters {
   readonly #service: Service;
   readonly #staysWithoutLeader: boolean;
   /** The waiting entries, by watch ID. */
@@ -83,7 +83,7 @@ export class WaitingEntries {
         for (const id of ids) this.#changed(id, batch);
       },
       progress: () => {},
-      ended: (id) => this.#take(id)?.onWake(undefined),
+      ended: (id) => this.#removeWaiter(id)?.onWake(undefined),
     });
     return this.#watches;
   }
@@ -98,7 +98,7 @@ export class WaitingEntries {
       else isCleared ||= isTombstone(kv) || place.relationTo(kv) !== 'blocks';
     }
     if (!isCleared && !isGone) return;
-    this.#take(id);
+    this.#removeWaiter(id);
     // The entry has its turn if its only blocker is gone, unless this revision has more events,
     // which might delete the entry itself.
     const hasTurn = !isGone && wait.isOnly && !more;
@@ -121,7 +121,7 @@ export class WaitingEntries {
     if (!this.#isClosed) onWake(revision);
   }
 
-  #take(id: number): Waiter | undefined {
+  #removeWaiter(id: number): Waiter | undefined {
     const wait = this.#waiters.get(id);
     this.#waiters.delete(id);
     return wait;

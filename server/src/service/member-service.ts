@@ -2,7 +2,7 @@ import { emptyBytes, type ParamsOf, TableError } from '@lockstep/client/protocol
 import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { Credentials } from '../ports.ts';
 import type { Stamped, Store, WatchSink } from '../store.ts';
-import { Authentication } from './auth/authentication.ts';
+import { MemberAuthenticator } from './auth/authentication.ts';
 import { AuthorizedStore, type AuthorizedStoreSetup } from './authorized-store.ts';
 import { anyone, authorize, type Caller, withoutExpiry } from './caller.ts';
 import { AccessControl } from './caller-permissions.ts';
@@ -31,7 +31,7 @@ const anonymousMethods: ReadonlySet<CountedMethod> = new Set<CountedMethod>([
 
 /** Identifies and authorizes callers by the users in the store of a member. Only the service calls a {@link Store}. */
 export class MemberService extends Service {
-  readonly authentication: Authentication;
+  readonly authentication: MemberAuthenticator;
   readonly #store: Store;
   readonly #access: AccessControl;
   readonly #shapes: VisibleShapes;
@@ -40,7 +40,7 @@ export class MemberService extends Service {
   constructor(options: MemberServiceOptions) {
     const { store, credentials } = options;
     super(store, options);
-    this.authentication = new Authentication({ store, credentials, wallMs: this.wallMs });
+    this.authentication = new MemberAuthenticator({ store, credentials, wallMs: this.wallMs });
     this.#store = store;
     this.#access = new AccessControl(store, this.wallMs, options.needsAuth);
     this.#shapes = new VisibleShapes(store, this.#access);

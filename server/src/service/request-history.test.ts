@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RequestTotals } from '../metrics/readings.ts';
 import { durationBounds } from './request-counts.ts';
-import { RequestHistory } from './request-history.ts';
+import { RequestRates } from './request-history.ts';
 
 /** Totals with some requests of 0.5 to 1 ms, and others of 4 to 8 s. */
 const totals = (atMs: number, fast: number, slow = 0) => {
@@ -15,7 +15,7 @@ const totals = (atMs: number, fast: number, slow = 0) => {
 const both = (a: RequestTotals, b: RequestTotals) => new Map(Object.entries({ a, b }));
 
 test('a sample has the rates of each member by its own clock, and those of the cluster', () => {
-  const history = new RequestHistory();
+  const history = new RequestRates();
   history.add(0, both(totals(1_000, 50), totals(70_000, 7)));
   assert.equal(history.samples.length, 0);
   history.add(5_000, both(totals(6_000, 150), totals(74_000, 7, 4)));
@@ -29,7 +29,7 @@ test('a sample has the rates of each member by its own clock, and those of the c
 });
 
 test('a member without requests has a rate but no durations', () => {
-  const history = new RequestHistory();
+  const history = new RequestRates();
   history.add(0, new Map([['a', totals(1_000, 50)]]));
   history.add(5_000, new Map([['a', totals(6_000, 50)]]));
   const none = { perSecond: 0, medianMs: undefined, p99Ms: undefined };
@@ -37,7 +37,7 @@ test('a member without requests has a rate but no durations', () => {
 });
 
 test('a member that restarted, sends nothing new or has other buckets is missing', () => {
-  const history = new RequestHistory();
+  const history = new RequestRates();
   const add = (a: number, b = totals(1_000, 50)) => history.add(0, both(totals(a, 0), b));
   add(1_000);
   add(2_000, totals(100, 1));

@@ -6,13 +6,13 @@ import { durationBounds } from './request-counts.ts';
 /** How many samples to keep: ten minutes' worth at the interval that `startApis` uses. */
 const samplesMax = 120;
 
-interface Change {
+interface CountsDelta {
   readonly seconds: number;
   readonly counts: readonly number[];
 }
 
 /** The request rates of the members during the last minutes. */
-export class RequestHistory {
+export class RequestRates {
   readonly #last = new Map<MemberId, RequestTotals>();
   #samples: readonly RequestSample[] = [];
 
@@ -22,9 +22,9 @@ export class RequestHistory {
 
   /** Adds the rates since the last call. A member without new totals is missing in the sample. */
   add(timeMs: number, totals: ReadonlyMap<MemberId, RequestTotals>): void {
-    const changes = new Map<MemberId, Change>();
+    const changes = new Map<MemberId, CountsDelta>();
     for (const [memberId, now] of totals) {
-      const change = changeOf(this.#last.get(memberId), now);
+      const change = deltaOf(this.#last.get(memberId), now);
       if (change !== undefined) changes.set(memberId, change);
       this.#last.set(memberId, now);
     }
@@ -45,7 +45,7 @@ export class RequestHistory {
  * Returns the requests between two readings; undefined for the first reading, an unchanged one, or
  * after a restart.
  */
-function changeOf(before: RequestTotals | undefined, now: RequestTotals): Change | undefined {
+function deltaOf(before: RequestTotals | undefined, now: RequestTotals): CountsDelta | undefined {
   if (before === undefined || now.atMs <= before.atMs) return undefined;
   // Skip a member whose version uses different histogram buckets.
   if (now.counts.length !== durationBounds.length + 1) return undefined;
@@ -54,7 +54,7 @@ function changeOf(before: RequestTotals | undefined, now: RequestTotals): Change
   return { seconds: (now.atMs - before.atMs) / 1000, counts };
 }
 
-function rateOf({ seconds, counts }: Change): RequestRate {
+function rateOf({ seconds, counts }: CountsDelta): RequestRate {
   const requests = counts.reduce((sum, count) => sum + count, 0);
   const [median, p99] = [0.5, 0.99].map((share) =>
     quantileOf({ bounds: durationBounds, counts }, share),

@@ -11,7 +11,7 @@ import type {
   TxnOperation,
   TxnRequest,
 } from '../store.ts';
-import { checkKeys } from './duplicate-keys.ts';
+import { checkDuplicateKeys } from './duplicate-keys.ts';
 
 /** The limits of a put or a transaction, as etcd's `--max-request-bytes` and `--max-txn-ops`. */
 export interface RequestLimits {
@@ -25,18 +25,18 @@ export const defaultLimits: RequestLimits = {
 };
 
 /** The highest `--max-request-bytes` of a member. */
-const raisedBytesMax = 10 * 1024 * 1024;
+const configurableBytesMax = 10 * 1024 * 1024;
 
 /** Returns the JSON message size needed for the largest request. */
 export function frameBytesFor({ bytesMax }: RequestLimits): number {
-  return Math.max(limits.frameBytesMax, 2 * Math.min(bytesMax, raisedBytesMax));
+  return Math.max(limits.frameBytesMax, 2 * Math.min(bytesMax, configurableBytesMax));
 }
 
 /**
  * The highest revision that a compaction may advance to: well above any real one, and exact as a
  * JSON number.
  */
-const advanceMax = 2 ** 52;
+const revisionMax = 2 ** 52;
 
 /** The maximum length of a DNS name. */
 const hostLengthMax = 253;
@@ -86,7 +86,7 @@ function emptyKey(path: string, hint = ''): TableError {
 }
 
 /** @throws TableError `lease_ttl_too_large`. */
-export function checkGrant({ ttl }: LeaseGrantRequest): void {
+export function checkLeaseGrant({ ttl }: LeaseGrantRequest): void {
   if (ttl <= limits.leaseTtlMax) return;
   throw new TableError(
     'lease_ttl_too_large',
@@ -96,7 +96,7 @@ export function checkGrant({ ttl }: LeaseGrantRequest): void {
 
 /** @throws TableError `invalid_params`. */
 export function checkCompaction({ revision, advance }: CompactRequest): void {
-  if (advance !== true || revision <= advanceMax) return;
+  if (advance !== true || revision <= revisionMax) return;
   throw new TableError(
     'invalid_params',
     `the revision cannot be advanced beyond 2^52; got ${revision}`,
@@ -141,7 +141,7 @@ export function checkTxn(request: TxnRequest, allowed = defaultLimits): void {
       `etcdserver: too many operations in txn request; it has ${all} including nested transactions, but the maximum is ${allMax}`,
     );
   }
-  checkKeys(request);
+  checkDuplicateKeys(request);
   checkSize(txnBytes(request), bytesMax, 'keys and values');
 }
 
@@ -175,7 +175,7 @@ function checkLargeTxn(request: TxnRequest, allowed: RequestLimits): void {
     checkOperation(operation, budget, `success[${at}]`);
     if (operation.type === 'put') checkStandalonePut(operation.request, allowed);
   });
-  checkKeys(request);
+  checkDuplicateKeys(request);
   checkSize(txnBytes(request), Math.max(limits.frameBytesMax, allowed.bytesMax), 'keys and values');
 }
 

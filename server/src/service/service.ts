@@ -25,7 +25,7 @@ import type {
 import type { Authenticator } from './auth/authenticator.ts';
 import type { Caller } from './caller.ts';
 import { type CountedMethod, RequestCounts } from './request-counts.ts';
-import { RequestHistory } from './request-history.ts';
+import { RequestRates } from './request-history.ts';
 import { defaultLimits, frameBytesFor, type RequestLimits } from './request-validation.ts';
 import type { ShapeReply } from './visible-shapes.ts';
 import type { Watches } from './watches.ts';
@@ -99,7 +99,7 @@ export abstract class Service {
   protected readonly watchEnds = new Map<string, number>();
   readonly #store: StoreReports;
   readonly #onInternalError: ((thrown: unknown) => void) | undefined;
-  readonly #history = new RequestHistory();
+  readonly #history = new RequestRates();
   readonly #errorAnswers = new Map<string, number>();
   #backupSentAtMs: number | undefined;
   /** The cluster and member IDs, cached because they never change. */

@@ -41,12 +41,12 @@ export interface WatchesSetup {
 export class Watches {
   readonly #store: WatchesSetup['store'];
   readonly #sink: WatchSink;
-  readonly #ends: Map<string, number>;
+  readonly #endCounts: Map<string, number>;
   readonly #source: WatchSource;
   readonly #permissions: WatchPermissions | undefined;
   readonly #stopListening: (() => void) | undefined;
   /** Maps each watch ID to the revision from which its client would resume. */
-  readonly #next = new Map<number, number>();
+  readonly #nextRevisions = new Map<number, number>();
   #isStarting = false;
   /** True if the store had events while a watch was being started. */
   #hasPending = false;
@@ -55,7 +55,7 @@ export class Watches {
   constructor({ store, open, permissions, ends }: WatchesSetup, sink: WatchSink) {
     this.#store = store;
     this.#sink = sink;
-    this.#ends = ends;
+    this.#endCounts = ends;
     const { staysWithoutLeader = false, comparesHistory = false } = sink;
     this.#source = open({
       staysWithoutLeader,
@@ -75,11 +75,11 @@ export class Watches {
   }
 
   get size(): number {
-    return this.#next.size;
+    return this.#nextRevisions.size;
   }
 
   has(watchId: number): boolean {
-    return this.#next.has(watchId);
+    return this.#nextRevisions.has(watchId);
   }
 
   /** @throws TableError `empty_key`, or an error if the caller may not read the ranges. */
@@ -105,7 +105,7 @@ export class Watches {
     this.#isStarting = true;
     try {
       const startRevision = this.#source.create(watchId, request, caller);
-      this.#next.set(watchId, startRevision);
+      this.#nextRevisions.set(watchId, startRevision);
       this.#permissions?.add(watchId, caller, request.ranges);
       started(startRevision);
     } finally {
@@ -119,13 +119,13 @@ export class Watches {
 
   #checkId(watchId: number): void {
     const most = limits.watchesPerConnectionMax;
-    if (this.#next.size >= most) {
+    if (this.#nextRevisions.size >= most) {
       throw new TableError(
         'too_many_requests',
         `a connection is limited to ${most} watches; cancel some or open another connection`,
       );
     }
-    if (this.#next.has(watchId)) {
+    if (this.#nextRevisions.has(watchId)) {
       throw new TableError(
         'watch_id_taken',
         `watchId ${watchId} is already in use on this connection; choose another or omit it`,
@@ -143,7 +143,7 @@ export class Watches {
    * exist.
    */
   credit(watchId: number, credits: number): boolean {
-    return this.#next.has(watchId) && this.#source.stream.credit(watchId, credits);
+    return this.#nextRevisions.has(watchId) && this.#source.stream.credit(watchId, credits);
   }
 
   /**
@@ -164,8 +164,8 @@ export class Watches {
   /** Calls `synced` with a revision when the sink has received all events up to that revision. */
   whenSynced(synced: (revision: number) => void): void {
     this.#source.stream.whenSynced((revision) => {
-      for (const [watchId, next] of this.#next) {
-        if (next <= revision) this.#next.set(watchId, revision + 1);
+      for (const [watchId, next] of this.#nextRevisions) {
+        if (next <= revision) this.#nextRevisions.set(watchId, revision + 1);
       }
       synced(revision);
     });
@@ -176,7 +176,7 @@ export class Watches {
    * would receive events from before its start.
    */
   startsLater(revision: number): boolean {
-    for (const next of this.#next.values()) if (next > revision + 1) return true;
+    for (const next of this.#nextRevisions.values()) if (next > revision + 1) return true;
     return false;
   }
 
@@ -190,7 +190,7 @@ export class Watches {
     // Sync first, so that idle watches resume at the latest revision instead of after their last
     // event.
     this.whenSynced(() => {});
-    for (const watchId of [...this.#next.keys()]) this.#end(watchId, 'server_stopped');
+    for (const watchId of [...this.#nextRevisions.keys()]) this.#end(watchId, 'server_stopped');
     this.close();
   }
 
@@ -198,7 +198,7 @@ export class Watches {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#stopListening?.();
-    this.#next.clear();
+    this.#nextRevisions.clear();
     this.#permissions?.clear();
     this.#source.stream.close();
   }
@@ -221,20 +221,20 @@ export class Watches {
   #advance(watchIds: readonly number[], revision: number): readonly number[] {
     let known = 0;
     for (const watchId of watchIds) {
-      if (!this.#next.has(watchId)) continue;
-      this.#next.set(watchId, revision + 1);
+      if (!this.#nextRevisions.has(watchId)) continue;
+      this.#nextRevisions.set(watchId, revision + 1);
       known++;
     }
-    return known === watchIds.length ? watchIds : watchIds.filter((id) => this.#next.has(id));
+    return known === watchIds.length ? watchIds : watchIds.filter((id) => this.#nextRevisions.has(id));
   }
 
   #endUnauthorized(): void {
-    for (const watchId of this.#permissions?.revoked() ?? none)
+    for (const watchId of this.#permissions?.revoked() ?? noWatchIds)
       this.#end(watchId, 'permission_denied');
   }
 
   #end(watchId: number, reason: WatchEndReason): void {
-    const resumeRevision = this.#next.get(watchId);
+    const resumeRevision = this.#nextRevisions.get(watchId);
     if (resumeRevision === undefined) return;
     this.cancel(watchId);
     this.#sendEnd(watchId, { reason, resumeRevision, compactRevision: undefined });
@@ -242,11 +242,11 @@ export class Watches {
 
   #forget(watchId: number): boolean {
     this.#permissions?.forget(watchId);
-    return this.#next.delete(watchId);
+    return this.#nextRevisions.delete(watchId);
   }
 
   #sendEnd(watchId: number, end: WatchEnd): void {
-    this.#ends.set(end.reason, (this.#ends.get(end.reason) ?? 0) + 1);
+    this.#endCounts.set(end.reason, (this.#endCounts.get(end.reason) ?? 0) + 1);
     this.#sink.ended(watchId, end);
   }
 }
@@ -257,12 +257,12 @@ export class WatchPermissions {
   readonly #access: AccessControl;
   readonly #watches = new Map<number, { caller: Caller; ranges: readonly KeyRange[] }>();
   /** The permissions at the last authorization of the watches. */
-  #view: AuthView;
+  #authView: AuthView;
 
   constructor(store: Store, access: AccessControl) {
     this.#store = store;
     this.#access = access;
-    this.#view = store.auth();
+    this.#authView = store.auth();
   }
 
   /** @throws TableError if the caller may not read the ranges. */
@@ -294,8 +294,8 @@ export class WatchPermissions {
    */
   revoked(): readonly number[] {
     const view = this.#store.auth();
-    if (view === this.#view) return none;
-    this.#view = view;
+    if (view === this.#authView) return noWatchIds;
+    this.#authView = view;
     return [...this.#watches]
       .filter(([, { caller, ranges }]) => !this.#mayRead(caller, ranges))
       .map(([watchId]) => watchId);
@@ -315,4 +315,4 @@ export class WatchPermissions {
   }
 }
 
-const none: readonly number[] = [];
+const noWatchIds: readonly number[] = [];

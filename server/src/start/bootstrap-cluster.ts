@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { isBeingReplaced, restoreOwnership } from '../backup/old-files.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
-import { directoryFailed, SystemDisk } from '../io/system-disk.ts';
+import { rethrowWithAdvice, SystemDisk } from '../io/system-disk.ts';
 import { openDirectory } from '../member/bootstrap.ts';
 import { readDataDirectory } from '../storage/data-directory.ts';
 import { DataDirectoryError } from '../storage/errors.ts';
@@ -33,11 +33,11 @@ export function hasMemberData(dataDir: string): boolean {
  */
 export async function bootstrapCluster(config: MemberConfig): Promise<void> {
   const disk = new SystemDisk(config.dataDir);
-  const lock = await lockDirectory(config.dataDir).catch(directoryFailed(disk));
+  const lock = await lockDirectory(config.dataDir).catch(rethrowWithAdvice(disk));
   try {
     const wal = { monotonicMs: () => performance.now(), walFailed: () => {} };
     const options = bootstrapOptions(config, randomBytes(12).toString('hex'), wal);
-    await close(await promisify(openDirectory)(disk, options).catch(directoryFailed(disk)));
+    await close(await promisify(openDirectory)(disk, options).catch(rethrowWithAdvice(disk)));
   } finally {
     await lock.release();
     restoreOwnership(config.dataDir);

@@ -1,7 +1,7 @@
 import { messageOf } from '@lockstep/client/internal/base';
 import { type MemberConfig, splitAddress, type UpstreamTls } from '../config/config.ts';
 import type { TlsSettings } from '../config/tls.ts';
-import { firstToExpireOf, type Purpose, type Validity } from '../io/tls/certificate-problems.ts';
+import { firstToExpireOf, type CertRequirements, type Validity } from '../io/tls/certificate-problems.ts';
 import { certificatesIn, checkKeyPair, readTextOf } from '../io/tls/pem-files.ts';
 import { TlsIdentity } from '../io/tls/tls-identity.ts';
 import type { CertificateReading } from '../metrics/readings.ts';
@@ -74,14 +74,14 @@ function readingsOf(
   });
 }
 
-function peerUsages({ caFile }: TlsSettings): Purpose['usages'] {
+function peerUsages({ caFile }: TlsSettings): CertRequirements['usages'] {
   return caFile === undefined ? ['serverAuth'] : ['serverAuth', 'clientAuth'];
 }
 
 async function openPort(
   settings: TlsSettings,
   advertised: string,
-  usages: Purpose['usages'],
+  usages: CertRequirements['usages'],
   log: Log,
 ): Promise<TlsIdentity> {
   const purpose = { host: splitAddress(advertised).host, usages };
@@ -99,7 +99,7 @@ async function openPort(
   return identity;
 }
 
-const quietMs = 10_000;
+const logIntervalMs = 10_000;
 
 /** Returns a function that logs refused handshakes, at most one line every ten seconds. */
 export function refusalLogger(log: Log): (sentence: string) => void {
@@ -107,7 +107,7 @@ export function refusalLogger(log: Log): (sentence: string) => void {
   let suppressed = 0;
   return (sentence) => {
     const now = performance.now();
-    if (now - loggedAt < quietMs) {
+    if (now - loggedAt < logIntervalMs) {
       suppressed++;
       return;
     }

@@ -1,7 +1,7 @@
 import {
   type Apis,
   type ApisOptions,
-  apiLimits,
+  defaultApiLimits,
   type ClientPort,
   openPort,
   startApis,
@@ -31,11 +31,11 @@ export async function openClientPort(
   closers: Closers,
 ): Promise<ClientPort> {
   const connectionsMax = Math.min(
-    apiLimits.connectionsMax,
+    defaultApiLimits.connectionsMax,
     connectionsPerPort(1 + alsoListen.length),
   );
   const clientTls = tls.client && { source: tls.client, refused };
-  const port = await openPort(listen, { ...apiLimits, connectionsMax }, clientTls);
+  const port = await openPort(listen, { ...defaultApiLimits, connectionsMax }, clientTls);
   closers.push(() => port.close());
   for (const other of alsoListen) await port.listeners.openOther(other);
   return port;

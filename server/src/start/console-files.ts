@@ -37,8 +37,8 @@ export async function readConsole(label = ''): Promise<readonly ConsoleFile[] | 
     try {
       // Resolved by package name, because this file may be bundled elsewhere.
       const main = createRequire(import.meta.url).resolve('@lockstep/server');
-      const place = new URL(folder, pathToFileURL(main));
-      return await readAll((name) => readFile(new URL(name, place)), label);
+      const folderUrl = new URL(folder, pathToFileURL(main));
+      return await readAll((name) => readFile(new URL(name, folderUrl)), label);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code !== 'ENOENT' && code !== 'MODULE_NOT_FOUND') throw error;

@@ -26,12 +26,12 @@ export async function discoverMembers(
   log: Pick<Log, 'process'>,
   resolver: Resolver = dns,
 ): Promise<MemberConfig> {
-  const record = recordOf(config);
-  const late = async (): Promise<never> => {
+  const record = srvNameOf(config);
+  const timeout = async (): Promise<never> => {
     await pause(answerMsMax, undefined, { ref: false });
     throw new Error(`no response within ${answerMsMax / 1_000} s`);
   };
-  const read = () => Promise.race([readMembers(config, record, resolver), late()]);
+  const read = () => Promise.race([readMembers(config, record, resolver), timeout()]);
   const found = await pRetry(read, {
     retries: Number.POSITIVE_INFINITY,
     ...retryMs,
@@ -54,7 +54,7 @@ export async function discoverMembers(
   return { ...config, initialCluster, peerAdvertise: own ?? config.peerAdvertise };
 }
 
-function recordOf({ peerTls, discoverySrv, discoverySrvName }: DiscoveryConfig): string {
+function srvNameOf({ peerTls, discoverySrv, discoverySrvName }: DiscoveryConfig): string {
   const service = peerTls === undefined ? '_etcd-server' : '_etcd-server-ssl';
   const suffix = discoverySrvName === undefined ? '' : `-${discoverySrvName}`;
   return `${service}${suffix}._tcp.${discoverySrv}`;
@@ -73,7 +73,7 @@ async function readMembers(
   resolver: Resolver,
 ): Promise<DiscoveryResult> {
   const records = await resolver.resolveSrv(record).catch((error: NodeJS.ErrnoException) => {
-    if (!isMissing(error)) throw error;
+    if (!isNotFound(error)) throw error;
     throw new AbortError(
       `no SRV records found for ${record}. Create one per member with its host ` +
         'name and peer port, or use --initial-cluster. The service name is ' +
@@ -98,10 +98,10 @@ async function readMembers(
     );
   }
   const entries = addresses.map((address) => ({ name: address, address }));
-  const place = { peerAdvertise: own, isAdvertised: true, isNew: true };
+  const self = { peerAdvertise: own, isAdvertised: true, isNew: true };
   const [problems, warnings]: [string[], string[]] = [[], []];
   const nameOf: typeof asFlag = (key) => (key === 'initialCluster' ? record : asFlag(key));
-  checkCluster(entries, own, place, { problems, warnings, nameOf });
+  checkCluster(entries, own, self, { problems, warnings, nameOf });
   if (problems.length > 0) throw new AbortError(problems.join('; '));
   return { addresses, own, warnings };
 }
@@ -133,12 +133,12 @@ async function ipsOf(host: string, resolver: Resolver): Promise<readonly string[
   try {
     return (await resolver.lookup(host, { all: true })).map(({ address }) => address);
   } catch (error) {
-    if (isMissing(error as NodeJS.ErrnoException)) return [];
+    if (isNotFound(error as NodeJS.ErrnoException)) return [];
     throw error;
   }
 }
 
 /** Returns true if the DNS has answered that there is no such name or record. */
-function isMissing({ code = '' }: NodeJS.ErrnoException): boolean {
+function isNotFound({ code = '' }: NodeJS.ErrnoException): boolean {
   return ['ENOTFOUND', 'ENODATA', 'EBADNAME'].includes(code);
 }

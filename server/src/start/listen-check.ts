@@ -2,7 +2,7 @@
 
 import { lookup } from 'node:dns/promises';
 import { createServer, isIPv4 } from 'node:net';
-import { listenFailure } from '../api/connections/listeners.ts';
+import { describeListenError } from '../api/connections/listeners.ts';
 import { ConfigError, type MemberConfig, splitAddress } from '../config/config.ts';
 import { asFlag } from '../config/settings.ts';
 import { listenOnAll } from '../io/listen-on-all.ts';
@@ -24,7 +24,7 @@ export async function checkListenAddresses(
   const listeners = settings.flatMap((key) =>
     [config[key] ?? []].flat().map((address) => ({ flag: asFlag(key), address })),
   );
-  await refuseClashes(listeners);
+  await refuseOverlaps(listeners);
   return (await Promise.all(listeners.map(checkHost))).flat();
 }
 
@@ -35,15 +35,15 @@ async function checkHost({ flag, address }: Listener): Promise<string[]> {
     for (const opened of [server, ...others]) opened.close();
     return [];
   } catch (error) {
-    return [listenFailure(error as NodeJS.ErrnoException, address, flag)];
+    return [describeListenError(error as NodeJS.ErrnoException, address, flag)];
   }
 }
 
-async function refuseClashes(listeners: readonly Listener[]): Promise<void> {
+async function refuseOverlaps(listeners: readonly Listener[]): Promise<void> {
   const problems: string[] = [];
   for (const [at, { flag, address }] of listeners.entries()) {
     for (const earlier of listeners.slice(0, at)) {
-      if (!(await clash(earlier.address, address))) continue;
+      if (!(await addressesOverlap(earlier.address, address))) continue;
       problems.push(
         `${flag} needs its own port: ${address} overlaps with ${earlier.flag} ${earlier.address}`,
       );
@@ -52,7 +52,7 @@ async function refuseClashes(listeners: readonly Listener[]): Promise<void> {
   if (problems.length > 0) throw new ConfigError(problems);
 }
 
-async function clash(one: string, other: string): Promise<boolean> {
+async function addressesOverlap(one: string, other: string): Promise<boolean> {
   const [left, right] = [splitAddress(one), splitAddress(other)];
   if (left.port !== right.port || left.port === 0) return false;
   const [leftIps, rightIps] = await Promise.all([ipsOf(left.host), ipsOf(right.host)]);

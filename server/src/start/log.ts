@@ -207,13 +207,13 @@ export function formatForTerminal(line: string): string | undefined {
   if (event === 'cluster_version_raised' && before === 1) return undefined;
   const clock = new Date(time).toTimeString().slice(0, 'hh:mm:ss'.length);
   const cause = err === undefined ? '' : `\n${Object(err).stack ?? JSON.stringify(err)}`;
-  return `${clock} ${labels[level] ?? ''}${printable(`${msg}${cause}`)}\n`;
+  return `${clock} ${labels[level] ?? ''}${sanitize(`${msg}${cause}`)}\n`;
 }
 
 /**
  * Neutralizes control characters. Messages quote input from peers and clients, which must not
  * control the terminal or forge log lines.
  */
-function printable(text: string): string {
+function sanitize(text: string): string {
   return text.replace(/\p{Cc}/gu, (character) => (character === '\n' ? '\n  ' : '\ufffd'));
 }

@@ -32,12 +32,12 @@ export function bootstrapOptions(
   config: MemberConfig,
   directoryId: string,
   wal: Pick<BootstrapOptions, 'monotonicMs' | 'walFailed'>,
-  place?: ClusterMember,
+  assigned?: ClusterMember,
 ): BootstrapOptions {
   const { walSegmentBytes: segmentBytes, name, clusterVersionMax } = config;
   const token = config.join === undefined ? config.initialClusterToken : undefined;
-  if (place !== undefined) {
-    const { clusterId, memberId, members } = place;
+  if (assigned !== undefined) {
+    const { clusterId, memberId, members } = assigned;
     const identity = { clusterId, memberId, directoryId, name, token };
     return { identity, members, founding: false, segmentBytes, clusterVersionMax, ...wal };
   }
@@ -78,7 +78,7 @@ export function findMemberIds(
   config: MemberConfig,
   { disk, ...ports }: { readonly disk: Disk; readonly clock: Clock; readonly network: PeerNetwork },
   peerAddress: string,
-  done: (error: Error | undefined, place?: ClusterMember) => void,
+  done: (error: Error | undefined, assigned?: ClusterMember) => void,
 ): void {
   const { join: addresses, name } = config;
   if (addresses === undefined) return done(undefined);
@@ -90,7 +90,7 @@ export function findMemberIds(
 export function memberOptions(
   config: MemberConfig,
   { identity, machine }: Recovered,
-  individual: InstanceOptions,
+  instance: InstanceOptions,
   events: MemberEvents,
 ): MemberOptions {
   const tickMs = config.heartbeatMs;
@@ -104,7 +104,7 @@ export function memberOptions(
       .map(({ name, peerAddress }) => (name === '' ? peerAddress : `${name}=${peerAddress}`))
       .sort()
       .join(),
-    ...individual,
+    ...instance,
     tickMs,
     callTicks: Math.ceil(callTimeoutMs / tickMs),
     raft: {

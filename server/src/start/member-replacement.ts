@@ -4,11 +4,11 @@ import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import { mustBeReplaced, RemovedMemberError } from '../storage/errors.ts';
 import { markSuperseded } from '../storage/superseded-marker.ts';
-import { close, type DataHost, joinAsNewMember, type OpenedData, openData } from './open-data.ts';
+import { close, type StartupContext, joinAsNewMember, type OpenedData, openData } from './open-data.ts';
 import { findPendingMember, probeWithoutData } from './peer-probe.ts';
 
 /** Opens the data directory, or creates a new one if the cluster has replaced this member. */
-export async function openOwnData(config: MemberConfig, host: DataHost): Promise<OpenedData> {
+export async function openOrReplaceData(config: MemberConfig, host: StartupContext): Promise<OpenedData> {
   const opened = await openData(config, host).catch(async (error: Error) => {
     const addresses = mustBeReplaced(error) ? await probeWithoutData(config, host, error) : [];
     if (!(await prepareReplacement(error, config, host, addresses))) throw error;
@@ -27,7 +27,7 @@ export async function openOwnData(config: MemberConfig, host: DataHost): Promise
 export async function prepareReplacement(
   error: Error,
   config: MemberConfig,
-  host: DataHost,
+  host: StartupContext,
   addresses: readonly string[],
 ): Promise<boolean> {
   if (!mustBeReplaced(error)) return false;

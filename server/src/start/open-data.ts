@@ -1,7 +1,7 @@
 /** Opens the data directory of a member, or creates it as a part of its cluster. */
 import { randomBytes } from 'node:crypto';
 import type { MemberConfig } from '../config/config.ts';
-import { directoryFailed } from '../io/system-disk.ts';
+import { rethrowWithAdvice } from '../io/system-disk.ts';
 import {
   type BootstrapOptions,
   existingMember,
@@ -13,9 +13,9 @@ import type { ClusterMember } from '../member/membership/cluster-lookup.ts';
 import { discoverMembers } from './discovery.ts';
 import type { Log } from './log.ts';
 import { bootstrapOptions, findMemberIds } from './member-options.ts';
-import { type ProbeHost, probePeers } from './peer-probe.ts';
+import { type ProbeContext, probePeers } from './peer-probe.ts';
 
-export interface DataHost extends ProbeHost {
+export interface StartupContext extends ProbeContext {
   readonly log: Log;
   readonly walFailed: (error: Error) => void;
   /** Empties the data directory. Returns where its files are kept, if it had any. */
@@ -28,29 +28,29 @@ export interface OpenedData {
 }
 
 /** @throws Error if the directory cannot be used, or the cluster to join does not answer. */
-export async function openData(config: MemberConfig, host: DataHost): Promise<OpenedData> {
+export async function openData(config: MemberConfig, host: StartupContext): Promise<OpenedData> {
   const { discoverySrv } = config;
-  if (discoverySrv === undefined) return openListed(config, host);
-  const place = existingMember(host.disk);
-  if (place !== undefined) {
-    const recovered = await recover(config, host, place);
-    if (!isUntouched(recovered)) return admit(config, host, recovered);
+  if (discoverySrv === undefined) return openWithPeerList(config, host);
+  const assigned = existingMember(host.disk);
+  if (assigned !== undefined) {
+    const recovered = await recover(config, host, assigned);
+    if (!isUntouched(recovered)) return checkAgainstPeers(config, host, recovered);
     // The cluster never formed, perhaps because the SRV records were wrong, so run discovery again.
     await close(recovered);
   }
-  return openListed(await discoverMembers({ ...config, discoverySrv }, host.log), host);
+  return openWithPeerList(await discoverMembers({ ...config, discoverySrv }, host.log), host);
 }
 
-async function openListed(config: MemberConfig, host: DataHost): Promise<OpenedData> {
+async function openWithPeerList(config: MemberConfig, host: StartupContext): Promise<OpenedData> {
   const { name, join } = config;
   if (join !== undefined) {
     const sentence = `${name} is joining a running cluster, using its existing data directory or contacting ${join.join(', ')}`;
     host.log.process('joining', sentence);
   }
-  if (existingMember(host.disk) === undefined) return admit(config, host, undefined);
+  if (existingMember(host.disk) === undefined) return checkAgainstPeers(config, host, undefined);
   const recovered = await openAsConfigured(config, host);
   await refuseLoneRestore(config, recovered);
-  return admit(config, host, recovered);
+  return checkAgainstPeers(config, host, recovered);
 }
 
 /**
@@ -58,45 +58,45 @@ async function openListed(config: MemberConfig, host: DataHost): Promise<OpenedD
  * new one if it was empty or the member was replaced.
  * @param found undefined for an empty directory.
  */
-async function admit(
+async function checkAgainstPeers(
   config: MemberConfig,
-  host: DataHost,
+  host: StartupContext,
   found: Recovered | undefined,
 ): Promise<OpenedData> {
   const peerAddress = host.bound(config.peerAdvertise);
-  const place = await probePeers(config, host, found).catch(async (error: unknown) => {
+  const assigned = await probePeers(config, host, found).catch(async (error: unknown) => {
     await close(found);
     throw error;
   });
-  if (place === undefined) {
+  if (assigned === undefined) {
     return { recovered: found ?? (await openAsConfigured(config, host)), peerAddress };
   }
   await close(found);
-  return { recovered: await joinAsNewMember(config, host, place), peerAddress };
+  return { recovered: await joinAsNewMember(config, host, assigned), peerAddress };
 }
 
-async function openAsConfigured(config: MemberConfig, host: DataHost): Promise<Recovered> {
-  const place = await new Promise<ClusterMember | undefined>((resolve, reject) => {
+async function openAsConfigured(config: MemberConfig, host: StartupContext): Promise<Recovered> {
+  const assigned = await new Promise<ClusterMember | undefined>((resolve, reject) => {
     findMemberIds(config, host, host.bound(config.peerAdvertise), (error, found) => {
       if (error === undefined) resolve(found);
       else reject(error);
     });
   });
-  return recover(config, host, place);
+  return recover(config, host, assigned);
 }
 
 /** Creates the data directory of a new member of a running cluster, and keeps the earlier files. */
 export function joinAsNewMember(
   config: MemberConfig,
-  host: DataHost,
-  place: ClusterMember,
+  host: StartupContext,
+  assigned: ClusterMember,
 ): Promise<Recovered> {
   const keptAt = host.setAside();
   if (keptAt !== undefined) {
     const sentence = `this member has been replaced and is joining as a new member; its old files are in ${keptAt}`;
     host.log.process('recovered', sentence);
   }
-  return recover(config, host, place);
+  return recover(config, host, assigned);
 }
 
 export async function close(recovered: Recovered | undefined): Promise<void> {
@@ -122,18 +122,18 @@ async function refuseLoneRestore(config: MemberConfig, recovered: Recovered): Pr
 
 function recover(
   config: MemberConfig,
-  { disk, clock, walFailed }: DataHost,
-  place: ClusterMember | undefined,
+  { disk, clock, walFailed }: StartupContext,
+  assigned: ClusterMember | undefined,
 ): Promise<Recovered> {
   const wal: Pick<BootstrapOptions, 'monotonicMs' | 'walFailed'> = {
     monotonicMs: () => clock.monotonicMs(),
     walFailed,
   };
-  const options = bootstrapOptions(config, randomBytes(12).toString('hex'), wal, place);
+  const options = bootstrapOptions(config, randomBytes(12).toString('hex'), wal, assigned);
   return new Promise<Recovered>((resolve, reject) => {
     openDirectory(disk, options, (error, recovered) => {
       if (recovered === undefined) reject(error ?? new Error('could not open the data directory'));
       else resolve(recovered);
     });
-  }).catch(directoryFailed(disk));
+  }).catch(rethrowWithAdvice(disk));
 }

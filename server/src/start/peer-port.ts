@@ -1,6 +1,6 @@
 /** Opens the peer port of a member. */
 import { formatAddress } from '@lockstep/client/internal/base';
-import { checkedAddress, isHostError, listenFailure } from '../api/connections/listeners.ts';
+import { requireAddress, isHostError, describeListenError } from '../api/connections/listeners.ts';
 import { isLoopback, portOf } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { openPeerPortWarning } from '../config/member.ts';
@@ -20,7 +20,7 @@ export async function listenForPeers(
   network: TcpPeerNetwork,
   { listen, peerListen, hasPeerSetting }: MemberConfig,
 ): Promise<string> {
-  const { host, port } = checkedAddress(peerListen);
+  const { host, port } = requireAddress(peerListen);
   try {
     return formatAddress(await network.listen(host, port));
   } catch (error) {
@@ -28,11 +28,11 @@ export async function listenForPeers(
     const flag = '--peer-listen (and --peer-advertise and --initial-cluster to match)';
     // The peer port defaults to the client port's host, in which case the client setting is at
     // fault.
-    const isClientHost = isHostError(failure) && checkedAddress(listen).host === host;
+    const isClientHost = isHostError(failure) && requireAddress(listen).host === host;
     const address = isClientHost ? listen : peerListen;
     // Without a setting of its own, the peer port follows the client port.
     const setting = isClientHost || hasPeerSetting === false ? '--listen' : flag;
-    throw new Error(listenFailure(failure, address, setting), { cause: error });
+    throw new Error(describeListenError(failure, address, setting), { cause: error });
   }
 }
 
@@ -58,10 +58,10 @@ export async function restrictPeerPort(
   const bound = await network
     .listen('127.0.0.1', portOf(address))
     .catch(() => network.listen('127.0.0.1', 0));
-  return { address: formatAddress(bound), whyNoPeers: howToOpen(config, portOf(address)) };
+  return { address: formatAddress(bound), whyNoPeers: peerPortAdvice(config, portOf(address)) };
 }
 
-function howToOpen({ name, peerAdvertise }: MemberConfig, port: number): string {
+function peerPortAdvice({ name, peerAdvertise }: MemberConfig, port: number): string {
   const isKnown = !isLoopback(splitAddress(peerAdvertise).host) && portOf(peerAdvertise) !== 0;
   const address = isKnown ? peerAdvertise : `HOST:${port}`;
   const update = isKnown ? '' : `, run "lockstep member update ${name} --peer-address ${address}"`;

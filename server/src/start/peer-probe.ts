@@ -8,13 +8,13 @@ import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { isUntouched, latestMembers, type Recovered } from '../member/bootstrap.ts';
 import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
 import { expectsMemberAt } from '../member/membership/foreign-peers.ts';
-import { presenceDefaults, Survey, type SurveyPorts } from '../member/membership/peer-survey.ts';
-import type { Presence, Stage } from '../member/peers/frame.ts';
+import { peerInfoDefaults, ClusterProbe, type ProbeIo } from '../member/membership/peer-survey.ts';
+import type { PeerInfo, MemberStage } from '../member/peers/frame.ts';
 import type { Disk } from '../ports.ts';
 import {
   markSuperseded,
   readSupersededReason,
-  stayDownSentence,
+  stayDownMessage,
 } from '../storage/superseded-marker.ts';
 import { foundingIdOf } from './member-options.ts';
 import {
@@ -31,7 +31,7 @@ import {
 const listenTicks = 20;
 const lookupMsMax = 3_000;
 
-export interface ProbeHost extends SurveyPorts {
+export interface ProbeContext extends ProbeIo {
   readonly disk: Disk;
   /** Returns the address with the port that was bound. */
   readonly bound: (address: string) => string;
@@ -47,7 +47,7 @@ export interface ProbeHost extends SurveyPorts {
  */
 export async function probePeers(
   config: MemberConfig,
-  host: ProbeHost,
+  host: ProbeContext,
   recovered: Recovered | undefined,
 ): Promise<ClusterMember | undefined> {
   const { disk } = host;
@@ -55,8 +55,8 @@ export async function probePeers(
     ...startingMemberOf(config, host.bound(config.peerAdvertise), recovered),
     whyNoBootstrap: recovered === undefined ? host.whyNoBootstrap : undefined,
   };
-  const earlier = readSupersededReason(disk);
-  const { verdict, others } = await survey(config, host, starter, earlier);
+  const stayDownReason = readSupersededReason(disk);
+  const { verdict, others } = await probeAndDecide(config, host, starter, stayDownReason);
   if (verdict.kind !== 'serve' || starter.self.stage === 'empty') {
     const inviting = others.filter((other) => expectsMemberAt(other, starter.self.address));
     const place = await findPendingMember(
@@ -69,8 +69,8 @@ export async function probePeers(
   }
   if (verdict.kind === 'serve') return undefined;
   if (verdict.kind === 'stop') throw new Error(verdict.sentence);
-  if (earlier === undefined) await promisify(markSuperseded)(disk, verdict.sentence);
-  throw new Error(stayDownSentence(disk, verdict.sentence));
+  if (stayDownReason === undefined) await promisify(markSuperseded)(disk, verdict.sentence);
+  throw new Error(stayDownMessage(disk, verdict.sentence));
 }
 
 /**
@@ -79,11 +79,11 @@ export async function probePeers(
  */
 export async function probeWithoutData(
   config: MemberConfig,
-  host: ProbeHost,
+  host: ProbeContext,
   damage: Error,
 ): Promise<readonly string[]> {
   const starter = startingMemberOf(config, host.bound(config.peerAdvertise), undefined);
-  const { others } = await survey(config, host, starter, damage.message);
+  const { others } = await probeAndDecide(config, host, starter, damage.message);
   return others.map(({ address }) => address);
 }
 
@@ -91,39 +91,39 @@ export async function probeWithoutData(
  * Probes the peers and decides whether the member may start.
  * @param stayDownReason an existing reason to stay down, regardless of what the peers answer.
  */
-function survey(
+function probeAndDecide(
   config: MemberConfig,
-  host: ProbeHost,
+  host: ProbeContext,
   starter: StartingMember,
-  earlier: string | undefined,
-): Promise<{ readonly verdict: Verdict; readonly others: readonly Presence[] }> {
+  stayDownReason: string | undefined,
+): Promise<{ readonly verdict: Verdict; readonly others: readonly PeerInfo[] }> {
   let { self } = starter;
-  const isReturning = self.stage === 'starting' && earlier === undefined;
+  const isRestart = self.stage === 'starting' && stayDownReason === undefined;
   const known = [...starter.knownPeers, ...starter.listed];
   const addresses = known.filter((address) => host.bound(address) !== self.address);
   const mayBeDialed = hasKnownPort(config) || addresses.length > 0;
   // Decide whether to wait for peers to connect. Founding members of a larger cluster needn't: they
   // wait for each other anyway, and `ForeignPeers` handles their dialers. A restored member that is
   // still alone must, because a later restore may have superseded it.
-  const needsDialers = isReturning
+  const awaitsIncoming = isRestart
     ? starter.isAlone && self.formerClusterIds.length > 0
-    : starter.isAlone || config.join !== undefined || earlier !== undefined;
+    : starter.isAlone || config.join !== undefined || stayDownReason !== undefined;
   // A member that stays down reports itself as empty. It can't cause split brain, so it must not
   // keep other members from serving.
-  if (earlier !== undefined) self = { ...self, stage: 'empty' };
+  if (stayDownReason !== undefined) self = { ...self, stage: 'empty' };
   const plan = {
     self: () => self,
     addresses,
-    listenMs: mayBeDialed && needsDialers ? listenTicks * config.heartbeatMs : 0,
-    isConclusive: (other: Presence) =>
-      isReturning ? isOwnClusterRunning(other, self) : expectsMemberAt(other, self.address),
+    listenMs: mayBeDialed && awaitsIncoming ? listenTicks * config.heartbeatMs : 0,
+    isConclusive: (other: PeerInfo) =>
+      isRestart ? isOwnClusterRunning(other, self) : expectsMemberAt(other, self.address),
   };
   return new Promise((resolve) => {
-    new Survey(host, plan, (others) => {
+    new ClusterProbe(host, plan, (others) => {
       const verdict: Verdict =
-        earlier === undefined
+        stayDownReason === undefined
           ? decideStart(starter, others)
-          : { kind: 'stayDown', sentence: earlier };
+          : { kind: 'stayDown', sentence: stayDownReason };
       // Report `starting` from now on. Any peer that probes later is too late to stop this member,
       // and must stay down itself.
       if (verdict.kind === 'serve' && starter.isAlone) self = { ...self, stage: 'starting' };
@@ -148,8 +148,8 @@ function startingMemberOf(
   address: string,
   recovered: Recovered | undefined,
 ): StartingMember {
-  const self: Presence = {
-    ...presenceDefaults,
+  const self: PeerInfo = {
+    ...peerInfoDefaults,
     name: config.name,
     address,
     clusterId: '',
@@ -173,7 +173,7 @@ function startingMemberOf(
   };
 }
 
-function stageOf(recovered: Recovered): Stage {
+function stageOf(recovered: Recovered): MemberStage {
   const { identity, machine, raft } = recovered;
   if (identity.origin === undefined) return isUntouched(recovered) ? 'empty' : 'starting';
   const isRegistered = machine.members.get(identity.memberId)?.directoryId !== '';
@@ -183,7 +183,7 @@ function stageOf(recovered: Recovered): Stage {
 /** Returns the member that was added at this member's address but has not started yet. */
 export async function findPendingMember(
   config: MemberConfig,
-  host: ProbeHost,
+  host: ProbeContext,
   addresses: readonly string[],
 ): Promise<ClusterMember | undefined> {
   const { name } = config;

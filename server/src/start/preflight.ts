@@ -10,7 +10,7 @@ import { SystemDisk } from '../io/system-disk.ts';
 import { validityProblem } from '../io/tls/certificate-problems.ts';
 import { certificatesIn, readTextOf } from '../io/tls/pem-files.ts';
 import { checkDataDirectory, identityFile, readDataDirectory } from '../storage/data-directory.ts';
-import { readSupersededReason, stayDownSentence } from '../storage/superseded-marker.ts';
+import { readSupersededReason, stayDownMessage } from '../storage/superseded-marker.ts';
 import { openTls, readUpstreamTls, type TlsPorts } from './certificates.ts';
 import { checkListenAddresses } from './listen-check.ts';
 import { wrapLogger } from './log.ts';
@@ -119,7 +119,7 @@ function refuseSuperseded(disk: SystemDisk): void {
   const reason = readSupersededReason(disk);
   if (reason === undefined) return;
   throw new Error(
-    `this member will not start unless it has been added to a cluster again: ${stayDownSentence(disk, reason)}`,
+    `this member will not start unless it has been added to a cluster again: ${stayDownMessage(disk, reason)}`,
   );
 }
 

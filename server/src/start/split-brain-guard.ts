@@ -3,11 +3,11 @@
  * addresses.
  */
 import { describeMember, expectsMemberAt } from '../member/membership/foreign-peers.ts';
-import type { Presence } from '../member/peers/frame.ts';
+import type { PeerInfo } from '../member/peers/frame.ts';
 import { joinAdvice } from '../member/peers/links.ts';
 
 export interface StartingMember {
-  readonly self: Presence;
+  readonly self: PeerInfo;
   /** True if the member needs no other member to elect a leader. */
   readonly isAlone: boolean;
   /** The peer addresses in its member table, excluding learners that await promotion. */
@@ -27,7 +27,7 @@ export type Verdict =
 
 const serve: Verdict = { kind: 'serve' };
 
-export function decideStart(starter: StartingMember, others: readonly Presence[]): Verdict {
+export function decideStart(starter: StartingMember, others: readonly PeerInfo[]): Verdict {
   if (starter.self.stage === 'empty') return decideForEmpty(starter, others);
   if (starter.self.stage === 'restored') return decideForRestored(starter, others);
   return decideForRestart(starter, others);
@@ -37,7 +37,7 @@ export function decideStart(starter: StartingMember, others: readonly Presence[]
  * Decides for a member without data. One with peers may always start, because it can't create a
  * cluster without all of them; see `EmptyDiskVoteGuard`.
  */
-function decideForEmpty(starter: StartingMember, others: readonly Presence[]): Verdict {
+function decideForEmpty(starter: StartingMember, others: readonly PeerInfo[]): Verdict {
   const { self, isAlone, whyNoBootstrap } = starter;
   if (!isAlone) return serve;
   const conflict = others.find(hasServed);
@@ -51,7 +51,7 @@ function decideForEmpty(starter: StartingMember, others: readonly Presence[]): V
 
 function decideForRestored(
   { self, isAlone }: StartingMember,
-  others: readonly Presence[],
+  others: readonly PeerInfo[],
 ): Verdict {
   const conflicts = others.filter((other) =>
     isAlone ? other.stage !== 'empty' : hasServed(other) && other.clusterId !== self.clusterId,
@@ -70,7 +70,7 @@ function decideForRestored(
   return { kind: 'stop', sentence };
 }
 
-function decideForRestart(starter: StartingMember, others: readonly Presence[]): Verdict {
+function decideForRestart(starter: StartingMember, others: readonly PeerInfo[]): Verdict {
   const { self } = starter;
   if (others.some((other) => isOwnClusterRunning(other, self))) return serve;
   const successor = others.find((other) => hasServed(other) && supersedes(other, starter));
@@ -82,11 +82,11 @@ function decideForRestart(starter: StartingMember, others: readonly Presence[]):
 }
 
 /** Returns true if `self`'s cluster kept running without it, as during a rolling restart. */
-export function isOwnClusterRunning(other: Presence, self: Presence): boolean {
+export function isOwnClusterRunning(other: PeerInfo, self: PeerInfo): boolean {
   return other.clusterId === self.clusterId && ['led', 'leaderless'].includes(other.stage);
 }
 
-function hasServed({ stage }: Presence): boolean {
+function hasServed({ stage }: PeerInfo): boolean {
   return stage !== 'empty' && stage !== 'restored';
 }
 
@@ -95,7 +95,7 @@ function hasServed({ stage }: Presence): boolean {
  * cluster's backup. An etcd snapshot may name no former cluster, leaving `member add` as the only
  * sign.
  */
-function supersedes(other: Presence, { self, knownPeers, listed }: StartingMember): boolean {
+function supersedes(other: PeerInfo, { self, knownPeers, listed }: StartingMember): boolean {
   const lineage = [self.clusterId, ...self.formerClusterIds];
   if (lineage.includes(other.clusterId)) return false;
   const isAwaited = expectsMemberAt(other, self.address);

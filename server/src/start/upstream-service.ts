@@ -4,8 +4,8 @@ import { UpstreamAuthentication } from '../gateway/authentication.ts';
 import { ReadCache } from '../gateway/cache/read-cache.ts';
 import { UpstreamCluster, type UpstreamClusterOptions } from '../gateway/cluster.ts';
 import { ClusterReplacements, type ReplacementHistory } from '../gateway/cluster-replacements.ts';
-import { type OpenMembersOptions, openMembers } from '../gateway/lockstep/detect-lockstep.ts';
-import { MemberConnections } from '../gateway/member-connections.ts';
+import { type OpenForwarderOptions, openForwarder } from '../gateway/lockstep/detect-lockstep.ts';
+import { DirectMemberClients } from '../gateway/member-connections.ts';
 import { RestoreDetector } from '../gateway/restore-detector.ts';
 import { GatewayService } from '../gateway/service.ts';
 import { StatusPoller, type StatusReports } from '../gateway/status-poller.ts';
@@ -29,7 +29,7 @@ export interface UpstreamServiceOptions
   /** 0 for no cache. */
   readonly cacheBytes: number;
   readonly clock: Clock;
-  readonly isLockstep?: OpenMembersOptions['isLockstep'];
+  readonly isLockstep?: OpenForwarderOptions['isLockstep'];
   readonly past: ReplacementHistory;
   readonly reports: UpstreamReports;
   /**
@@ -95,9 +95,9 @@ export async function openUpstreamService(
   closers.push(async () => polls.close());
   await polls.answered;
 
-  const connections = new MemberConnections(cluster, tls, { clock, dial });
+  const connections = new DirectMemberClients(cluster, tls, { clock, dial });
   closers.push(async () => connections.close());
-  const lockstep = await openMembers({
+  const lockstep = await openForwarder({
     urls: endpoints,
     tls,
     clock,
@@ -165,7 +165,7 @@ export async function openUpstreamService(
 interface RefreshContext {
   readonly cluster: UpstreamCluster;
   readonly store: UpstreamStore;
-  readonly connections: MemberConnections;
+  readonly connections: DirectMemberClients;
   readonly clock: Clock;
 }
 

@@ -46,10 +46,10 @@ export interface DataDirectory {
 export function readDataDirectory(disk: Disk): DataDirectory | undefined {
   const names = disk.list();
   if (!names.includes(identityFile)) {
-    const ours = names.find((name) => sequenceOf(name) ?? parseSnapshotName(name));
-    if (ours === undefined) return undefined;
+    const memberFile = names.find((name) => sequenceOf(name) ?? parseSnapshotName(name));
+    if (memberFile === undefined) return undefined;
     throw new IncompleteDataError(
-      `${disk.location} contains member data (${ours}), but ${identityFile} is missing.`,
+      `${disk.location} contains member data (${memberFile}), but ${identityFile} is missing.`,
     );
   }
   const file = disk.open(identityFile, 'read');
@@ -150,9 +150,9 @@ function parse(disk: Disk, text: string): DataDirectory {
     );
   }
   const { clusterId, memberId, directoryId, name, token, origin } = fieldsOf(identity);
-  const areTexts = isText(clusterId) && isText(memberId) && isText(directoryId) && isText(name);
+  const areStrings = isText(clusterId) && isText(memberId) && isText(directoryId) && isText(name);
   const known =
-    areTexts && (token === undefined || isText(token)) && isOrigin(origin)
+    areStrings && (token === undefined || isText(token)) && isOrigin(origin)
       ? canonicalIdentity({ clusterId, memberId, directoryId, name, token, origin })
       : undefined;
   if (known === undefined || format !== storageFormat || typeof complete !== 'boolean')

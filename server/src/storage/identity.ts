@@ -12,7 +12,7 @@ export interface StorageIdentity {
 export const storageFormat = 1;
 
 /** Returns the first difference as part of an error sentence, or undefined if the identities are equal. */
-export function differenceOf(
+export function describeMismatch(
   found: StorageIdentity,
   expected: StorageIdentity,
 ): string | undefined {

@@ -19,7 +19,7 @@ export function readSupersededReason(disk: Disk): string | undefined {
   }
 }
 
-export function stayDownSentence({ location }: Disk, reason: string): string {
+export function stayDownMessage({ location }: Disk, reason: string): string {
   return `${reason}. To abandon that cluster instead, stop all its members and delete ${location}/${supersededFile}`;
 }
 

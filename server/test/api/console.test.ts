@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { http, openApis } from '../../../test/support/apis.ts';
-import { type ConsoleFile, consolePage } from '../../src/api/console/page.ts';
+import { type ConsoleFile, consoleHandler } from '../../src/api/console/page.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const files: readonly ConsoleFile[] = [
@@ -61,7 +61,7 @@ test('the content security policy restricts the console page to its own cluster'
 
 test('the content security policy names the members whose addresses are plain hosts', () => {
   const members = ['b.example:2379', '', '[::1]:2379', 'x:1; script-src *', '*:2379'];
-  const policy = consolePage(files, 'wss')('/', {}, members)?.headers['content-security-policy'];
+  const policy = consoleHandler(files, 'wss')('/', {}, members)?.headers['content-security-policy'];
   assert.match(policy ?? '', /; connect-src 'self' wss:\/\/b\.example:2379; base-uri/);
 });
 
@@ -136,7 +136,7 @@ test('a member without a built console page explains how to build the page', asy
 
 test('only the worker for schemas may compile code, and it may load nothing', () => {
   const path = '/console-schema-worker.js';
-  const page = consolePage(
+  const page = consoleHandler(
     files.map((file) => ({ ...file, path })),
     'ws',
   );

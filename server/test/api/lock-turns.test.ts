@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { ByteString, Relation, TurnRule } from '@lockstep/client/protocol';
 import { connect, http, openApis } from '../../../test/support/apis.ts';
-import { requestRange } from '../../src/api/json/keys.ts';
+import { decodeRange } from '../../src/api/json/keys.ts';
 import { ConnectionTurns } from '../../src/api/json/lock-turns.ts';
 import { Random } from '../../src/core/base/random.ts';
 import { putMessage } from '../../src/core/messages/requests.ts';
@@ -202,7 +202,7 @@ test('a gateway and a member find the entry ahead in random queues', async () =>
     const { service } = new AuthRig();
     const store = service.storeFor('kv.put', anyone);
     const kinds = ['blocks', 'clears', ...Array<Relation>(seed % 12).fill('unrelated')] as const;
-    const queues = ['q/read/', 'q/write/'].map((prefix) => requestRange({ prefix }));
+    const queues = ['q/read/', 'q/write/'].map((prefix) => decodeRange({ prefix }));
     const older: { key: string; relation: Relation }[] = [];
     for (let at = 0; at < 20; at++) {
       const relation = kinds[random.below(kinds.length)] ?? 'blocks';

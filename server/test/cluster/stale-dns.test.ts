@@ -1,7 +1,7 @@
 /** Member b has moved to a new IP address, and member a still resolves its name to the old one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { presenceDefaults } from '../../src/member/membership/peer-survey.ts';
+import { peerInfoDefaults } from '../../src/member/membership/peer-survey.ts';
 import { peerProtocolVersion } from '../../src/member/peers/frame.ts';
 import { Links, type LinksEvents } from '../../src/member/peers/links.ts';
 import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../../src/ports.ts';
@@ -40,7 +40,7 @@ class Scene {
         list: () => table,
         get: (id: string) => table.find(({ memberId }) => memberId === id),
       }),
-      presence: () => ({ ...presenceDefaults, name, address, clusterId, stage: 'led' }),
+      presence: () => ({ ...peerInfoDefaults, name, address, clusterId, stage: 'led' }),
       introduce: () => ({
         ...recordOf(name),
         protocol: peerProtocolVersion,

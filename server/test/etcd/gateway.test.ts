@@ -6,7 +6,7 @@ import { connect as connectSocket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { type Answer, http, type OpenApis, open, openApis } from '../../../test/support/apis.ts';
-import { gatewayPaths } from '../../src/api/etcd/json/paths.ts';
+import { routes } from '../../src/api/etcd/json/paths.ts';
 import { closeOf } from '../support/socket-close.ts';
 
 const b64 = (text: string): string => btoa(text);
@@ -78,7 +78,7 @@ test('each gateway path calls its method', async (t) => {
   // A snapshot would be one JSON object for each part.
   apis.store.snapshots.parts = [];
   const endless = new Set(['watch', 'election/observe', 'election/campaign', 'lock/lock']);
-  for (const path of gatewayPaths.keys()) {
+  for (const path of routes.keys()) {
     if (endless.has(path)) continue;
     const { status, text, json } = await post(apis, `/v3/${path}`, {});
     if (status === 200) continue;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { turn } from '../../../test/support/turn.ts';
 import { ClientConnection } from '../../src/etcd/client/client-connection.ts';
-import { withPrefix } from '../../src/etcd/client/messages.ts';
+import { withLengthPrefix } from '../../src/etcd/client/messages.ts';
 import { callUnary } from '../../src/etcd/client/unary-call.ts';
 import { numbersFrame, settingIds, settingsFrame } from '../../src/etcd/http2/frames.ts';
 import { encodeHeaders } from '../../src/etcd/http2/header-encoder.ts';
@@ -18,7 +18,7 @@ const trailer = encodeHeaders({ 'grpc-status': 0, 'grpc-message': 'a%20b' });
 const streams = fc.constantFrom(1, 1, 3, 5, 7, 0);
 const frames = fc.oneof(
   streams.map((stream) => frame(frameTypes.headers, 4, stream, header)),
-  streams.map((stream) => data(stream, withPrefix(Buffer.from('answer')))),
+  streams.map((stream) => data(stream, withLengthPrefix(Buffer.from('answer')))),
   streams.map((stream) => frame(frameTypes.headers, 5, stream, trailer)),
   streams.map((stream) => numbersFrame(frameTypes.windowUpdate, stream, 1_000)),
   fc.tuple(streams, fc.nat(12)).map(([stream, code]) => reset(stream, code)),
@@ -31,7 +31,7 @@ const frames = fc.oneof(
 test('each call settles once, with a response or an error, if the server sends damaged frames', async () => {
   const responses = [1, 3, 5].flatMap((stream) => [
     frame(frameTypes.headers, 4, stream, header),
-    data(stream, withPrefix(Buffer.from('a'))),
+    data(stream, withLengthPrefix(Buffer.from('a'))),
     frame(frameTypes.headers, 5, stream, trailer),
   ]);
   const sent = fc.record({

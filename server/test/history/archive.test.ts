@@ -11,7 +11,7 @@ import { MachineRestorer } from '../../src/core/machine-restorer.ts';
 import { deleteRangeMessage, putMessage } from '../../src/core/messages/requests.ts';
 import type { KeyValue, WatchEvent } from '../../src/core/model.ts';
 import { readAsOf, readChanges } from '../../src/core/mvcc/history-reads.ts';
-import { Pace } from '../../src/core/mvcc/pace.ts';
+import { YieldBudget } from '../../src/core/mvcc/pace.ts';
 
 const none = '' as ByteString;
 const everyKey = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };
@@ -92,7 +92,7 @@ function recalled(machine: Machine, moment: Moment, range = everyKey) {
   const all = { kvs: [] as KeyValue[], unknown: [] as KeyValue[], complete: true };
   for (let after: ByteString | undefined = none; after !== undefined; ) {
     const request = { revision: 0, time: 0, ...moment, ...range, after, bytesMax: 2_000 };
-    const chunk = finish(readAsOf(machine, request, new Pace(7)));
+    const chunk = finish(readAsOf(machine, request, new YieldBudget(7)));
     all.kvs.push(...chunk.kvs);
     all.unknown.push(...chunk.unknown);
     all.complete &&= chunk.complete;
@@ -106,7 +106,7 @@ function changes(machine: Machine, limit: number, range = everyKey): WatchEvent[
   for (let more = true; more; ) {
     const { modRevision: revision = 0, key: after = none } = all.at(-1)?.kv ?? {};
     const request = { ...range, revision, after, limit, bytesMax: 20_000, keysOnly: false };
-    const chunk = finish(readChanges(machine, request, new Pace(7)));
+    const chunk = finish(readChanges(machine, request, new YieldBudget(7)));
     assert.ok(chunk.events.length <= limit);
     all.push(...chunk.events);
     more = chunk.more;

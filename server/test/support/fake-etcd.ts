@@ -2,7 +2,7 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { type ByteString, TableError } from '@lockstep/client/protocol';
 import type { WatchBatch, WatchEvent } from '../../src/core/model.ts';
 import { MvccStore } from '../../src/core/mvcc/store.ts';
-import { type HubStream, WatchHub } from '../../src/core/watch/watch-hub.ts';
+import { type ConnectionWatches, WatchDispatcher } from '../../src/core/watch/watch-hub.ts';
 import type { EtcdStream } from '../../src/etcd/client/etcd-stream.ts';
 import { Event_EventType } from '../../src/etcd/gen/kv_pb.ts';
 import {
@@ -29,7 +29,7 @@ type Response = MessageInitShape<typeof WatchResponseSchema>;
 /** The store and the watch calls of an etcd, without a network. */
 export class FakeEtcd implements UpstreamCalls {
   store = new MvccStore();
-  hub = new WatchHub(this.store, 1_000_000);
+  hub = new WatchDispatcher(this.store, 1_000_000);
   readonly calls = new Set<FakeWatchCall>();
   /** Answers progress requests before waiting events, like etcd before version 3.4.25. */
   answersEarly = false;
@@ -84,7 +84,7 @@ export class FakeEtcd implements UpstreamCalls {
   /** Loses all data and breaks all calls, as before the restore of an empty backup. */
   empty(): void {
     this.store = new MvccStore();
-    this.hub = new WatchHub(this.store, 1_000_000);
+    this.hub = new WatchDispatcher(this.store, 1_000_000);
     this.disconnect();
   }
 
@@ -142,7 +142,7 @@ export class FakeEtcd implements UpstreamCalls {
 export class FakeWatchCall {
   readonly user: UpstreamUser | undefined;
   readonly #etcd: FakeEtcd;
-  readonly #stream: HubStream;
+  readonly #stream: ConnectionWatches;
   #responses: WatchResponse[] = [];
   /** Responses that a progress answer may overtake. */
   #held: WatchResponse[] = [];

@@ -1,11 +1,11 @@
 /** Requests that a test runs directly on a store, without pauses. */
 import { finish } from '../../src/core/base/steps.ts';
 import type { KeyRange, KeyValue, RangeReply, RangeRequest } from '../../src/core/model.ts';
-import { Pace } from '../../src/core/mvcc/pace.ts';
+import { YieldBudget } from '../../src/core/mvcc/pace.ts';
 import type { MvccStore } from '../../src/core/mvcc/store.ts';
 import type { StoreTxn } from '../../src/core/mvcc/store-txn.ts';
 
-const withoutPauses = (): Pace => new Pace(Number.POSITIVE_INFINITY);
+const withoutPauses = (): YieldBudget => new YieldBudget(Number.POSITIVE_INFINITY);
 
 interface Txn {
   readonly put: StoreTxn['put'];

@@ -7,7 +7,7 @@ import { openApis } from '../../../test/support/apis.ts';
 import { openIdentity, TestAuthority } from '../../../test/support/certificates.ts';
 import { onLinux } from '../../../test/support/on-linux.ts';
 import { turn } from '../../../test/support/turn.ts';
-import { apiLimits, openPort } from '../../src/api/connections/listen.ts';
+import { defaultApiLimits, openPort } from '../../src/api/connections/listen.ts';
 import { https } from '../support/tls-calls.ts';
 
 const hello = Buffer.from([22, 3, 1, 2, 0, 1, 0, 1]);
@@ -16,7 +16,7 @@ const hello = Buffer.from([22, 3, 1, 2, 0, 1, 0, 1]);
 async function open(t: TestContext, limits: { firstRequestMs?: number; handshakesMax?: number }) {
   const authority = new TestAuthority(t);
   const { identity: source } = await openIdentity(authority.issue('server'));
-  const listen = await openPort('127.0.0.1:0', { ...apiLimits, ...limits }, { source });
+  const listen = await openPort('127.0.0.1:0', { ...defaultApiLimits, ...limits }, { source });
   const other = await listen.listeners.openOther('127.0.0.2:0');
   await openApis(t, { listen, limits });
   return { ca: authority.ca, port: listen.port, otherPort: Number(other.split(':')[1]) };

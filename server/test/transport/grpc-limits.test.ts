@@ -17,7 +17,7 @@ import { ReceiveQuota } from '../../src/api/etcd/grpc/receive-quota.ts';
 import { SendQuota } from '../../src/api/etcd/grpc/send-quota.ts';
 import { StreamedCall } from '../../src/api/etcd/grpc/streamed-call.ts';
 import { UnaryCall } from '../../src/api/etcd/grpc/unary-call.ts';
-import { UnreadBytes } from '../../src/api/unread-bytes.ts';
+import { SendBudget } from '../../src/api/unread-bytes.ts';
 import { Health } from '../../src/etcd/gen/health_pb.ts';
 import { KV, Lease } from '../../src/etcd/gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../../src/etcd/messages/status.ts';
@@ -97,7 +97,7 @@ test('when the response budget is exhausted, a range is refused, but a completed
   const methods = methodsOf(KV, {
     ...Object.fromEntries(KV.methods.map(({ localName }) => [localName, () => ({})])),
   } as unknown as Handlers<typeof KV>);
-  const full = new UnreadBytes(mebibyte);
+  const full = new SendBudget(mebibyte);
   full.hold(mebibyte);
   const { port } = await openHttp2(t, (stream) => {
     const method = methods.find(({ name }) => stream.headers[':path']?.endsWith(`/${name}`));
@@ -216,7 +216,7 @@ test('a canceled call frees the memory of its incomplete request while an earlie
     const call = new StreamedCall(stream, {
       calls: new OpenCalls<GrpcCall>(),
       commonName: undefined,
-      sendQuota: new SendQuota({ bytesMax: mebibyte, all: new UnreadBytes(mebibyte) }),
+      sendQuota: new SendQuota({ bytesMax: mebibyte, all: new SendBudget(mebibyte) }),
       receiveQuota: new ReceiveQuota({ bytesMax: mebibyte, all: unfinished }),
       setup: {
         requestBytesMax: mebibyte,

@@ -6,7 +6,7 @@ import { messageBytesMax } from '../../../server/src/api/etcd/grpc/codec.ts';
 import { GrpcServer } from '../../../server/src/api/etcd/grpc/grpc-server.ts';
 import type { Method } from '../../../server/src/api/etcd/grpc/method.ts';
 import { etcdMethods } from '../../../server/src/api/etcd/services/all-services.ts';
-import { UnreadBytes } from '../../../server/src/api/unread-bytes.ts';
+import { SendBudget } from '../../../server/src/api/unread-bytes.ts';
 import { KV, Maintenance, type StatusResponse } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { GrpcError, grpcCodes, grpcErrorOf } from '../../../server/src/etcd/messages/status.ts';
 import { MemberStore } from '../../../server/src/member/store.ts';
@@ -152,7 +152,7 @@ export class EtcdMember {
       firstRequestMs: longMs,
       requestMs: longMs,
       answerBytesMax: limits.unsentBytesMax,
-      unsent: new UnreadBytes(Number.POSITIVE_INFINITY),
+      unsent: new SendBudget(Number.POSITIVE_INFINITY),
       requestBytesMax: Number.POSITIVE_INFINITY,
       unfinished: new ByteBudget(Number.POSITIVE_INFINITY),
       setup: {

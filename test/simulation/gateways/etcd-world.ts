@@ -11,7 +11,7 @@ import {
   configOf,
   memberNames,
 } from '../../../server/testing/cluster-options.ts';
-import { EventPump } from '../../../server/testing/event-pump.ts';
+import { VirtualTimeRunner } from '../../../server/testing/event-pump.ts';
 import { SimMember, type SimWorld } from '../../../server/testing/sim-member.ts';
 import { SimNetwork } from '../../../server/testing/sim-network.ts';
 import { SimTime, wallStartMs } from '../../../server/testing/sim-time.ts';
@@ -44,7 +44,7 @@ export class EtcdWorld {
   readonly #options: EtcdWorldOptions;
   readonly #time = new SimTime();
   /** A gateway always waits for events inside the members. */
-  readonly #pump = new EventPump(
+  readonly #pump = new VirtualTimeRunner(
     this.#time,
     () => this.#addresses.length > 0 || this.members.some(({ host }) => host.isBusy),
   );

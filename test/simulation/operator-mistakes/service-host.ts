@@ -4,7 +4,7 @@ import {
   recordsOf,
   singleMemberIds,
 } from '../../../server/src/backup/new-cluster.ts';
-import { makeMember } from '../../../server/src/backup/restore.ts';
+import { writeMemberFiles } from '../../../server/src/backup/restore.ts';
 import { type MemberConfig, resolveConfig } from '../../../server/src/config/config.ts';
 import type { Random } from '../../../server/src/core/base/random.ts';
 import { membershipOf } from '../../../server/src/core/raft/membership.ts';
@@ -12,10 +12,10 @@ import { Member } from '../../../server/src/member/member.ts';
 import { memberOptions } from '../../../server/src/start/member-options.ts';
 import {
   addressesKnownTo,
-  openOwnData,
+  openOrReplaceData,
   prepareReplacement,
 } from '../../../server/src/start/member-replacement.ts';
-import type { DataHost } from '../../../server/src/start/open-data.ts';
+import type { StartupContext } from '../../../server/src/start/open-data.ts';
 import { SimDisk } from '../../../server/testing/sim-disk.ts';
 import type { SimNetwork } from '../../../server/testing/sim-network.ts';
 import { SimClock, type SimTime, wallStartMs } from '../../../server/testing/sim-time.ts';
@@ -80,7 +80,7 @@ export class ServiceHost {
   async #run(clock: SimClock): Promise<never> {
     const { random, network, trace } = this.#site;
     const current = (): SimDisk => this.#disk;
-    const host: DataHost = {
+    const host: StartupContext = {
       get disk() {
         return current();
       },
@@ -91,7 +91,7 @@ export class ServiceHost {
       bound: (address) => address,
       setAside: () => void this.wipe(),
     };
-    const { recovered, peerAddress } = await openOwnData(this.#config, host);
+    const { recovered, peerAddress } = await openOrReplaceData(this.#config, host);
     const individual = {
       peerAddress,
       clientAddress: `${this.name}.test:2379`,
@@ -137,7 +137,7 @@ export class ServiceHost {
     });
     for (const chunk of chunks) state.push(chunk);
     this.wipe();
-    return makeMember(this.#disk, {
+    return writeMemberFiles(this.#disk, {
       identity: {
         clusterId,
         memberId: memberIds[0],

@@ -6,7 +6,7 @@ import { connect, createServer as createTcpServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { serversIn } from '../../../recipes/reboot-coordinator/src/node/balancer/stats-page.ts';
+import { parseServers } from '../../../recipes/reboot-coordinator/src/node/balancer/stats-page.ts';
 import { HaproxyModel } from '../../../recipes/reboot-coordinator/test/support/backends/haproxy-model.ts';
 import { freePorts } from '../../support/ports.ts';
 import { noProxies, startHaproxy } from '../support/reverse-proxies.ts';
@@ -34,7 +34,7 @@ async function startServer(t, name: string, isBackup: boolean) {
 }
 
 function factsOf(csv: string) {
-  return serversIn(csv).map(({ requests, total, connections, check, ...facts }) => facts);
+  return parseServers(csv).map(({ requests, total, connections, check, ...facts }) => facts);
 }
 
 test('the model shows the same servers and routes as HAProxy', { skip: noProxies }, async (t) => {

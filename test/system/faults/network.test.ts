@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { encodeFrame, type Introduction } from '../../../server/src/member/peers/frame.ts';
+import { encodeFrame, type HandshakeInfo } from '../../../server/src/member/peers/frame.ts';
 import { type Callers, Network } from '../../support/network.ts';
 
 test('link faults add up in each direction until they are reverted', () => {
@@ -87,7 +87,7 @@ function framed(payload: Uint8Array): Buffer {
   return Buffer.concat([prefix, payload]);
 }
 
-function introduction(name: string): Introduction {
+function introduction(name: string): HandshakeInfo {
   return {
     protocol: 1,
     clusterId: '1',

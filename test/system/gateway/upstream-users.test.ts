@@ -7,7 +7,7 @@ import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/proto
 import { type ByteString, errorTable, isErrorCode, TableError } from '@lockstep/client/protocol';
 import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { KV } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { administration } from '../../../server/src/gateway/administration.ts';
+import { adminMethods } from '../../../server/src/gateway/administration.ts';
 import { UpstreamAuthentication } from '../../../server/src/gateway/authentication.ts';
 import type { UpstreamCalls } from '../../../server/src/gateway/calls.ts';
 import type { UpstreamUser } from '../../../server/src/service/caller.ts';
@@ -56,8 +56,8 @@ test('a gateway manages users and roles, and forwards logins', { skip }, async (
     new UpstreamAuthentication({ calls, isAuthEnabled: () => isEnabled, wallMs: Date.now });
   const as =
     (user?: UpstreamUser) =>
-    <Name extends keyof typeof administration>(name: Name, request: RequestOf<Name>) =>
-      administration[name]({ call: (method, sent) => calls.call(method, sent, user) }, request, {});
+    <Name extends keyof typeof adminMethods>(name: Name, request: RequestOf<Name>) =>
+      adminMethods[name]({ call: (method, sent) => calls.call(method, sent, user) }, request, {});
   const [first, second] = [gateway(), gateway()];
   const basic = { name: 'root', password: 'secret' };
   assert.equal((await first.identify({ basic })).upstreamUser, undefined);

@@ -9,7 +9,7 @@ import type {
   WatchRequestSchema,
 } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { ClusterClient, rangeOfPrefix } from '../../../server/src/etcd/migration/cluster-client.ts';
-import { TargetGuard } from '../../../server/src/etcd/migration/target-guard.ts';
+import { ForeignWriteDetector } from '../../../server/src/etcd/migration/target-guard.ts';
 import { WatchFeed } from '../../../server/src/etcd/migration/watch-feed.ts';
 import {
   MigrationRun,
@@ -54,7 +54,7 @@ test('a migration watches from an existing revision and ignores the changes of t
   const asked = new EtcdClient({ endpoints: [proxy.address], callTimeoutMs: 5_000 });
   const { signal } = new AbortController();
   const send = t.mock.method(EtcdStream.prototype, 'send');
-  const guard = new TargetGuard(
+  const guard = new ForeignWriteDetector(
     new ClusterClient('target', asked, { signal, tell: () => {} }),
     range,
     header.revision,
@@ -79,7 +79,7 @@ test('a lease revocation by the migration does not hide a write of another clien
   const asked = new EtcdClient({ endpoints: [proxy.address], callTimeoutMs: 5_000 });
   const { signal } = new AbortController();
   const side = new ClusterClient('target', asked, { signal, tell: () => {} });
-  const guard = new TargetGuard(side, range, 0);
+  const guard = new ForeignWriteDetector(side, range, 0);
   t.after(async () => {
     await guard.close();
     asked.close();

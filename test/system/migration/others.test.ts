@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Client, KeyHistory, Maintenance } from '@lockstep/client';
 import { Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { Leases } from '../../../server/src/etcd/migration/leases.ts';
+import { LeaseCopier } from '../../../server/src/etcd/migration/leases.ts';
 import { WatchFeed } from '../../../server/src/etcd/migration/watch-feed.ts';
 import {
   MigrationRun,
@@ -145,9 +145,9 @@ test('a migration copies a key that is written during the lease hand-over', asyn
   const [source, target] = await sides(t);
   await leased(source.client, 600, 'app/a');
   await source.client.put('app/b', 'before');
-  const handOver = Leases.prototype.handOver;
+  const handOver = LeaseCopier.prototype.handOver;
   let times = 0;
-  t.mock.method(Leases.prototype, 'handOver', async function (this: Leases) {
+  t.mock.method(LeaseCopier.prototype, 'handOver', async function (this: LeaseCopier) {
     const count = await handOver.call(this);
     if (++times === 1) await source.client.put('app/b', 'after');
     return count;
@@ -195,8 +195,8 @@ test('a migration completes although keys expire at the source one by one', asyn
     if (this.next < 10_000 && gone < 6) await letGo();
     yield* items.call(this);
   });
-  const { handOver } = Leases.prototype;
-  t.mock.method(Leases.prototype, 'handOver', async function (this: Leases) {
+  const { handOver } = LeaseCopier.prototype;
+  t.mock.method(LeaseCopier.prototype, 'handOver', async function (this: LeaseCopier) {
     if (gone < 12) await letGo();
     return handOver.call(this);
   });
@@ -207,9 +207,9 @@ test('a migration completes although keys expire at the source one by one', asyn
 test('a migration restores keys that expire at the target any number of times', async (t) => {
   const [source, target] = await sides(t);
   const id = await leased(source.client, 600, 'app/a');
-  const handOver = Leases.prototype.handOver;
+  const handOver = LeaseCopier.prototype.handOver;
   let times = 0;
-  t.mock.method(Leases.prototype, 'handOver', async function (this: Leases) {
+  t.mock.method(LeaseCopier.prototype, 'handOver', async function (this: LeaseCopier) {
     const count = await handOver.call(this);
     if (++times <= 6) await target.client.leases.revoke(id);
     return count;

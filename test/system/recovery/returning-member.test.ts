@@ -8,7 +8,7 @@ import { Client, Maintenance, Members } from '@lockstep/client';
 import { restoreBackup } from '../../../server/src/backup/restore.ts';
 import { Machine } from '../../../server/src/core/machine.ts';
 import { emptyMembership } from '../../../server/src/core/raft/membership.ts';
-import { EtcdWriter } from '../../../server/src/etcd/file/etcd-writer.ts';
+import { EtcdSnapshotWriter } from '../../../server/src/etcd/file/etcd-writer.ts';
 import { type RunningMember, type Settings, startMember } from '../../../server/src/main.ts';
 import { freePorts } from '../../support/ports.ts';
 import { until } from '../../support/processes.ts';
@@ -126,7 +126,7 @@ describe('a member that starts with its old files', () => {
   test('stops if its fellow was restored from a snapshot that names no cluster, as those of etcd', async (t) => {
     const [file, a, b] = await stoppedPair(t);
     const position = { index: 9, term: 2, membership: emptyMembership };
-    const writer = new EtcdWriter({
+    const writer = new EtcdSnapshotWriter({
       tables: new Machine().tables(),
       position,
       clusterId: '',

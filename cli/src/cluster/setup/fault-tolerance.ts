@@ -56,20 +56,20 @@ export async function faultToleranceOf(
   const statuses = await Promise.all(
     voters.map((voter) => statusOf(context, voter, slowProbeMsMax)),
   );
-  const silent = voters.filter((_, at) => statuses[at] === undefined);
+  const unresponsive = voters.filter((_, at) => statuses[at] === undefined);
   const quorum = Math.floor(voters.length / 2) + 1;
-  const survives = Math.max(0, voters.length - silent.length - quorum);
+  const survives = Math.max(0, voters.length - unresponsive.length - quorum);
   const has = `The cluster has ${pluralize(voters.length, 'voter')}`;
-  const lacking = voters.length < 3 ? `: add ${pluralize(3 - voters.length, 'more host')}` : '';
-  const fate =
+  const advice = voters.length < 3 ? `: add ${pluralize(3 - voters.length, 'more host')}` : '';
+  const tolerance =
     survives === 0
-      ? `cannot tolerate the loss of a host${lacking}`
+      ? `cannot tolerate the loss of a host${advice}`
       : `can tolerate the loss of ${pluralize(survives, 'host')}`;
   return {
     voters: voters.length,
     survives,
-    sentence: `${has} and ${fate}.`,
-    warnings: silent.map(
+    sentence: `${has} and ${tolerance}.`,
+    warnings: unresponsive.map(
       ({ name, clientAddress }) =>
         `member ${name} is not responding at ${clientAddress}: start it, or open that port`,
     ),

@@ -2,8 +2,8 @@
 import { Auth, type Client, type MemberInfo, Members } from '@lockstep/client';
 import { type Answer, type Context, withClient } from '../../framework/index.ts';
 import { contextOf } from '../../setup/access.ts';
-import { adminAccess, notFirstHost } from '../../setup/admin-file.ts';
-import { dataDirOf, namesIn } from '../../setup/data-directory.ts';
+import { adminAccess, missingInitFileError } from '../../setup/admin-file.ts';
+import { dataDirOf, listDataFiles } from '../../setup/data-directory.ts';
 import { HostChanges } from '../../setup/host-changes.ts';
 import {
   type LocalMember,
@@ -28,7 +28,7 @@ export async function init(
   requireRoot(machine);
   await requireUnit(machine, memberUnit);
   const { paths } = machine;
-  const member = await plan(given, options, machine);
+  const member = await planInit(given, options, machine);
   const endpoints = member.access.endpoints.slice(0, 1);
   const access = { ...member.access, endpoints };
   const written = await HostChanges.make(machine, async (changes) => {
@@ -37,7 +37,7 @@ export async function init(
     return changes.written;
   });
   const context = contextOf(given, access);
-  const members = await withClient(context, securedMembers, { enablesAuth: true });
+  const members = await withClient(context, listMembersRequiringAuth, { enablesAuth: true });
   const { voters, survives, sentence, warnings } = await faultToleranceOf(context, members);
   return {
     json: { address: endpoints[0], voters, survives, files: written },
@@ -55,7 +55,7 @@ export async function init(
   };
 }
 
-async function plan(
+async function planInit(
   context: Context,
   options: InitOptions,
   machine: Machine,
@@ -69,13 +69,13 @@ async function plan(
     );
   }
   const dataDir = await dataDirOf(paths);
-  if ((await namesIn(dataDir)).length > 0) {
+  if ((await listDataFiles(dataDir)).length > 0) {
     throw new Error(
       `${dataDir} already contains data, so nothing was changed; to replace it, see "lockstep snapshot restore --help"`,
     );
   }
   const kept = await adminAccess(paths);
-  if (kept === undefined) throw notFirstHost(paths.admin, paths);
+  if (kept === undefined) throw missingInitFileError(paths.admin, paths);
   const statuses = await Promise.all(
     kept.endpoints.map((endpoint) => statusAt(contextOf(context, kept), endpoint)),
   );
@@ -90,7 +90,7 @@ async function plan(
  * Lists the members, but throws if authentication is disabled, which a restored backup or an
  * operator can cause.
  */
-async function securedMembers(client: Client): Promise<readonly MemberInfo[]> {
+async function listMembersRequiringAuth(client: Client): Promise<readonly MemberInfo[]> {
   if ((await new Auth(client).status()).enabled) return new Members(client).list();
   throw new Error(
     'the member is running, but authentication is disabled: add the root user if it is missing, then run "lockstep auth enable"',

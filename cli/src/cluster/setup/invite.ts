@@ -20,9 +20,9 @@ import { contextOf } from '../../setup/access.ts';
 import {
   adminAccess,
   adminFile,
-  authorityIn,
-  notFirstHost,
-  outdatedPassword,
+  loadAuthority,
+  missingInitFileError,
+  stalePasswordError,
 } from '../../setup/admin-file.ts';
 import { HostChanges } from '../../setup/host-changes.ts';
 import { type Machine, requireRoot } from '../../setup/machine.ts';
@@ -56,7 +56,7 @@ interface InviteContext {
 }
 
 /** The longest that members take to notice that their connection to a failed host is dead. */
-const linkMsMax = 10_000;
+const failureDetectionMs = 10_000;
 
 export interface InviteOptions {
   readonly address: string;
@@ -73,8 +73,8 @@ export async function invite(
   requireRoot(machine);
   const { paths } = machine;
   const access = await adminAccess(paths);
-  if (access === undefined) throw notFirstHost(paths.admin, paths);
-  const authority = await authorityIn(paths);
+  if (access === undefined) throw missingInitFileError(paths.admin, paths);
+  const authority = await loadAuthority(paths);
   // Also try the endpoints that the user specified, because a restored admin.env may list only
   // members that no longer exist.
   const named = given.endpointsFrom === undefined ? [] : given.endpoints;
@@ -84,7 +84,7 @@ export async function invite(
   };
   return withClient(context, async (client) => {
     const members = await listMembers(context, client).catch((error: unknown) => {
-      throw error instanceof UnauthenticatedError ? outdatedPassword(paths, error) : error;
+      throw error instanceof UnauthenticatedError ? stalePasswordError(paths, error) : error;
     });
     const { state, member, notes } = await reservationFor({ context, client, address }, members);
     const endpoints = members.flatMap(({ clientAddress }) => clientAddress || []);
@@ -105,14 +105,14 @@ export async function invite(
         : { extendedCertificate: await extendServedCertificate(authority, address, names) }),
     });
     const omitted =
-      state === 'open' ? await omittedNames(authority, endpoints, address, names) : [];
+      state === 'open' ? await missingSanNotes(authority, endpoints, address, names) : [];
     const json = { memberId: member.memberId, invitation };
     return { json, text: [invitation], notes: [...notes, ...omitted] };
   });
 }
 
 /** Returns a note if the running members share a DNS name that a new machine would lack. */
-async function omittedNames(
+async function missingSanNotes(
   { cert }: Authority,
   endpoints: readonly string[],
   { client }: MemberAddress,
@@ -212,7 +212,7 @@ async function isReachable(
   member: MemberInfo,
 ): Promise<boolean> {
   if ((await statusOf(context, member)) !== undefined) return true;
-  for (const end = Date.now() + linkMsMax; Date.now() < end; await sleep(500)) {
+  for (const end = Date.now() + failureDetectionMs; Date.now() < end; await sleep(500)) {
     if ((await unreachable(client)).includes(member.memberId)) return false;
   }
   return true;
@@ -231,10 +231,10 @@ async function newReservation(
   { client, address }: InviteContext,
   members: readonly MemberInfo[],
 ): Promise<Reservation> {
-  const away = await unreachable(client);
+  const unreachableIds = await unreachable(client);
   const blocking = members.filter(
     ({ memberId, isLearner, promotes, replaces }) =>
-      away.includes(memberId) && (!isLearner || (promotes === true && !replaces)),
+      unreachableIds.includes(memberId) && (!isLearner || (promotes === true && !replaces)),
   );
   const down = blocking.find(({ name }) => name !== '');
   if (down !== undefined) {

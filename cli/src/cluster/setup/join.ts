@@ -9,7 +9,7 @@ import {
   warn,
   withClient,
 } from '../../framework/index.ts';
-import { listenFault } from '../../framework/listen-fault.ts';
+import { tryListen } from '../../framework/listen-fault.ts';
 import { contextOf } from '../../setup/access.ts';
 import { dataDirOf, prepareDataDir } from '../../setup/data-directory.ts';
 import { HostChanges, type PlannedFile, publicMode } from '../../setup/host-changes.ts';
@@ -41,8 +41,8 @@ interface JoinContext {
 
 /** How long systemd may take to restart a service that had already failed before the invitation. */
 const restartMsMax = 10_000;
-const voteMsMax = 10 * 60_000;
-const inviteAgain = 'get a new invitation with "lockstep member invite ADDRESS"';
+const promotionMsMax = 10 * 60_000;
+const inviteAgainHint = 'get a new invitation with "lockstep member invite ADDRESS"';
 
 export async function join(given: Context, operand: string, machine: Machine): Promise<Answer> {
   const invitation = await readInvitation(given.io, operand);
@@ -58,7 +58,7 @@ export async function join(given: Context, operand: string, machine: Machine): P
   const tls = running === undefined ? tlsOfNewMember(invitation, members, host.hasData) : undefined;
   const certificate = await planCertificate(machine.paths, invitation, tls !== undefined);
   const written = tls
-    ? await prepare(joining, members, tls, certificate.files)
+    ? await prepareNewMember(joining, members, tls, certificate.files)
     : await replaceCertificate(joining, certificate.files, running !== undefined);
   if (running === undefined) await startUnit(machine, memberUnit);
   const memberId = running?.memberId ?? invitation.memberId;
@@ -81,7 +81,7 @@ export async function join(given: Context, operand: string, machine: Machine): P
  * because only the members know what they resolve to.
  */
 async function checkAddress({ host, bound }: MemberAddress): Promise<void> {
-  if ((await listenFault(bound, 0))?.code !== 'EADDRNOTAVAIL') return;
+  if ((await tryListen(bound, 0))?.code !== 'EADDRNOTAVAIL') return;
   throw new Error(
     `the invitation is for ${host}, which is not one of this host's addresses: use it on that host, or create an invitation for this one`,
   );
@@ -92,7 +92,7 @@ function membersOf({ context, invitation }: JoinContext): Promise<readonly Membe
     if (!(error instanceof LockstepError)) throw error;
     if (error.code === 'auth_failed') {
       throw new Error(
-        `the cluster rejected the invitation's credentials: delete user ${invitation.login.name} if it exists, then ${inviteAgain}`,
+        `the cluster rejected the invitation's credentials: delete user ${invitation.login.name} if it exists, then ${inviteAgainHint}`,
       );
     }
     if (!isUnanswered(error) && !error.retryable) throw error;
@@ -127,12 +127,12 @@ function tlsOfNewMember(
   members: readonly MemberInfo[],
   hasData: boolean,
 ): PeerTls | undefined {
-  const place = members.find((member) => member.memberId === memberId);
-  if (place === undefined)
-    throw new Error(`the invitation was revoked or replaced: ${inviteAgain}`);
-  if (place.name === '' && certificate !== undefined) return { ...certificate, ca };
+  const invited = members.find((member) => member.memberId === memberId);
+  if (invited === undefined)
+    throw new Error(`the invitation was revoked or replaced: ${inviteAgainHint}`);
+  if (invited.name === '' && certificate !== undefined) return { ...certificate, ca };
   if (hasData) return undefined;
-  throw new Error(`this invitation has already been used; if that member is lost, ${inviteAgain}`);
+  throw new Error(`this invitation has already been used; if that member is lost, ${inviteAgainHint}`);
 }
 
 /**
@@ -152,7 +152,7 @@ function replaceCertificate(
 }
 
 /** Writes the files of a new member, and returns their paths. @throws Error if the member could not join. */
-async function prepare(
+async function prepareNewMember(
   { context, machine, address }: JoinContext,
   members: readonly MemberInfo[],
   tls: PeerTls,
@@ -204,7 +204,7 @@ async function untilVoting(joining: JoinContext, memberId: string): Promise<read
       status === undefined
         ? 'it is not responding'
         : status.errors.join('; ') || 'it has not caught up';
-    if (waitedMs >= voteMsMax || (await hasExited(machine, memberUnit))) {
+    if (waitedMs >= promotionMsMax || (await hasExited(machine, memberUnit))) {
       throw new Error(
         `the member has not become a voter (${state}), but its service will keep trying: fix the cause, then run invite and join again${await logOf(machine, memberUnit)}`,
       );

@@ -3,13 +3,13 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { MemberInfo } from '@lockstep/client';
 import { adminAccess, adminFile } from '../../setup/admin-file.ts';
-import { dataDirOf, namesIn } from '../../setup/data-directory.ts';
+import { dataDirOf, listDataFiles } from '../../setup/data-directory.ts';
 import { type PlannedFile, publicMode, readIfAny } from '../../setup/host-changes.ts';
 import { memberUnit } from '../../setup/machine.ts';
 import type { MemberAddress } from '../../setup/member-address.ts';
 import { hasCustomSettings, isAtAddress, nameIn, settingsFile } from '../../setup/member-files.ts';
 import type { Paths } from '../../setup/paths.ts';
-import { isMarked } from '../../setup/settings-file.ts';
+import { hasSetupMarker } from '../../setup/settings-file.ts';
 import type { Invitation } from './invitation.ts';
 
 /**
@@ -22,7 +22,7 @@ export async function checkHost(
 ): Promise<{ readonly hasData: boolean }> {
   const settings = await readIfAny(paths.member);
   const dataDir = await dataDirOf(paths);
-  const hasData = (await namesIn(dataDir)).length > 0;
+  const hasData = (await listDataFiles(dataDir)).length > 0;
   if ((await readIfAny(paths.ca)) !== invitation.ca) {
     const { ca, caKey, memberCert, memberKey, rootPassword, admin, dropIn } = paths;
     const found = [
@@ -69,7 +69,7 @@ export async function planFiles(
   { address, members, ca, certificateFiles }: JoinedMember,
 ): Promise<PlannedFile[]> {
   const earlier = await readIfAny(paths.member);
-  if (hasCustomSettings(earlier) && !isMarked(earlier)) {
+  if (hasCustomSettings(earlier) && !hasSetupMarker(earlier)) {
     throw new Error(
       `${paths.member} contains settings that were not written by join, so nothing was changed; to replace them, move that file aside`,
     );
@@ -78,7 +78,7 @@ export async function planFiles(
     ({ name, peerAddress }) => name !== '' && peerAddress !== address.peer,
   );
   const join = others.map(({ peerAddress }) => peerAddress);
-  const name = nameFor(address, members, earlier);
+  const name = chooseMemberName(address, members, earlier);
   const endpoints = [address.client, ...others.map(({ clientAddress }) => clientAddress)];
   return [
     // The CA comes first, because a rerun uses it to tell that the other files belong to this
@@ -97,7 +97,7 @@ export async function planFiles(
  * its old data has that name. A new member uses its host name, or its address if that name is
  * taken, as with hosts built from one image.
  */
-function nameFor(
+function chooseMemberName(
   { peer, client }: MemberAddress,
   members: readonly MemberInfo[],
   settings = '',

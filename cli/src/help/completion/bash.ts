@@ -1,10 +1,10 @@
 import type { CommandTree } from './command-tree.ts';
-import { tables } from './tables.ts';
+import { lookupFunctions } from './tables.ts';
 
 /** Supports bash 3.2 and later, without the bash-completion package. */
-export function bashCompletion(vocabulary: CommandTree): string {
+export function bashCompletion(tree: CommandTree): string {
   return `# bash completion for lockstep: source <(lockstep completion bash)
-${tables(vocabulary)}
+${lookupFunctions(tree)}
 _lockstep() {
   local REPLY='' at='' word i
   local cur=\${COMP_WORDS[COMP_CWORD]} option=\${COMP_WORDS[COMP_CWORD-1]}

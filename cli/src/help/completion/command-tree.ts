@@ -2,7 +2,7 @@ import type { Argument, Command, Option } from 'commander';
 import { pathOf } from '../../framework/index.ts';
 import { topics } from '../topics.ts';
 
-export type Values =
+export type ValueCompletion =
   | { readonly kind: 'choices'; readonly choices: readonly string[] }
   | { readonly kind: 'files' | 'directories' | 'any' };
 
@@ -11,10 +11,10 @@ export interface KnownOption {
   readonly flags: readonly string[];
   readonly description: string;
   /** How to complete the option's value. Undefined for boolean options. */
-  readonly values: Values | undefined;
+  readonly values: ValueCompletion | undefined;
 }
 
-export interface Word {
+export interface Subcommand {
   readonly name: string;
   readonly description: string;
 }
@@ -22,11 +22,11 @@ export interface Word {
 export interface KnownCommand {
   /** The command's full name, such as `['lease', 'grant']`; empty for `lockstep` itself. */
   readonly path: readonly string[];
-  readonly subcommands: readonly Word[];
+  readonly subcommands: readonly Subcommand[];
   /** The command's own options, excluding the global ones. */
   readonly options: readonly KnownOption[];
   /** How to complete the first operand. */
-  readonly operand: Values;
+  readonly operand: ValueCompletion;
   /** Whether it runs a command given after "--". */
   readonly runsCommand: boolean;
 }
@@ -70,7 +70,7 @@ function topicsOf(help: Command): string[] {
   return [...commands, ...Object.keys(topics)];
 }
 
-function operandOf(command: Command): Values {
+function operandOf(command: Command): ValueCompletion {
   const [first] = command.registeredArguments;
   return first?.argChoices === undefined ? { kind: 'any' } : choices(first.argChoices);
 }
@@ -85,13 +85,13 @@ function toKnownOption(option: Option): KnownOption {
   };
 }
 
-function valuesOf({ argChoices, flags }: Option): Values {
+function valuesOf({ argChoices, flags }: Option): ValueCompletion {
   if (argChoices !== undefined) return choices(argChoices);
   if (flags.endsWith('<file>')) return { kind: 'files' };
   if (flags.endsWith('<directory>')) return { kind: 'directories' };
   return { kind: 'any' };
 }
 
-function choices(of: NonNullable<Argument['argChoices']>): Values {
+function choices(of: NonNullable<Argument['argChoices']>): ValueCompletion {
   return { kind: 'choices', choices: of };
 }

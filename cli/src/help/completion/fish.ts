@@ -1,4 +1,4 @@
-import type { CommandTree, KnownCommand, KnownOption, Values } from './command-tree.ts';
+import type { CommandTree, KnownCommand, KnownOption, ValueCompletion } from './command-tree.ts';
 import { wordsAt } from './tables.ts';
 
 /** Supports fish 3 and later. */
@@ -76,14 +76,14 @@ function optionRow(
   );
   return [
     'complete -c lockstep',
-    ...(command === undefined ? [] : [`-n ${at(command)}`]),
+    ...(command === undefined ? [] : [`-n ${conditionFor(command)}`]),
     ...names,
     ...(values === undefined ? [] : [valueOption(values)]),
     `-d ${quoted(description)}`,
   ].join(' ');
 }
 
-function valueOption(values: Values): string {
+function valueOption(values: ValueCompletion): string {
   switch (values.kind) {
     case 'choices':
       return `-x -a ${quoted(values.choices.join(' '))}`;
@@ -100,20 +100,20 @@ function wordRows(command: KnownCommand): string[] {
   return wordsAt(command).map((word) => {
     const description = command.subcommands.find(({ name }) => name === word)?.description;
     const shown = description === undefined ? '' : ` -d ${quoted(description)}`;
-    return `complete -c lockstep -n ${at(command)} -a ${quoted(word)}${shown}`;
+    return `complete -c lockstep -n ${conditionFor(command)} -a ${quoted(word)}${shown}`;
   });
 }
 
 function commandRow(command: KnownCommand): string {
-  const afterDashes = quoted(`__lockstep_at ${doubled(`${command.path.join(' ')} --`)}`);
+  const afterDashes = quoted(`__lockstep_at ${doubleQuoted(`${command.path.join(' ')} --`)}`);
   return `complete -c lockstep -n ${afterDashes} -a '(__fish_complete_command)' -F`;
 }
 
-function at({ path }: KnownCommand): string {
-  return quoted(`__lockstep_at ${doubled(path.join(' '))}`);
+function conditionFor({ path }: KnownCommand): string {
+  return quoted(`__lockstep_at ${doubleQuoted(path.join(' '))}`);
 }
 
-function doubled(text: string): string {
+function doubleQuoted(text: string): string {
   return `"${text}"`;
 }
 

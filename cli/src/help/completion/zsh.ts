@@ -1,11 +1,11 @@
 import type { CommandTree } from './command-tree.ts';
-import { tables } from './tables.ts';
+import { lookupFunctions } from './tables.ts';
 
 /** The script can be sourced, or saved as `_lockstep` in a directory of fpath. */
-export function zshCompletion(vocabulary: CommandTree): string {
+export function zshCompletion(tree: CommandTree): string {
   return `#compdef lockstep
 # zsh completion for lockstep: source <(lockstep completion zsh)
-${tables(vocabulary)}
+${lookupFunctions(tree)}
 _lockstep() {
   local REPLY='' at='' word option=\${words[CURRENT-1]} cur=\${words[CURRENT]}
   local -i i

@@ -30,11 +30,11 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
   const member = typeof options.member === 'string' ? options.member : undefined;
   checkedGroup(options.group);
   const times = {
-    pollMs: timeOf(options.poll, '--poll'),
-    leaveWithinMs: timeOf(options.leaveWithin, '--leave-within'),
-    verifyWithinMs: timeOf(options.verifyWithin, '--verify-within'),
+    pollMs: parseMs(options.poll, '--poll'),
+    leaveWithinMs: parseMs(options.leaveWithin, '--leave-within'),
+    verifyWithinMs: parseMs(options.verifyWithin, '--verify-within'),
   };
-  const hookTimeoutMs = timeOf(options.hookTimeout, '--hook-timeout');
+  const hookTimeoutMs = parseMs(options.hookTimeout, '--hook-timeout');
   const sources = source?.map((one) => orUsageError(() => parseSource(one), '--source'));
   for (const one of check ?? []) orUsageError(() => parseCheck(one), '--check');
   for (const one of ready ?? []) orUsageError(() => parseCheck(one), '--ready');
@@ -59,13 +59,13 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
     runsStoreCommands: options.storeCommands,
     ...commandsOf(options),
     userGraceMs:
-      options.userGrace === undefined ? undefined : timeOf(options.userGrace, '--user-grace'),
+      options.userGrace === undefined ? undefined : parseMs(options.userGrace, '--user-grace'),
     root: options.root,
     bootIdFile: options.bootIdFile,
     hardwareIdFile: options.hardwareIdFile,
   };
   checkHost({ ...host, stateDirectory: options.stateDir });
-  checkOwnMachine(options);
+  checkOptionConflicts(options);
   const labels = labelsOf(options.label);
   const id = checkedId(options.id ?? applicationMachineId(await readMachineId(options.root)));
   return {
@@ -76,7 +76,7 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
     labels,
     zone,
     member,
-    ttl: ttlOf(options.ttl),
+    ttl: parseTtl(options.ttl),
     decommissionOnStop: options.decommissionOnStop,
     host,
   };
@@ -86,7 +86,7 @@ export async function agentSettings(options: AgentOptions): Promise<AgentSetting
  * Rejects options that conflict with `--install apt` or `--trial-boot`. apt and GRUB always act on
  * the machine on which they run.
  */
-function checkOwnMachine(options: AgentOptions): void {
+function checkOptionConflicts(options: AgentOptions): void {
   const { install, trialBoot, root, bootIdFile, versionCommand, targetCommand } = options;
   const flag = trialBoot ? '--trial-boot' : install === 'apt' ? '--install apt' : undefined;
   if (flag !== undefined && (root ?? bootIdFile) !== undefined)
@@ -112,7 +112,7 @@ function healthPortOf({ healthPort, balancerDelay, serves }: AgentOptions): Linu
       "--health-port is the same as the service's port; the agent needs a free port",
     );
   const balancerDelayMs =
-    balancerDelay === undefined ? undefined : timeOf(balancerDelay, '--balancer-delay');
+    balancerDelay === undefined ? undefined : parseMs(balancerDelay, '--balancer-delay');
   return { healthPort: port, balancerDelayMs };
 }
 
@@ -155,16 +155,16 @@ function checkHost(options: LinuxHostOptions): void {
   }
 }
 
-function timeOf(given: string, flag: string): number {
-  const ms = durationMs(given, flag);
+function parseMs(text: string, flag: string): number {
+  const ms = durationMs(text, flag);
   if (ms <= timerMsMax) return ms;
-  throw new UsageError(`${flag} is "${given}"; it must be at most 576h (24 days)`);
+  throw new UsageError(`${flag} is "${text}"; it must be at most 576h (24 days)`);
 }
 
-function ttlOf(given: string): number {
-  const ttl = durationMs(given, '--ttl') / 1_000;
+function parseTtl(text: string): number {
+  const ttl = durationMs(text, '--ttl') / 1_000;
   if (Number.isInteger(ttl) && ttl >= ttlMin) return ttl;
   throw new UsageError(
-    `--ttl is "${given}"; it must be a whole number of seconds, ${ttlMin} or more`,
+    `--ttl is "${text}"; it must be a whole number of seconds, ${ttlMin} or more`,
   );
 }

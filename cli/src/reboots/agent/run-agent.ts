@@ -27,7 +27,7 @@ import { serveLiveness } from '../../framework/liveness.ts';
 import { onReload } from '../../framework/on-reload.ts';
 import { pathsBelow } from '../../setup/paths.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
-import { closeWithoutStore } from '../close-without-store.ts';
+import { closeIfUnreachable } from '../close-without-store.ts';
 import { deduplicateLog } from '../deduplicate-log.ts';
 import { printEvent } from '../print-event.ts';
 import { type AgentOptions, stateDirDefault } from './agent-options.ts';
@@ -67,7 +67,7 @@ export async function runAgent(context: Context, options: AgentOptions): Promise
       const { credential } = directory;
       const stop = (): void => {
         systemd.stopping();
-        void closeWithoutStore(client);
+        void closeIfUnreachable(client);
       };
       signal.addEventListener('abort', stop, { once: true });
       systemd.ready();

@@ -23,8 +23,8 @@ export async function syncTrialBoot(
 ): Promise<string | undefined> {
   // This file shows that trial boots were enabled with this state directory, so that a second
   // agent, such as a test run, doesn't disable the service's.
-  const mark = join(directory, 'trial-boot');
-  if (!isWanted && !existsSync(mark)) return undefined;
+  const markerFile = join(directory, 'trial-boot');
+  if (!isWanted && !existsSync(markerFile)) return undefined;
   const system = { root: '/', env: { ...env }, signal };
   // Wait for any running installation before changing GRUB, because kernel packages write the same
   // files.
@@ -33,14 +33,14 @@ export async function syncTrialBoot(
   if (!isWanted || !(await areTrialsOn('/')))
     while (await isInstalling()) await sleep(2_000, undefined, { signal });
   if (isWanted) {
-    await writeFile(mark, '');
+    await writeFile(markerFile, '');
     const isNew = await switchTrialsOn(system);
     return isNew
       ? 'trial boots enabled; GRUB will boot the running kernel until a newer one is verified'
       : undefined;
   }
   const wasOn = await switchTrialsOff(system);
-  await rm(mark);
+  await rm(markerFile);
   if (!wasOn) return undefined;
   return [await trialsEndedText('/'), await idleTimerText(system)].filter(Boolean).join('; ');
 }

@@ -1,6 +1,6 @@
 import { httpRequest, reasonOf, textOf } from '@lockstep/reboot-coordinator/internal/node';
 import pRetry from 'p-retry';
-import { signalCode } from '../../framework/child-process.ts';
+import { signalExitCode } from '../../framework/child-process.ts';
 import {
   type Context,
   exitCodes,
@@ -136,7 +136,7 @@ export async function callUntilDone(
     return await pRetry(attempt, { ...retries, signal });
   } catch (error) {
     if (!over.signal.aborted) throw error;
-    if (stoppedBy !== undefined) return signalCode(stoppedBy);
+    if (stoppedBy !== undefined) return signalExitCode(stoppedBy);
     const why = last === undefined || last.is === 'yes' ? 'the server did not respond' : last.why;
     warn(io, printableText(`no slot became available within ${wait}: ${why}`));
     return exitCodes.notFree;

@@ -11,7 +11,7 @@ import {
   type Context,
   exitCodes,
   formatAnswer,
-  ourIdentity,
+  defaultIdentity,
   print,
   printableText,
   warn,
@@ -21,7 +21,7 @@ import { serveLiveness } from '../../framework/liveness.ts';
 import { onReload } from '../../framework/on-reload.ts';
 import { untilAborted } from '../../framework/until-stopped.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
-import { closeWithoutStore } from '../close-without-store.ts';
+import { closeIfUnreachable } from '../close-without-store.ts';
 import { deduplicateLog } from '../deduplicate-log.ts';
 
 const historyRetryMs = 2_000;
@@ -55,7 +55,7 @@ export async function runServer(
   const serve = async (client: Client): Promise<number> => {
     const server = await RebootServer.start(client, {
       ...settings,
-      identity: ourIdentity(),
+      identity: defaultIdentity(),
       tls,
       onTrouble: deduplicateLog((message) => {
         hasTrouble = true;
@@ -93,7 +93,7 @@ export async function runServer(
     } finally {
       clearTimeout(late);
       systemd.stopping();
-      const closing = closeWithoutStore(client);
+      const closing = closeIfUnreachable(client);
       await server.stop();
       if (client.isConnected) await closing;
     }

@@ -51,7 +51,7 @@ lockstep reboot serve --listen 0.0.0.0:3333 --notify https://chat.example/hooks/
     if (holdMs < 1_000 || holdMs > holdMsMax) {
       throw new UsageError(`--hold is "${hold}"; it must be between 1s and 25m`);
     }
-    const notify = await Promise.all(options.notify.map(webhookIn));
+    const notify = await Promise.all(options.notify.map(readWebhookUrl));
     const { runServer } = await import('./run-server.ts');
     return runServer(context, { listen, holdMs, basePath, notify, coordinates }, () =>
       tlsOf(options),
@@ -63,8 +63,8 @@ lockstep reboot serve --listen 0.0.0.0:3333 --notify https://chat.example/hooks/
  * Returns the URL for a `--notify` value, which may be the absolute path of a file. A file keeps
  * the secret out of the process list.
  */
-async function webhookIn(given: string): Promise<string> {
-  return given.startsWith('/') ? String(await readFileArgument(given, '--notify')).trim() : given;
+async function readWebhookUrl(value: string): Promise<string> {
+  return value.startsWith('/') ? String(await readFileArgument(value, '--notify')).trim() : value;
 }
 
 async function tlsOf(

@@ -21,9 +21,9 @@ import {
 import { statsPageWarnings } from '../haproxy-setup.ts';
 import { withOperator } from '../operator.ts';
 import { confirmChange, previewLines, printUndoHint, warnIfUnconfirmed } from './policy-effects.ts';
-import { fleetAnswer, fleetText, groupText, groupValue } from './policy-output.ts';
+import { fleetAnswer, fleetText, groupText, groupJson } from './policy-output.ts';
 import type { SettingOptions } from './setting-options.ts';
-import { fleetChange, groupChange, webhooksIn } from './setting-values.ts';
+import { fleetChange, groupChange, parseWebhooks } from './setting-values.ts';
 import { visibleWebhooks } from './visible-webhooks.ts';
 
 type Calendar = Pick<FleetPolicy, 'timeZone' | 'windows' | 'blackouts'>;
@@ -49,7 +49,7 @@ export async function changeGroup(
     if (preview !== undefined && how === undefined) return exitCodes.refused;
     const policy = await operator.setGroup(name, change, how);
     const { io } = context;
-    await show(context, { json: groupValue(name, policy), text: textOf(policy) });
+    await show(context, { json: groupJson(name, policy), text: textOf(policy) });
     if (preview !== undefined) warnIfUnconfirmed(io, policy, { preview, group: name });
     if (preview !== undefined && preview.raises.length > 0) printUndoHint(io, policy, name);
     for (const warning of await statsPageWarnings(change.balancers)) warn(io, warning);
@@ -108,7 +108,7 @@ export async function changeFleet(
   { yes, dryRun }: ConfirmOptions,
 ): Promise<Answer | number> {
   const change = await fleetChange(settings);
-  const webhooks = await webhooksIn(settings);
+  const webhooks = await parseWebhooks(settings);
   return withOperator(context, async (operator, client) => {
     checkZones(context, change, await operator.fleetPolicy());
     const preview = await tryPreview(context, operator.previewFleet(change));

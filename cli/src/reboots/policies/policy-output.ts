@@ -18,7 +18,7 @@ export function groupsAnswer(
   if (name !== undefined && shown.length === 0) {
     throw new Error(unknownGroupText(name, [...groups.keys()]));
   }
-  const values = shown.map(([name, policy]) => groupValue(name, policy));
+  const values = shown.map(([name, policy]) => groupJson(name, policy));
   return {
     jsonLines: name === undefined ? [values] : values,
     text: () =>
@@ -54,7 +54,7 @@ export function fleetAnswer(policy: FleetPolicy, { urls: notify, fault }: Webhoo
  * Returns a group's JSON output. Internal fields are omitted, because scripts compare it with the
  * settings that they passed.
  */
-export function groupValue(
+export function groupJson(
   name: string,
   { unconfirmedCount: _, keepsOneUp: __, ...policy }: GroupPolicy,
 ): object {

@@ -24,7 +24,7 @@ export function fleetChange(options: SettingOptions): Promise<Change<FleetPolicy
 }
 
 /** Returns the URLs of `--notify`; undefined if the webhooks stay as they are. @throws InvalidError */
-export async function webhooksIn({
+export async function parseWebhooks({
   notify,
 }: SettingOptions): Promise<readonly string[] | undefined> {
   if (notify === false) return [];
@@ -38,13 +38,13 @@ async function changeOf(rows: Rows, options: SettingOptions): Promise<object> {
   const change: Record<string, unknown> = {};
   for (const [name, row] of Object.entries(rows)) {
     const { set, remove } = optionNames(name, row);
-    const given = options[keyOf(set)];
-    const isGiven = given !== undefined && typeof given !== 'boolean';
+    const value = options[keyOf(set)];
+    const isGiven = value !== undefined && typeof value !== 'boolean';
     if (row.remove !== undefined && options[keyOf(remove.replace('--no-', '--'))] === false) {
       if (isGiven) throw new UsageError(`${set} and ${remove} cannot be used together`);
       change[name] = isList(row) ? [] : undefined;
     } else if (isGiven) {
-      change[name] = await readers[row.kind](given, set, row);
+      change[name] = await readers[row.kind](value, set, row);
     }
   }
   orUsageError(() => Schedule.of(storedCalendar(change))); // Reports invalid windows and time zones before a request is sent.
@@ -56,45 +56,45 @@ function keyOf(flag: string): string {
   return flag.slice(2).replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
 }
 
-type Reader = (given: string | readonly string[], flag: string, row: SettingRow) => unknown;
+type Reader = (value: string | readonly string[], flag: string, row: SettingRow) => unknown;
 
-const asGiven: Reader = (given) => given;
+const unchanged: Reader = (value) => value;
 
 const readers: Readonly<Record<SettingKind, Reader>> = {
-  limit: (given, flag) => orUsageError(() => parseLimit(String(given)), flag),
-  duration: (given, flag, { least = 0 }) =>
-    least === 0 && /^0+(ms|s|m|h|d)?$/.test(String(given)) ? 0 : durationMs(String(given), flag),
-  count: (given, flag, { least }) => wholeNumber(String(given), flag, least),
-  integer: (given, flag) => {
-    if (/^-?\d+$/.test(String(given)) && Number.isSafeInteger(Number(given))) return Number(given);
-    throw new UsageError(`${flag} is "${given}"; it must be a whole number`);
+  limit: (value, flag) => orUsageError(() => parseLimit(String(value)), flag),
+  duration: (value, flag, { least = 0 }) =>
+    least === 0 && /^0+(ms|s|m|h|d)?$/.test(String(value)) ? 0 : durationMs(String(value), flag),
+  count: (value, flag, { least }) => wholeNumber(String(value), flag, least),
+  integer: (value, flag) => {
+    if (/^-?\d+$/.test(String(value)) && Number.isSafeInteger(Number(value))) return Number(value);
+    throw new UsageError(`${flag} is "${value}"; it must be a whole number`);
   },
-  windows: asGiven,
-  checks: async (given, flag) => {
+  windows: unchanged,
+  checks: async (value, flag) => {
     const { parseCheck } = await import('@lockstep/reboot-coordinator/internal/node');
-    for (const one of given) orUsageError(() => parseCheck(one), flag);
-    return given;
+    for (const one of value) orUsageError(() => parseCheck(one), flag);
+    return value;
   },
-  conditions: async (given, flag) => {
+  conditions: async (value, flag) => {
     const { parseCondition } = await import('@lockstep/reboot-coordinator/internal/node');
-    for (const one of given) orUsageError(() => parseCondition(one), flag);
-    return given;
+    for (const one of value) orUsageError(() => parseCondition(one), flag);
+    return value;
   },
-  pages: async (given, flag) => {
+  pages: async (value, flag) => {
     const { pageUrl } = await import('@lockstep/reboot-coordinator/internal/node');
-    for (const one of given) orUsageError(() => pageUrl(one), flag);
-    return [...new Set(given)];
+    for (const one of value) orUsageError(() => pageUrl(one), flag);
+    return [...new Set(value)];
   },
-  events: (given, flag) => {
-    if (given === 'all' || given === 'incidents') return given;
-    throw new UsageError(`${flag} is "${given}"; it must be all or incidents`);
+  events: (value, flag) => {
+    if (value === 'all' || value === 'incidents') return value;
+    throw new UsageError(`${flag} is "${value}"; it must be all or incidents`);
   },
-  zone: asGiven,
-  group: asGiven,
-  token: (given, flag) => tokenHashIn(String(given), flag),
+  zone: unchanged,
+  group: unchanged,
+  token: (value, flag) => hashTokenFile(String(value), flag),
 };
 
-async function tokenHashIn(file: string, flag: string): Promise<string> {
+async function hashTokenFile(file: string, flag: string): Promise<string> {
   const text = `${await readFileArgument(file, flag)}`;
   const secret = text.trim();
   if (secret === '') throw new UsageError(`${flag} ${file} is empty`);

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
-import { signalCode } from '../../framework/child-process.ts';
+import { signalExitCode } from '../../framework/child-process.ts';
 import type { Io } from '../../framework/index.ts';
 
 /** Waits for a line on descriptor 3, and exits without running the command if lockstep dies first. */
@@ -37,7 +37,7 @@ export async function runInForeground(
     opener.write('\n');
     const [exitCode, signal] = await exited;
     if (signal !== null)
-      return { exitCode: signalCode(signal), error: `the command was killed by ${signal}` };
+      return { exitCode: signalExitCode(signal), error: `the command was killed by ${signal}` };
     return exitCode === 0
       ? { exitCode }
       : { exitCode, error: `the command exited with code ${exitCode}` };

@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '@lockstep/client/internal';
 import { isFinal, RunCaller, type RunReply } from '@lockstep/reboot-coordinator/internal/node';
-import { signalCode } from '../../framework/child-process.ts';
+import { signalExitCode } from '../../framework/child-process.ts';
 import {
   exitCodes,
   type Io,
-  ourName,
+  operatorName,
   printableText,
   type StopSignal,
   warn,
@@ -54,7 +54,7 @@ export async function runInSlot(
   let caller: RunCaller;
   try {
     // Arguments may contain secrets, so only the program's name goes into the store.
-    caller = await RunCaller.submit(stateDir ?? findStateDirectory(), `${program} (${ourName()})`);
+    caller = await RunCaller.submit(stateDir ?? findStateDirectory(), `${program} (${operatorName()})`);
   } catch (error) {
     const isDenied = (error as NodeJS.ErrnoException).code === 'EACCES';
     return notRun({
@@ -106,7 +106,7 @@ async function followAgent(
     for (; ; await sleep(pollMs)) {
       const reply = await caller.latestReply();
       if (signal !== undefined)
-        return { exitCode: signalCode(signal), why: `interrupted by ${signal}${after}` };
+        return { exitCode: signalExitCode(signal), why: `interrupted by ${signal}${after}` };
       if (reply?.kind === goal) return {};
       if (reply !== undefined && isFinal(reply)) return { exitCode: failed, why: reply.why };
       const line = [reply && progress[reply.kind], reply?.why].filter(Boolean).join(': ');

@@ -7,7 +7,7 @@ import type { Paths } from '../../setup/paths.ts';
 import {
   activeLines,
   assignment,
-  isMarked,
+  hasSetupMarker,
   joinWords,
   markerOf,
   splitWords,
@@ -27,7 +27,7 @@ export interface AgentFiles {
  * The environment variables to copy into the agent's settings, so that it reaches the store and the
  * webhooks as `join` does.
  */
-const inherited = /^(LOCKSTEP_(CERT|KEY)|(HTTPS?|NO)_PROXY|(https?|no)_proxy)$/;
+const inheritedNames = /^(LOCKSTEP_(CERT|KEY)|(HTTPS?|NO)_PROXY|(https?|no)_proxy)$/;
 
 /**
  * Returns the files that `join` will write, without writing them. Keeps environment variables that
@@ -54,7 +54,7 @@ export async function planAgentFiles(
   ];
   const line = joinWords(all);
   const ofShell = Object.entries(childEnv())
-    .filter(([name, value]) => inherited.test(name) && value)
+    .filter(([name, value]) => inheritedNames.test(name) && value)
     .map(([name, value = '']) => [name, name.startsWith('LOCKSTEP_') ? resolve(value) : value]);
   const variables: Record<string, string | undefined> = {
     ...was,
@@ -77,7 +77,7 @@ export async function planAgentFiles(
   ];
   return {
     files,
-    options: optionsIn(all, paths),
+    options: parseAgentOptions(all, paths),
     replaced: earlier === line ? undefined : earlier,
   };
 }
@@ -85,7 +85,7 @@ export async function planAgentFiles(
 async function earlierVariables(paths: Paths, token: Token): Promise<Record<string, string>> {
   const text = await readIfAny(paths.agent);
   if (activeLines(text).length === 0) return {};
-  if (!isMarked(text)) {
+  if (!hasSetupMarker(text)) {
     throw new Error(
       `${paths.agent} contains settings that were not written by join, so nothing was changed; to replace them, move that file aside`,
     );
@@ -99,7 +99,7 @@ async function earlierVariables(paths: Paths, token: Token): Promise<Record<stri
 }
 
 /** Parses the options as the agent's service will. @throws UsageError */
-function optionsIn(words: readonly string[], { agentState }: Paths): AgentOptions {
+function parseAgentOptions(words: readonly string[], { agentState }: Paths): AgentOptions {
   const command = addOptions(new Command('agent'), agentOptions)
     .helpOption(false)
     .exitOverride()

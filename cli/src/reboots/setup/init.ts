@@ -30,7 +30,7 @@ import {
 } from '../../setup/local-member.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/machine.ts';
 import type { Paths } from '../../setup/paths.ts';
-import { isMarked, markerIn, markerOf, variablesIn } from '../../setup/settings-file.ts';
+import { hasSetupMarker, markerIn, markerOf, variablesIn } from '../../setup/settings-file.ts';
 import { haproxyLines, statsPageWarnings } from '../haproxy-setup.ts';
 import { operatorOf } from '../operator.ts';
 import { orUsageError } from '../usage-errors.ts';
@@ -76,7 +76,7 @@ interface StoreState {
 }
 
 const userName = 'reboot-agents';
-const lostText = 'the store has lost its policies, pauses and blocked versions';
+const lostFleetReason = 'the store has lost its policies, pauses and blocked versions';
 const newStore: StoreState = {
   hasUsers: true,
   hasAgentsUser: false,
@@ -97,19 +97,19 @@ export async function init(
   // Test the webhook before creating a new store.
   if (isNew && options.dryRun !== true) await checkWebhook(plan, newStore);
   if (options.dryRun === true) {
-    const found = isNew ? newStore : await withClient(context, (client) => inspect(client, plan));
+    const found = isNew ? newStore : await withClient(context, (client) => inspectStore(client, plan));
     await checkWebhook(plan, found);
     return dryRunAnswer(plan, found);
   }
   return HostChanges.make(machine, async (changes) => {
     if (member !== undefined) await startMember(given, member, { machine, changes });
     return withClient(context, async (client) => {
-      const found = await inspect(client, plan);
+      const found = await inspectStore(client, plan);
       if (!isNew) await checkWebhook(plan, found);
       const token = await tokenOf(context, client, { plan, found });
       const text = encodeToken(token);
       const operator = await operatorOf(client);
-      if (hasLostFleet(plan, found)) await operator.pause('fleet', lostText);
+      if (hasLostFleet(plan, found)) await operator.pause('fleet', lostFleetReason);
       if (!found.groups.includes(group)) await operator.setGroup(group, initialPolicy(group));
       const balancers = statsPagesOf(plan, found);
       if (String(balancers) !== String(found.pages)) await operator.setGroup(group, { balancers });
@@ -188,7 +188,7 @@ async function earlierFleetOf(
   if (member !== undefined && markerIn(await readIfAny(paths.admin)) === 'reboot init')
     return { hadLogin: true };
   const agent = await readIfAny(paths.agent);
-  return isMarked(agent) ? { hadLogin: 'LOCKSTEP_USER' in variablesIn(agent) } : undefined;
+  return hasSetupMarker(agent) ? { hadLogin: 'LOCKSTEP_USER' in variablesIn(agent) } : undefined;
 }
 
 /** @throws Error if the agent of this host uses another store. Commands here would then go to the wrong fleet. */
@@ -216,7 +216,7 @@ function storeOf({ endpoints, tls }: Context): StoreAccess {
  * Reads the store's users, groups and webhooks.
  * @throws Error if the agents' user exists but this host doesn't have its token.
  */
-async function inspect(
+async function inspectStore(
   client: Client,
   { earlier, options, group, machine }: InitPlan,
 ): Promise<StoreState> {
@@ -406,7 +406,7 @@ function answerOf(
       ...statsWarnings,
       ...(hasLostFleet(plan, found)
         ? [
-            `the fleet is paused because ${lostText}; set them again, then run "lockstep reboot resume --all"`,
+            `the fleet is paused because ${lostFleetReason}; set them again, then run "lockstep reboot resume --all"`,
           ]
         : []),
       ...(isReplaced

@@ -110,7 +110,7 @@ export async function join(
       for (const file of planned.files) await changes.write(file);
       if (!wasActive && settings.host.trialBoot)
         changes.onFailure(() => switchTrialsOff(systemOf(given)));
-      if (!wasRegistered) changes.onFailure(() => leave(joining));
+      if (!wasRegistered) changes.onFailure(() => undoRegistration(joining));
       if (!wasActive)
         changes.onFailure(() => machine.run('systemctl', 'disable', '--now', agentUnit));
       await machine.run('systemctl', 'enable', agentUnit);
@@ -225,7 +225,7 @@ async function leaseOf({ client, settings }: JoinContext): Promise<string | unde
 }
 
 /** Decommissions the host after a failed join, because it would count as down without an agent. */
-async function leave(joining: JoinContext): Promise<void> {
+async function undoRegistration(joining: JoinContext): Promise<void> {
   if ((await statusOf(joining)) === undefined) return;
   await joining.operator.decommission(joining.settings.id, 'it failed to join');
 }

@@ -55,11 +55,11 @@ export async function readStatus(context: Context, given: StatusFilter): Promise
       id,
     ] as const;
   });
-  const shown = { ...given, host };
+  const filter = { ...given, host };
   return {
-    json: () => jsonOf(status, shown),
-    text: () => `${linesOf(context, status, shown).join('\n')}\n`,
-    table: () => statusTables(filterStatus(status, shown)),
+    json: () => jsonOf(status, filter),
+    text: () => `${linesOf(context, status, filter).join('\n')}\n`,
+    table: () => statusTables(filterStatus(status, filter)),
   };
 }
 
@@ -92,7 +92,7 @@ export function followStatus(context: Context, given: StatusFilter): Promise<num
 async function watchStatus(
   context: Context,
   operator: Operator,
-  shown: StatusFilter,
+  filter: StatusFilter,
   signal: AbortSignal,
 ): Promise<void> {
   const { io, output } = context;
@@ -101,18 +101,18 @@ async function watchStatus(
   const changes = new StatusChanges();
   const changedLines = (status: FleetStatus): string[] =>
     changes
-      .linesOf(filterStatus(status, shown))
+      .linesOf(filterStatus(status, filter))
       .map((line) => `${utcTime(status.at)}  ${printableText(line)}`);
   let last = '';
   const changedJson = (status: FleetStatus): object[] => {
-    const { at, ...value } = jsonOf(status, shown);
+    const { at, ...value } = jsonOf(status, filter);
     const before = last;
     last = JSON.stringify(value);
     return last === before ? [] : [{ at, ...value }];
   };
   try {
     for await (const status of operator.observe({ signal })) {
-      if (screen !== undefined) screen.draw(linesOf(context, status, shown));
+      if (screen !== undefined) screen.draw(linesOf(context, status, filter));
       else
         await show(context, {
           jsonLines: () => changedJson(status),
@@ -124,16 +124,16 @@ async function watchStatus(
   }
 }
 
-function linesOf({ io }: Context, status: FleetStatus, shown: StatusFilter): string[] {
-  if (shown.host !== undefined) {
-    const host = hostIn(status, shown.host);
+function linesOf({ io }: Context, status: FleetStatus, filter: StatusFilter): string[] {
+  if (filter.host !== undefined) {
+    const host = findHost(status, filter.host);
     const group = status.groups.find(({ name }) => name === host.group);
     return hostLines(host, status.at, group?.timeZone).map(printableText);
   }
   const colors = colorsOf(io);
-  const isShort = shown.group === undefined && shown.labels === undefined;
+  const isShort = filter.group === undefined && filter.labels === undefined;
   const max = isShort ? shownMax : Number.POSITIVE_INFINITY;
-  return statusLines(filterStatus(status, shown), { colors, shownMax: max });
+  return statusLines(filterStatus(status, filter), { colors, shownMax: max });
 }
 
 interface OneHost {
@@ -143,9 +143,9 @@ interface OneHost {
 }
 type JsonStatus = FleetStatus | OneHost;
 
-function jsonOf(status: FleetStatus, shown: StatusFilter): JsonStatus {
-  if (shown.host === undefined) return filterStatus(status, shown);
-  const host = hostIn(status, shown.host);
+function jsonOf(status: FleetStatus, filter: StatusFilter): JsonStatus {
+  if (filter.host === undefined) return filterStatus(status, filter);
+  const host = findHost(status, filter.host);
   const group = status.groups.find(({ name }) => name === host.group);
   return { at: status.at, host, group };
 }
@@ -154,7 +154,7 @@ function jsonOf(status: FleetStatus, shown: StatusFilter): JsonStatus {
 function filterStatus(all: FleetStatus, { group, host, labels }: StatusFilter): FleetStatus {
   const status = labels === undefined ? all : withLabels(all, labels);
   if (host !== undefined) {
-    const one = hostIn(status, host);
+    const one = findHost(status, host);
     const groups = status.groups.filter(({ name }) => name === one.group);
     return { ...status, groups, hosts: [one] };
   }
@@ -173,7 +173,7 @@ function withLabels(status: FleetStatus, labels: Labels): FleetStatus {
   return { ...status, groups, hosts };
 }
 
-function hostIn(status: FleetStatus, id: string): HostStatus {
+function findHost(status: FleetStatus, id: string): HostStatus {
   const found = status.hosts.find((one) => one.id === id);
   if (found === undefined) throw new Error(`host ${id} no longer exists`);
   return found;

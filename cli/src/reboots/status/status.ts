@@ -1,5 +1,5 @@
 import { defineCommand, repeated, UsageError } from '../../framework/index.ts';
-import { once } from '../option-values.ts';
+import { singleValue } from '../option-values.ts';
 
 export const statusCommands = [
   defineCommand({
@@ -50,7 +50,7 @@ lockstep reboot status --watch`,
       'if the agent uses --install, and services using outdated libraries only if the host ' +
       'has needrestart.',
     options: {
-      '--group <name>': { help: 'check only this group, and print all its hosts', collect: once },
+      '--group <name>': { help: 'check only this group, and print all its hosts', collect: singleValue },
     },
     examples: "lockstep reboot patched || echo 'not yet'",
     async run(context, { group }) {

@@ -12,7 +12,7 @@ import { arrayFromBytes, type ByteString, bytesFromArray } from '@lockstep/clien
 import { bytesOfText } from '../bytes.ts';
 import { printable, shortList } from '../printable.ts';
 import { type Change, type Plan, recordFilterFor, scanAll, writeOf } from './diff.ts';
-import { batchesOf, guardedBytesMax, isLarge, sizeOf } from './transactions.ts';
+import { batchesOf, batchBytesMax, isLarge, sizeOf } from './transactions.ts';
 
 const conditionBytesMax = 32 * 1024;
 const rangesMax = 100;
@@ -39,7 +39,7 @@ export class GuardedWrite {
    * Unrelated keys that have changed, such as lock keys. Range conditions skip the gaps that
    * contain them.
    */
-  readonly #busy = new Set<ByteString>();
+  readonly #unrelated = new Set<ByteString>();
 
   constructor(client: Client, plan: Plan) {
     this.#client = client;
@@ -58,7 +58,7 @@ export class GuardedWrite {
       signal?.throwIfAborted();
       if (historyOf(this.#client) !== this.#plan.history)
         throw new Error('the store was restored or lost its data after the diff was shown');
-      const values = await newValues(changes, this.#plan);
+      const values = await readNewValues(changes, this.#plan);
       const success = changes.map((change, at) => writeOf(change, values[at]));
       const revision = await this.#write(changes, success);
       this.#revision = revision;
@@ -84,7 +84,7 @@ export class GuardedWrite {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const { isWritten, revision } = await this.#commit(changes, success);
       if (isWritten) return revision;
-      for (const key of await this.#verify(revision)) this.#busy.add(key);
+      for (const key of await this.#verify(revision)) this.#unrelated.add(key);
     }
     throw new Error('other clients keep adding keys in the range being changed; try again later');
   }
@@ -122,7 +122,7 @@ export class GuardedWrite {
     const most = this.#plan.capacity.txnOperationsMax;
     const conditions = this.#plan.comparison.selectors
       .flatMap((one) =>
-        'prefix' in one ? quietRanges(one.prefix, this.#expected, this.#busy) : [],
+        'prefix' in one ? rangesToGuard(one.prefix, this.#expected, this.#unrelated) : [],
       )
       .sort((one, other) => other.count - one.count)
       .slice(0, Math.min(rangesMax, most))
@@ -134,7 +134,7 @@ export class GuardedWrite {
       .map(({ key }) => bytesFromArray(key));
     let capacity = large
       ? conditionBytesMax
-      : guardedBytesMax(this.#plan.capacity) - sizeOf(changes);
+      : batchBytesMax(this.#plan.capacity) - sizeOf(changes);
     for (const [at, key] of [...own, ...this.#plan.kept.keys()].entries()) {
       // Don't count a changed key twice: `sizeOf(changes)` already includes its condition.
       const bytes = large || at >= own.length ? key.length : 0;
@@ -198,7 +198,7 @@ export class GuardedWrite {
  * Returns the ranges to put conditions on: the whole folder or, if it contains unrelated keys that
  * have changed (`busy`), the runs of planned keys between them.
  */
-function quietRanges(
+function rangesToGuard(
   prefix: string,
   own: ReadonlyMap<ByteString, unknown>,
   busy: ReadonlySet<ByteString>,
@@ -220,7 +220,7 @@ function quietRanges(
 }
 
 /** Returns the new value of each change; undefined for a delete. @throws Error if a value is not the one that was compared. */
-export async function newValues(
+export async function readNewValues(
   changes: readonly Change[],
   { comparison: { target }, capacity }: Plan,
 ): Promise<(Uint8Array | undefined)[]> {

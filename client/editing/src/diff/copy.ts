@@ -1,7 +1,7 @@
 import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
 import { noLease, schemaKeyStart } from '@lockstep/client/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import { byName, type Content, mergeEntries } from '../entries/entries.ts';
+import { byName, type FolderContent, mergeEntries } from '../entries/entries.ts';
 import {
   type Folder,
   readEntries,
@@ -87,7 +87,7 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
   }
   requireKnownTypes(origin, origin.entries.values());
   const wanted = { ...contentAfterCopy(origin, now, request), origin };
-  const schemas = exact ? new Map() : await schemasAfter(client, request, count === 0);
+  const schemas = exact ? new Map() : await schemaWritesFor(client, request, count === 0);
   return withValues(await writeEntries(client, comparison, now, wanted), schemas);
 }
 
@@ -96,7 +96,7 @@ function contentAfterCopy(
   origin: Folder,
   now: Folder,
   { to, exact, deletes }: CopyRequest,
-): Content {
+): FolderContent {
   if (exact) {
     const name = to.slice(now.prefix.length);
     const renamed = [...origin.entries.values()].map((one) => ({ ...one, name, path: [name] }));
@@ -118,7 +118,7 @@ function contentAfterCopy(
  * Returns the schema keys to write (or delete, if undefined) so that schemas follow the folder.
  * Schemas aren't copied to a target that already has keys, because those may not match.
  */
-async function schemasAfter(
+async function schemaWritesFor(
   client: Client,
   { from, to, renames, note }: CopyRequest,
   isNew: boolean,

@@ -175,12 +175,12 @@ function differenceOf<Pair extends TargetPair>(
 }
 
 /** Performs a full outer join of two inputs that are sorted by key, in byte order. */
-export async function* joinByKey<Left, Permission extends TargetPair>(
+export async function* joinByKey<Left, Right extends TargetPair>(
   lefts: AsyncIterable<Left> | Iterable<Left>,
   keyOf: (left: Left) => Uint8Array,
-  permissions: AsyncIterable<Permission>,
-): AsyncGenerator<readonly [Left | undefined, Permission | undefined], void, undefined> {
-  const others = permissions[Symbol.asyncIterator]();
+  rightItems: AsyncIterable<Right>,
+): AsyncGenerator<readonly [Left | undefined, Right | undefined], void, undefined> {
+  const others = rightItems[Symbol.asyncIterator]();
   try {
     let right = await next(others);
     for await (const left of lefts) {
@@ -210,8 +210,8 @@ export function withValues<Pair extends TargetPair>(
 ): Comparison {
   const { selectors, target, includes } = comparison;
   const isInside = (key: string): boolean => selectors.some((one) => isIn(one, key));
-  const isOwn = (key: Uint8Array): boolean => values.has(textOf(key) ?? '\0');
-  const ownValue = (key: Uint8Array): Uint8Array | undefined => {
+  const isOverridden = (key: Uint8Array): boolean => values.has(textOf(key) ?? '\0');
+  const overrideOf = (key: Uint8Array): Uint8Array | undefined => {
     const text = values.get(textOf(key) ?? '');
     return text === undefined ? undefined : bytesOfText(text);
   };
@@ -225,18 +225,18 @@ export function withValues<Pair extends TargetPair>(
     target: {
       async *pairs() {
         for await (const [key, pair] of joinByKey(keys, (one) => one, target.pairs())) {
-          const value = key && ownValue(key);
+          const value = key && overrideOf(key);
           if (key === undefined) yield pair as Pair;
           else if (value !== undefined) yield { key, value };
         }
       },
       async values(wanted) {
-        const others = wanted.filter((key) => !isOwn(key));
+        const others = wanted.filter((key) => !isOverridden(key));
         const read = (others.length === 0 ? [] : await target.values(others))[Symbol.iterator]();
-        return wanted.map((key) => (isOwn(key) ? ownValue(key) : read.next().value));
+        return wanted.map((key) => (isOverridden(key) ? overrideOf(key) : read.next().value));
       },
     },
-    includes: (difference) => isOwn(keyIn(difference)) || includes(difference as Difference<Pair>),
+    includes: (difference) => isOverridden(keyIn(difference)) || includes(difference as Difference<Pair>),
   };
 }
 
@@ -244,7 +244,7 @@ export function keyIn({ current, target }: Difference): Uint8Array {
   return current?.keyBytes ?? target?.key ?? new Uint8Array();
 }
 
-export function isShapeChange({ key }: Pick<Change, 'key'>): boolean {
+export function isMetadataChange({ key }: Pick<Change, 'key'>): boolean {
   return describedFolder(textOf(key) ?? '') !== undefined;
 }
 

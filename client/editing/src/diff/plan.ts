@@ -7,7 +7,7 @@ import {
   changeOf,
   type Difference,
   differencesOf,
-  isShapeChange,
+  isMetadataChange,
   type Plan,
 } from './diff.ts';
 import { transactionsFor } from './transactions.ts';
@@ -24,16 +24,16 @@ export async function planOf(
   const compared: Baseline = { revision: 0, kept: new Map() };
   const earlier = historyOf(client);
   let changes: Change[] = [];
-  const shapeDiffs: Difference[] = [];
+  const metadataDiffs: Difference[] = [];
   for await (const difference of differencesOf(client, comparison, compared)) {
     const change = changeOf(difference);
     changes.push(change);
-    if (isShapeChange(change)) shapeDiffs.push(difference);
+    if (isMetadataChange(change)) metadataDiffs.push(difference);
     else await show(difference);
   }
   const { retyped = [], ignoresForm } = comparison;
-  if (ignoresForm && retyped.length === 0 && shapeDiffs.length === changes.length) changes = [];
-  const batches = await transactionsFor(client, changes, shapeDiffs);
+  if (ignoresForm && retyped.length === 0 && metadataDiffs.length === changes.length) changes = [];
+  const batches = await transactionsFor(client, changes, metadataDiffs);
   return {
     ...compared,
     ...batches,
@@ -45,11 +45,11 @@ export async function planOf(
 }
 
 /** Returns for example "2 keys to add, 1 to delete". */
-export function summary({ changes, retyped }: Pick<Plan, 'changes' | 'retyped'>): string {
-  const ofValues = changes.filter((change) => !isShapeChange(change));
+export function summarizePlan({ changes, retyped }: Pick<Plan, 'changes' | 'retyped'>): string {
+  const valueChanges = changes.filter((change) => !isMetadataChange(change));
   const parts = (['add', 'change', 'delete'] as const).flatMap((type) => {
     const count =
-      ofValues.filter((change) => change.type === type).length +
+      valueChanges.filter((change) => change.type === type).length +
       (type === 'change' ? retyped.filter(({ keepsText }) => keepsText).length : 0);
     return count === 0 ? [] : [{ type, count }];
   });

@@ -25,7 +25,7 @@ import {
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import {
   byName,
-  type Content,
+  type FolderContent,
   type Entries,
   filterEntries,
   isSameKind,
@@ -45,7 +45,7 @@ import { printable, shortList, textOf } from '../printable.ts';
 import {
   type Comparison,
   type Difference,
-  isShapeChange,
+  isMetadataChange,
   joinByKey,
   keyIn,
   type Range,
@@ -113,7 +113,7 @@ export async function revertComparison(
     withTypes(past),
     withTypes(after),
     withTypes(now),
-    await keysOfOthers(client, request),
+    await keysWrittenByOthers(client, request),
   );
   const schemas = await schemasToUndo(client, request, revision);
   if (
@@ -124,7 +124,7 @@ export async function revertComparison(
       'that change did not affect these keys; list their revisions with "lockstep history KEY"',
     );
   const isUndone = (key: Uint8Array): boolean => undone.has(bytesFromArray(key));
-  const ofChange: Comparison<StoredPair> = {
+  const undoComparison: Comparison<StoredPair> = {
     ...comparison,
     target: {
       // Yield only the keys being undone, so that later changes to other keys are kept.
@@ -143,7 +143,7 @@ export async function revertComparison(
     (name) => isUndone(keyOf(name)) && !target.hasForgotten(keyOf(name)),
   );
   return withValues(
-    await writeEntries(client, ofChange, now.folder, { ...wanted, origin }),
+    await writeEntries(client, undoComparison, now.folder, { ...wanted, origin }),
     schemas,
   );
 }
@@ -161,7 +161,7 @@ function withoutChange(
   after: Folder,
   now: Folder,
   isUndone: (name: string) => boolean,
-): Content {
+): FolderContent {
   const earlier = [...before.entries.values()].flatMap((old) => {
     const [changed, entry] = [after.entries.get(old.name), now.entries.get(old.name)];
     const isUntouched =
@@ -209,7 +209,7 @@ async function schemasToUndo(
     (one) => new PastKeys(client, { ...own, moment: one }),
   ) as [PastKeys, PastKeys];
   const now = new StoredKeys(client, { selector, revision });
-  for (const id of await keysToUndo(before, after, now, await keysOfOthers(client, own))) {
+  for (const id of await keysToUndo(before, after, now, await keysWrittenByOthers(client, own))) {
     const key = arrayFromBytes(id);
     const [value] = await before.values([key]);
     if (!before.hasForgotten(key)) schemas.set(textOf(key) ?? '', value && textOf(value));
@@ -220,13 +220,13 @@ async function schemasToUndo(
 type Pairs = Pick<Target<StoredPair>, 'pairs'>;
 
 /** The selected keys at one moment. */
-interface State {
+interface RangeSnapshot {
   readonly keys: Pairs;
   readonly folder: Folder;
 }
 
 /** Appends the type to each value, so that a type change shows up as a difference. */
-function withTypes({ keys, folder }: State): Pairs {
+function withTypes({ keys, folder }: RangeSnapshot): Pairs {
   return {
     async *pairs() {
       for await (const pair of keys.pairs()) {
@@ -243,7 +243,7 @@ function withTypes({ keys, folder }: State): Pairs {
  * Returns the keys that other clients have written between the revisions of a change.
  * @throws Error if the change has written one of them, too.
  */
-async function keysOfOthers(client: Client, request: RevertRequest): Promise<Set<ByteString>> {
+async function keysWrittenByOthers(client: Client, request: RevertRequest): Promise<Set<ByteString>> {
   const { isOwn } = request;
   const [own, keys] = [new Set<ByteString>(), new Set<ByteString>()];
   if (isOwn === undefined) return keys;
@@ -273,10 +273,10 @@ async function* eventsOfChange(
  * metadata.
  */
 function refuseChangedAgain(keys: readonly Uint8Array[]): void {
-  const ofValues = keys.filter((key) => !isShapeChange({ key }));
-  if (ofValues.length === 0) return;
+  const valueKeys = keys.filter((key) => !isMetadataChange({ key }));
+  if (valueKeys.length === 0) return;
   throw new Error(
-    `nothing was written because these keys have been modified since that change: ${shortList(ofValues.map(printable), ', ')}`,
+    `nothing was written because these keys have been modified since that change: ${shortList(valueKeys.map(printable), ', ')}`,
   );
 }
 
@@ -330,7 +330,7 @@ class PastKeys implements Target<StoredPair> {
   async *pairs(): AsyncGenerator<StoredPair, void, undefined> {
     const isRecord = recordFilterFor([this.#request.selector]);
     for await (const chunk of this.#chunks(this.#request.selector)) {
-      this.#check(chunk);
+      this.#checkComplete(chunk);
       for (const { keyBytes: key, valueBytes: value, lease } of chunk.kvs) {
         if (!isRecord({ key, value })) yield { key, value, lease };
       }
@@ -347,12 +347,12 @@ class PastKeys implements Target<StoredPair> {
    * Reads the past entries. If the type metadata's history is gone, its oldest known version is
    * used.
    */
-  async state(): Promise<State> {
+  async state(): Promise<RangeSnapshot> {
     const { selector } = this.#request;
     const values = new Map(await settingsAmong(this.pairs(), selector));
     const needsTypes = ![...values.values()].every(isAlwaysText);
     for (const kv of this.#unknown.values()) {
-      const shape = isShapeChange({ key: kv.keyBytes }) ? await this.#withValue(kv) : undefined;
+      const shape = isMetadataChange({ key: kv.keyBytes }) ? await this.#withValue(kv) : undefined;
       if (shape !== undefined) values.set(shape.key, shape.value);
     }
     const folder = await readEntries(selector, values, {
@@ -360,13 +360,13 @@ class PastKeys implements Target<StoredPair> {
         const chunk = (await this.#chunks({ key }).next()).value;
         const oldest = chunk?.unknown[0];
         if (oldest === undefined) return chunk?.kvs[0]?.valueBytes;
-        if (needsTypes) this.#startsAt(oldest);
+        if (needsTypes) this.#reportTruncated(oldest);
         return (await this.#withValue(oldest))?.valueBytes;
       },
       visible: async (above) => {
         const reply = await readVisibleShape(this.#client, above, this.#request.moment);
         if (needsTypes && reply?.shape?.isLater)
-          this.#startsAt({
+          this.#reportTruncated({
             keyBytes: bytesOfText(above + shapeName),
             modRevision: reply.shape.modRevision,
           });
@@ -426,28 +426,28 @@ class PastKeys implements Target<StoredPair> {
    * Records and reports gaps in a chunk's history. @throws ForgottenError unless `isPartial` is
    * set.
    */
-  #check({ unknown, complete }: PastChunk): void {
+  #checkComplete({ unknown, complete }: PastChunk): void {
     for (const kv of unknown) {
       this.#unknown.set(kv.keyBytes.join(), kv);
       // Ignore gaps for job records, which are written so often that their history is short.
       if (jobOfKey(kv.wireKey) !== undefined && 'prefix' in this.#request.selector) continue;
       // Ignore gaps for leased keys, because the store doesn't keep their history.
-      if (kv.lease === '0') this.#startsAt(kv);
+      if (kv.lease === '0') this.#reportTruncated(kv);
     }
-    if (!complete && this.#isComplete) this.#forgotten('keys deleted since then may be missing');
+    if (!complete && this.#isComplete) this.#reportHistoryGap('keys deleted since then may be missing');
     this.#isComplete &&= complete;
   }
 
-  #startsAt({ keyBytes: key, modRevision }: Pick<KeyValue, 'keyBytes' | 'modRevision'>): void {
-    this.#forgotten(
+  #reportTruncated({ keyBytes: key, modRevision }: Pick<KeyValue, 'keyBytes' | 'modRevision'>): void {
+    this.#reportHistoryGap(
       `the history of ${printable(key)} starts at revision ${modRevision}`,
-      isShapeChange({ key })
+      isMetadataChange({ key })
         ? ', so the types from that revision are used'
         : ', so it is left unchanged',
     );
   }
 
-  #forgotten(what: string, consequence = ''): void {
+  #reportHistoryGap(what: string, consequence = ''): void {
     const { moment, isPartial, note } = this.#request;
     if (isPartial) return note(what + consequence);
     const when = moment instanceof Date ? 'that time' : `revision ${moment}`;

@@ -45,7 +45,7 @@ export class StoredKeys implements Target<StoredPair> {
         yield { key: this.#targetOf(keyBytes), value, lease };
       }
     } catch (error) {
-      throw this.#explained(error);
+      throw this.#explainCompaction(error);
     }
     this.#revision = scan.revision ?? this.#revision;
     if (isEmpty && this.#moved !== undefined) {
@@ -61,19 +61,19 @@ export class StoredKeys implements Target<StoredPair> {
       });
       return results.map(({ kv }) => kv?.valueBytes);
     } catch (error) {
-      throw this.#explained(error);
+      throw this.#explainCompaction(error);
     }
   }
 
   #targetOf(key: Uint8Array): Uint8Array {
-    return this.#moved === undefined ? key : replaced(key, this.#moved.from, this.#moved.to);
+    return this.#moved === undefined ? key : replacePrefix(key, this.#moved.from, this.#moved.to);
   }
 
   #sourceOf(key: Uint8Array): Uint8Array {
-    return this.#moved === undefined ? key : replaced(key, this.#moved.to, this.#moved.from);
+    return this.#moved === undefined ? key : replacePrefix(key, this.#moved.to, this.#moved.from);
   }
 
-  #explained(error: unknown): unknown {
+  #explainCompaction(error: unknown): unknown {
     if (!(error instanceof CompactedError) || error.compactRevision === 0) return error;
     return new Error(
       `revision ${this.#revision} has been compacted; the oldest available revision is ${error.compactRevision}`,
@@ -81,6 +81,6 @@ export class StoredKeys implements Target<StoredPair> {
   }
 }
 
-function replaced(key: Uint8Array, start: string, by: string): Uint8Array {
+function replacePrefix(key: Uint8Array, start: string, by: string): Uint8Array {
   return Uint8Array.from([...bytesOfText(by), ...key.subarray(bytesOfText(start).length)]);
 }

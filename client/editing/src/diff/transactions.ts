@@ -10,12 +10,12 @@ import {
 } from '@lockstep/client';
 import { limitsOf } from '@lockstep/client/internal';
 import { bytesFromArray, limits, schemaKeyStart } from '@lockstep/client/protocol';
-import { ShapeSteps } from '../entries/shape-steps.ts';
+import { TypeMetadataSteps } from '../entries/shape-steps.ts';
 import { printable } from '../printable.ts';
 import {
   type Change,
   type Difference,
-  isShapeChange,
+  isMetadataChange,
   type Plan,
   type RequestLimits,
 } from './diff.ts';
@@ -41,7 +41,7 @@ export async function readLimits(client: Client): Promise<RequestLimits> {
 /**
  * Returns the byte budget for one batch, leaving space in the request for conditions on other keys.
  */
-export function guardedBytesMax({ requestBytesMax }: RequestLimits): number {
+export function batchBytesMax({ requestBytesMax }: RequestLimits): number {
   return requestBytesMax - Math.min(64 * 1024, requestBytesMax / 8);
 }
 
@@ -69,12 +69,12 @@ export function isLarge(changes: readonly Change[], capacity: RequestLimits): bo
 export async function transactionsFor(
   client: Client,
   changes: readonly Change[],
-  shapeDiffs: readonly Difference[],
+  metadataDiffs: readonly Difference[],
 ): Promise<Pick<Plan, 'transactions' | 'capacity'>> {
   let capacity = await readLimits(client);
   for (const change of changes) refuseTooLarge(change, capacity);
   const ranked = changes
-    .map((change) => ({ change, rank: rankOf(change) }))
+    .map((change) => ({ change, rank: writeOrderOf(change) }))
     .sort((one, other) => one.rank - other.rank)
     .map(({ change }) => change);
   const [first] = ranked;
@@ -85,7 +85,7 @@ export async function transactionsFor(
       () => true,
       (error: unknown) => {
         if (error instanceof DeniedError) return true;
-        if (error instanceof LockstepError && refusals.includes(error.code)) return false;
+        if (error instanceof LockstepError && unsupportedCodes.includes(error.code)) return false;
         throw error;
       },
     );
@@ -100,13 +100,13 @@ export async function transactionsFor(
     .map(({ key }) => op.get(key, { keysOnly: true }));
   if (capacity === defaultLimits && (await accepts({ success: [...success, ...reads] })))
     capacity = limits;
-  return { transactions: batchesOf(ranked, capacity, shapeDiffs), capacity };
+  return { transactions: batchesOf(ranked, capacity, metadataDiffs), capacity };
 }
 
 function refuseTooLarge({ key, bytes }: Change, capacity: RequestLimits): void {
   const most = valueBytesMax(key, capacity);
   if (bytes <= most) return;
-  const advice = isShapeChange({ key }) ? `; ${splitFileAdvice}` : '';
+  const advice = isMetadataChange({ key }) ? `; ${splitFileAdvice}` : '';
   throw new Error(
     `nothing was written: the value of ${printable(key)} is ${bytes} bytes, but the limit is ${most}${advice}`,
   );
@@ -116,7 +116,7 @@ const splitFileAdvice =
   'this key lists every name in the file, so import each section separately into its own folder';
 
 /** The error codes that gateways and 1.0 members return for transactions they don't support. */
-const refusals: readonly string[] = ['too_many_operations', 'unsupported', 'invalid_params'];
+const unsupportedCodes: readonly string[] = ['too_many_operations', 'unsupported', 'invalid_params'];
 
 interface DryRun {
   readonly success: readonly Operation<unknown>[];
@@ -150,10 +150,10 @@ export async function mayWrite(client: Client, keys: readonly Uint8Array[]): Pro
  * Returns a change's position in the write order. Puts precede deletes so that a renamed key always
  * exists, and schemas follow values so that they never apply to a half-written folder.
  */
-function rankOf(change: Change): number {
+function writeOrderOf(change: Change): number {
   const isSchema = bytesFromArray(change.key).startsWith(schemaKeyStart);
-  if (change.type === 'delete') return isSchema ? 3 : isShapeChange(change) ? 5 : 4;
-  return isSchema ? 2 : isShapeChange(change) ? 0 : 1;
+  if (change.type === 'delete') return isSchema ? 3 : isMetadataChange(change) ? 5 : 4;
+  return isSchema ? 2 : isMetadataChange(change) ? 0 : 1;
 }
 
 /**
@@ -163,10 +163,10 @@ function rankOf(change: Change): number {
 export function batchesOf(
   changes: readonly Change[],
   capacity: RequestLimits,
-  shapeDiffs: readonly Difference[] = [],
+  metadataDiffs: readonly Difference[] = [],
 ): (readonly Change[])[] {
   if (!isLarge(changes, capacity)) return changes.length === 0 ? [] : [changes];
-  const steps = new ShapeSteps(changes, shapeDiffs);
+  const steps = new TypeMetadataSteps(changes, metadataDiffs);
   const batches: Change[][] = [];
   let batch = new Set<Change>();
   let bytes = 0;
@@ -184,7 +184,7 @@ export function batchesOf(
     const more = (): Change[] => group.filter((one) => !batch.has(one));
     const isFull =
       batch.size + more().length > capacity.txnOperationsMax ||
-      bytes + sizeOf(more()) > guardedBytesMax(capacity);
+      bytes + sizeOf(more()) > batchBytesMax(capacity);
     if (isFull) close();
     bytes += sizeOf(more());
     for (const one of group) batch.add(one);

@@ -17,7 +17,7 @@ import {
 } from '@lockstep/client/internal';
 import {
   byName,
-  type Content,
+  type FolderContent,
   type Entries,
   type Entry,
   type FileStyle,
@@ -32,13 +32,13 @@ import type { Folder } from '../entries/read-entries.ts';
 import type { DocumentFormat } from './formats.ts';
 import type { FileContent } from './read-document.ts';
 
-export interface Import {
+export interface ImportRequest {
   readonly content: FileContent;
   readonly format: DocumentFormat;
   readonly deletes: boolean;
 }
 
-export interface DocumentChange extends Content {
+export interface ImportPlan extends FolderContent {
   /** The entries that the file has. */
   readonly imported: Entries;
   /** Entries that are missing from the file but are kept, because exports never include them. */
@@ -47,10 +47,10 @@ export interface DocumentChange extends Content {
 
 /** @throws DocumentError */
 export function planImport(
-  request: Import,
+  request: ImportRequest,
   now: Folder,
   createRevisionOf: (entry: Entry) => number,
-): DocumentChange {
+): ImportPlan {
   const { format, deletes } = request;
   const { exported } = now;
   const isOlder = (one: Entry, other: Entry): boolean =>
@@ -70,10 +70,10 @@ export function planImport(
   const staying = filterEntries(now.entries, ({ name }) => {
     if (imported.has(name) || unseen.has(name)) return true;
     // When an object stored as a single key changes, it absorbs the keys below it.
-    const whole = sectionsOf(name).find((one) => imported.has(one) && hasNames(exported.get(one)));
+    const whole = sectionsOf(name).find((one) => imported.has(one) && isNonEmptyObject(exported.get(one)));
     return whole === undefined ? !deletes : equal.has(whole);
   });
-  const reshapes = isReshaped(request, now, imported);
+  const reshapes = changesStructure(request, now, imported);
   const changed = [...imported.values()].filter(({ name }) => !equal.has(name));
   const needsKind = ({ name, kind }: Entry): boolean =>
     now.hidden.length > 0 || !isSameKind(now.entries.get(name)?.kind ?? kind, kind);
@@ -91,7 +91,7 @@ export function planImport(
     ({ name, document }) => imported.has(name) && document !== undefined,
   );
   const ordered = format === 'env' ? new Map([...placed, ...imported]) : imported;
-  const forms = new Map(now.forms).set('', formAfter(request, now, reshapes));
+  const forms = new Map(now.forms).set('', styleAfterImport(request, now, reshapes));
   return { entries: mergeEntries(staying, ordered), forms, imported, unseen };
 }
 
@@ -101,7 +101,7 @@ export function planImport(
  * key.
  */
 function entriesOf(
-  { content, format }: Import,
+  { content, format }: ImportRequest,
   now: Folder,
 ): { readonly imported: Entries; readonly equal: ReadonlySet<string> } {
   const { exported } = now;
@@ -124,7 +124,7 @@ function entriesOf(
     for (const [last, value] of object) {
       const path = [...before, last];
       const name = path.join('/');
-      if (hasNames(value) && !hasNames(exported.get(name))) add(value, path);
+      if (isNonEmptyObject(value) && !isNonEmptyObject(exported.get(name))) add(value, path);
       else if (imported.has(name))
         throw new DocumentError(`two values map to the same key, ${name}`);
       else if (describedFolder(name) !== undefined)
@@ -148,7 +148,7 @@ function isEqualIn(format: DocumentFormat, one: DocumentValue, other: DocumentVa
  * Returns whether writing the values alone would fail to reproduce the file's names, types and
  * order.
  */
-function isReshaped({ content, format }: Import, now: Folder, imported: Entries): boolean {
+function changesStructure({ content, format }: ImportRequest, now: Folder, imported: Entries): boolean {
   for (const entry of imported.values()) {
     const old = now.entries.get(entry.name);
     if (old === undefined) return true;
@@ -157,12 +157,12 @@ function isReshaped({ content, format }: Import, now: Folder, imported: Entries)
   }
   if (format === 'env') return false;
   const stored = [now.form, ...now.forms.values()].flatMap((form) => form?.plainNames ?? []);
-  if (format === 'yaml' && !hasSameNames(content, [...new Set(stored)])) return true;
+  if (format === 'yaml' && !hasSameQuoting(content, [...new Set(stored)])) return true;
   return reorderedSections(now.entries, imported).length > 0;
 }
 
-function formAfter(
-  { content, format, deletes }: Import,
+function styleAfterImport(
+  { content, format, deletes }: ImportRequest,
   now: Folder,
   reshapes: boolean,
 ): FileStyle {
@@ -186,12 +186,12 @@ function isFlatList(document: DocumentObject): boolean {
   return [...document.values()].every((value) => stringIn(value) !== undefined);
 }
 
-function hasNames(value: DocumentValue | undefined): value is DocumentObject {
+function isNonEmptyObject(value: DocumentValue | undefined): value is DocumentObject {
   return value !== undefined && isDocumentObject(value) && value.size > 0;
 }
 
 /** Returns whether an export would leave the same names unquoted as the file does. */
-function hasSameNames({ value, plainNames = [] }: FileContent, stored: readonly string[]): boolean {
+function hasSameQuoting({ value, plainNames = [] }: FileContent, stored: readonly string[]): boolean {
   const absent = new Set(withoutNamesOf(value, stored));
   return (
     stored

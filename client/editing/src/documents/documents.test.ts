@@ -20,7 +20,7 @@ import { readEnv } from './env.ts';
 import { commentsNote } from './formats.ts';
 import { readJson } from './json.ts';
 import { readDocument } from './read-document.ts';
-import { yamlText } from './yaml-writer.ts';
+import { formatYaml } from './yaml-writer.ts';
 
 function keys(
   text: string | Buffer,
@@ -108,7 +108,7 @@ test('every JSON document survives the way through keys, also as YAML', () => {
       }
       const copy = documentOf(values).document;
       assert.deepEqual(JSON.parse(jsonText(copy)), JSON.parse(text));
-      assert.deepEqual(parseYaml(yamlText(copy)), JSON.parse(text));
+      assert.deepEqual(parseYaml(formatYaml(copy)), JSON.parse(text));
     }),
     { seed: 7, numRuns: 300 },
   );

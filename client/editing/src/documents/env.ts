@@ -1,6 +1,6 @@
 import { DocumentError } from '@lockstep/client/internal';
 import { shortList } from '../printable.ts';
-import { commentsNote, type ReadDocument } from './formats.ts';
+import { commentsNote, type ParsedDocument } from './formats.ts';
 
 const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=[ \t]*/;
 
@@ -9,7 +9,7 @@ const assignment = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=[ \t]*/;
  * truncate at a "#" that a shell keeps.
  * @throws DocumentError
  */
-export function readEnv(text: string): ReadDocument {
+export function readEnv(text: string): ParsedDocument {
   const variables = new Map<string, string>();
   const lines = text.split(/\r\n?|\n/);
   const doubtful: string[] = [];
@@ -30,7 +30,7 @@ export function readEnv(text: string): ReadDocument {
     if (quote === undefined) {
       if (/\S#/.test(line.slice(before.length - 1)))
         throw fail('quote this value, because shells and Node interpret its "#" differently');
-      value = withoutBlanks(rest.replace(/#.*/s, ''));
+      value = trimTrailingBlanks(rest.replace(/#.*/s, ''));
     } else {
       const parts = [rest.slice(1)];
       while (!parts.at(-1)?.includes(quote) && ++at < lines.length) parts.push(lines[at] ?? '');
@@ -61,7 +61,7 @@ const shellSyntax: Readonly<Record<string, RegExp>> = {
   '`': /^/,
 };
 
-function withoutBlanks(text: string): string {
+function trimTrailingBlanks(text: string): string {
   let end = text.length;
   while (text[end - 1] === ' ' || text[end - 1] === '\t') end--;
   return text.slice(0, end);

@@ -1,7 +1,7 @@
 import type { Client, KeyValue } from '@lockstep/client';
 import { isReserved, outerShape, recordFilter, type Shape } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/protocol';
-import { shapesAround, shapesAt } from '../entries/read-entries.ts';
+import { readParentMetadata, shapesAt } from '../entries/read-entries.ts';
 import { textOf } from '../printable.ts';
 import { type NamedValue, namedValue, typeWarning } from './named-value.ts';
 
@@ -33,7 +33,7 @@ export async function readFolder(
     onKey?.(kv);
     values.push(namedValue(kv, prefix));
   }
-  const { around, hidden } = await shapesAround({ prefix }, shapesAt(client, scan.revision));
+  const { around, hidden } = await readParentMetadata({ prefix }, shapesAt(client, scan.revision));
   const names = new Set(values.map(({ name }) => name));
   const outer = outerShape(around, prefix, (key) => names.has(key.slice(prefix.length)));
   return { values, outer, warning: typeWarning(prefix, values, outer, hidden) };

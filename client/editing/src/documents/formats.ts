@@ -10,7 +10,7 @@ export function formatOf(path: string): DocumentFormat | undefined {
   return /(?:^|[/\\])\.env(?:\.[^/\\]*)?$|\.env$/i.test(path) ? 'env' : undefined;
 }
 
-export interface ReadDocument {
+export interface ParsedDocument {
   readonly value: DocumentValue;
   /** Warnings about content that is not stored, or that other parsers interpret differently. */
   readonly notes: readonly string[];

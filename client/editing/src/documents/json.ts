@@ -1,9 +1,9 @@
 import { DocumentError, type DocumentValue, depthMax } from '@lockstep/client/internal';
 import { type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
-import { commentsNote, type ReadDocument } from './formats.ts';
+import { commentsNote, type ParsedDocument } from './formats.ts';
 
 /** Parses JSON, allowing comments and trailing commas. @throws DocumentError */
-export function readJson(text: string): ReadDocument {
+export function readJson(text: string): ParsedDocument {
   const errors: ParseError[] = [];
   const value = parse(text, errors);
   const faults = errors

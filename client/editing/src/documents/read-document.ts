@@ -1,6 +1,6 @@
 import { DocumentError, type DocumentObject, isDocumentObject } from '@lockstep/client/internal';
 import { readEnv } from './env.ts';
-import type { DocumentFormat, ReadDocument } from './formats.ts';
+import type { DocumentFormat, ParsedDocument } from './formats.ts';
 import { readJson } from './json.ts';
 import { decode } from './text-encoding.ts';
 import { readYaml } from './yaml-reader.ts';
@@ -15,7 +15,7 @@ export const fileBytesMax: Readonly<Record<DocumentFormat, number>> = {
   yaml: 16 * 1024 * 1024,
 };
 
-export interface FileContent extends ReadDocument {
+export interface FileContent extends ParsedDocument {
   readonly value: DocumentObject;
   readonly indent: string;
 }

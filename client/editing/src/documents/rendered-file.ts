@@ -14,11 +14,11 @@ import { isUnsafeVariable, toEnvName } from './env.ts';
 import { type ExportedFolder, readFolder } from './exported-folder.ts';
 import type { DocumentFormat } from './formats.ts';
 import { byAge, isValue, type Layout, layeredValues, type NamedValue } from './named-value.ts';
-import { yamlString, yamlText } from './yaml-writer.ts';
+import { quoteYamlString, formatYaml } from './yaml-writer.ts';
 
 export { type ExportedFolder, readFolder, type Shape, shapeOf };
 
-interface Writable {
+interface WritablePairs {
   readonly pairs: readonly Pair[];
   readonly problems: readonly string[];
 }
@@ -70,13 +70,13 @@ export function renderedFile(
   const layers = isDocument
     ? [values, defaults?.values ?? []]
     : layeredValues(values.filter(isValue), defaults?.values.filter(isValue) ?? []);
-  const [own, below] = layers.map((some) => writablePairs(some, options)) as [Writable, Writable];
+  const [own, below] = layers.map((some) => writablePairs(some, options)) as [WritablePairs, WritablePairs];
   const problems = [...own.problems, ...below.problems];
   let text: string;
   if (!isDocument) {
     const names = new Set(own.pairs.map(({ name }) => name));
     const pairs = [...own.pairs, ...below.pairs.filter(({ name }) => !names.has(name))];
-    text = flatText(
+    text = formatFlatFile(
       pairs.sort((one, other) => compareBytes(one.order, other.order)),
       format,
     );
@@ -88,14 +88,14 @@ export function renderedFile(
     text =
       format === 'json'
         ? `${jsonText(document, shape.indent)}\n`
-        : yamlText(document, shape.plainNames);
+        : formatYaml(document, shape.plainNames);
     for (const name of displaced)
       problems.push(`cannot write ${name}: it conflicts with another key or is nested too deeply`);
   }
   return { files: new Map([[file, bytesOfText(text)]]), problems };
 }
 
-function layerOf({ pairs }: Writable, outer: Shape | undefined): AgedLayer {
+function layerOf({ pairs }: WritablePairs, outer: Shape | undefined): AgedLayer {
   const revisions = new Map(pairs.map(({ name, createRevision }) => [name, createRevision]));
   return {
     values: new Map(pairs.map(({ name, value }) => [name, value])),
@@ -108,7 +108,7 @@ function layerOf({ pairs }: Writable, outer: Shape | undefined): AgedLayer {
  * Returns the pairs that the format can represent, and a problem for each of the rest. If two keys
  * map to the same name in the file, the older one wins.
  */
-function writablePairs(values: readonly NamedValue[], options: FileOptions): Writable {
+function writablePairs(values: readonly NamedValue[], options: FileOptions): WritablePairs {
   const problems: string[] = [];
   const pairs = new Map<string, Pair>();
   const isFlat = options.format === 'env';
@@ -116,7 +116,7 @@ function writablePairs(values: readonly NamedValue[], options: FileOptions): Wri
     try {
       const pair = textPair(named);
       const written = isFlat ? variableName(pair.name, options) : pair.name;
-      if (isFlat) envText(pair.value);
+      if (isFlat) formatEnvValue(pair.value);
       const other = pairs.get(written);
       if (other !== undefined) {
         throw new FormatError(`${printable(other.key)} also maps to ${written}`);
@@ -156,22 +156,22 @@ function textPair({ key, name, value, createRevision }: NamedValue): Pair {
   return { key, order: bytesOfText(name), name, value: text, createRevision };
 }
 
-function flatText(pairs: readonly Pair[], format: DocumentFormat): string {
-  const rows = pairs.map(rowOf[format]);
+function formatFlatFile(pairs: readonly Pair[], format: DocumentFormat): string {
+  const rows = pairs.map(lineFormatters[format]);
   if (format === 'json') return rows.length === 0 ? '{}\n' : `{\n${rows.join(',\n')}\n}\n`;
   if (format === 'yaml' && rows.length === 0) return '{}\n';
   return rows.map((row) => `${row}\n`).join('');
 }
 
-const rowOf: Readonly<Record<DocumentFormat, (pair: Pair) => string>> = {
+const lineFormatters: Readonly<Record<DocumentFormat, (pair: Pair) => string>> = {
   json: ({ name, value }) => `  ${JSON.stringify(name)}: ${JSON.stringify(value)}`,
   yaml: ({ name, value }) => {
-    const key = yamlString(name);
+    const key = quoteYamlString(name);
     // Use YAML's explicit `? key` syntax for long keys, because implicit keys are limited to 1024
     // characters.
-    return `${key.length > 1_000 ? `? ${key}\n` : key}: ${yamlString(value)}`;
+    return `${key.length > 1_000 ? `? ${key}\n` : key}: ${quoteYamlString(value)}`;
   },
-  env: ({ name, value }) => `${name}=${envText(value)}`,
+  env: ({ name, value }) => `${name}=${formatEnvValue(value)}`,
 };
 
 function isVariable(name: string): boolean {
@@ -203,7 +203,7 @@ function quoteEnvValue(value: string): string | undefined {
   return /["$`\\\r]/.test(value) ? undefined : `"${value}"`;
 }
 
-function envText(value: string): string {
+function formatEnvValue(value: string): string {
   if (value.includes('\0'))
     throw new FormatError('an environment variable cannot contain a NUL byte');
   const text = quoteEnvValue(value);

@@ -10,7 +10,7 @@ export const problemsMax = 1_000;
  * strings.
  */
 const textLiteral = /("(?:[^"\\]|\\.)*")/;
-const errorsOfReference =
+const refErrorsPattern =
   /vErrors = vErrors === null \? ([\w.$]+) : vErrors\.concat\(\1\);errors = vErrors\.length;/g;
 
 /**
@@ -20,7 +20,7 @@ const errorsOfReference =
 export function withBoundedErrors(code: string): string {
   return code
     .split(textLiteral)
-    .map((part) => (part.startsWith('"') ? withoutStars(part) : boundErrors(part)))
+    .map((part) => (part.startsWith('"') ? escapeAsterisks(part) : boundErrors(part)))
     .join('');
 }
 
@@ -28,7 +28,7 @@ export function withBoundedErrors(code: string): string {
  * Ajv copies `$id` into a comment in the generated code, and an unescaped asterisk could end that
  * comment.
  */
-function withoutStars(literal: string): string {
+function escapeAsterisks(literal: string): string {
   return literal.replaceAll('*', '\\x2a');
 }
 
@@ -37,7 +37,7 @@ function boundErrors(code: string): string {
     .replaceAll('vErrors.push(', `vErrors.length < ${problemsMax} && vErrors.push(`)
     .replace(/vErrors\.length = (\w+);/g, 'vErrors.length = Math.min(vErrors.length, $1);')
     .replace(
-      errorsOfReference,
+      refErrorsPattern,
       `errors += $1.length;vErrors ??= [];vErrors.push(...$1.slice(0, ${problemsMax} - vErrors.length));`,
     );
 }

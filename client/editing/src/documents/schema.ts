@@ -45,8 +45,8 @@ export interface Problem {
  * The two ways to assemble keys into a document for validation. `byKeys` is the behavior before
  * 1.2, which treated every "/" as a nesting level, even inside a name.
  */
-const readings = { exported: exportedDocument, byKeys: documentByKeys } as const;
-export type Reading = keyof typeof readings;
+const documentBuilders = { exported: exportedDocument, byKeys: documentByKeys } as const;
+export type NestingMode = keyof typeof documentBuilders;
 
 /**
  * Returns the document as applications see it.
@@ -73,7 +73,7 @@ export class Schema {
 
   /** @throws SchemaError */
   constructor(file: Uint8Array, prefix: string) {
-    this.#validate = asSchemaOf(prefix, () => compileSchema(file));
+    this.#validate = withSchemaError(prefix, () => compileSchema(file));
   }
 
   /**
@@ -84,7 +84,7 @@ export class Schema {
   problems(
     prefix: string,
     stored: ReadonlyMap<ByteString, ByteString>,
-    reading: Reading = 'exported',
+    reading: NestingMode = 'exported',
   ): Problem[] {
     const values = new Map<string, string>();
     const problems: Problem[] = [];
@@ -98,7 +98,7 @@ export class Schema {
       else values.set(key, value);
     }
     try {
-      const { document, displaced } = readings[reading](values, prefix);
+      const { document, displaced } = documentBuilders[reading](values, prefix);
       for (const name of displaced)
         add(prefix + name, 'is nested too deeply, or uses the same name for a value and a folder');
       if (document.size === 0) return problems;
@@ -129,13 +129,13 @@ export class Schema {
     prefix: string,
     values: Values,
   ): (Problem & { readonly isOfValue: boolean })[] {
-    const data = dataOf(jsonText(document));
+    const data = parseClamped(jsonText(document));
     this.#validate(data);
     const errors = this.#validate.errors ?? [];
     this.#validate.errors = null;
     return errors.map((error) => ({
       subject: subjectOf(error, prefix, values, data),
-      sentence: sentenceOf(error, prefix),
+      sentence: describeViolation(error, prefix),
       isOfValue: pathOf(error).length === error.instancePath.split('/').length - 1,
     }));
   }
@@ -149,7 +149,7 @@ export function mayHaveSlashNames(values: Values): boolean {
  * Parses JSON and clamps overflowing numbers such as 1e999, because the validator doesn't consider
  * Infinity a number.
  */
-function dataOf(text: string): unknown {
+function parseClamped(text: string): unknown {
   if (!/e\+?\d{3}|\d{200}/i.test(text)) return JSON.parse(text);
   return JSON.parse(text, (_, value: unknown) =>
     typeof value === 'number'
@@ -178,10 +178,10 @@ function subjectOf(error: ErrorObject, prefix: string, values: Values, data: unk
 
 /** Decodes a schema file, whatever its encoding. @throws SchemaError */
 export function schemaText(file: Uint8Array, prefix: string): string {
-  return asSchemaOf(prefix, () => decode(file));
+  return withSchemaError(prefix, () => decode(file));
 }
 
-function asSchemaOf<Result>(prefix: string, read: () => Result): Result {
+function withSchemaError<Result>(prefix: string, read: () => Result): Result {
   try {
     return read();
   } catch (error) {
@@ -224,7 +224,7 @@ function compileSchema(file: Uint8Array): ValidateFunction {
   const metaValidator = metaValidators.get(draft) ?? new draft({ ...options, logger: false });
   metaValidators.set(draft, metaValidator);
   const [fault] = metaValidator.validateSchema(schema) ? [] : (metaValidator.errors ?? []);
-  if (fault !== undefined) throw new DocumentError(sentenceOf(fault, '#/'));
+  if (fault !== undefined) throw new DocumentError(describeViolation(fault, '#/'));
   const warnings: string[] = [];
   const note = (warning: unknown): unknown => warnings.push(`${warning}`);
   const ajv = new draft({
@@ -238,7 +238,7 @@ function compileSchema(file: Uint8Array): ValidateFunction {
   for (const name of ['iri', 'iri-reference', 'idn-hostname', 'idn-email'])
     ajv.addFormat(name, true);
   const validate = ajv.compile(schema);
-  refuseMisspelt(warnings, Object.keys(ajv.RULES.keywords));
+  refuseMisspelled(warnings, Object.keys(ajv.RULES.keywords));
   return validate;
 }
 
@@ -259,7 +259,7 @@ const options: Options = {
  * Rejects unknown keywords that resemble a real one, because a typo would silently check nothing.
  * Other unknown keywords are allowed, since editors add their own.
  */
-function refuseMisspelt(warnings: readonly string[], keywords: readonly string[]): void {
+function refuseMisspelled(warnings: readonly string[], keywords: readonly string[]): void {
   for (const warning of warnings) {
     const [, unknown] = /unknown keyword: "(?!x-)(.*)"/.exec(warning) ?? [];
     const meant = unknown === undefined ? undefined : nearest(unknown, keywords);
@@ -268,7 +268,7 @@ function refuseMisspelt(warnings: readonly string[], keywords: readonly string[]
   }
 }
 
-function sentenceOf(error: ErrorObject, prefix: string): string {
+function describeViolation(error: ErrorObject, prefix: string): string {
   const { keyword, params, parentSchema, data, message } = error;
   const path = pathOf(error);
   const key = prefix + path.join('/');

@@ -27,7 +27,7 @@ import {
   type YAMLMap,
 } from 'yaml';
 import { shortList } from '../printable.ts';
-import { commentsNote, type ReadDocument } from './formats.ts';
+import { commentsNote, type ParsedDocument } from './formats.ts';
 
 const yaml11Patterns = new Document(undefined, { version: '1.1' }).schema.tags.flatMap((tag) => {
   const { test, tag: name } = tag as ScalarTag;
@@ -35,18 +35,18 @@ const yaml11Patterns = new Document(undefined, { version: '1.1' }).schema.tags.f
 });
 
 /** Returns whether YAML 1.1 parses this text, when unquoted, as something other than a string. */
-function isTyped(text: string): boolean {
+function isNonString(text: string): boolean {
   return yaml11Patterns.some((pattern) => pattern.test(text));
 }
 
 /** Caps the expanded size of nested aliases, in characters. Each value adds a fixed overhead. */
 const sizeMax = 64 * 1024 * 1024;
-const valueSize = 32;
+const valueOverhead = 32;
 
 /**
  * @throws DocumentError for invalid YAML, and for features that JSON can't represent, such as tags.
  */
-export function readYaml(saved: string): ReadDocument {
+export function readYaml(saved: string): ParsedDocument {
   // Convert lone carriage returns to newlines. YAML treats them as line breaks, but the library
   // doesn't.
   const text = saved.replace(/\r(?!\n)/g, '\n');
@@ -97,9 +97,9 @@ class YamlReader {
   readonly #lines: LineCounter;
   /** Anchors by name. `read` is undefined while the anchor's value is still being read. */
   readonly #anchors = new Map<string, { readonly node: Node; read?: SizedValue }>();
-  readonly #words: string[] = [];
+  readonly #ambiguousLines: string[] = [];
   /** For each name that is only a string when quoted, whether it appears unquoted. */
-  readonly #names = new Map<string, boolean>();
+  readonly #isUnquotedByName = new Map<string, boolean>();
   #size = 0;
   #deepest = 0;
   #hasComments: boolean;
@@ -110,18 +110,18 @@ class YamlReader {
     this.#hasComments = Boolean(document.commentBefore || document.comment);
   }
 
-  read(): ReadDocument {
+  read(): ParsedDocument {
     const { contents } = this.#document;
     const value = this.#value(contents, 0);
     const isEmpty = contents === null || (isScalar(contents) && contents.source === '');
-    const words = `YAML parsers disagree about these unquoted values, so they are stored as strings and exported to YAML unchanged: ${shortList(this.#words, ', ')}`;
+    const words = `YAML parsers disagree about these unquoted values, so they are stored as strings and exported to YAML unchanged: ${shortList(this.#ambiguousLines, ', ')}`;
     return {
       value: isEmpty ? new Map() : value,
       notes: [
-        ...(this.#words.length > 0 ? [words] : []),
+        ...(this.#ambiguousLines.length > 0 ? [words] : []),
         ...(this.#hasComments ? [commentsNote] : []),
       ],
-      plainNames: [...this.#names].flatMap(([name, isPlain]) => (isPlain ? [name] : [])),
+      plainNames: [...this.#isUnquotedByName].flatMap(([name, isPlain]) => (isPlain ? [name] : [])),
     };
   }
 
@@ -138,10 +138,10 @@ class YamlReader {
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, anchor);
     const [size, deepest] = [this.#size, this.#deepest];
     this.#deepest = 0;
-    this.#count(node, valueSize + (isScalar(node) ? (node.source?.length ?? 0) : 0), depth);
+    this.#count(node, valueOverhead + (isScalar(node) ? (node.source?.length ?? 0) : 0), depth);
     let value: DocumentValue;
     if (isSeq(node)) value = node.items.map((item) => this.#value(item, depth + 1));
-    else value = isMap(node) ? this.#members(node, depth + 1) : this.#scalar(node as Scalar);
+    else value = isMap(node) ? this.#readMap(node, depth + 1) : this.#scalar(node as Scalar);
     anchor.read = { value, size: this.#size - size, height: this.#deepest - depth };
     this.#deepest = Math.max(this.#deepest, deepest);
     return value;
@@ -168,7 +168,7 @@ class YamlReader {
     if (isAmbiguous && isNumberWord(source)) return new Word(source);
     if (isAmbiguous && isWord(source)) {
       // Report only the line number, because the value may be a secret.
-      this.#words.push(`line ${this.#lineOf(node)}`);
+      this.#ambiguousLines.push(`line ${this.#lineOf(node)}`);
       return new Word(source);
     }
     if (typeof value === 'string') return JSON.stringify(value);
@@ -183,7 +183,7 @@ class YamlReader {
     return type === Scalar.PLAIN && tag === undefined;
   }
 
-  #members(map: YAMLMap, depth: number): DocumentObject {
+  #readMap(map: YAMLMap, depth: number): DocumentObject {
     const members = new Map<string, DocumentValue>();
     const merges: [Scalar, DocumentValue][] = [];
     for (const { key, value } of map.items as Pair[]) {
@@ -224,15 +224,15 @@ class YamlReader {
       const read = { value: this.#scalar(node), size: name.length, height: 0 };
       this.#anchors.set(node.anchor, { node, read });
     }
-    if (name === '' || !(isTyped(name) || isWord(name) || isJsonNumber(name))) return name;
+    if (name === '' || !(isNonString(name) || isWord(name) || isJsonNumber(name))) return name;
     const isPlain = this.#isBare(node);
-    if (this.#names.get(name) === !isPlain) {
+    if (this.#isUnquotedByName.get(name) === !isPlain) {
       throw this.#error(
         node,
         `the key ${name} appears both quoted and unquoted, which YAML parsers treat differently; use one form`,
       );
     }
-    this.#names.set(name, isPlain);
+    this.#isUnquotedByName.set(name, isPlain);
     return name;
   }
 

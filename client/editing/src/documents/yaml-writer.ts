@@ -7,7 +7,7 @@ import {
 import { Document, Pair, Scalar, type ScalarTag, YAMLMap, YAMLSeq } from 'yaml';
 
 /** Characters that YAML forbids or treats as line breaks. The library doesn't escape them. */
-const unsafe = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
+const unsafeCharacters = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
 /** Text that is written verbatim, so that numbers keep all their digits. */
 class RawScalar {
@@ -27,7 +27,7 @@ const rawScalarTag: ScalarTag = {
 };
 
 /** @param plainNames names to leave unquoted, even though they then don't parse as strings. */
-export function yamlText(value: DocumentValue, plainNames: readonly string[] = []): string {
+export function formatYaml(value: DocumentValue, plainNames: readonly string[] = []): string {
   // Many programs still read YAML 1.1, in which "yes" and "22:22" are not strings.
   const document = new Document(undefined, { compat: 'yaml-1.1', customTags: [rawScalarTag] });
   const plain = new Set(plainNames);
@@ -65,16 +65,16 @@ function isNumberInGo(text: string): boolean {
 
 function textNode(text: string): Scalar {
   const needsQuotes =
-    text.search(unsafe) >= 0 ||
+    text.search(unsafeCharacters) >= 0 ||
     isNumberInGo(text) ||
     ambiguousStrings.some((pattern) => pattern.test(text));
-  return needsQuotes ? rawScalar(yamlString(text)) : new Scalar(text);
+  return needsQuotes ? rawScalar(quoteYamlString(text)) : new Scalar(text);
 }
 
 /** Double-quotes a string. A JSON string is valid YAML once a few more characters are escaped. */
-export function yamlString(text: string): string {
+export function quoteYamlString(text: string): string {
   return JSON.stringify(text).replace(
-    unsafe,
+    unsafeCharacters,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }

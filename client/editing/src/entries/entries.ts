@@ -37,7 +37,7 @@ export type Entries = ReadonlyMap<string, Entry>;
 /** How a document is written to a file. */
 export type FileStyle = Pick<Shape, 'indent' | 'plainNames' | 'isFlat'>;
 
-export interface Content {
+export interface FolderContent {
   readonly entries: Entries;
   /**
    * Maps each subfolder that is a separate document to its file style. The empty name stands for
@@ -72,7 +72,7 @@ export function sectionsOf(name: string): string[] {
 }
 
 /** Returns true if child keys can add fields to this value. */
-export function holdsNames(value: DocumentValue): boolean {
+export function canHaveFields(value: DocumentValue): boolean {
   return isDocumentObject(value) || value === 'null';
 }
 
@@ -85,7 +85,7 @@ export function clashesIn(entries: Entries): (readonly [value: Entry, inner: Ent
     sectionsOf(inner.name).flatMap((section) => {
       const outer = entries.get(section);
       if (outer === undefined || outer.path.some((name, at) => name !== inner.path[at])) return [];
-      return holdsNames(typedValue(outer)) ? [] : [[outer, inner] as const];
+      return canHaveFields(typedValue(outer)) ? [] : [[outer, inner] as const];
     }),
   );
 }

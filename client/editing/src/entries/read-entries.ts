@@ -22,11 +22,11 @@ import { noLease } from '@lockstep/client/protocol';
 import { type Range, startOf } from '../diff/diff.ts';
 import type { StoredPair } from '../diff/stored-keys.ts';
 import { printableText, textOf } from '../printable.ts';
-import type { Content, Entry, FileStyle } from './entries.ts';
+import type { FolderContent, Entry, FileStyle } from './entries.ts';
 import { leavesOf } from './leaves.ts';
 
 /** The entries of a range of keys at one moment. */
-export interface Folder extends Content {
+export interface Folder extends FolderContent {
   readonly range: Range;
   /** The innermost folder that contains the whole range. Names are relative to it. */
   readonly prefix: string;
@@ -65,10 +65,10 @@ export async function readEntries(
   values: Values,
   read: ShapeReader,
 ): Promise<Folder> {
-  return folderOf(range, values, await shapesAround(range, read));
+  return folderOf(range, values, await readParentMetadata(range, read));
 }
 
-export async function shapesAround(range: Range, read: ShapeReader): Promise<EnclosingShapes> {
+export async function readParentMetadata(range: Range, read: ShapeReader): Promise<EnclosingShapes> {
   const folders = foldersAbove('key' in range ? `${range.key}.` : range.prefix);
   const results = await Promise.allSettled(folders.map((folder) => read.whole(folder + shapeName)));
   const around = new Map<string, Shape>();

@@ -31,14 +31,14 @@ interface Transition {
  * Updates type metadata in steps across several transactions, so that every value has the correct
  * type throughout.
  */
-export class ShapeSteps {
+export class TypeMetadataSteps {
   readonly #changes: readonly Change[];
   /** The metadata update in progress for each folder. */
   readonly #transitions = new Map<string, Transition>();
 
-  constructor(changes: readonly Change[], shapeDiffs: readonly Difference[]) {
+  constructor(changes: readonly Change[], metadataDiffs: readonly Difference[]) {
     this.#changes = changes;
-    for (const difference of shapeDiffs) {
+    for (const difference of metadataDiffs) {
       const last = changeOf(difference);
       const [old, recent] = [difference.current?.valueBytes, difference.target?.value].map(
         (value) => value && shapeOf(textOf(value)),
@@ -56,13 +56,13 @@ export class ShapeSteps {
       });
     }
     for (const change of changes)
-      for (const [{ pending }, name] of change.type === 'add' ? [] : this.#retypingShapes(change))
+      for (const [{ pending }, name] of change.type === 'add' ? [] : this.#transitionsFor(change))
         pending.add(name);
     for (const transition of this.#transitions.values()) {
       const { last, pending, after } = transition;
       if (pending.size === 0) continue;
       const growth = [...pending].map((name) => jsonText(after.get(name)?.kind ?? '').length);
-      const bytes = growth.reduce((sum, one) => sum + one, stepOf(transition).bytes);
+      const bytes = growth.reduce((sum, one) => sum + one, interimChangeOf(transition).bytes);
       transition.step = { ...last, bytes };
     }
   }
@@ -76,7 +76,7 @@ export class ShapeSteps {
     const others: Change[][] = [];
     for (const change of this.#changes) {
       const own = this.#transitionOf(change);
-      const retyping = this.#retypingShapes(change);
+      const retyping = this.#transitionsFor(change);
       if (own !== undefined) others.push([own.step]);
       else if (change.type === 'delete')
         (retyping.some(isDisplaced) ? displaced : others).push([change]);
@@ -98,13 +98,13 @@ export class ShapeSteps {
    */
   take(batch: readonly Change[]): Change[] {
     for (const change of batch)
-      for (const [{ pending }, name] of this.#retypingShapes(change)) pending.delete(name);
+      for (const [{ pending }, name] of this.#transitionsFor(change)) pending.delete(name);
     return batch.flatMap((change) => {
       const transition = this.#transitionOf(change);
       if (transition === undefined) return change;
       if (transition.isDone) return [];
       transition.isDone = transition.pending.size === 0;
-      return transition.isDone ? transition.last : stepOf(transition);
+      return transition.isDone ? transition.last : interimChangeOf(transition);
     });
   }
 
@@ -117,7 +117,7 @@ export class ShapeSteps {
    * Returns the metadata updates that change this key's type, each with the key's name relative to
    * that folder.
    */
-  #retypingShapes(change: Change): (readonly [Transition, string])[] {
+  #transitionsFor(change: Change): (readonly [Transition, string])[] {
     if (this.#transitions.size === 0) return [];
     const key = textOf(change.key) ?? '';
     return foldersAbove(`${key}.`).flatMap((folder) => {
@@ -135,7 +135,7 @@ function isDisplaced([{ after, sections }, name]: readonly [Transition, string])
   return sections.has(name) || sectionsOf(name).some((one) => after.has(one));
 }
 
-function stepOf({ last, shape, before, after, pending }: Transition): Change {
+function interimChangeOf({ last, shape, before, after, pending }: Transition): Change {
   const leaves = new Map(after);
   for (const name of pending) {
     const leaf = after.get(name) ?? before.get(name);

@@ -8,14 +8,14 @@ import {
 } from '@lockstep/client/internal';
 import type { TypeChange } from '../diff/diff.ts';
 import { printableText } from '../printable.ts';
-import { type Content, type Entry, isSameKind, reorderedSections, typedValue } from './entries.ts';
+import { type FolderContent, type Entry, isSameKind, reorderedSections, typedValue } from './entries.ts';
 import type { Folder } from './read-entries.ts';
 
 /**
  * Returns the changes other than value bytes: types, order and file style.
  * @param withStyle false for an import, where the file itself shows the style.
  */
-export function typeChangesOf(now: Folder, wanted: Content, withStyle: boolean): TypeChange[] {
+export function typeChangesOf(now: Folder, wanted: FolderContent, withStyle: boolean): TypeChange[] {
   const row = (name: string, how: string, keepsText = false): TypeChange => ({
     key: printableText(now.prefix + name),
     how,
@@ -48,7 +48,7 @@ export function typeChangesOf(now: Folder, wanted: Content, withStyle: boolean):
   return [...types, ...orders.map((section) => row(section, 'key order changes')), ...forms];
 }
 
-function isDocument({ around, prefix }: Folder, { forms }: Content, folder: string): boolean {
+function isDocument({ around, prefix }: Folder, { forms }: FolderContent, folder: string): boolean {
   const own = foldersAbove(`${folder}.`).flatMap((one) => forms.get(one) ?? []);
   return own.some(({ isFlat }) => !isFlat) || isOfDocument(describedBy(around, prefix + folder));
 }

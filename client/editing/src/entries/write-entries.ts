@@ -36,12 +36,12 @@ import { mayWrite } from '../diff/transactions.ts';
 import { printableText, textOf } from '../printable.ts';
 import {
   byName,
-  type Content,
+  type FolderContent,
   clashesIn,
   type Entries,
   type Entry,
   type FileStyle,
-  holdsNames,
+  canHaveFields,
   isSameKind,
   type Leaf,
   sectionsOf,
@@ -51,13 +51,13 @@ import { leavesOf, splitPath, treeOf } from './leaves.ts';
 import type { Folder } from './read-entries.ts';
 import { typeChangesOf } from './type-changes.ts';
 
-export interface DesiredContent extends Content {
+export interface DesiredContent extends FolderContent {
   /** Where the entries come from: another folder, or this one at an earlier moment. */
   readonly origin?: Folder | undefined;
 }
 
 /** Maps each folder to its new type metadata, or to undefined to delete it. */
-type Shapes = Map<string, Shape | undefined>;
+type MetadataWrites = Map<string, Shape | undefined>;
 
 /**
  * Returns the comparison that gives a folder the desired entries, including their type metadata.
@@ -67,24 +67,24 @@ type Shapes = Map<string, Shape | undefined>;
  */
 export async function writeEntries<Pair extends TargetPair>(
   client: Client,
-  ofValues: Comparison<Pair>,
+  valueDiff: Comparison<Pair>,
   now: Folder,
   wanted: DesiredContent,
 ): Promise<Comparison> {
   // If the user selects a type metadata key explicitly, treat it as raw bytes.
-  if (describedFolder(startOf(now.range)) !== undefined) return ofValues;
+  if (describedFolder(startOf(now.range)) !== undefined) return valueDiff;
   refuseClashes(now, wanted);
   if (now.entries.size === 0 && wanted.entries.size > 0)
-    await refuseNameInUse(client, ofValues, now);
-  const shapes = await shapesFor(client, now, wanted);
+    await refuseNameInUse(client, valueDiff, now);
+  const shapes = await planMetadataWrites(client, now, wanted);
   if (shapes.has(now.prefix) && 'key' in now.range) await refuseUnwritable(client, now, now.prefix);
   const comparison: Comparison<Pair> = {
-    ...ofValues,
+    ...valueDiff,
     retyped: typeChangesOf(now, wanted, wanted.origin !== undefined),
     includes(difference) {
       const key = textOf(keyIn(difference)) ?? '';
       const isOwnShape = describedFolder(key) !== undefined && isIn(now.range, key);
-      return !isOwnShape && ofValues.includes(difference);
+      return !isOwnShape && valueDiff.includes(difference);
     },
   };
   return withValues(
@@ -131,7 +131,7 @@ async function refuseNameInUse(
       if (!(isAbove || isBelow) || selectors.some((one) => isIn(one, key))) continue;
       const [denied] = await deniedAmong(client, [key]);
       const text = denied === undefined ? (await client.get(key))?.wireValue : undefined;
-      if (typeof text !== 'string' || (isAbove && holdsNames(valueIn(text, kind)))) continue;
+      if (typeof text !== 'string' || (isAbove && canHaveFields(valueIn(text, kind)))) continue;
       throw clashError(isAbove ? key : start, '');
     }
   }
@@ -144,7 +144,7 @@ function clashError(key: string, advice: string): Error {
 }
 
 /** Returns the type metadata that must change, in this folder, its parents and its subfolders. */
-async function shapesFor(client: Client, now: Folder, wanted: DesiredContent): Promise<Shapes> {
+async function planMetadataWrites(client: Client, now: Folder, wanted: DesiredContent): Promise<MetadataWrites> {
   const { prefix, around, partial, hidden } = now;
   const { origin } = wanted;
   const changed = [...wanted.entries.values()].filter(({ name, text, kind }) => {
@@ -161,7 +161,7 @@ async function shapesFor(client: Client, now: Folder, wanted: DesiredContent): P
   for (const [folder, shape] of origin?.range === now.range ? [] : unwritable) {
     if (partial.has(folder)) continue;
     const lead = prefix.slice(folder.length);
-    const typed = changed.filter(needsKind).map((one) => ({ ...one, name: lead + one.name }));
+    const typed = changed.filter(needsExplicitType).map((one) => ({ ...one, name: lead + one.name }));
     if (haveClash(leavesOf(shape.names), typed)) await refuseUnwritable(client, now, folder);
   }
   // Never guess a type that a hidden shape may have.
@@ -177,38 +177,38 @@ async function shapesFor(client: Client, now: Folder, wanted: DesiredContent): P
       mistypedLeaves(shape, prefix.slice(folder.length), wanted.entries.values()),
     ),
   ]);
-  const entries = withKinds(wanted.entries, pinned);
+  const entries = pinTypes(wanted.entries, pinned);
   const stale = [...around].some(
     ([folder, shape]) => mistypedLeaves(shape, prefix.slice(folder.length), changed).length > 0,
   );
-  const isSameLayout = layoutText(now) === layoutText(wanted);
+  const isSameLayout = serializeLayout(now) === serializeLayout(wanted);
   if (isSameLayout && changed.length === 0) return new Map();
 
   const own = [...entries.values()].filter(({ document }) => document === '');
   const forms = new Map(wanted.forms);
-  const shapes: Shapes = new Map();
+  const shapes: MetadataWrites = new Map();
   for (const [folder, shape] of isSameLayout && !stale ? [] : around) {
     const next = unwritable.has(folder)
       ? undefined
-      : spliceShape(folder, shape, now, { ...wanted, entries });
+      : updateParentMetadata(folder, shape, now, { ...wanted, entries });
     if (next !== undefined) shapes.set(folder, next);
   }
-  const isHeld = isSameLayout || shapes.size > 0;
+  const isRecorded = isSameLayout || shapes.size > 0;
   const overrides = hidden.length + unwritable.size > 0 && changed.length > 0;
-  const needsOwn = pinned.size > 0 || (!isHeld && (await needsOwnShape(client, now, own)));
-  const form = origin?.form ?? now.form ?? plainForm;
+  const needsOwn = pinned.size > 0 || (!isRecorded && (await needsOwnMetadata(client, now, own)));
+  const form = origin?.form ?? now.form ?? flatStyle;
   if (isIn(now.range, prefix + shapeName)) {
     if (needsOwn && !forms.has('')) forms.set('', form);
   } else if (needsOwn || (overrides && shapes.has(prefix))) {
-    const shape = around.get(prefix) ?? { ...emptyShape, ...(now.form ?? plainForm) };
-    const names = treeOf(withRange(prefix, shape, now, { ...wanted, entries }));
+    const shape = around.get(prefix) ?? { ...emptyShape, ...(now.form ?? flatStyle) };
+    const names = treeOf(replaceRange(prefix, shape, now, { ...wanted, entries }));
     shapes.set(prefix, { ...shape, names, overrides: shape.overrides || overrides });
   }
-  const inner = shapesWithin(now, { ...wanted, entries, forms }, overrides || pinned.size > 0);
+  const inner = innerMetadataWrites(now, { ...wanted, entries, forms }, overrides || pinned.size > 0);
   return new Map([...shapes, ...inner]);
 }
 
-function needsKind(entry: Entry): boolean {
+function needsExplicitType(entry: Entry): boolean {
   return !isSame(typedValue(entry), valueIn(entry.text));
 }
 
@@ -219,21 +219,21 @@ function haveClash(one: readonly Leaf[], other: readonly Leaf[]): boolean {
   return blocks(byName(one), other) || blocks(byName(other), one);
 }
 
-const plainForm: FileStyle = { ...emptyShape, isFlat: true };
+const flatStyle: FileStyle = { ...emptyShape, isFlat: true };
 
 /**
  * Returns whether the folder needs its own type metadata for entries that no parent's metadata
  * covers.
  */
-async function needsOwnShape(client: Client, now: Folder, own: readonly Entry[]): Promise<boolean> {
+async function needsOwnMetadata(client: Client, now: Folder, own: readonly Entry[]): Promise<boolean> {
   if ('prefix' in now.range) return own.length > 0;
   const typed = own.filter(({ kind }) => !isSameKind(kind, jsonKind));
-  if (typed.some(needsKind)) return true;
+  if (typed.some(needsExplicitType)) return true;
   return typed.length > 0 && mayWrite(client, [bytesOfText(now.prefix + shapeName)]);
 }
 
 /** Gives the pinned entries an explicit type in the folder's own metadata. */
-function withKinds(entries: Entries, pinned: ReadonlySet<Entry>): Entries {
+function pinTypes(entries: Entries, pinned: ReadonlySet<Entry>): Entries {
   const all = new Map(entries);
   for (const entry of pinned) {
     const kind = entry.kind === unknownKind ? jsonKind : entry.kind;
@@ -256,17 +256,17 @@ function mistypedLeaves<Item extends Leaf>(
 }
 
 /** Serializes everything that type metadata records about the entries, for comparison. */
-function layoutText({ entries, forms }: Content): string {
+function serializeLayout({ entries, forms }: FolderContent): string {
   const placed = [...entries.values()].filter(({ document }) => document !== undefined);
-  const described = [...forms].map(([folder, form]) => folder + formText(form));
-  return treeText(placed) + described.sort().join();
+  const described = [...forms].map(([folder, form]) => folder + serializeStyle(form));
+  return serializeTree(placed) + described.sort().join();
 }
 
-function treeText(leaves: readonly Leaf[]): string {
+function serializeTree(leaves: readonly Leaf[]): string {
   return jsonText(treeOf(leaves));
 }
 
-function formText({ indent, plainNames, isFlat = false }: FileStyle): string {
+function serializeStyle({ indent, plainNames, isFlat = false }: FileStyle): string {
   return JSON.stringify([indent, plainNames, isFlat]);
 }
 
@@ -277,7 +277,7 @@ interface SubfolderLeaves {
   readonly placed: Leaf[];
 }
 
-function leavesBySubfolder({ entries, forms }: Content): Map<string, SubfolderLeaves> {
+function leavesBySubfolder({ entries, forms }: FolderContent): Map<string, SubfolderLeaves> {
   const parts = new Map<string, SubfolderLeaves>(
     [...forms.keys()].map((one) => [one, { all: [], placed: [] }]),
   );
@@ -294,8 +294,8 @@ function leavesBySubfolder({ entries, forms }: Content): Map<string, SubfolderLe
 }
 
 /** Returns the type metadata inside the range that must change. */
-function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shapes {
-  const shapes: Shapes = new Map();
+function innerMetadataWrites(now: Folder, wanted: FolderContent, mustOverride: boolean): MetadataWrites {
+  const shapes: MetadataWrites = new Map();
   for (const folder of now.within.keys())
     if (!wanted.forms.has(folder)) shapes.set(now.prefix + folder, undefined);
   const [before, after] = [leavesBySubfolder(now), leavesBySubfolder(wanted)];
@@ -304,13 +304,13 @@ function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shap
     const old = now.within.get(folder);
     const overrides = old?.overrides === true || mustOverride;
     const names = treeOf(placed);
-    const isRight =
+    const isUpToDate =
       old?.overrides === overrides &&
       !mustOverride &&
-      formText(old) === formText(form) &&
-      treeText(before.get(folder)?.placed ?? []) === jsonText(names) &&
+      serializeStyle(old) === serializeStyle(form) &&
+      serializeTree(before.get(folder)?.placed ?? []) === jsonText(names) &&
       mistypedLeaves(old, '', all).length === 0;
-    if (isRight) continue;
+    if (isUpToDate) continue;
     shapes.set(now.prefix + folder, all.length > 0 ? { ...form, names, overrides } : undefined);
   }
   return shapes;
@@ -320,7 +320,7 @@ function shapesWithin(now: Folder, wanted: Content, mustOverride: boolean): Shap
  * Returns a parent folder's type metadata updated with the desired entries, or undefined if it
  * needs no change.
  */
-function spliceShape(
+function updateParentMetadata(
   folder: string,
   shape: Shape,
   now: Folder,
@@ -331,7 +331,7 @@ function spliceShape(
     namesBeforeOrigin(folder, now, wanted) !== undefined ||
     ('key' in now.range && describedBy(new Map([[folder, shape]]), now.prefix) !== undefined);
   if (!isPart) return undefined;
-  const leaves = withRange(folder, shape, now, wanted);
+  const leaves = replaceRange(folder, shape, now, wanted);
   // Avoid needless writes to the parent's metadata, which would make edits to different sections
   // conflict.
   if (wanted.forms.has('') && now.entries.size > 0 && matchesLeaves(shape, leaves))
@@ -355,14 +355,14 @@ function matchesLeaves({ names }: Shape, leaves: readonly Leaf[]): boolean {
   const isInTheWay = ({ name }: Leaf): boolean =>
     sections.has(name) || sectionsOf(name).some((one) => wanted.has(one) || !sections.has(one));
   const order = leavesOf(treeOf([...old, ...leaves])).filter(({ name }) => wanted.has(name));
-  return !old.some(isInTheWay) && treeText(order) === treeText(leaves);
+  return !old.some(isInTheWay) && serializeTree(order) === serializeTree(leaves);
 }
 
 /**
  * Returns the leaves of a parent's type metadata, with the desired entries replacing the range's
  * old ones.
  */
-function withRange(folder: string, shape: Shape, now: Folder, wanted: DesiredContent): Leaf[] {
+function replaceRange(folder: string, shape: Shape, now: Folder, wanted: DesiredContent): Leaf[] {
   const lead = now.prefix.slice(folder.length);
   const leaves = leavesOf(shape.names);
   const isOld = ({ name }: Leaf): boolean => isIn(now.range, folder + name);

@@ -1,7 +1,7 @@
 import { DeadlineError, type LeaseOptions } from '@lockstep/client';
 import { keepOpen, LinkedController } from '@lockstep/client/internal';
 import {
-  isStopReason,
+  isCausedByAbort,
   Run,
   runsOf,
   TaskLocks,
@@ -55,8 +55,8 @@ export async function callTask(
   const { session } = term;
   const { client } = session;
   const what = `run ${run.number} of ${JSON.stringify(name)}`;
-  const around = runsOf(client);
-  const isCaller = (): boolean => around.some((one) => one.awaitsCaller());
+  const enclosingRuns = runsOf(client);
+  const isCaller = (): boolean => enclosingRuns.some((one) => one.awaitsCaller());
   const finish = keepOpen(client, isCaller, undefined, () => what);
   const traced = (): unknown =>
     traceTask(
@@ -73,7 +73,7 @@ export async function callTask(
       await TaskLocks.during(locks, work);
       return { state: 'succeeded', wasStopped: signal.aborted };
     } catch (error) {
-      return { state: isStopReason(error, jobStop) ? 'interrupted' : 'failed', error };
+      return { state: isCausedByAbort(error, jobStop) ? 'interrupted' : 'failed', error };
     } finally {
       linked.unlink();
       lost.unlink();
@@ -92,7 +92,7 @@ export async function callTask(
       return { state: 'done late', error: late };
     // Count a task that ends because `maxMs` aborted it as failed, even if it returned, since its
     // work may be incomplete.
-    const isCutShort = end.state === 'succeeded' || isStopReason(end.error, stop.signal);
+    const isCutShort = end.state === 'succeeded' || isCausedByAbort(end.error, stop.signal);
     return stop.signal.aborted && isCutShort ? { state: 'failed', error: late } : end;
   } catch {
     finish();
@@ -105,13 +105,13 @@ export async function callTask(
   }
 }
 
-type OwnFields = Pick<JobContext, 'signal' | 'lost' | 'scheduledAt' | 'attempt'>;
+type PerCallFields = Pick<JobContext, 'signal' | 'lost' | 'scheduledAt' | 'attempt'>;
 
 /**
  * Builds the task's argument: the term plus the per-call fields, as own properties that a spread
  * copies. Other members are forwarded, because they use the term's private fields.
  */
-function contextOf(term: Term, own: OwnFields): JobContext {
+function contextOf(term: Term, own: PerCallFields): JobContext {
   const fields = Object.setPrototypeOf({ ...term, ...own }, Object.getPrototypeOf(term));
   return new Proxy(fields, {
     get(_, name): unknown {

@@ -21,7 +21,7 @@ import { unstartedRuns, withResult } from './job-results.ts';
 export const commandSuffix = '.once/runs';
 
 /** How long a record with only one run is kept: long enough for a monthly job to run again. */
-const singleRunMs = 40 * 86_400_000;
+const singleRunRetentionMs = 40 * 86_400_000;
 
 export interface CommandState {
   readonly record: JobRecord;
@@ -72,7 +72,7 @@ export class CommandRuns {
   async start(token: number, host: string, call: CallOptions): Promise<void> {
     const { holder, waiters } = await readCommand(this.#client, this.#name, call);
     const times = waiters.flatMap(({ since }) => since?.getTime() ?? []);
-    await this.#change(call, (found, now) => {
+    await this.#updateRecord(call, (found, now) => {
       const { phase } = found;
       const record = phase.kind === 'running' ? withEnd(found, phase.run, interrupted) : found;
       const scheduledAt = holder?.since?.getTime() ?? now;
@@ -88,7 +88,7 @@ export class CommandRuns {
   end(token: number, { error, wasStopped }: CommandResult, call: CallOptions): Promise<void> {
     // Take the time now, because an outage could delay the write.
     const endedAt = this.#client.clock.wall();
-    return this.#change(call, (record) => {
+    return this.#updateRecord(call, (record) => {
       const { phase } = record;
       if (phase.kind !== 'running' || phase.token !== token) return undefined;
       if (wasStopped && error !== undefined) return withEnd(record, phase.run, stoppedCleanly);
@@ -105,7 +105,7 @@ export class CommandRuns {
    * for this scheduled time. Doesn't take the lock, so another host can still run the command.
    */
   refuse(host: string, error: string, call: CallOptions): Promise<void> {
-    return this.#change(call, (record, now) => {
+    return this.#updateRecord(call, (record, now) => {
       const last = lastAttemptOf(record);
       const isTaken = last !== undefined && Math.abs(now - last.startedAt) < this.#withinMs;
       if (isTaken || record.phase.kind === 'running') return undefined;
@@ -129,7 +129,7 @@ export class CommandRuns {
   /** Records a missed run if an earlier run still holds the lock or has only just started. */
   async miss(call: CallOptions): Promise<void> {
     const { holder } = await readCommand(this.#client, this.#name, call);
-    await this.#change(call, (record, now) => {
+    await this.#updateRecord(call, (record, now) => {
       const { phase } = record;
       if (phase.kind === 'new') return undefined;
       // Check that the recorded run still holds the lock. A different holder may be about to start
@@ -151,7 +151,7 @@ export class CommandRuns {
     return { ...record, lastMissedAt: time, results };
   }
 
-  async #change(
+  async #updateRecord(
     call: CallOptions,
     change: (record: JobRecord, nowMs: number) => JobRecord | undefined,
   ): Promise<void> {
@@ -180,7 +180,7 @@ export class CommandRuns {
   ): Promise<string | undefined> {
     if (lastAttemptOf(record)?.number !== 1) return undefined;
     if (stored !== undefined) return stored.lease;
-    const ttl = Math.ceil((singleRunMs + 2 * this.#withinMs) / 1_000);
+    const ttl = Math.ceil((singleRunRetentionMs + 2 * this.#withinMs) / 1_000);
     return (await this.#client.leases.grant({ ttl }, call)).id;
   }
 }

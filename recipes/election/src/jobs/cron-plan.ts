@@ -2,7 +2,7 @@ import { CronSchedule } from './cron-schedule.ts';
 import type {
   ClockReading,
   DueRun,
-  JobPlan,
+  JobScheduler,
   MissedRuns,
   MissedTimes,
   ScheduleChange,
@@ -27,7 +27,7 @@ interface Pending {
 }
 
 /** Starts a run at each time of a cron expression, or records that the time was missed. */
-export class CronPlan implements JobPlan {
+export class CronScheduler implements JobScheduler {
   readonly #options: CronOptions;
 
   constructor(options: CronOptions) {
@@ -39,7 +39,7 @@ export class CronPlan implements JobPlan {
     const pending = this.#pending(record);
     if (pending !== undefined && pending.next <= wallMs) {
       const { times, next } = pending;
-      const until = this.#missedUntil(pending, record, wallMs);
+      const until = this.#missedCutoff(pending, record, wallMs);
       if (next <= until) return missedUntil(pending, until);
       return times === schedule || schedule.has(next)
         ? dueAt(times, next)
@@ -83,7 +83,7 @@ export class CronPlan implements JobPlan {
   }
 
   /** Returns the cutoff up to which due runs count as missed. */
-  #missedUntil({ times, next }: Pending, record: JobRecord, wallMs: number): number {
+  #missedCutoff({ times, next }: Pending, record: JobRecord, wallMs: number): number {
     const { startWithinMs, missed } = this.#options;
     const tooLate = wallMs - startWithinMs - 1;
     if (missed === 'each') return tooLate;

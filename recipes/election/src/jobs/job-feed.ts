@@ -12,8 +12,8 @@ import { LinkedController, messageOf } from '@lockstep/client/internal';
 import { claimsPrefixOf } from './job-claim.ts';
 import { pauseSuffix, startOfPause } from './job-pause.ts';
 import type { JobRecord } from './job-record.ts';
-import { recordSuffix, wholeJobRecord } from './job-record-format.ts';
-import type { JobReports } from './job-reports.ts';
+import { recordSuffix, readFullJobRecord } from './job-record-format.ts';
+import type { JobErrorReporter } from './job-reports.ts';
 import { resultsMax } from './job-results.ts';
 import { catchDenied } from './job-status.ts';
 import { answerIn, requestsPrefixOf } from './run-requests.ts';
@@ -44,13 +44,13 @@ const pollMs = 5_000;
  * How many past revisions to read to rebuild the results of a leader older than 1.2. Each result
  * takes two revisions, or more with retries.
  */
-const takeOverDepth = 4 * resultsMax;
+const legacyRevisionsMax = 4 * resultsMax;
 
 /** Reads the record, the pause, the requests and the claims of a job, and waits for their next change. */
-export class JobFeed {
+export class JobKeyReader {
   readonly #client: Client;
   readonly #name: string;
-  readonly #reports: JobReports;
+  readonly #reports: JobErrorReporter;
   readonly #ranges: readonly [
     record: Selector,
     pause: Selector,
@@ -59,7 +59,7 @@ export class JobFeed {
   ];
   readonly #reported = new Set<string>();
 
-  constructor(client: Client, name: string, reports: JobReports) {
+  constructor(client: Client, name: string, reports: JobErrorReporter) {
     this.#client = client;
     this.#name = name;
     this.#reports = reports;
@@ -79,7 +79,7 @@ export class JobFeed {
     const [records, pauses, requests, claims = []] = results.map((result) => result?.kvs);
     const kv = records?.[0];
     return {
-      record: await wholeJobRecord(this.#client, kv, takeOverDepth, call),
+      record: await readFullJobRecord(this.#client, kv, legacyRevisionsMax, call),
       recordRevision: kv?.modRevision ?? 0,
       pause:
         pauses === undefined ? 'denied' : pauses[0] ? { since: startOfPause(pauses[0]) } : 'none',
@@ -97,10 +97,10 @@ export class JobFeed {
    */
   async #readPermitted(call: CallOptions): Promise<ReadResult> {
     const [recordKey, pauseKey, requestKeys, claimKeys] = this.#ranges;
-    const read = (range: Selector, lack: string): Promise<ReadResult['results'][number]> =>
+    const read = (range: Selector, limitation: string): Promise<ReadResult['results'][number]> =>
       this.#client
         .range(range, call)
-        .catch((error) => void this.#reportOnce(lack, catchDenied(error)));
+        .catch((error) => void this.#reportOnce(limitation, catchDenied(error)));
     const record = await this.#client.range(recordKey, call);
     const others = [
       read(pauseKey, 'cannot be paused'),
@@ -129,10 +129,10 @@ export class JobFeed {
     }
   }
 
-  #reportOnce(lack: string, cause: unknown): void {
-    if (this.#reported.has(lack)) return;
-    this.#reported.add(lack);
-    const message = `the job ${JSON.stringify(this.#name)} ${lack}: ${messageOf(cause)}`;
+  #reportOnce(limitation: string, cause: unknown): void {
+    if (this.#reported.has(limitation)) return;
+    this.#reported.add(limitation);
+    const message = `the job ${JSON.stringify(this.#name)} ${limitation}: ${messageOf(cause)}`;
     this.#reports.error(new Error(message, { cause }));
   }
 }

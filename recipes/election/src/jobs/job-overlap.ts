@@ -3,7 +3,7 @@
  */
 import { type Client, compare, op, pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
-import type { JobFeed } from './job-feed.ts';
+import type { JobKeyReader } from './job-feed.ts';
 import { type Attempt, withOverlap } from './job-record.ts';
 import { encodeJobRecord, recordSuffix } from './job-record-format.ts';
 
@@ -17,7 +17,7 @@ interface DeposedTask {
 interface Dependencies {
   readonly client: Client;
   readonly name: string;
-  readonly feed: JobFeed;
+  readonly feed: JobKeyReader;
   /** Aborts when this process no longer takes part in the job. */
   readonly ended: AbortSignal;
 }

@@ -4,7 +4,7 @@ import { objectIn } from '@lockstep/locks/internal';
 import type { ElectionCandidate } from '../candidate.ts';
 import { type CandidateQueue, electionStateOf, readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
-import { numberIn, recordSuffix, resumedRecord } from './job-record-format.ts';
+import { numberIn, recordSuffix, encodeResumedRecord } from './job-record-format.ts';
 
 export interface JobPause {
   /** Who paused the job. By default, this is a hostname and process ID. */
@@ -71,7 +71,7 @@ export async function resumeJob(
     if (paused === undefined) return false;
     // Store the pause's start and end in the record, because no leader may have seen it, and the
     // next one may start much later.
-    const ended = record && resumedRecord(record, startOfPause(paused), client.clock.wall());
+    const ended = record && encodeResumedRecord(record, startOfPause(paused), client.clock.wall());
     const { succeeded } = await client
       .txn()
       .if(

@@ -42,7 +42,7 @@ export interface ScheduleChange {
 }
 
 /** A job's schedule, as pure functions. Each returned `progress` is the state after the step. */
-export interface JobPlan {
+export interface JobScheduler {
   next(record: JobRecord, now: ClockReading): Wait | DueRun | MissedTimes | ScheduleChange;
   /** Returns the next scheduled time after the given one. */
   after(scheduledAt: number): number;

@@ -51,12 +51,12 @@ export function encodeJobRecord(record: JobRecord): string {
     missed: unreported.length === 0 ? undefined : unreported,
     lastMissedAt,
     clusterId,
-    results: results.map(rowOf),
+    results: results.map(encodeResult),
   });
 }
 
 /** Returns the value of a record after a resume. Keeps the fields of other versions. */
-export function resumedRecord(kv: KeyValue, since: number, at: number): string {
+export function encodeResumedRecord(kv: KeyValue, since: number, at: number): string {
   return JSON.stringify({ ...objectIn(kv), ...pauseFields({ kind: 'over', since, at }) });
 }
 
@@ -106,7 +106,7 @@ function endFields(end: AttemptEnd, length: number): Fields {
  * Encodes a result as an array rather than an object to save space, because every run rewrites all
  * results twice.
  */
-function rowOf(result: Result): readonly unknown[] {
+function encodeResult(result: Result): readonly unknown[] {
   if (!isRun(result))
     return [result.count, result.scheduledAt, result.lastScheduledAt, result.reason];
   const { hasOverlapped } = result;
@@ -141,7 +141,7 @@ export function jobRecordIn(kv: Pick<KeyValue, 'wireValue'> | undefined): JobRec
  * Like {@link jobRecordIn}. Leaders before version 1.2 store no results, so theirs are gathered
  * from at most `depth` earlier revisions of the record. @throws any error of a read.
  */
-export async function wholeJobRecord(
+export async function readFullJobRecord(
   client: Client,
   kv: KeyValue | undefined,
   depth: number,

@@ -160,13 +160,13 @@ export function withOverlap(
   endedAt: number,
 ): JobRecord | undefined {
   const runs = record.results.filter(isRun);
-  const isBeside = [...runs, lastAttemptOf(record) ?? run].some(
+  const overlaps = [...runs, lastAttemptOf(record) ?? run].some(
     ({ number, attempt, startedAt }) =>
       (number - run.number || attempt - run.attempt) > 0 && startedAt < endedAt,
   );
   // Flag this run's result or, if it has already dropped out of the results, the oldest later one.
   const marked = runs.find(({ number }) => number >= run.number);
-  if (!isBeside || marked === undefined) return undefined;
+  if (!overlaps || marked === undefined) return undefined;
   const results = record.results.map((one) =>
     one === marked ? { ...marked, hasOverlapped: true as const } : one,
   );
@@ -184,11 +184,11 @@ export function withRetry(
   retryAt: number,
 ): JobRecord {
   const { results } = record;
-  const isNews =
+  const updatesResult =
     end.state === 'failed' || !results.some((one) => isRun(one) && one.number === run.number);
   return {
     ...record,
     phase: { kind: 'retrying', run, end, retryAt },
-    results: isNews ? withResult(results, resultOf(run, end)) : results,
+    results: updatesResult ? withResult(results, resultOf(run, end)) : results,
   };
 }

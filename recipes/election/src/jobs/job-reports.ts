@@ -29,7 +29,7 @@ export function detailsOf({ number, attempt }: Attempt): RunDetails {
 const causesMax = 8;
 
 /** Passes errors to `onError`, or emits warnings. Never throws: a hook must not stop the job. */
-export class JobReports {
+export class JobErrorReporter {
   readonly #name: string;
   readonly #shownName: string;
   readonly #onError: OnError | undefined;

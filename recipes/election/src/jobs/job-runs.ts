@@ -7,23 +7,23 @@ import {
   pause,
 } from '@lockstep/client';
 import { type LeaseHold, LinkedController, stoppingOf } from '@lockstep/client/internal';
-import { detectLoss, isStopReason, Refusals, whenAborted } from '@lockstep/locks/internal';
+import { detectLoss, isCausedByAbort, Refusals, whenAborted } from '@lockstep/locks/internal';
 import { MissedRunError, OverdueRunError } from '../errors.ts';
 import type { Term } from '../term.ts';
 import { callTask, type TaskOutcome } from './call-task.ts';
 import { claimsPrefixOf } from './job-claim.ts';
-import { JobFeed, type JobKeys } from './job-feed.ts';
+import { JobKeyReader, type JobKeys } from './job-feed.ts';
 import { watchForOverlap } from './job-overlap.ts';
 import { pauseSuffix } from './job-pause.ts';
 import type { ClockReading } from './job-plan.ts';
 import { toleranceMs } from './job-problems.ts';
 import { type Attempt, type AttemptEnd, interrupted, type JobRecord } from './job-record.ts';
 import { encodeJobRecord, recordSuffix } from './job-record-format.ts';
-import { causeTextOf, detailsOf, type JobReports, type RunDetails, textOf } from './job-reports.ts';
+import { causeTextOf, detailsOf, type JobErrorReporter, type RunDetails, textOf } from './job-reports.ts';
 import { isRun, missedMax, missTexts, overlapText } from './job-results.ts';
 import type { ContextTask } from './job-run.ts';
 import {
-  type Call,
+  type TaskCallState,
   type Change,
   endStep,
   isRetried,
@@ -45,8 +45,8 @@ export interface Job {
 }
 
 /** What a process remembers of a job from one term to the next. */
-export interface JobMemory {
-  call: Call;
+export interface LocalJobState {
+  call: TaskCallState;
   restoredAt: number | undefined;
   /**
    * The latest scheduled time already reported, so that a failed write doesn't cause a duplicate
@@ -58,8 +58,8 @@ export interface JobMemory {
 /** This process's participation in a job, for the duration of one `job.run()` call. */
 export interface Replica {
   readonly job: Job;
-  readonly memory: JobMemory;
-  readonly reports: JobReports;
+  readonly memory: LocalJobState;
+  readonly reports: JobErrorReporter;
   readonly ended: AbortSignal;
 }
 
@@ -78,10 +78,10 @@ const reportMsMin = 10_000;
 const reportMsMax = 3_600_000;
 
 /** Executes the steps chosen by {@link nextStep} for one term. */
-export class JobRuns {
+export class JobRunner {
   readonly #job: Job;
-  readonly #memory: JobMemory;
-  readonly #reports: JobReports;
+  readonly #memory: LocalJobState;
+  readonly #reports: JobErrorReporter;
   readonly #ended: AbortSignal;
   readonly #term: Term;
   /** Asks a running task to end. */
@@ -90,7 +90,7 @@ export class JobRuns {
    * Aborts when no more runs may start: together with `#stop`, or when a graceful shutdown begins.
    */
   readonly #halt: LinkedController;
-  readonly #feed: JobFeed;
+  readonly #reader: JobKeyReader;
   /** When to next report the runs skipped by a pause, on the monotonic clock. */
   #pauseReport = { atMs: 0, afterMs: reportMsMin };
   /**
@@ -108,7 +108,7 @@ export class JobRuns {
     this.#term = term;
     this.#stop = stop;
     this.#halt = new LinkedController(stop, stoppingOf(job.client));
-    this.#feed = new JobFeed(job.client, job.name, reports);
+    this.#reader = new JobKeyReader(job.client, job.name, reports);
   }
 
   /** Resolves when no run may start any more, and a running task has finished or was abandoned. */
@@ -117,11 +117,11 @@ export class JobRuns {
     const halt = this.#halt.signal;
     while (!halt.aborted) {
       try {
-        const keys = await this.#feed.read({ signal: halt });
+        const keys = await this.#reader.read({ signal: halt });
         await this.#runStep(this.#stepFor(keys), keys);
         refusals.note();
       } catch (error) {
-        if (isStopReason(error, halt)) break;
+        if (isCausedByAbort(error, halt)) break;
         this.#reports.error(error);
         refusals.note(error);
         await pause(this.#job.client.clock, retryMs, halt);
@@ -168,7 +168,7 @@ export class JobRuns {
     switch (step.kind) {
       case 'wait':
         this.#checkClock(keys.record);
-        return this.#feed.wait(keys, step.ms, this.#halt.signal);
+        return this.#reader.wait(keys, step.ms, this.#halt.signal);
       case 'start':
       case 'start on request':
         return this.#withLeaseHold((hold) => this.#start(step, step.run, keys, hold));
@@ -316,7 +316,7 @@ export class JobRuns {
     const at = clock.wall();
     while (!over.aborted && this.#term.remainingMs() > 0) {
       try {
-        const keys = await this.#feed.read({ signal: over });
+        const keys = await this.#reader.read({ signal: over });
         const step = stopStep(this.#viewOf(keys), run, at);
         if (step === undefined || (await this.#write(step, keys))) return;
       } catch {
@@ -329,7 +329,7 @@ export class JobRuns {
 
   async #watchDeposedTask(run: Attempt, over: AbortSignal): Promise<void> {
     const { client, name } = this.#job;
-    const around = { client, name, feed: this.#feed, ended: this.#ended };
+    const around = { client, name, feed: this.#reader, ended: this.#ended };
     if (!(await watchForOverlap(around, { run, over }))) return;
     const what = `run ${run.number} of ${JSON.stringify(name)} lost leadership`;
     this.#reports.error(new Error(`${what}: ${overlapText}`), detailsOf(run));
@@ -340,7 +340,7 @@ export class JobRuns {
    * after the job has stopped.
    */
   async #recordEnd(known: JobKeys): Promise<void> {
-    for (let keys = known; ; keys = await this.#feed.read({})) {
+    for (let keys = known; ; keys = await this.#reader.read({})) {
       const step = endStep(this.#viewOf(keys));
       if (step === undefined || (await this.#write(step, keys))) return;
     }
@@ -353,7 +353,7 @@ export class JobRuns {
     if (call.kind !== 'ended' || call.end.state === 'interrupted') return;
     while (this.#memory.call === call && !this.#ended.aborted && !client.closing.aborted) {
       try {
-        return await this.#recordEnd(await this.#feed.read({ signal: this.#ended }));
+        return await this.#recordEnd(await this.#reader.read({ signal: this.#ended }));
       } catch {
         // Retry silently. The election loop already reports the outage.
         await pause(client.clock, retryMs, this.#ended);
@@ -394,7 +394,7 @@ export class JobRuns {
   /** Records and reports the runs missed because the task is still running. */
   async #recordBlocked(): Promise<void> {
     for (;;) {
-      const keys = await this.#feed.read({});
+      const keys = await this.#reader.read({});
       const step = this.#stepFor(keys);
       if (step.kind === 'wait') return;
       await this.#runStep(step, keys);

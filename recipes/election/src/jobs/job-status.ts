@@ -15,9 +15,9 @@ import {
   type Progress,
   withEnd,
 } from './job-record.ts';
-import { numberIn, recordSuffix, wholeJobRecord } from './job-record-format.ts';
+import { numberIn, recordSuffix, readFullJobRecord } from './job-record-format.ts';
 import { isRun, type JobResult, type Result, withDates } from './job-results.ts';
-import { nextOfPeriod } from './period-plan.ts';
+import { nextIntervalAt } from './period-plan.ts';
 
 /**
  * `command` means that cron or another scheduler starts the job with `lockstep lock --once-within`.
@@ -128,8 +128,8 @@ export async function jobsNamed(
   const keys = new ElectionKeys(name, 'job');
   // Tolerate a denied read, because a role may cover only one kind of job.
   const [job, command] = await Promise.all([
-    periodicStatusOf(client, keys, undefined, call).catch(catchDenied),
-    commandStatusOf(client, name, call).catch(catchDenied),
+    readPeriodicStatus(client, keys, undefined, call).catch(catchDenied),
+    readCommandStatus(client, name, call).catch(catchDenied),
   ]);
   if (command instanceof DeniedError || !jobExists(command)) {
     if (job instanceof DeniedError) throw job;
@@ -145,10 +145,10 @@ export function catchDenied(error: unknown): DeniedError {
 }
 
 /** Enough revisions of an older leader's record to find the result before the current run. */
-const statusDepth = 3;
+const legacyRevisionsMax = 3;
 
 /** @param everyMs the period, for a record that does not have it. */
-export async function periodicStatusOf(
+export async function readPeriodicStatus(
   client: Client,
   keys: ElectionKeys,
   everyMs: number | undefined,
@@ -160,7 +160,7 @@ export async function periodicStatusOf(
     claimHolderOf(client, name, call),
   ]);
   const [kv, pause] = queue.also;
-  const record = await wholeJobRecord(client, kv, statusDepth, call);
+  const record = await readFullJobRecord(client, kv, legacyRevisionsMax, call);
   const { leader } = electionStateOf(queue);
   const { startedAt } = lastAttemptOf(record) ?? {};
   const progress: Progress =
@@ -181,7 +181,7 @@ export async function periodicStatusOf(
  * Returns the status of a command run from a crontab. Its next run is known only while that run is
  * waiting for the lock.
  */
-async function commandStatusOf(
+async function readCommandStatus(
   client: Client,
   name: string,
   call: CallOptions,
@@ -207,7 +207,7 @@ function timesOf(progress: Progress): Pick<JobStatus, 'nextAt' | 'schedule'> {
       return { nextAt: undefined };
     case 'period':
       return {
-        nextAt: dateOf(nextOfPeriod(progress)),
+        nextAt: dateOf(nextIntervalAt(progress)),
         schedule: { kind: 'period', everyMs: progress.everyMs },
       };
     case 'cron':

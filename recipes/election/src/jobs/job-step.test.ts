@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CronPlan } from './cron-plan.ts';
+import { CronScheduler } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
 import { type Attempt, type AttemptEnd, interrupted, type JobRecord } from './job-record.ts';
 import { encodeJobRecord, jobRecordIn } from './job-record-format.ts';
 import { type JobRules, type JobView, nextStep, type Step } from './job-step.ts';
-import { PeriodPlan } from './period-plan.ts';
+import { IntervalScheduler } from './period-plan.ts';
 
 // The job is due each minute. Run 1 has started at 60 s, under the token 1.
 const schedule = new CronSchedule('* * * * *', 'UTC');
 const startWithinMs = 600_000;
-const plan = new CronPlan({ schedule, startWithinMs, missed: 'latest' });
+const plan = new CronScheduler({ schedule, startWithinMs, missed: 'latest' });
 const rules: JobRules = { plan, retries: 1, retryDelayMs: 5_000, startWithinMs, host: 'b' };
 const run: Attempt = {
   number: 1,
@@ -81,11 +81,11 @@ const resumed = (at: number, since = 65_000): Fact =>
 const requested = seen({ isRequested: true });
 const restored = seen({ clusterId: '8' });
 const period = [
-  seen({ rules: { ...rules, plan: new PeriodPlan({ everyMs: 60_000, missed: 'latest' }) } }),
+  seen({ rules: { ...rules, plan: new IntervalScheduler({ everyMs: 60_000, missed: 'latest' }) } }),
   stored({ progress: { kind: 'period', everyMs: 60_000, startedAt: 60_000, skipped: 0 } }),
 ];
 const skipping = seen({
-  rules: { ...rules, plan: new PeriodPlan({ everyMs: 60_000, missed: 'skip' }) },
+  rules: { ...rules, plan: new IntervalScheduler({ everyMs: 60_000, missed: 'skip' }) },
 });
 
 const table: readonly (readonly [string, readonly Fact[], seconds: number, step: string])[] = [

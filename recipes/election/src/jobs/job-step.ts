@@ -1,5 +1,5 @@
 /** What the leader of a job does next. */
-import type { ClockReading, DueRun, JobPlan, MissedTimes, Wait } from './job-plan.ts';
+import type { ClockReading, DueRun, JobScheduler, MissedTimes, Wait } from './job-plan.ts';
 import {
   type Attempt,
   type AttemptEnd,
@@ -17,7 +17,7 @@ import {
 import { type MissReason, unstartedRuns, withResult } from './job-results.ts';
 
 export interface JobRules {
-  readonly plan: JobPlan;
+  readonly plan: JobScheduler;
   readonly retries: number;
   readonly retryDelayMs: number;
   /** How late a retry may start. */
@@ -26,7 +26,7 @@ export interface JobRules {
 }
 
 /** The last call of the task in this process, perhaps in an earlier term. */
-export type Call =
+export type TaskCallState =
   | { readonly kind: 'none' }
   | { readonly kind: 'running' }
   | {
@@ -55,7 +55,7 @@ export interface JobView {
   readonly clusterId: string;
   /** The fencing token of this leader. */
   readonly token: number;
-  readonly call: Call;
+  readonly call: TaskCallState;
   /** When this process detected a store restore that it hasn't handled yet. */
   readonly restoredAt: number | undefined;
   /** The time until runs skipped by a pause are next reported. */
@@ -76,7 +76,7 @@ export type Step = Wait | Change | { readonly kind: 'call'; readonly run: Attemp
  * How many graceful shutdowns per run are exempt from the retry limit. A task that shuts down its
  * own process must not be retried forever.
  */
-const stopsMax = 10;
+const freeRetriesMax = 10;
 
 /** Returns one step. Each makes at most one write, so the next leader can continue after any. */
 export function nextStep(view: JobView, now: ClockReading): Step {
@@ -100,7 +100,7 @@ export function nextStep(view: JobView, now: ClockReading): Step {
   if (!view.isRequested) return step;
   // Back-to-back runs leave no gap for a requested run, so let the next scheduled one satisfy the
   // request.
-  if (step.kind === 'start' && followsDirectly(view, now))
+  if (step.kind === 'start' && isBackToBack(view, now))
     return { ...step, kind: 'start on request' };
   return step.kind === 'wait' ? requestedStep(view, now) : step;
 }
@@ -154,7 +154,7 @@ export function stopStep({ record, rules }: JobView, run: Attempt, at: number): 
 }
 
 /** Returns whether another attempt follows a call that has ended. */
-export function isRetried(call: Extract<Call, { kind: 'ended' }>, rules: JobRules): boolean {
+export function isRetried(call: Extract<TaskCallState, { kind: 'ended' }>, rules: JobRules): boolean {
   const { run, at, isDone, isCleanStop } = call;
   return !isDone && (hasRetry(run, rules) || (isCleanStop && earnsFreeRetry(run, rules, at)));
 }
@@ -164,7 +164,7 @@ export function isRetried(call: Extract<Call, { kind: 'ended' }>, rules: JobRule
  * limit.
  */
 function earnsFreeRetry(run: Attempt, rules: JobRules, at: number): boolean {
-  return rules.retries > 0 && run.stops < stopsMax && at < rules.plan.after(run.scheduledAt);
+  return rules.retries > 0 && run.stops < freeRetriesMax && at < rules.plan.after(run.scheduledAt);
 }
 
 function hasRetry({ attempt, stops }: Attempt, { retries }: JobRules): boolean {
@@ -259,7 +259,7 @@ function missedBy(
 }
 
 /** Returns whether the next run was already due when the last one ended. */
-function followsDirectly({ record, rules }: JobView, now: ClockReading): boolean {
+function isBackToBack({ record, rules }: JobView, now: ClockReading): boolean {
   const { phase } = record;
   if (phase.kind !== 'ended' || phase.end.state === 'interrupted') return false;
   return rules.plan.next(record, rewindTo(now, phase.end.endedAt)).kind === 'due';

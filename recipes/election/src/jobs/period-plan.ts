@@ -1,7 +1,7 @@
 import type {
   ClockReading,
   DueRun,
-  JobPlan,
+  JobScheduler,
   MissedRuns,
   MissedTimes,
   ScheduleChange,
@@ -10,7 +10,7 @@ import type {
 import { type JobRecord, type PeriodProgress, wasBusyAt } from './job-record.ts';
 import { missedMax } from './job-results.ts';
 
-export interface PeriodOptions {
+export interface IntervalOptions {
   readonly everyMs: number;
   readonly missed: MissedRuns;
 }
@@ -19,10 +19,10 @@ export interface PeriodOptions {
  * Starts a run once per interval. Runs are dropped only with `skip` or after a restore; otherwise
  * they start late.
  */
-export class PeriodPlan implements JobPlan {
-  readonly #options: PeriodOptions;
+export class IntervalScheduler implements JobScheduler {
+  readonly #options: IntervalOptions;
 
-  constructor(options: PeriodOptions) {
+  constructor(options: IntervalOptions) {
     this.#options = options;
   }
 
@@ -32,17 +32,17 @@ export class PeriodPlan implements JobPlan {
   ): Wait | DueRun | MissedTimes | ScheduleChange {
     const { everyMs, missed } = this.#options;
     const { progress, phase } = record;
-    const due: DueRun = { kind: 'due', scheduledAt: wallMs, progress: this.#from(wallMs) };
+    const due: DueRun = { kind: 'due', scheduledAt: wallMs, progress: this.#progressFrom(wallMs) };
     if (phase.kind === 'new') return due;
     if (progress.kind !== 'period' || progress.everyMs !== everyMs) {
       const { startedAt } = progress.kind === 'period' ? progress : phase.run;
-      return { kind: 'changed', progress: this.#from(startedAt) };
+      return { kind: 'changed', progress: this.#progressFrom(startedAt) };
     }
     const ms = (progress.skipped + 1) * everyMs - sinceStartMs;
     if (ms > 0) return { kind: 'wait', ms };
     if (missed !== 'skip' || phase.kind === 'running') return due;
     const count = 1 + Math.floor(-ms / everyMs);
-    return count > 1 || wasBusyAt(record, nextOfPeriod(progress)) ? skip(progress, count) : due;
+    return count > 1 || wasBusyAt(record, nextIntervalAt(progress)) ? skip(progress, count) : due;
   }
 
   after(scheduledAt: number): number {
@@ -55,7 +55,7 @@ export class PeriodPlan implements JobPlan {
     why: 'paused' | 'restored',
   ): MissedTimes | undefined {
     if (why === 'paused' || progress.kind !== 'period') return undefined;
-    const lateMs = untilMs - nextOfPeriod(progress);
+    const lateMs = untilMs - nextIntervalAt(progress);
     return lateMs < 0 ? undefined : skip(progress, 1 + Math.floor(lateMs / progress.everyMs));
   }
 
@@ -63,17 +63,17 @@ export class PeriodPlan implements JobPlan {
     return { kind: 'due', scheduledAt: wallMs, progress };
   }
 
-  #from(startedAt: number): PeriodProgress {
+  #progressFrom(startedAt: number): PeriodProgress {
     return { kind: 'period', everyMs: this.#options.everyMs, startedAt, skipped: 0 };
   }
 }
 
-export function nextOfPeriod({ startedAt, skipped, everyMs }: PeriodProgress): number {
+export function nextIntervalAt({ startedAt, skipped, everyMs }: PeriodProgress): number {
   return startedAt + (skipped + 1) * everyMs;
 }
 
 function skip(progress: PeriodProgress, count: number): MissedTimes {
-  const timeOf = (at: number): number => nextOfPeriod(progress) + at * progress.everyMs;
+  const timeOf = (at: number): number => nextIntervalAt(progress) + at * progress.everyMs;
   return {
     kind: 'missed',
     times: Array.from({ length: Math.min(count, missedMax) }, (_, at) => timeOf(at)),

@@ -16,15 +16,15 @@ import { candidateRules, Election, type ElectionOptions, jobRunRules } from '../
 import { ElectionKeys } from '../keys.ts';
 import type { RunOptions } from '../leader-loop.ts';
 import type { Term } from '../term.ts';
-import { CronPlan } from './cron-plan.ts';
+import { CronScheduler } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
 import { type JobPause, pauseJob, resumeJob } from './job-pause.ts';
 import type { MissedRuns } from './job-plan.ts';
-import { type JobErrorContext, JobReports } from './job-reports.ts';
+import { type JobErrorContext, JobErrorReporter } from './job-reports.ts';
 import type { ContextTask } from './job-run.ts';
-import { type Job, type JobMemory, JobRuns } from './job-runs.ts';
-import { type JobStatus, periodicStatusOf } from './job-status.ts';
-import { PeriodPlan } from './period-plan.ts';
+import { type Job, type LocalJobState, JobRunner } from './job-runs.ts';
+import { type JobStatus, readPeriodicStatus } from './job-status.ts';
+import { IntervalScheduler } from './period-plan.ts';
 import { type RunNowOptions, runJobNow } from './run-now.ts';
 import type { StartedRun } from './run-requests.ts';
 
@@ -128,7 +128,7 @@ const jobRules: OptionRules<JobOptions> = {
   retries: rule.wholeFrom(0),
   retryDelayMs: rule.delayMs,
 };
-const periodMissed = rule.oneOf('latest', 'skip');
+const intervalMissedRule = rule.oneOf('latest', 'skip');
 const periodRules: OptionRules<PeriodicJobOptions> = {
   ...jobRules,
   everyMs: rule.required({
@@ -136,8 +136,8 @@ const periodRules: OptionRules<PeriodicJobOptions> = {
     must: `${rule.finiteMs.must}; for fixed times, use cron and timeZone instead`,
   }),
   missed: {
-    ...periodMissed,
-    must: `${periodMissed.must}; for 'each', use cron instead of everyMs`,
+    ...intervalMissedRule,
+    must: `${intervalMissedRule.must}; for 'each', use cron instead of everyMs`,
   },
 };
 const cronRules: OptionRules<CronJobOptions> = {
@@ -188,7 +188,7 @@ export class PeriodicJob {
   readonly #election: Election;
   readonly #job: Job;
   readonly #everyMs: number | undefined;
-  readonly #memory: JobMemory = {
+  readonly #memory: LocalJobState = {
     call: { kind: 'none' },
     restoredAt: undefined,
     reportedAt: undefined,
@@ -209,7 +209,7 @@ export class PeriodicJob {
     const candidate = Object.entries(options).filter(([option]) => option in candidateRules);
     this.#election = new Election(client, name, Object.fromEntries(candidate), 'job');
     const host = options.identity || processName();
-    const rules = { ...timesOf(name, options), retries, retryDelayMs, host };
+    const rules = { ...createScheduling(name, options), retries, retryDelayMs, host };
     this.#job = { client, name, task, maxMs, keepAlive, rules };
   }
 
@@ -227,7 +227,7 @@ export class PeriodicJob {
    */
   status(call: CallOptions = {}): Promise<JobStatus> {
     const { client, name } = this.#job;
-    return periodicStatusOf(client, new ElectionKeys(name, 'job'), this.#everyMs, call);
+    return readPeriodicStatus(client, new ElectionKeys(name, 'job'), this.#everyMs, call);
   }
 
   /**
@@ -263,13 +263,13 @@ export class PeriodicJob {
     if (this.#active !== undefined) {
       throw invalid(`run() is already active for the job ${JSON.stringify(name)}`);
     }
-    const reports = new JobReports(name, options.onError);
+    const reports = new JobErrorReporter(name, options.onError);
     const end = new LinkedController(options.signal);
     const { signal } = end;
     const context = new Run(client, []);
     const replica = { job: this.#job, memory: this.#memory, reports, ended: signal };
     const lead = (term: Term, stop: AbortSignal): Promise<void> =>
-      context.perform(() => new JobRuns(replica, term, stop).lead());
+      context.perform(() => new JobRunner(replica, term, stop).lead());
     const campaign = async (): Promise<void> => {
       const onError = (error: unknown): void => reports.error(error);
       // Campaign again if the task resigned or transferred leadership, which makes `election.run`
@@ -319,13 +319,13 @@ export class PeriodicJob {
 }
 
 /** @throws InvalidError if the schedule is invalid. */
-function timesOf(
+function createScheduling(
   name: string,
   options: PeriodicJobOptions | CronJobOptions,
 ): Pick<Job['rules'], 'plan' | 'startWithinMs'> {
   const { missed = 'latest' } = options;
   if (!isCronJob(options))
-    return { plan: new PeriodPlan({ everyMs: options.everyMs, missed }), startWithinMs: Infinity };
+    return { plan: new IntervalScheduler({ everyMs: options.everyMs, missed }), startWithinMs: Infinity };
   if (options.everyMs !== undefined) throw invalid('cron and everyMs cannot be used together');
   const {
     cron,
@@ -335,7 +335,7 @@ function timesOf(
   const schedule = new CronSchedule(cron, timeZone);
   for (const warning of [schedule.crontabWarning(), whyMisleading(timeZone)])
     if (warning !== undefined) warn(`job ${JSON.stringify(name)}: ${warning}`);
-  return { plan: new CronPlan({ schedule, startWithinMs, missed }), startWithinMs };
+  return { plan: new CronScheduler({ schedule, startWithinMs, missed }), startWithinMs };
 }
 
 /** If `everyMs` is set, an undefined `cron` counts as omitted. */

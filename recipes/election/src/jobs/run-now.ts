@@ -57,7 +57,7 @@ export async function runJobNow(
     const run = await withdraw(client, key, header.revision);
     if (run !== undefined) return run;
     if (!(failure instanceof DeadlineError)) throw failure;
-    const why = await reasonOf(client, checked);
+    const why = await explainNoStart(client, checked);
     throw new DeadlineError(
       `${what} could not start within ${timeoutMs} ms, so the request was canceled: ${why}`,
       undefined,
@@ -110,7 +110,7 @@ async function withdraw(
 }
 
 /** Returns why the leader has not started a run. */
-async function reasonOf(client: Client, name: string): Promise<string> {
+async function explainNoStart(client: Client, name: string): Promise<string> {
   const { leader, lastRun, blockedBy } = await inspectJob(client, name);
   if (blockedBy !== undefined) return claimText(blockedBy);
   if (leader === undefined) return 'no process is running this job';

@@ -12,7 +12,7 @@ import { nextAgentStep } from './next-step.ts';
  * Returns whether the host's current record has the same slot and the same next step as `own`, an
  * earlier copy of it.
  */
-export function isAtStepOf(
+export function isAtSameStep(
   own: SlotHolder,
   { phase }: RegisteredHost,
   context: AgentContext,
@@ -29,13 +29,13 @@ export function isAtStepOf(
 export async function advance(
   own: SlotHolder,
   context: AgentContext,
-  make: (host: RegisteredHost, at: number) => Step,
+  makeStep: (host: RegisteredHost, at: number) => Step,
   conditions: readonly Compare[] = [],
 ): Promise<boolean> {
   const { record, settings, store } = context;
   try {
     const written = await record.change(
-      (host) => (isAtStepOf(own, host, context) ? make(host, store.clock.now()) : undefined),
+      (host) => (isAtSameStep(own, host, context) ? makeStep(host, store.clock.now()) : undefined),
       conditions,
     );
     return written !== undefined;

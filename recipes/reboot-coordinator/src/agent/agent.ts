@@ -10,7 +10,7 @@ import type { Step } from '../policy/steps/step.ts';
 import { HostRefusedError, retryErrorText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
-import { type AgentContext, isUnderRepair, policyOf } from './context.ts';
+import { type AgentContext, isUnderRepair, syncPolicy } from './context.ts';
 import { HealthMonitor } from './health-monitor.ts';
 import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './identity.ts';
@@ -18,7 +18,7 @@ import { clearFulfilledRequest, manualRebootOf } from './manual-reboot.ts';
 import { nextAgentStep } from './next-step.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
 import { OwnRecord } from './own-record.ts';
-import { RetryPause } from './retry-pause.ts';
+import { RetryBackoff } from './retry-pause.ts';
 import { RunDispatcher } from './run-dispatcher.ts';
 import { runStep } from './steps.ts';
 import { StoreOutage } from './store-outage.ts';
@@ -41,7 +41,7 @@ export class Agent {
   readonly #store: FleetStore;
   readonly #clock: FleetClock;
   readonly #healthMonitor = new HealthMonitor();
-  readonly #retryPause = new RetryPause();
+  readonly #retryPause = new RetryBackoff();
   readonly #updatePoller = new UpdatePoller();
   readonly #outage: StoreOutage;
   readonly #runs: RunDispatcher;
@@ -131,7 +131,7 @@ export class Agent {
     const record = new OwnRecord(this.#store, { id, isOurs: identity.isOurs, signal: until });
     try {
       this.#healthMonitor.newSession();
-      await this.#register(record, { ...this.#facts({ bootId, version }), bootedAt });
+      await this.#register(record, { ...this.#hostFacts({ bootId, version }), bootedAt });
       this.#hasRegistered = true;
       if (this.#machine.wasStoppedCleanly === true) await host.recordCleanStop(false);
       if (this.#machine.isDrained === true) await record.change(markStillDrained);
@@ -227,7 +227,7 @@ export class Agent {
     }
   }
 
-  #facts({ bootId, version }: Pick<AgentContext, 'bootId' | 'version'>): HostFacts {
+  #hostFacts({ bootId, version }: Pick<AgentContext, 'bootId' | 'version'>): HostFacts {
     const { id, group, zone, name, labels, credential } = this.#settings;
     return {
       id,
@@ -254,7 +254,7 @@ export class Agent {
     const { phase } = own;
     this.#retryPause.follow(withoutRun(phase));
     this.#runs.follow(own);
-    if (context.abilities.askedBy !== undefined) await policyOf(own, context).catch(ignoreInvalid);
+    if (context.abilities.askedBy !== undefined) await syncPolicy(own, context).catch(ignoreInvalid);
     if (!holdsSlot(phase)) return this.#runWithoutSlot(own, context);
     if (nextAgentStep(phase, context) !== 'verify') return runStep({ ...own, phase }, context);
     await this.#runs.untilHotfix(context.until, (until) =>
@@ -273,10 +273,10 @@ export class Agent {
     const { group, zone } = this.#settings;
     const hasNewHardware = own.hardware !== hardwareOf(this.#machine, own);
     if (own.group !== group || own.zone !== zone || hasNewHardware) {
-      await this.#register(context.record, this.#facts(context), false);
+      await this.#register(context.record, this.#hostFacts(context), false);
     }
     this.#isPollDue = false;
-    await this.#checkDuring(this.#updateRequest(own, context), context);
+    await this.#checkHealthDuring(this.#updateRequest(own, context), context);
     await this.#checkUntilPoll(context);
   }
 
@@ -284,7 +284,7 @@ export class Agent {
    * Keeps running the health checks during a slow poll, because other hosts may be waiting for the
    * result.
    */
-  async #checkDuring(task: Promise<void>, context: AgentContext): Promise<void> {
+  async #checkHealthDuring(task: Promise<void>, context: AgentContext): Promise<void> {
     const over = new LinkedController(context.until);
     const { signal } = over;
     const checking = async (): Promise<void> => {
@@ -292,7 +292,7 @@ export class Agent {
         await pause(this.#client.clock, this.#settings.checkEveryMs, signal);
         if (signal.aborted) return;
         const own = await context.record.read();
-        await this.#healthMonitor.run(own, await policyOf(own, context), context);
+        await this.#healthMonitor.run(own, await syncPolicy(own, context), context);
       }
     };
     const results = await Promise.allSettled([task.finally(() => over.abort()), checking()]);
@@ -313,7 +313,7 @@ export class Agent {
     const pollAt = (): number =>
       polledAt + (this.#isPollDue ? Math.min(checkEveryMs, pollMs) : pollMs);
     let own = await record.read();
-    let policy = await policyOf(own, context);
+    let policy = await syncPolicy(own, context);
     while (!holdsSlot(own.phase)) {
       const waitMs = await this.#healthMonitor.run(own, policy, context);
       const isChanged = await record.nextChange(
@@ -323,7 +323,7 @@ export class Agent {
       own = isChanged ? await record.read() : (record.latest ?? own);
       if (!isChanged) continue;
       if (!isRerunPending(own, identity)) return;
-      policy = await policyOf(own, context);
+      policy = await syncPolicy(own, context);
     }
   }
 
@@ -336,19 +336,19 @@ export class Agent {
 
   #updateRequest(own: RegisteredHost, context: AgentContext): Promise<void> {
     return this.#updatePoller.run(own, context, {
-      report: (sentence) => this.#report(sentence),
+      report: (message) => this.#report(message),
       beforeRequest: async (isNeeded) => {
         if (isNeeded) await this.#findMember(context.until);
         if (own.member === this.#member) return;
-        await this.#register(context.record, this.#facts(context), false);
+        await this.#register(context.record, this.#hostFacts(context), false);
       },
     });
   }
 
-  #report(sentence: string): void {
-    if (sentence === this.#lastEvent) return;
-    this.#lastEvent = sentence;
-    this.#settings.onEvent(sentence);
+  #report(message: string): void {
+    if (message === this.#lastEvent) return;
+    this.#lastEvent = message;
+    this.#settings.onEvent(message);
   }
 }
 

@@ -48,7 +48,7 @@ export async function checkBeforeDrain(
 ): Promise<BackendCheck> {
   const first = await readBackends(context, context.until);
   if (first.report === undefined) return first;
-  const earlier = await earlierSlots(own, context);
+  const earlier = await earlierSlotHolders(own, context);
   // Read the backends again after the host records, so that they reflect every drain that has ended
   // in the meantime.
   const found = await readBackends(context, context.until);
@@ -89,7 +89,7 @@ export async function watchLastServer(
   return undefined;
 }
 
-async function earlierSlots(own: SlotHolder, { store, until }: AgentContext): Promise<OtherHost[]> {
+async function earlierSlotHolders(own: SlotHolder, { store, until }: AgentContext): Promise<OtherHost[]> {
   const earlier: OtherHost[] = [];
   try {
     for await (const record of store.hosts({ signal: until })) {

@@ -3,7 +3,7 @@ import { pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import type { SlotHolder } from '../policy/records/phases.ts';
 import { HostRefusedError } from '../store/errors.ts';
-import { isAtStepOf } from './advance.ts';
+import { isAtSameStep } from './advance.ts';
 import type { AgentContext } from './context.ts';
 import { whyRequestCanceled } from './manual-reboot.ts';
 
@@ -63,7 +63,7 @@ export class Cancellation {
     const [own, context] = [this.#own, this.#context];
     try {
       const now = await context.record.read();
-      if (!isAtStepOf(own, now, context)) return 'the slot was released';
+      if (!isAtSameStep(own, now, context)) return 'the slot was released';
       if (now.phase.kind === 'canceled') return `${notPermitted}: ${now.phase.verdict.whyNot}`;
       return await whyRequestCanceled(own, context);
     } catch (error) {

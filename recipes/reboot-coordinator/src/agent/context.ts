@@ -14,14 +14,14 @@ import type { Abilities, HookFacts, Rotation } from './host.ts';
 import type { Identity } from './identity.ts';
 import type { AgentSettings } from './options.ts';
 import type { OwnRecord } from './own-record.ts';
-import type { RetryPause } from './retry-pause.ts';
+import type { RetryBackoff } from './retry-pause.ts';
 
 export interface AgentContext {
   readonly record: OwnRecord;
   readonly identity: Identity;
   readonly store: FleetStore;
   readonly settings: AgentSettings;
-  readonly retryPause: RetryPause;
+  readonly retryPause: RetryBackoff;
   readonly bootId: string;
   readonly version: string;
   readonly abilities: Abilities;
@@ -44,7 +44,7 @@ export function checksOf(policy: GroupPolicy | undefined, id: string): string[] 
  * Reads the group's policy and passes its stats pages to the host. @throws the same errors as
  * `readPolicy`.
  */
-export async function policyOf(
+export async function syncPolicy(
   { group }: RegisteredHost,
   { store, settings, until }: AgentContext,
 ): Promise<GroupPolicy | undefined> {

@@ -16,11 +16,11 @@ import {
   withWait,
 } from '../policy/steps/slots.ts';
 import { memberFaultOf } from '../store/member-health.ts';
-import { advance, isAtStepOf } from './advance.ts';
+import { advance, isAtSameStep } from './advance.ts';
 import { checkBeforeDrain, checkLastServer, watchLastServer } from './backend-capacity.ts';
 import { ifVersionAllowed, syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
 import { Cancellation, notPermitted } from './cancellation.ts';
-import { type AgentContext, checksOf, hookFactsOf, policyOf } from './context.ts';
+import { type AgentContext, checksOf, hookFactsOf, syncPolicy } from './context.ts';
 import { type GiveUpReason, giveUp, yieldSlot } from './give-up.ts';
 import type { HookResult, OnWait } from './host.ts';
 import { pendingUpdates } from './installation.ts';
@@ -65,9 +65,9 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
   settings.onEvent(`slot ${grant} granted; draining`);
   // Look for a manual reboot request, because the slot may have been granted before the agent's
   // poll saw it.
-  const given = await manualRebootOf(own.id, context);
-  const isBlocked = given && (await wouldBootBlocked(await syncBlockedUpdates(context), context));
-  const order = isBlocked ? undefined : given;
+  const manual = await manualRebootOf(own.id, context);
+  const isBlocked = manual && (await wouldBootBlocked(await syncBlockedUpdates(context), context));
+  const order = isBlocked ? undefined : manual;
   // Include the services from before the previous update: if it broke one, that service must be
   // running again after this update.
   const names = [...new Set([...services.names, ...(own.services ?? [])])];
@@ -117,7 +117,7 @@ export async function drain(own: SlotHolder, context: AgentContext): Promise<voi
   if (giveUpReason === undefined) cancellation.disarm();
   else cancellation.abort();
   if (giveUpReason === undefined && (await startIfAllowed(own, context))) return;
-  if (!isAtStepOf(own, await record.read(), context)) return;
+  if (!isAtSameStep(own, await record.read(), context)) return;
   const causes =
     'it was paused or blocked, its request was canceled, the window closed, or the approval expired';
   const reason = `after draining, ${notPermitted}: ${causes}`;
@@ -131,7 +131,7 @@ async function drainAndRecheck(
   context: AgentContext,
 ): Promise<GiveUpReason | undefined> {
   const { until } = context;
-  const before = (await localObjection(own, context)) ?? (await whyNeededBeforeDrain(own, context));
+  const before = (await localObjection(own, context)) ?? (await whyBackendNeedsHost(own, context));
   if (before !== undefined) return { cause: 'objection', reason: before };
   const result = await cancellation.during(drainWatchingBackends(own, cancellation, context));
   if (until.aborted) return undefined;
@@ -143,7 +143,7 @@ async function drainAndRecheck(
   return shortage === undefined ? undefined : { cause: 'objection', reason: shortage };
 }
 
-async function whyNeededBeforeDrain(
+async function whyBackendNeedsHost(
   own: SlotHolder,
   context: AgentContext,
 ): Promise<string | undefined> {
@@ -164,8 +164,8 @@ async function drainWatchingBackends(
 ): Promise<HookResult> {
   const onWait = waitReporter(own, context);
   const ended = new LinkedController(cancellation.signal);
-  const watching = watchLastServer(own, context, ended.signal).then((empty) => {
-    if (empty !== undefined) cancellation.abort(empty);
+  const watching = watchLastServer(own, context, ended.signal).then((shortage) => {
+    if (shortage !== undefined) cancellation.abort(shortage);
   });
   try {
     return await context.settings.host.drain(
@@ -186,7 +186,7 @@ async function drainWatchingBackends(
  */
 function waitReporter(own: SlotHolder, context: AgentContext): OnWait {
   const { store, settings } = context;
-  const show: OnWait = async (wait) => {
+  const recordWait: OnWait = async (wait) => {
     const shown = wait && {
       what: wait.what,
       until: store.clock.now() + wait.ms,
@@ -198,13 +198,13 @@ function waitReporter(own: SlotHolder, context: AgentContext): OnWait {
     if (wait !== undefined)
       settings.onEvent(`waiting up to ${durationText(wait.ms)} for ${wait.what}`);
     // The drain continues if the store is unreachable.
-    return show(wait).catch(() => {});
+    return recordWait(wait).catch(() => {});
   };
 }
 
 async function hasFailingCheck(own: SlotHolder, context: AgentContext): Promise<boolean> {
   const { settings, until } = context;
-  const policy = await policyOf(own, context);
+  const policy = await syncPolicy(own, context);
   return !(await settings.host.check(checksOf(policy, own.id), until)).isGreen;
 }
 
@@ -232,8 +232,8 @@ async function recheck(own: SlotHolder, context: AgentContext): Promise<Objectio
   if (whyNot !== undefined) return { whyNot };
   // Read the slot again to see whether it requires a recheck, because the coordinator may have been
   // upgraded since the grant.
-  const held = slotOf((await record.read()).phase);
-  if (held?.needsVerdict !== true && own.phase.slot.needsVerdict !== true) return {};
+  const currentSlot = slotOf((await record.read()).phase);
+  if (currentSlot?.needsVerdict !== true && own.phase.slot.needsVerdict !== true) return {};
   const verdict = await requestRecheck(own, context);
   if (verdict.whyNot === undefined) return {};
   return { ...verdict, whyNot: `after draining, ${notPermitted}: ${verdict.whyNot}` };

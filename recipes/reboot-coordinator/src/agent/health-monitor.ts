@@ -76,7 +76,7 @@ export class HealthMonitor {
       : await this.#checkHealth(own, { checks, services, isDecisive }, context);
     if (until.aborted) return steadyIntervalMs;
     if ((trying ?? services) !== undefined)
-      await followCanaryPeriod(own, own.isDrained ? undefined : found, context);
+      await recordCanaryCheck(own, own.isDrained ? undefined : found, context);
     const now = store.client.clock.now();
     this.#failedChecks = found === undefined ? 0 : this.#failedChecks + 1;
     this.#healthySince = found === undefined ? (this.#healthySince ?? now) : undefined;
@@ -140,16 +140,16 @@ export class HealthMonitor {
  * Returns whether a failure differs from the recorded one. A check's message is ignored because it
  * may differ on every run, but a load balancer's counts because it says what to do next.
  */
-function hasChanged(found: HealthFailure, shown: HealthFailure): boolean {
-  if (found.cause !== shown.cause) return true;
-  return found.cause !== 'check' && !found.why.startsWith(shown.why);
+function hasChanged(found: HealthFailure, recorded: HealthFailure): boolean {
+  if (found.cause !== recorded.cause) return true;
+  return found.cause !== 'check' && !found.why.startsWith(recorded.why);
 }
 
 /**
  * Applies a health check result to the host's canary period. Neither being out of rotation nor
  * failing while paused for repair counts against the update.
  */
-async function followCanaryPeriod(
+async function recordCanaryCheck(
   own: RegisteredHost,
   found: HealthFailure | undefined,
   context: AgentContext,

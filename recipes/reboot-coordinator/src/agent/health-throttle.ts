@@ -14,8 +14,8 @@ export class HealthThrottle {
   #changedAt = Number.NEGATIVE_INFINITY;
 
   /** @param recorded the failure that the host's record currently has; undefined if healthy. */
-  constructor(shown: HealthFailure | undefined, clock: Clock) {
-    this.#recorded = shown;
+  constructor(recorded: HealthFailure | undefined, clock: Clock) {
+    this.#recorded = recorded;
     this.#clock = clock;
   }
 

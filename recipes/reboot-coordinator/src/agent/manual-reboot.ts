@@ -11,7 +11,7 @@ import type { StoreAccess } from './context.ts';
  * Parses an operator's reboot request. An unreadable one is treated as missing, which is safe
  * because no host gets a slot while it exists.
  */
-export function manualRebootIn(kv: KeyValue | undefined): Order | undefined {
+export function parseManualReboot(kv: KeyValue | undefined): Order | undefined {
   return kv && ifValid(() => readOrder(recordText(kv)));
 }
 
@@ -20,7 +20,7 @@ export async function manualRebootOf(
   id: string,
   { store, until }: StoreAccess,
 ): Promise<Order | undefined> {
-  const order = manualRebootIn(await store.client.get(store.keys.now(id), { signal: until }));
+  const order = parseManualReboot(await store.client.get(store.keys.now(id), { signal: until }));
   return order?.isForGroup === true ? undefined : order;
 }
 
@@ -51,7 +51,7 @@ export async function clearFulfilledRequest(
   // container may report the uptime of the underlying machine.
   const fulfilledAt = isBack ? Math.max(phase.slot.at, bootedAt ?? phase.since) : bootedAt;
   const kv = await client.get(keys.now(id), { signal });
-  if (kv === undefined || (manualRebootIn(kv)?.at ?? Infinity) > (fulfilledAt ?? 0)) return;
+  if (kv === undefined || (parseManualReboot(kv)?.at ?? Infinity) > (fulfilledAt ?? 0)) return;
   const isUnchanged = compare.modRevision(kv.key, '=', kv.modRevision);
   await client.txn({ compare: [isUnchanged], success: [op.delete(kv.key)] }, { signal });
 }

@@ -6,7 +6,7 @@ import { ChangeSignal } from '../store/change-signal.ts';
 import { HostRefusedError } from '../store/errors.ts';
 import {
   type FleetStore,
-  hostIn,
+  parseHost,
   type StoredHost,
   type WrittenHost,
 } from '../store/fleet-store.ts';
@@ -65,7 +65,7 @@ export class OwnRecord {
       signal.throwIfAborted();
       throw new HostRefusedError(`another agent has taken over host ${id}`);
     }
-    const host = hostIn(kv, id);
+    const host = parseHost(kv, id);
     this.#latest = { host, revision: kv.modRevision };
     return host;
   }

@@ -11,7 +11,7 @@ import { obstacleFor } from './update-poller.ts';
  * Extra time to wait for the host to go down. The next session resyncs with the store's clock, and
  * would repeat the reboot command if any time seemed to be left.
  */
-const leaveMarginMs = 1_000;
+const shutdownMarginMs = 1_000;
 
 /**
  * How long to wait after a failed reboot command. It may have failed just because the shutdown has
@@ -57,7 +57,7 @@ export async function reboot(own: SlotHolder, context: AgentContext): Promise<vo
   await context.endSession();
   // Wait for the host to go down, but return as soon as the agent is stopped, so that the shutdown
   // is not delayed.
-  await pause(clock, leftMs + leaveMarginMs, context.stopped);
+  await pause(clock, leftMs + shutdownMarginMs, context.stopped);
 }
 
 /**

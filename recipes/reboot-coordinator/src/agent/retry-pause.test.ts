@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RetryPause } from './retry-pause.ts';
+import { RetryBackoff } from './retry-pause.ts';
 
 test('the retry delay doubles from 5 minutes to 4 hours, and resets after an operator request', () => {
-  const pause = new RetryPause();
+  const pause = new RetryBackoff();
   const next = (orderedAt?: number): number => pause.next(orderedAt) / 60_000;
   const minutes = Array.from({ length: 8 }, () => next());
   assert.deepEqual(minutes, [5, 10, 20, 40, 80, 160, 240, 240]);

@@ -3,14 +3,14 @@ import { policyDefaults } from '../policy/records/settings.ts';
 import { causeOf, withRequest } from '../policy/steps/requests.ts';
 import type { Step } from '../policy/steps/step.ts';
 
-const pauseMsMax = 4 * 3_600_000;
+const delayMsMax = 4 * 3_600_000;
 
 /**
  * The backoff after a failed drain or reboot. It doubles with each attempt, because each one
  * disrupts the host's workload, and resets when an operator requests a reboot or the reason for
  * rebooting changes.
  */
-export class RetryPause {
+export class RetryBackoff {
   #lastMs = 0;
   #requestedAt: number | undefined;
 
@@ -39,7 +39,7 @@ export class RetryPause {
     // Find the next doubling. The factor 1.5 allows for a recorded delay that is a little short,
     // because the host first had to return to service.
     while (ms < lastMs * 1.5) ms *= 2;
-    this.#lastMs = Math.min(ms, pauseMsMax);
+    this.#lastMs = Math.min(ms, delayMsMax);
     return this.#lastMs;
   }
 

@@ -12,7 +12,7 @@ import type { Rollbacks } from './host.ts';
 /** Records the rollbacks that the installer has detected. */
 export async function recordRollbacks(context: AgentContext): Promise<void> {
   const { installer } = context.settings.host;
-  await installer?.reportRollbacks?.((found) => write(found, context), context.until);
+  await installer?.reportRollbacks?.((found) => writeRollbacks(found, context), context.until);
 }
 
 /** Records a rollback for any recently installed packages that are pending again. */
@@ -24,10 +24,10 @@ export async function recordPendingAgain(
   const downgraded = recentPackages(record.latest, store.clock.now()).filter((one) =>
     pending.includes(one),
   );
-  if (downgraded.length > 0) await write({ downgraded, removed: [] }, context);
+  if (downgraded.length > 0) await writeRollbacks({ downgraded, removed: [] }, context);
 }
 
-async function write({ downgraded, removed }: Rollbacks, context: AgentContext): Promise<boolean> {
+async function writeRollbacks({ downgraded, removed }: Rollbacks, context: AgentContext): Promise<boolean> {
   const { record, store } = context;
   // Don't blame packages that are already blocked, because blocking one twice would require a
   // second `resume`.

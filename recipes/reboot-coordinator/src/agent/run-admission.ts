@@ -16,7 +16,7 @@ import type { Step } from '../policy/steps/step.ts';
 import { applyRecord } from '../store/fleet-feed.ts';
 import { memberFaultOf } from '../store/member-health.ts';
 import { readBackends } from './backend-capacity.ts';
-import { type AgentContext, checkHealth, checksOf, policyOf } from './context.ts';
+import { type AgentContext, checkHealth, checksOf, syncPolicy } from './context.ts';
 import type { LocalRun, RunReply } from './local-runs.ts';
 
 /** Longer than a load balancer takes to reboot, or to probe an agent that has just started. */
@@ -104,7 +104,7 @@ export class RunAdmission {
 /** Checks afresh, because the record shows a host that has recovered as down for the soak period. */
 async function hotfixOf(own: RegisteredHost, context: AgentContext): Promise<RunRequest['hotfix']> {
   if (healthFailureOf(own.health) === undefined || holdsSlot(own.phase)) return undefined;
-  const checks = checksOf(await policyOf(own, context), own.id);
+  const checks = checksOf(await syncPolicy(own, context), own.id);
   const found = await checkHealth({ checks, services: own.services, isDecisive: true }, context);
   if (own.isDrained === true || found?.isHeld === true) return 'out-of-rotation';
   if (found?.cause !== 'check') return undefined;

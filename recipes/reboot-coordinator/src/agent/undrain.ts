@@ -31,7 +31,7 @@ export async function undrainWhenReady(
   const timeoutAt = clock.now() + verifyWithinMs;
   // Record readiness failures only while the host holds a slot. At other times, the same fields
   // hold the health monitor's results.
-  const show = (found: HealthFailure | undefined): Promise<unknown> =>
+  const recordResult = (found: HealthFailure | undefined): Promise<unknown> =>
     context.record.change((now) =>
       holdsSlot(now.phase) ? recordUpdateCheck(now, found, store.clock.now()) : undefined,
     );
@@ -44,11 +44,11 @@ export async function undrainWhenReady(
     if (clock.now() >= timeoutAt) return { isDone: false, cause: 'notReady', why };
     if (throttle.changeTo({ cause: 'check', why })) {
       onEvent(`waiting to undrain because the host is ${why}`);
-      await show({ cause: 'check', why });
+      await recordResult({ cause: 'check', why });
     }
     await pause(clock, checkEveryMs, until);
   }
-  if (throttle.changeTo(undefined)) await show(healthFailureOf(own.health));
+  if (throttle.changeTo(undefined)) await recordResult(healthFailureOf(own.health));
   const result = await host.undrain(hookFactsOf(own), until);
   return result.isDone ? result : { ...result, cause: 'refused' };
 }

@@ -20,14 +20,14 @@ import { syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
 import { type AgentContext, readStatsPages } from './context.ts';
 import type { Need, Obstacle, PendingUpdates } from './host.ts';
 import { pendingUpdates } from './installation.ts';
-import { manualRebootIn, manualRebootOf } from './manual-reboot.ts';
+import { parseManualReboot, manualRebootOf } from './manual-reboot.ts';
 import { recordRetesting } from './retesting.ts';
 import { recordPendingAgain, recordRollbacks } from './rollbacks.ts';
 
 /**
  * How long the first poll of the sources may take before the host's patch status counts as unknown.
  */
-const firstAnswerMs = 1_000;
+const firstPollGraceMs = 1_000;
 
 /**
  * Whether the host needs a reboot or an installation. An obstacle (`not now`) takes precedence,
@@ -48,7 +48,7 @@ export interface PollHooks {
 
 /** Asks the host whether it needs a reboot, and keeps the request in its record up to date. */
 export class UpdatePoller {
-  #hasAnswer = false;
+  #hasPolled = false;
 
   async run(own: RegisteredHost, context: AgentContext, hooks: PollHooks): Promise<void> {
     const { record, until, store, settings, retryPause } = context;
@@ -100,8 +100,8 @@ export class UpdatePoller {
     const { record, until, store, settings } = context;
     const answered = new LinkedController(until);
     const over = answered.signal;
-    const noting = async (): Promise<void> => {
-      const graceMs = this.#hasAnswer ? Math.max(settings.pollMs, firstAnswerMs) : firstAnswerMs;
+    const recordIfSlow = async (): Promise<void> => {
+      const graceMs = this.#hasPolled ? Math.max(settings.pollMs, firstPollGraceMs) : firstPollGraceMs;
       await pause(store.client.clock, graceMs, over);
       if (over.aborted) return;
       await record.change((now) =>
@@ -112,11 +112,11 @@ export class UpdatePoller {
     };
     const [found, noted] = await Promise.allSettled([
       pollHost(own, context).finally(() => answered.abort()),
-      noting(),
+      recordIfSlow(),
     ]);
     if (found.status === 'rejected') throw found.reason;
     if (noted.status === 'rejected') throw noted.reason;
-    this.#hasAnswer = true;
+    this.#hasPolled = true;
     return found.value;
   }
 }
@@ -128,7 +128,7 @@ function isManualRequest(host: RegisteredHost | undefined): boolean {
 async function pollHost(own: RegisteredHost, context: AgentContext): Promise<PollResult> {
   const { store, settings, until } = context;
   const [order, blocked] = await Promise.all([
-    store.client.get(store.keys.now(own.id), { signal: until }).then(manualRebootIn),
+    store.client.get(store.keys.now(own.id), { signal: until }).then(parseManualReboot),
     syncBlockedUpdates(context),
   ]);
   await recordRetesting(blocked.ownPackages, context);

@@ -39,7 +39,7 @@ import {
   isUnderRepair,
   keepKernel,
   newBootOf,
-  policyOf,
+  syncPolicy,
 } from './context.ts';
 import { mayFallBack } from './fall-back.ts';
 import { HealthThrottle } from './health-throttle.ts';
@@ -90,21 +90,21 @@ export class Verification {
     await recordRollbacks(this.#context);
     const { target } = own.phase.request;
     // The version command may have failed right after the boot. Run it again.
-    const runs = await settings.host.version();
-    const isOther = target !== undefined && target !== runs && stateOf(own.phase) !== 'failed';
-    const isNewest = isOther && (await this.#wasInstalledLate(runs));
+    const running = await settings.host.version();
+    const missedTarget = target !== undefined && target !== running && stateOf(own.phase) !== 'failed';
+    const isNewest = missedTarget && (await this.#wasInstalledLate(running));
     if (until.aborted) return;
-    if (isOther && !isNewest) {
-      const reason = `it is back in service, but running ${runs} instead of ${target}`;
+    if (missedTarget && !isNewest) {
+      const reason = `it is back in service, but running ${running} instead of ${target}`;
       settings.onEvent(reason);
-      const hasFallenBack = settings.host.trialBoot !== undefined && runs === slot.version;
+      const hasFallenBack = settings.host.trialBoot !== undefined && running === slot.version;
       await this.#fail({ reason, isInService: true, blames: hasFallenBack ? 'kernel' : 'update' });
       return;
     }
     await this.#change((now, at) => {
       // The host isn't known to be patched until its sources have been polled in this boot.
       const host = setPatchIssue(now, unanswered, at)?.host ?? now;
-      return markDone(this.#asHealthy(withVersion(host, runs, at)), grant, at);
+      return markDone(this.#asHealthy(withVersion(host, running, at)), grant, at);
     });
     settings.onEvent('back in service; slot released');
   }
@@ -175,11 +175,11 @@ export class Verification {
    * Returns whether this version was installed after the host reported its target. A rollback looks
    * similar, but in that case the host has run the version before.
    */
-  async #wasInstalledLate(runs: string): Promise<boolean> {
+  async #wasInstalledLate(running: string): Promise<boolean> {
     const { phase, earlier = [] } = this.#own;
     const { settings, until } = this.#context;
-    if ([phase.slot, ...earlier].some((before) => before.version === runs)) return false;
-    return (await settings.host.nextVersion(until)).target === runs;
+    if ([phase.slot, ...earlier].some((before) => before.version === running)) return false;
+    return (await settings.host.nextVersion(until)).target === running;
   }
 
   /**
@@ -197,7 +197,7 @@ export class Verification {
     const throttle = new HealthThrottle(healthFailureOf((record.latest ?? own).health), clock);
     for (;;) {
       // Read the policy each time, so that an operator can correct a wrong check in the meantime.
-      const policy = await policyOf(own, this.#context);
+      const policy = await syncPolicy(own, this.#context);
       const soakMs = policy?.soakMs ?? policyDefaults.soakMs;
       const found = await this.#checkHealth(policy);
       if (until.aborted) return false;
@@ -240,7 +240,7 @@ export class Verification {
    * it may have tried to start a broken service.
    */
   async #hasFailingCheck(): Promise<boolean> {
-    return (await this.#checkHealth(await policyOf(this.#own, this.#context)))?.cause === 'check';
+    return (await this.#checkHealth(await syncPolicy(this.#own, this.#context)))?.cause === 'check';
   }
 
   /** Starts a fallback if the host is failing on a trial boot, unless an operator has paused it. */

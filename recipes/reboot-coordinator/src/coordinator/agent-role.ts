@@ -84,18 +84,18 @@ export async function setSharedAgentRole(
   const [auth, role] = [new Auth(client), `${fleet}-agents`];
   await addRole(auth, role, call);
   const existing = await auth.permissionsOf(role, call);
-  for (const right of sharedPermissions(fleet)) {
-    const { permission, ...range } = right;
+  for (const entry of sharedPermissions(fleet)) {
+    const { permission, ...range } = entry;
     // Merge with any permission that an operator has set on the same range, which granting would
     // otherwise replace.
-    const had = existing.find((one) => isSameRange(one, right))?.permission ?? permission;
+    const had = existing.find((one) => isSameRange(one, entry))?.permission ?? permission;
     await auth.grantPermission(role, had === permission ? permission : 'readwrite', range, call);
   }
   // Revoke the broader permissions of version 1.2 last, so that running agents are never missing
   // one.
-  for (const right of permissionsOfVersion12(fleet)) {
-    const { permission, ...range } = right;
-    if (existing.some((one) => one.permission === permission && isSameRange(one, right)))
+  for (const entry of permissionsOfVersion12(fleet)) {
+    const { permission, ...range } = entry;
+    if (existing.some((one) => one.permission === permission && isSameRange(one, entry)))
       await auth.revokePermission(role, range, call);
   }
   // Behind a gateway, also allow access to the receipts that it stores for each write. Only
@@ -110,7 +110,7 @@ type SharedPermission = Omit<KeyPermission, 'permission'> & Pick<Permission, 'pe
 
 function sharedPermissions(fleet: string): SharedPermission[] {
   const keys = new FleetKeys(fleet);
-  const ofRecords = [
+  const recordFolders = [
     'hosts',
     'alive',
     'now',
@@ -120,14 +120,14 @@ function sharedPermissions(fleet: string): SharedPermission[] {
     'breakers',
     'failures',
   ];
-  const ofMessages = [keys.history, keys.allNotified, `${fleet}.untold/`, `${fleet}.notifier.`];
+  const messagePrefixes = [keys.history, keys.allNotified, `${fleet}.untold/`, `${fleet}.notifier.`];
   return [
     onPrefix('read', keys.root),
     { permission: 'read', key: keys.webhooks },
     ...[keys.guard, keys.store].map((key) => ({ permission: 'write', key }) as const),
-    ...ofRecords.map((folder) => onPrefix('write', `${keys.root}${folder}/`)),
+    ...recordFolders.map((folder) => onPrefix('write', `${keys.root}${folder}/`)),
     onPrefix('write', keys.allUndelivered),
-    ...[keys.coordinator, ...ofMessages].map((prefix) => onPrefix('readwrite', prefix)),
+    ...[keys.coordinator, ...messagePrefixes].map((prefix) => onPrefix('readwrite', prefix)),
   ];
 }
 
@@ -163,13 +163,13 @@ async function setPermissions(
 ): Promise<void> {
   await addRole(auth, role, call);
   const existing = await auth.permissionsOf(role, call);
-  for (const right of permissions) {
-    const { permission, ...range } = right;
-    const has = existing.some((one) => one.permission === permission && isSameRange(one, right));
+  for (const entry of permissions) {
+    const { permission, ...range } = entry;
+    const has = existing.some((one) => one.permission === permission && isSameRange(one, entry));
     if (!has) await auth.grantPermission(role, permission, range, call);
   }
   for (const one of existing) {
-    if (permissions.some((right) => isSameRange(one, right))) continue;
+    if (permissions.some((entry) => isSameRange(one, entry))) continue;
     const rangeEnd = one.rangeEnd && bytesOf(one.rangeEnd);
     await auth.revokePermission(role, { key: bytesOf(one.key), rangeEnd }, call);
   }

@@ -54,8 +54,8 @@ export class AlertRecorder {
     const incidents = incidentsIn(fleet, ofFleet, all);
     const alerts = [
       ...alertsIn(ofFleet, all, incidents),
-      ...this.#standstills(all, incidents, now),
-      ...this.#absences(fleet, incidents, now),
+      ...this.#stallAlerts(all, incidents, now),
+      ...this.#downHostAlerts(fleet, incidents, now),
       ...all.flatMap((found) => longWaitAlerts(fleet, found, what)),
     ];
     const current = new Map(alerts.map((alert) => [keyOf(fleet, alert), alert]));
@@ -79,7 +79,7 @@ export class AlertRecorder {
    * Returns alerts for hosts that are down without a slot, unless a stalled rollout's alert covers
    * them.
    */
-  #absences(fleet: Fleet, incidents: readonly Incident[], now: number): Alert[] {
+  #downHostAlerts(fleet: Fleet, incidents: readonly Incident[], now: number): Alert[] {
     const alerts: Alert[] = [];
     const absentSince = new Map<string, number>();
     for (const incident of incidents) {
@@ -102,7 +102,7 @@ export class AlertRecorder {
    * Returns alerts for stalled rollouts. Even a stall that doesn't need an operator yet, such as
    * one caused by a restarting agent, is reported if it lasts too long.
    */
-  #standstills(
+  #stallAlerts(
     all: readonly GroupDiagnosis[],
     incidents: readonly Incident[],
     now: number,

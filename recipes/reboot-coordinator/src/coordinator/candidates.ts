@@ -15,7 +15,7 @@ import { backoffMs } from '@lockstep/client/internal';
 import { Election } from '@lockstep/election';
 
 /** Added to every priority to outrank coordinators from 1.3 and earlier, which lack some rules. */
-export const versionPriority = 2;
+export const priorityBoost = 2;
 /**
  * A process campaigns only if fewer than this many candidates have the same or a higher priority.
  */
@@ -24,7 +24,7 @@ const candidatesMax = 5;
  * The largest election in which the candidates' priorities are read. Agents before 1.1 all
  * campaign, so they can exceed this.
  */
-const readMax = 20;
+const candidatesReadMax = 20;
 /**
  * How often, on average, a process that isn't a candidate checks whether the election needs another
  * one.
@@ -78,7 +78,7 @@ async function needsCandidate(
 ): Promise<boolean> {
   const { count, priority, signal } = what;
   if (count < candidatesMax) return true;
-  if (count > readMax) return priority > versionPriority;
+  if (count > candidatesReadMax) return priority > priorityBoost;
   const candidates = await new Election(client, name).candidates({ signal });
   return candidates.filter((other) => other.priority >= priority).length < candidatesMax;
 }

@@ -4,7 +4,7 @@ import { Election, type ElectionCandidate } from '@lockstep/election';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
-import { versionPriority, waitForSuccessor, waitToCampaign } from './candidates.ts';
+import { priorityBoost, waitForSuccessor, waitToCampaign } from './candidates.ts';
 import { Coordinator, type CoordinatorOptions } from './coordinator.ts';
 import { type ElectedOptions, whileElected } from './while-elected.ts';
 
@@ -38,12 +38,12 @@ export async function coordinate(client: Client, options: CoordinateOptions): Pr
     if (error !== undefined) onTrouble?.(`this machine's clock is ${error}; synchronize it`);
     const over = new LinkedController(signal);
     const until = over.signal;
-    const rank = error === undefined ? priority + versionPriority : wrongClockPriority;
+    const rank = error === undefined ? priority + priorityBoost : wrongClockPriority;
     const own = { priority: rank, signal: until };
     const checking = clock.keep(until, async () => {
       if ((clock.error === undefined) !== (error === undefined)) over.abort();
     });
-    const metadata = { ...rules, ...(error === undefined ? {} : { [clockErrorKey]: error }) };
+    const metadata = { ...capabilities, ...(error === undefined ? {} : { [clockErrorKey]: error }) };
     let sending: Promise<void> | undefined;
     try {
       await waitToCampaign(client, name, own);
@@ -71,14 +71,14 @@ const clockErrorKey = 'clockError';
  * Candidate metadata that advertises which settings and operator requests it supports. Increase
  * `level` when adding new ones. Version 1.0 requires `rules` to be 1.
  */
-const rules = { rules: '1', level: '4' };
+const capabilities = { rules: '1', level: '4' };
 /**
  * The `level` that version 1.2 advertises. It is the first version in which a group can be its own
  * canary.
  */
 const ownCanaryLevel = 3;
 
-function isOutdated({ metadata }: ElectionCandidate, level = Number(rules.level)): boolean {
+function isOutdated({ metadata }: ElectionCandidate, level = Number(capabilities.level)): boolean {
   return Number(metadata.level ?? 0) < level;
 }
 
@@ -93,7 +93,7 @@ export async function outdatedCandidates(
     .map(({ identity }) => identity);
 }
 
-export interface Coordination {
+export interface CoordinatorState {
   readonly isRunning: boolean;
   /** Why the coordinator cannot tell whether windows are open. */
   readonly clockFault?: string | undefined;
@@ -111,7 +111,7 @@ export interface Coordination {
 export async function readCoordination(
   { client, keys, clock }: Pick<FleetStore, 'client' | 'keys' | 'clock'>,
   call: CallOptions = {},
-): Promise<Coordination> {
+): Promise<CoordinatorState> {
   try {
     const candidates = await new Election(client, keys.coordinator).candidates(call);
     const errorOf = ({ identity, metadata }: ElectionCandidate): string | undefined => {

@@ -25,7 +25,7 @@ import { trimHistory } from '../store/history.ts';
 import { isMemberWaiting, MemberHealth, memberCheckMs } from '../store/member-health.ts';
 import { AlertRecorder } from './alert-recorder.ts';
 import type { ConditionCheck } from './conditions.ts';
-import { PassRecorder } from './pass-recorder.ts';
+import { CanaryPassRecorder } from './pass-recorder.ts';
 import { removeHost } from './remove-host.ts';
 import { RestoreGuard } from './restore-guard.ts';
 import { writeBlockOrHalt } from './write-blocks.ts';
@@ -54,7 +54,7 @@ const optionRules: OptionRules<CoordinatorOptions> = {
 };
 const retryMs = 1_000;
 const checkMsMax = 60_000;
-const trimEvery = 100;
+const trimEveryRows = 100;
 /**
  * The maximum interval between history trims. Counting our own rows isn't enough, because other
  * processes add rows too.
@@ -79,12 +79,12 @@ export class Coordinator {
   readonly #alerts: AlertRecorder;
   readonly #restoreGuard: RestoreGuard;
   readonly #decisions: DecisionWriter;
-  readonly #passes: PassRecorder;
+  readonly #passes: CanaryPassRecorder;
   readonly #historyMax: number;
   readonly #onTrouble: (message: string, error?: unknown) => void;
   /** The revision of the last write. The next decision waits until the feed includes it. */
   #writtenRevision = 0;
-  #entriesSinceTrim = trimEvery;
+  #entriesSinceTrim = trimEveryRows;
   #trimmedAt = 0;
   readonly #changes = new ChangeSignal();
   #isRunning = false;
@@ -102,7 +102,7 @@ export class Coordinator {
     this.#alerts = new AlertRecorder(client);
     this.#restoreGuard = new RestoreGuard(this.#store);
     this.#decisions = new DecisionWriter(this.#store, options.checkConditions);
-    this.#passes = new PassRecorder(this.#store);
+    this.#passes = new CanaryPassRecorder(this.#store);
     this.#historyMax = historyMax;
     this.#onTrouble = onTrouble;
   }
@@ -208,7 +208,7 @@ export class Coordinator {
       return this.#continueAt(grantedAt);
     }
     this.#entriesSinceTrim += await this.#alerts.write(fleet, this.circumstances, signal);
-    if (this.#entriesSinceTrim >= trimEvery || now - this.#trimmedAt >= trimMsMax) {
+    if (this.#entriesSinceTrim >= trimEveryRows || now - this.#trimmedAt >= trimMsMax) {
       this.#entriesSinceTrim = 0;
       this.#trimmedAt = now;
       await trimHistory(this.#client, this.#keys, this.#historyMax, { signal });
@@ -273,7 +273,7 @@ async function removeDepartedHosts(
   call: CallOptions,
 ): Promise<number | undefined> {
   const departed = new Map<FleetHost, string>();
-  const losses = new Map<FleetHost, number | undefined>();
+  const lostAtUpdates = new Map<FleetHost, number | undefined>();
   let next: number | undefined;
   const departAt = (at: number, host: FleetHost, reason: string): void => {
     if (at > now) next = Math.min(next ?? at, at);
@@ -290,10 +290,10 @@ async function removeDepartedHosts(
     const isLost = via === 'agent' && host.alive === undefined;
     if (!isLost || holdsSlot(host.phase)) {
       // Clear a stale `lostAt`, which a 0.1.0 agent leaves in place when it reconnects.
-      if (lostAt !== undefined) losses.set(host, undefined);
+      if (lostAt !== undefined) lostAtUpdates.set(host, undefined);
       continue;
     }
-    if (lostAt === undefined) losses.set(host, now);
+    if (lostAt === undefined) lostAtUpdates.set(host, now);
     departAt(
       (lostAt ?? now) + afterMs,
       host,
@@ -303,7 +303,7 @@ async function removeDepartedHosts(
   for (const [{ record, revision }, reason] of [...departed].slice(0, writesMax)) {
     await removeHost(store, { host: record.id, reason, by: 'coordinator', revision }, call);
   }
-  for (const [lost, lostAt] of [...losses].slice(0, writesMax)) {
+  for (const [lost, lostAt] of [...lostAtUpdates].slice(0, writesMax)) {
     await store.writeAsCoordinator(lost, (host) => ({ host: { ...host, lostAt } }), call);
   }
   return next;

@@ -5,7 +5,7 @@ import { ChangeSignal } from '../store/change-signal.ts';
 import { FleetFeed } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { MemberHealth, memberCheckMs } from '../store/member-health.ts';
-import { type Coordination, readCoordination } from './coordinate.ts';
+import { type CoordinatorState, readCoordination } from './coordinate.ts';
 
 export interface ObserveOptions {
   readonly signal: AbortSignal;
@@ -41,7 +41,7 @@ export async function* observeFleet(
     });
   const syncing = clock.keep(signal);
   const members = new MemberHealth(client);
-  let coordination: Coordination = { isRunning: true, warnings: [] };
+  let coordination: CoordinatorState = { isRunning: true, warnings: [] };
   try {
     for (;;) {
       options.signal.throwIfAborted();

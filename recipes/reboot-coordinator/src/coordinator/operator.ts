@@ -40,7 +40,7 @@ import {
 import {
   type Change,
   type OpenOptions,
-  Policies,
+  PolicyWriter,
   type PolicyOptions,
   type PolicyPreview,
 } from './policies.ts';
@@ -66,7 +66,7 @@ export class Operator {
   readonly #store: FleetStore;
   readonly #by: string;
   readonly #actions: OperatorActions;
-  readonly #policies: Policies;
+  readonly #policies: PolicyWriter;
 
   constructor(client: Client, { fleet, by }: OperatorOptions) {
     this.#client = client;
@@ -74,8 +74,8 @@ export class Operator {
     this.#clock = new FleetClock(client);
     this.#store = new FleetStore(client, this.#keys, this.#clock);
     this.#by = by;
-    this.#actions = new OperatorActions(this.#store, by, (call) => this.#readAt(call));
-    this.#policies = new Policies(this.#store, by, (call) => this.#readAll(call));
+    this.#actions = new OperatorActions(this.#store, by, (call) => this.#readSnapshot(call));
+    this.#policies = new PolicyWriter(this.#store, by, (call) => this.#readAll(call));
   }
 
   /** Returns a consistent snapshot of the whole fleet's status. @throws any client error. */
@@ -98,7 +98,7 @@ export class Operator {
    * @throws HostRefusedError when the host would be rejected, or any client error.
    */
   async preview(what: HostPreview, call: CallOptions = {}): Promise<HostStatus> {
-    await this.#sync(call);
+    await this.#syncClock(call);
     const fleet = await this.#read(call);
     const { member } = what.facts;
     const context = await this.#readContext(member !== undefined, call);
@@ -120,7 +120,7 @@ export class Operator {
     options: PolicyOptions = {},
   ): Promise<GroupPolicy> {
     checkedGroup(name);
-    await this.#sync(options);
+    await this.#syncClock(options);
     return this.#policies.setGroup(name, change, options);
   }
 
@@ -147,7 +147,7 @@ export class Operator {
     checkDuration(forMs);
     if (reason.trim() === '')
       throw invalid('rebooting outside the maintenance windows requires a reason');
-    await this.#sync(call);
+    await this.#syncClock(call);
     await this.#policies.open(name, { reason, forMs }, call);
   }
 
@@ -156,20 +156,20 @@ export class Operator {
    * @throws InvalidError when the group has not been opened.
    */
   async closeGroup(name: string, call: CallOptions = {}): Promise<void> {
-    await this.#sync(call);
+    await this.#syncClock(call);
     await this.#policies.open(name, undefined, call);
   }
 
   /** Deletes a group. @throws InvalidError if the group is unknown or still has hosts or failures. */
   async removeGroup(group: string, reason = '', call: CallOptions = {}): Promise<void> {
-    await this.#sync(call);
+    await this.#syncClock(call);
     const removal = { group, by: this.#by, at: this.#clock.now(), reason };
     const read = (options: CallOptions): Promise<Fleet> => this.#read(options);
     await removeGroup(this.#client, this.#store, removal, read, call);
   }
 
   async setFleet(change: Change<FleetPolicy>, options: PolicyOptions = {}): Promise<FleetPolicy> {
-    await this.#sync(options);
+    await this.#syncClock(options);
     return this.#policies.setFleet(change, options);
   }
 
@@ -189,7 +189,7 @@ export class Operator {
    * @throws InvalidError when a URL is invalid, or any client error.
    */
   async setWebhooks(urls: readonly string[], call: CallOptions = {}): Promise<void> {
-    await this.#sync(call);
+    await this.#syncClock(call);
     await writeWebhooks(this.#store, { urls, by: this.#by }, call);
   }
 
@@ -212,7 +212,7 @@ export class Operator {
    * have not started rebooting return theirs.
    */
   async pause(scope: Scope, reason = '', options: PauseOptions = {}): Promise<void> {
-    await this.#sync(options);
+    await this.#syncClock(options);
     await this.#actions.pause(scope, reason, options);
   }
 
@@ -223,7 +223,7 @@ export class Operator {
    * keeps a request made for its whole group.
    */
   async resume(scope: Scope, reason = '', call: CallOptions = {}): Promise<void> {
-    await this.#sync(call);
+    await this.#syncClock(call);
     await this.#actions.resume(scope, reason, call);
   }
 
@@ -233,7 +233,7 @@ export class Operator {
    * time of the request, it reboots even while other hosts are down.
    */
   async now(host: string, reason = '', options: NowOptions = {}): Promise<void> {
-    await this.#sync(options);
+    await this.#syncClock(options);
     await this.#actions.now(host, reason, options);
   }
 
@@ -245,7 +245,7 @@ export class Operator {
    */
   async nowInGroup(group: string, reason = '', options: PauseOptions = {}): Promise<string[]> {
     const call = callOf(options);
-    await this.#sync(call);
+    await this.#syncClock(call);
     const { policy, hosts } = (await this.#read(call)).group(group);
     const ids = [...hosts.values()]
       .filter(({ record, phase }) => record.via === 'agent' && !holdsSlot(phase))
@@ -264,7 +264,7 @@ export class Operator {
    * @throws InvalidError when the host does not hold a slot or `reason` is empty.
    */
   async release(host: string, reason: string, call: CallOptions = {}): Promise<void> {
-    await this.#sync(call);
+    await this.#syncClock(call);
     await this.#actions.release(host, reason, call);
   }
 
@@ -277,7 +277,7 @@ export class Operator {
    * when several have and `bootId` is missing.
    */
   async confirm(host: string, reason = '', options: ConfirmOptions = {}): Promise<RefusedMachine> {
-    await this.#sync(options);
+    await this.#syncClock(options);
     return this.#actions.confirm(host, reason, options);
   }
 
@@ -286,7 +286,7 @@ export class Operator {
    * breakers.
    */
   async decommission(host: string, reason: string, call: CallOptions = {}): Promise<void> {
-    await this.#sync(call);
+    await this.#syncClock(call);
     const isFound = await removeHost(this.#store, { host, reason, by: this.#by }, call);
     if (!isFound) throw unknownHost(host);
   }
@@ -297,7 +297,7 @@ export class Operator {
    * @throws InvalidError when a name or ID is invalid, or any client error.
    */
   async importHolders(what: HoldersToImport, call: CallOptions = {}): Promise<ImportOutcome> {
-    await this.#sync(call);
+    await this.#syncClock(call);
     return importHolders(this.#store, { ...what, by: this.#by }, call);
   }
 
@@ -354,7 +354,7 @@ export class Operator {
   }
 
   async #readAll(call: CallOptions): Promise<CurrentFleet> {
-    await this.#sync(call);
+    await this.#syncClock(call);
     const fleet = await this.#read(call);
     return { fleet, ...(await this.#readContext(isMemberWaiting(fleet), call)) };
   }
@@ -366,7 +366,7 @@ export class Operator {
   }
 
   /** Reads the fleet's records, which are at least as recent as the returned revision. */
-  async #readAt(call: CallOptions): Promise<FleetSnapshot> {
+  async #readSnapshot(call: CallOptions): Promise<FleetSnapshot> {
     const { header } = await this.#client.range(this.#keys.guard, call);
     return { fleet: await this.#read(call), revision: header.revision };
   }
@@ -379,7 +379,7 @@ export class Operator {
     return fleet;
   }
 
-  async #sync(call: CallOptions): Promise<void> {
+  async #syncClock(call: CallOptions): Promise<void> {
     if (!this.#clock.isKnown) await this.#clock.sync(call);
   }
 }

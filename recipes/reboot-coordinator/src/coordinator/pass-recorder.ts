@@ -10,7 +10,7 @@ import type { FleetStore } from '../store/fleet-store.ts';
 const checkEveryMs = 60_000;
 
 /** Records the canary passes that are due, and deletes those that a failure contradicts. */
-export class PassRecorder {
+export class CanaryPassRecorder {
   /** When to call {@link write} next, unless a slot is about to be granted. */
   dueAt = 0;
   readonly #store: FleetStore;

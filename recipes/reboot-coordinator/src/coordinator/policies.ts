@@ -85,7 +85,7 @@ export type ReadFleet = (
 ) => Promise<{ readonly fleet: Fleet; readonly what: Circumstances }>;
 
 /** Writes the policies of groups and of the fleet. Each change is one transaction, which also adds a history row. */
-export class Policies {
+export class PolicyWriter {
   readonly #store: FleetStore;
   readonly #by: string;
   readonly #read: ReadFleet;
@@ -161,7 +161,7 @@ export class Policies {
     call: CallOptions,
   ): Promise<PolicyEdit<GroupPolicy>> {
     if (change.checks?.some((check) => check.startsWith('command:')))
-      await this.#requireCommands(group, call);
+      await this.#requireCommandChecks(group, call);
     if (change.canary === group) await this.#requireOwnCanarySupport(call);
     else if (change.canary !== undefined) {
       checkCanary(group, change.canary, await this.#store.readPolicies(call));
@@ -185,7 +185,7 @@ export class Policies {
    * @throws InvalidError if an agent in the group refuses `command:` checks, so that its host would
    * become unhealthy.
    */
-  async #requireCommands(group: string, call: CallOptions): Promise<void> {
+  async #requireCommandChecks(group: string, call: CallOptions): Promise<void> {
     const { fleet } = await this.#read(call);
     const host = [...fleet.group(group).hosts.values()].find(({ alive }) => alive?.refusesCommands);
     if (host === undefined) return;
@@ -271,7 +271,7 @@ export class Policies {
         {
           compare: [compare.modRevision(key, '=', kv?.modRevision ?? 0)],
           success: [
-            op.put(key, await this.#storedText(about.group, policy, call)),
+            op.put(key, await this.#serialize(about.group, policy, call)),
             this.#store.historyRow(entry),
           ],
         },
@@ -281,7 +281,7 @@ export class Policies {
     }
   }
 
-  async #storedText(
+  async #serialize(
     group: string | undefined,
     policy: FleetPolicy,
     call: CallOptions,

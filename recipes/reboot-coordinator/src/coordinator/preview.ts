@@ -7,7 +7,7 @@ import { type HostStatus, statusOf } from '../policy/status.ts';
 import { recordCheck } from '../policy/steps/health.ts';
 import { type PatchIssue, setPatchIssue } from '../policy/steps/patch-issues.ts';
 import { type HostFacts, registerHost } from '../policy/steps/registration.ts';
-import { requestReboot, withPlace } from '../policy/steps/requests.ts';
+import { requestReboot, withQueuePlace } from '../policy/steps/requests.ts';
 import { HostRefusedError } from '../store/errors.ts';
 
 export interface HostPreview {
@@ -41,7 +41,7 @@ export function previewHost(
     const place = host?.revision ?? revision;
     const next = wish && requestReboot(known.host, { ...wish, origin: 'source' }, what.now);
     const record = encodeHost(
-      (next === undefined ? known : withPlace(host?.phase, place, next)).host,
+      (next === undefined ? known : withQueuePlace(host?.phase, place, next)).host,
     );
     const key = fleet.keys.host(id);
     fleet.apply(key, JSON.stringify(record), next === undefined ? place : revision);

@@ -10,7 +10,7 @@ import type { FleetHost } from '../policy/fleet-host.ts';
 import { budgetsOf } from '../policy/rules/limit-rules.ts';
 import { newlyUnhealthy } from '../policy/rules/recheck.ts';
 import { requestRerun } from '../policy/steps/health.ts';
-import { withPlace } from '../policy/steps/requests.ts';
+import { withQueuePlace } from '../policy/steps/requests.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /**
@@ -36,7 +36,7 @@ export async function requestReruns(
     const { decoded: host, revision = 0, alive } = fleet.hosts.get(id) ?? {};
     // Skip hosts that can't respond because they have no agent, or a 0.1.0 agent.
     if (host === undefined || alive?.session === undefined) return [];
-    const step = withPlace(host.phase, revision, requestRerun(host, alive.session));
+    const step = withQueuePlace(host.phase, revision, requestRerun(host, alive.session));
     const isUnchanged = compare.modRevision(keys.host(id), '=', revision);
     return [{ isUnchanged, operations: store.operations(step, { by: 'coordinator' }) }];
   });

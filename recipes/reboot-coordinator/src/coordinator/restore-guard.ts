@@ -13,7 +13,7 @@ const reason =
 export class RestoreGuard {
   readonly #store: FleetStore;
   /** The store's cluster ID and history ID as JSON, as of the last completed check. */
-  #known: string | undefined;
+  #checkedIdentity: string | undefined;
 
   constructor(store: FleetStore) {
     this.#store = store;
@@ -26,17 +26,17 @@ export class RestoreGuard {
   async check(call: CallOptions): Promise<number | undefined> {
     const { client, keys, clock } = this.#store;
     const { clusterId, historyId } = historyOf(client) ?? {};
-    const mark = JSON.stringify({ clusterId, historyId });
-    if (mark === this.#known) return undefined;
+    const identity = JSON.stringify({ clusterId, historyId });
+    if (identity === this.#checkedIdentity) return undefined;
     const kv = await client.get(keys.store, call);
-    const was = markIn(kv?.wireValue);
+    const was = parseIdentity(kv?.wireValue);
     const differs = (one: unknown, other: unknown): boolean =>
       one !== undefined && other !== undefined && one !== other;
     const isReplaced = differs(was.clusterId, clusterId) || differs(was.historyId, historyId);
     // Keep the recorded identity if it matches, or if the history ID is still unknown, as it is
     // just after the store starts.
-    if (!isReplaced && kv !== undefined && (kv.wireValue === mark || historyId === undefined)) {
-      this.#known = mark;
+    if (!isReplaced && kv !== undefined && (kv.wireValue === identity || historyId === undefined)) {
+      this.#checkedIdentity = identity;
       return kv.modRevision;
     }
     const order: Order = { by: 'coordinator', reason, at: clock.now() };
@@ -51,18 +51,18 @@ export class RestoreGuard {
     const { succeeded, header } = await client.txn(
       {
         compare: [compare.modRevision(keys.store, '=', kv?.modRevision ?? 0)],
-        success: [op.put(keys.store, mark), ...(isReplaced ? pause : [])],
+        success: [op.put(keys.store, identity), ...(isReplaced ? pause : [])],
       },
       call,
     );
     if (!succeeded) return this.check(call);
-    this.#known = mark;
+    this.#checkedIdentity = identity;
     return header.revision;
   }
 }
 
 /** Parses the recorded store identity, treating an unreadable value as missing. */
-function markIn(value: unknown): { readonly clusterId?: unknown; readonly historyId?: unknown } {
+function parseIdentity(value: unknown): { readonly clusterId?: unknown; readonly historyId?: unknown } {
   try {
     return { ...JSON.parse(String(value)) };
   } catch {

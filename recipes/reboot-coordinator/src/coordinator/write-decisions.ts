@@ -22,9 +22,9 @@ export interface DecisionInput {
  * How long a recheck waits for hosts to rerun their health checks: enough for a run that has just
  * started, plus one more.
  */
-const answerMsMax = 25_000;
+const rerunTimeoutMs = 25_000;
 /** How long a rerun of the health checks stays valid for a grant. */
-const roundMsMax = 60_000;
+const rerunValidMs = 60_000;
 
 /**
  * Writes the two decisions about a reboot: the grant, and the recheck after the drain. Each takes
@@ -51,7 +51,7 @@ export class DecisionWriter {
 
   /** When the next recheck must be decided, even if some hosts haven't responded. */
   get dueAt(): number {
-    return Math.min(...[...this.#afterDrain.values()].map(({ at }) => at + answerMsMax));
+    return Math.min(...[...this.#afterDrain.values()].map(({ at }) => at + rerunTimeoutMs));
   }
 
   /**
@@ -65,7 +65,7 @@ export class DecisionWriter {
     // Forget the reruns once every host has responded and the results allow no grant.
     const isOver = grants.length === 0 && fleet.usage.count('asked') === 0;
     for (const [id, { at }] of this.#beforeGrant) {
-      if (isOver || clock.now() > at + roundMsMax) this.#beforeGrant.delete(id);
+      if (isOver || clock.now() > at + rerunValidMs) this.#beforeGrant.delete(id);
     }
     if (grants.length === 0) return undefined;
     const ready = grants.filter(({ host }) => this.#beforeGrant.has(host.record.id));
@@ -105,7 +105,7 @@ export class DecisionWriter {
     for (const host of hosts) {
       const round = this.#afterDrain.get(drainIdOf(host));
       if (round === undefined) continue;
-      const isLate = what.now >= round.at + answerMsMax;
+      const isLate = what.now >= round.at + rerunTimeoutMs;
       const verdict = recheckAfterDrain(fleet, host, what, { unmet: round.unmet, isLate });
       if (verdict === undefined) continue;
       const options = { if: this.#noNewRestrictions(revision), signal };

@@ -1,6 +1,6 @@
 import { failedText } from '../policy/host-text.ts';
 import type { HistoryEntry, HistoryKind } from '../policy/records/records.ts';
-import { givenSettings } from './policy.ts';
+import { formatExplicitSettings } from './policy.ts';
 import { utcTime } from './time.ts';
 
 /**
@@ -80,7 +80,7 @@ function reasonOf(entry: HistoryEntry): string {
 export function entryReason({ kind, reason = '' }: HistoryEntry): string {
   if (kind !== 'group set' && kind !== 'fleet set') return reason;
   try {
-    return givenSettings(kind === 'group set' ? 'group' : 'fleet', JSON.parse(reason));
+    return formatExplicitSettings(kind === 'group set' ? 'group' : 'fleet', JSON.parse(reason));
   } catch {
     return reason;
   }

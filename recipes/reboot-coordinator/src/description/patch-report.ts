@@ -48,14 +48,14 @@ export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): Pa
   const clones: string[] = [];
   for (const host of hosts) {
     const problems = hostProblems(decodeView(host), at);
-    const doubt = firstOf(problems, 'absent', 'old-agent', 'silent', ...doubtKinds);
+    const patchIssue = firstOf(problems, 'absent', 'old-agent', 'silent', ...doubtKinds);
     const phase = withoutRun(decodeView(host).phase);
     if (phase.kind !== 'idle' && phase.kind !== 'done') {
       waiting.push(toReportedHost(host, requestOf(phase)?.at ?? host.since, waitText(host, at)));
-    } else if (doubt !== undefined) {
-      const isAbsent = doubt.kind === 'absent';
+    } else if (patchIssue !== undefined) {
+      const isAbsent = patchIssue.kind === 'absent';
       const list = !isAbsent && firstOf(problems, 'outdated') ? outdated : unknown;
-      list.push(toReportedHost(host, doubt.since, isAbsent ? doubt.why : problemText(doubt)));
+      list.push(toReportedHost(host, patchIssue.since, isAbsent ? patchIssue.why : problemText(patchIssue)));
     }
     for (const clone of problems.filter(({ kind }) => kind === 'clone'))
       clones.push(`${host.group}/${hostName(host)}: ${problemText(clone)}`);
@@ -93,7 +93,7 @@ function waitText(host: HostStatus, now: number): string {
  * Caveats to print with every "patched" result, because the records don't show which agents install
  * updates or use needrestart.
  */
-const notChecked: readonly string[] = [
+const caveats: readonly string[] = [
   'not checked: updates that are not installed yet (unless the agent uses --install)',
   'not checked: services still using outdated libraries (unless the host has needrestart)',
 ];
@@ -106,7 +106,7 @@ export function patchLines(report: PatchReport, shownMax: number): string[] {
   const { at, isPatched, hosts, waiting, outdated = [], unknown, standstills, faults } = report;
   if (isPatched) {
     const count = hosts === 1 ? '1 host, no reboot' : `${hosts} hosts, no reboots`;
-    return [`patched: ${count} needed`, ...notChecked];
+    return [`patched: ${count} needed`, ...caveats];
   }
   const time = (since: number | undefined): string =>
     since === undefined ? '' : ` for ${roundedDuration(at - since)}`;

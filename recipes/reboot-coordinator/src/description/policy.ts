@@ -25,42 +25,42 @@ export function groupSettings(policy: GroupPolicy, group = ''): readonly Setting
     ...rows.breakAfter,
     default: breakAfterOf(group, { limit: policy.limit, canary }),
   };
-  return settingsIn({ ...rows, breakAfter }, { ...policy, canary: canaryText });
+  return formatSettings({ ...rows, breakAfter }, { ...policy, canary: canaryText });
 }
 
 export function fleetSettings(policy: FleetPolicy): readonly Setting[] {
-  return settingsIn(fleetRows, policy);
+  return formatSettings(fleetRows, policy);
 }
 
 /** Describes the settings that a policy contains: `limit 25%; windows daily 02:00-04:00`. */
-export function givenSettings(kind: 'group' | 'fleet', policy: object): string {
+export function formatExplicitSettings(kind: 'group' | 'fleet', policy: object): string {
   const rows = Object.entries(kind === 'group' ? groupRows : fleetRows);
-  const given = Object.fromEntries(rows.filter(([name]) => name in policy));
-  return settingsIn(given, policy)
+  const explicit = Object.fromEntries(rows.filter(([name]) => name in policy));
+  return formatSettings(explicit, policy)
     .map((setting) => setting.join(' '))
     .join('; ');
 }
 
-function settingsIn(rows: Rows, policy: object): Setting[] {
+function formatSettings(rows: Rows, policy: object): Setting[] {
   const values = new Map<string, unknown>(Object.entries(policy));
   return Object.entries(rows).map(([name, row]) => [
     row.label ?? settingWords(name),
-    valueText(row, values.get(name)),
+    formatValueOrDefault(row, values.get(name)),
   ]);
 }
 
-function valueText(row: SettingRow, value: unknown): string {
+function formatValueOrDefault(row: SettingRow, value: unknown): string {
   const { default: otherwise, unit, zero } = row;
   const isUnset = value === undefined || (Array.isArray(value) && value.length === 0);
   if (isUnset && otherwise === undefined) return unsetText(row);
   if (value === 0 && zero !== undefined) return zero;
-  const text = isUnset ? unsetText(row) : givenText(row, value);
+  const text = isUnset ? unsetText(row) : formatSettingValue(row, value);
   return [text, unit, isUnset ? '(default)' : undefined]
     .filter((part) => part !== undefined)
     .join(' ');
 }
 
-function givenText({ kind }: SettingRow, value: unknown): string {
+function formatSettingValue({ kind }: SettingRow, value: unknown): string {
   switch (kind) {
     case 'limit':
       // The cast is safe because the policy was validated when it was read.
@@ -80,7 +80,7 @@ function givenText({ kind }: SettingRow, value: unknown): string {
 export function unsetText(row: SettingRow): string {
   const { default: value, unset = 'none' } = row;
   if (value === undefined) return unset;
-  return typeof value === 'string' ? value : givenText(row, value);
+  return typeof value === 'string' ? value : formatSettingValue(row, value);
 }
 
 export function settingLines(title: string, settings: readonly Setting[]): string[] {

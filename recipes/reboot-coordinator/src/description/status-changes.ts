@@ -15,7 +15,7 @@ export class StatusChanges {
   #last: ReadonlyMap<string, string> = new Map();
 
   linesOf(status: FleetStatus): string[] {
-    const facts = factsOf(status);
+    const facts = linesBySubject(status);
     const lines: string[] = [];
     for (const [subject, fact] of facts) if (this.#last.get(subject) !== fact) lines.push(fact);
     for (const [subject, fact] of this.#last) {
@@ -29,7 +29,7 @@ export class StatusChanges {
   }
 }
 
-function factsOf(status: FleetStatus): ReadonlyMap<string, string> {
+function linesBySubject(status: FleetStatus): ReadonlyMap<string, string> {
   const facts = new Map<string, string>();
   const held = status.blocks.map(({ message }) => message).join('; ');
   facts.set(
@@ -42,11 +42,11 @@ function factsOf(status: FleetStatus): ReadonlyMap<string, string> {
     const text = why.length === 0 ? '' : `, reboots are on hold because ${why.join('; ')}`;
     facts.set(`group ${name}`, `${name}: ${taken} of ${slots} slots in use${text}`);
   }
-  for (const host of status.hosts) facts.set(`host ${host.id}`, hostFact(status, host));
+  for (const host of status.hosts) facts.set(`host ${host.id}`, hostLine(status, host));
   return facts;
 }
 
-function hostFact(status: FleetStatus, host: HostStatus): string {
+function hostLine(status: FleetStatus, host: HostStatus): string {
   const title = `${host.group}/${hostName(host)}`;
   if (host.state === 'waiting') {
     const own = ownReasons(status, host).filter(({ kind }) => kind !== 'behind' && kind !== 'next');

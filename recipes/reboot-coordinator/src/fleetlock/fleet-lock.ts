@@ -112,21 +112,21 @@ export class FleetLock {
   ): Promise<FleetLockAnswer> {
     try {
       const wrong =
-        wrongName('bad_id', () => checkedId(id)) ??
-        wrongName('bad_group', () => checkedGroup(group));
+        rejectBadName('bad_id', () => checkedId(id)) ??
+        rejectBadName('bad_group', () => checkedGroup(group));
       if (wrong !== undefined) return wrong;
       const kv = await this.#client.get(this.#keys.group(group));
       if (kv === undefined) {
         const value = `group ${JSON.stringify(group)} is not declared; to declare it, run: lockstep reboot groups set ${group} --limit 1`;
-        await this.#alert(id, group);
+        await this.#alertUnknownGroup(id, group);
         return { status: 400, kind: 'unknown_group', value };
       }
       const policy = readGroup(kv.value);
       return admits?.(policy, group) ?? (await run());
     } catch (error) {
-      if (error instanceof PolicyError) return unreadable(error);
+      if (error instanceof PolicyError) return unreadableAnswer(error);
       if (!(error instanceof LockstepError)) throw error;
-      if (error.code === 'invalid_params') return unreadable(error);
+      if (error.code === 'invalid_params') return unreadableAnswer(error);
       return { status: 503, kind: 'store_unavailable', value: error.message };
     }
   }
@@ -149,7 +149,7 @@ export class FleetLock {
       return others === 0;
     };
     try {
-      return await this.#wait(call, updates.batches(), close);
+      return await this.#waitForSlot(call, updates.batches(), close);
     } finally {
       close();
       updates.close();
@@ -160,7 +160,7 @@ export class FleetLock {
    * Queues the host and waits up to `holdMs` for a slot.
    * @param close closes this request; returns true if it was the host's last open request.
    */
-  async #wait(
+  async #waitForSlot(
     call: FleetLockCall,
     updates: AsyncIterator<unknown>,
     close: () => boolean,
@@ -174,8 +174,8 @@ export class FleetLock {
     let hasRequested = false;
     update.catch(() => {});
     for (;;) {
-      const kept = await this.#store.read(id);
-      const { host } = kept;
+      const stored = await this.#store.read(id);
+      const { host } = stored;
       if (host?.via === 'agent') return hostHasAgent(id);
       const refused = await this.#refusalFor(host, call);
       if (refused !== undefined) return refused;
@@ -189,23 +189,23 @@ export class FleetLock {
       const leftMs = until - clock.now();
       if (signal.aborted || leftMs <= 0) {
         // Use a slot that was granted at the last moment; otherwise it would stay unused.
-        if (!signal.aborted && (await this.#takeSlot(kept)) === 'taken') return permitted;
+        if (!signal.aborted && (await this.#takeSlot(stored)) === 'taken') return permitted;
         // Get the reason before clearing `isAsking`, which would otherwise be reported as the
         // reason.
         refusal ??= signal.aborted ? clientGone : this.#noSlot(id);
         isLast ||= close();
-        if (!isLast || (await this.#disconnect(kept))) return refusal;
+        if (!isLast || (await this.#disconnect(stored))) return refusal;
         continue;
       }
-      const taken = await this.#takeSlot(kept);
+      const taken = await this.#takeSlot(stored);
       if (taken === 'taken') return permitted;
       if (taken === 'changed') continue;
       // Another request reported steady state in the meantime, or an operator decommissioned the host.
       if (hasRequested && slotOf(host?.phase) === undefined && host?.phase.kind !== 'waiting')
         return superseded;
-      const step = this.#requestStep(kept, call);
+      const step = this.#requestStep(stored, call);
       if (step !== undefined) {
-        const outcome = await this.#store.write(kept, step, { by: 'fleetlock' });
+        const outcome = await this.#store.write(stored, step, { by: 'fleetlock' });
         hasRequested ||= outcome.isWritten;
         continue;
       }
@@ -268,8 +268,8 @@ export class FleetLock {
    * reported to a client is returned.
    * @returns false if the record has changed in the meantime.
    */
-  async #disconnect(kept: StoredHost): Promise<boolean> {
-    const { host } = kept;
+  async #disconnect(stored: StoredHost): Promise<boolean> {
+    const { host } = stored;
     if (host === undefined) return true;
     const at = this.#clock.now();
     const reason = 'the client disconnected before it received the response';
@@ -279,19 +279,19 @@ export class FleetLock {
         ? markDisconnected(host)
         : returnSlot(host, { grant: grant.id, at, reason, notBefore: at, isAsking: false });
     if (step === undefined) return true;
-    return (await this.#store.write(kept, step, { by: 'fleetlock' })).isWritten;
+    return (await this.#store.write(stored, step, { by: 'fleetlock' })).isWritten;
   }
 
   /** Marks a host with a grant as rebooting, before the response permits the reboot. */
-  async #takeSlot(kept: StoredHost): Promise<'taken' | 'changed' | 'none'> {
-    const { host } = kept;
+  async #takeSlot(stored: StoredHost): Promise<'taken' | 'changed' | 'none'> {
+    const { host } = stored;
     if (host?.phase.kind !== 'granted') return 'none';
     const at = this.#clock.now();
     // The grant has expired: the coordinator will release it, and the request keeps waiting.
     if (at > host.phase.slot.startBy) return 'none';
     const step = markRebooting(host, host.phase.slot.id, at);
     const stops = this.#keys.stops(host.group, host.id).map((key) => compare.missing(key));
-    const outcome = await this.#store.write(kept, step, { by: 'fleetlock', if: stops });
+    const outcome = await this.#store.write(stored, step, { by: 'fleetlock', if: stops });
     if (outcome.isWritten) return 'taken';
     // If the host, group or fleet was paused since the grant, the slot is returned when the request ends.
     return outcome.isConditionFalse ? 'none' : 'changed';
@@ -305,8 +305,8 @@ export class FleetLock {
     const { id, group, signal } = call;
     let held: string | undefined;
     for (let isFirst = true; ; isFirst = false) {
-      const kept = await this.#store.read(id);
-      const { host } = kept;
+      const stored = await this.#store.read(id);
+      const { host } = stored;
       if (host?.via === 'agent') return hostHasAgent(id);
       const refused = await this.#refusalFor(host, call);
       if (refused !== undefined) return refused;
@@ -320,7 +320,7 @@ export class FleetLock {
       }
       const step = this.#steadyStep(host, held, { id, group });
       if (step === undefined) return permitted;
-      await this.#store.write(kept, step, { by: 'fleetlock' });
+      await this.#store.write(stored, step, { by: 'fleetlock' });
     }
   }
 
@@ -367,7 +367,7 @@ export class FleetLock {
    * Records a request for an undeclared group, since the host will never reboot. Writes at most one row per group and
    * minute, and limits the number of groups, so that such requests do not fill the history.
    */
-  async #alert(host: string, group: string): Promise<void> {
+  async #alertUnknownGroup(host: string, group: string): Promise<void> {
     const at = this.#clock.now();
     const minute = Math.floor(at / alertEveryMs) * alertEveryMs;
     if (this.#alerts.minute !== minute) this.#alerts = { minute, groups: new Set() };
@@ -411,7 +411,7 @@ function withdrawIfWaiting(host: RegisteredHost, at: number): Step | undefined {
   return host.phase.kind === 'waiting' ? withdrawRequest(host, at) : undefined;
 }
 
-function wrongName(kind: string, check: () => string): FleetLockAnswer | undefined {
+function rejectBadName(kind: string, check: () => string): FleetLockAnswer | undefined {
   try {
     check();
     return undefined;
@@ -422,7 +422,7 @@ function wrongName(kind: string, check: () => string): FleetLockAnswer | undefin
 }
 
 /** Denies the reboot because a record is invalid. */
-function unreadable({ message }: Error): FleetLockAnswer {
+function unreadableAnswer({ message }: Error): FleetLockAnswer {
   return { status: 503, kind: 'record_unreadable', value: message };
 }
 

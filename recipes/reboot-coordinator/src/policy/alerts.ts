@@ -10,7 +10,7 @@ import { failureOf, stateOf } from './records/phases.ts';
 import type { HistoryEntry } from './records/records.ts';
 import { policyDefaults } from './records/settings.ts';
 import type { Circumstances } from './rules/circumstances.ts';
-import { reasonsIn } from './rules/decision.ts';
+import { explainWaits } from './rules/decision.ts';
 
 /** A condition that holds up hosts until an operator intervenes. */
 export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | 'reason'> & {
@@ -105,7 +105,7 @@ const dayMs = 24 * 3_600_000;
  * The maximum number of long-wait alerts per group, since a pause can hold up many hosts. Those
  * that have waited longest are reported.
  */
-const namedMax = 10;
+const longWaitAlertsMax = 10;
 
 /** Returns alerts for a group's long waits, which repeat weekly. */
 export function longWaitAlerts(
@@ -115,11 +115,11 @@ export function longWaitAlerts(
 ): Alert[] {
   const late = ofHosts.filter(({ kind }) => kind === 'long-wait');
   if (late.length === 0) return [];
-  const reasons = reasonsIn(fleet, group, what);
-  const others = late.length > namedMax ? `, along with ${late.length - 1} other hosts` : '';
+  const reasons = explainWaits(fleet, group, what);
+  const others = late.length > longWaitAlertsMax ? `, along with ${late.length - 1} other hosts` : '';
   return late
     .sort((a, b) => (a.since ?? 0) - (b.since ?? 0))
-    .slice(0, namedMax)
+    .slice(0, longWaitAlertsMax)
     .map(({ host, since = 0 }) => {
       const waitedMs = Math.floor((what.now - since) / longWaitMs) * longWaitMs;
       const [waitReason] = reasons.whyNot(host);

@@ -85,26 +85,26 @@ export interface GroupPasses {
 
 export function passesOf(fleet: FleetState, group: FleetGroup, now: number): GroupPasses {
   const periods = canaryPeriodsOf(fleet, group.name);
-  const reached = ({ healthyMs }: CanaryPass): number =>
+  const periodsPassed = ({ healthyMs }: CanaryPass): number =>
     periods.filter((ms) => ms <= healthyMs).length;
   const best = new Map<string, CanaryPass>();
-  const offer = (pass: CanaryPass): void => {
+  const keepBest = (pass: CanaryPass): void => {
     // Keep the best pass for each update. For unnamed updates, keep the latest one per canary
     // period, because it covers all earlier requests.
     const { kind, name, packages } = passedUpdate(pass);
-    const key = packages?.join(' ') ?? name ?? ` ${reached(pass)}`;
+    const key = packages?.join(' ') ?? name ?? ` ${periodsPassed(pass)}`;
     const was = best.get(key);
     const measure = (one: CanaryPass): number =>
-      kind === 'unnamed' ? one.updatedAt : reached(one);
+      kind === 'unnamed' ? one.updatedAt : periodsPassed(one);
     if (was === undefined || measure(pass) > measure(was)) best.set(key, pass);
   };
   const failures = [...group.failures.values()];
-  for (const pass of group.passes) if (!failures.some((one) => contradicts(one, pass))) offer(pass);
+  for (const pass of group.passes) if (!failures.some((one) => contradicts(one, pass))) keepBest(pass);
   let nextAt = Number.POSITIVE_INFINITY;
   for (const host of periods.length === 0 ? [] : group.hosts.values()) {
     for (const pass of group.isJob(host) ? [] : evidenceOf(host, now)) {
-      const count = reached(pass);
-      if (count > 0) offer(pass);
+      const count = periodsPassed(pass);
+      if (count > 0) keepBest(pass);
       if (pass.updatedAt > 0)
         nextAt = Math.min(nextAt, now + (periods[count] ?? Infinity) - pass.healthyMs);
     }
@@ -113,7 +113,7 @@ export function passesOf(fleet: FleetState, group: FleetGroup, now: number): Gro
   const kept = all.slice(0, passesMax);
   const summary = (passes: readonly CanaryPass[]): string =>
     passes
-      .map((one) => `${one.updatedAt} ${reached(one)} ${one.version ?? one.packages}`)
+      .map((one) => `${one.updatedAt} ${periodsPassed(one)} ${one.version ?? one.packages}`)
       .sort()
       .join();
   return { all, toRecord: summary(kept) === summary(group.passes) ? undefined : kept, nextAt };

@@ -1,4 +1,4 @@
-import { composed, type Opening, Schedule } from './calendar/schedule.ts';
+import { composeSchedules, type Opening, Schedule } from './calendar/schedule.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { HostQueue } from './host-queue.ts';
 import { reachThreshold } from './records/blocks-and-halts.ts';
@@ -87,7 +87,7 @@ export class FleetGroup {
    */
   opening(fleet: Schedule, now: number): Opening {
     if (this.#combined?.of !== fleet) {
-      this.#combined = { of: fleet, schedule: composed(fleet, this.#schedule) };
+      this.#combined = { of: fleet, schedule: composeSchedules(fleet, this.#schedule) };
     }
     const planned = this.#combined.schedule.at(now);
     const isLonger = planned.isOpen && (planned.until ?? Infinity) >= this.#openedUntil;

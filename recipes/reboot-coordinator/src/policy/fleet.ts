@@ -4,7 +4,7 @@ import { FleetGroup } from './fleet-group.ts';
 import { availabilityOf, type FleetHost, silentFrom } from './fleet-host.ts';
 import type { QueueEntry } from './host-queue.ts';
 import { ifValid, PolicyError } from './policy-error.ts';
-import { breakerIn } from './records/blocks-and-halts.ts';
+import { parseHalt } from './records/blocks-and-halts.ts';
 import type { FleetKey, FleetKeys } from './records/keys.ts';
 import { holdsSlot, isRun, type Request, requestOf } from './records/phases.ts';
 import type { DeliveryFailure, Order, PaceRecord, UnmetCondition } from './records/records.ts';
@@ -112,7 +112,7 @@ export class Fleet {
   #apply(what: FleetKey, value: string | undefined, revision: number): void {
     switch (what.kind) {
       case 'guard':
-        this.guard = { revision: value === undefined ? 0 : revision, grants: grantsIn(value) };
+        this.guard = { revision: value === undefined ? 0 : revision, grants: parseGrantCount(value) };
         return;
       case 'fleet':
         return this.#setPolicy(value === undefined ? {} : readFleet(value));
@@ -186,7 +186,7 @@ export class Fleet {
         group.unmet = value === undefined ? undefined : readUnmet(value);
         break;
       case 'breaker':
-        group.breaker = value === undefined ? undefined : breakerIn(value);
+        group.breaker = value === undefined ? undefined : parseHalt(value);
         break;
       case 'failure': {
         const failure = value === undefined ? undefined : readFailure(value);
@@ -308,7 +308,7 @@ export class Fleet {
     this.#wokenAt = now;
     if (now >= group.nextSilence) {
       group.nextSilence = Number.POSITIVE_INFINITY;
-      for (const host of [...group.hosts.values()]) this.#ageHost(host, group, now);
+      for (const host of [...group.hosts.values()]) this.#updateSilence(host, group, now);
     }
     let next: number | undefined;
     for (const [id, notBefore] of group.later) {
@@ -325,7 +325,7 @@ export class Fleet {
     return next;
   }
 
-  #ageHost(host: FleetHost, group: FleetGroup, now: number): void {
+  #updateSilence(host: FleetHost, group: FleetGroup, now: number): void {
     const silentAt = silentFrom(host);
     if (silentAt > now) group.nextSilence = Math.min(group.nextSilence, silentAt);
     else if (this.#counted.get(host.record.id)?.use !== 'silent') this.#recount(host);
@@ -348,7 +348,7 @@ export class Fleet {
    * Returns how many failures block an update, by canary group. That is 1, unless a group is only
    * its own canary and has a configured threshold.
    */
-  #canaries(): Map<string, number> {
+  #canaryThresholds(): Map<string, number> {
     const canaries = new Map<string, number>();
     for (const { name, policy } of this.groups.values()) {
       if (policy?.canary === undefined) continue;
@@ -361,7 +361,7 @@ export class Fleet {
 
   #blockVersions(): void {
     const { breakAfter = policyDefaults.versionBreakAfter } = this.policy;
-    const canaries = this.#canaries();
+    const canaries = this.#canaryThresholds();
     const next = this.versions.stopped({ breakAfter, canaries });
     for (const group of this.groups.values()) {
       const failures = canaries.get(group.name);
@@ -394,7 +394,7 @@ function isPauseOrRequest({ kind }: FleetKey): boolean {
   return ['fleetPause', 'groupPause', 'hostPause', 'versionPause', 'now'].includes(kind);
 }
 
-function grantsIn(value = '0'): number {
+function parseGrantCount(value = '0'): number {
   if (/^\d{1,15}$/.test(value)) return Number(value);
   throw new PolicyError(
     `the guard record must contain the number of grants, not ${JSON.stringify(value)}`,

@@ -5,11 +5,11 @@ import { holdsSlot } from './records/phases.ts';
 import type { HostRecord } from './records/records.ts';
 import { namesPackages } from './records/update.ts';
 
-const namedMax = 3;
+const namesShownMax = 3;
 
 /** Formats a list as `a`, `a and b`, `a, b and c`, or `a, b, c and 2 more`. */
 export function listText(all: readonly string[], count = all.length): string {
-  const shown = all.slice(0, namedMax);
+  const shown = all.slice(0, namesShownMax);
   const last = count > shown.length ? `${count - shown.length} more` : shown.pop();
   return shown.length === 0 ? (last ?? '') : `${shown.join(', ')} and ${last}`;
 }

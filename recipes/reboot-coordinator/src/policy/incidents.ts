@@ -150,15 +150,15 @@ class RootCauses {
   ofFleet({ kind, version, blockedBy, block, since }: FleetProblem): Cause {
     if (version !== undefined) return ['version', version];
     if (kind === 'undelivered') return [kind, String(since)];
-    return blockedBy === undefined ? ['fleet', block] : this.#ofOutage(blockedBy);
+    return blockedBy === undefined ? ['fleet', block] : this.#outageCause(blockedBy);
   }
 
   ofGroup(group: string, { kind, block, host, version, blockedBy }: GroupProblem): Cause {
-    if (block === 'breaker_open') return this.#ofBreaker(group);
+    if (block === 'breaker_open') return this.#haltCause(group);
     if (kind === 'undeclared' || block === 'undeclared_group') return ['undeclared', group];
     if (block === 'quarantined') return [block, host];
     if (version !== undefined) return ['version', version];
-    if (blockedBy !== undefined) return this.#ofOutage(blockedBy);
+    if (blockedBy !== undefined) return this.#outageCause(blockedBy);
     const isOfFleet =
       block === 'no_coordinator' || this.#ofFleet.some((one) => one.block === block);
     return isOfFleet ? ['fleet', block] : [kind, group, block];
@@ -175,7 +175,7 @@ class RootCauses {
   ): Cause | undefined {
     const { id, group, unknownNeed } = host.record;
     if (kind === 'failed' || kind === 'overdue' || kind === 'absent' || kind === 'red')
-      return this.#ofOutage(id);
+      return this.#outageCause(id);
     if (kind === 'outdated' && unknownNeed?.skipped?.length) {
       const paused = unknownNeed.skipped.filter((one) => this.#fleet.pausedVersions.has(one));
       const [version] = [...blocksSkippedBy(this.#fleet, host), ...paused];
@@ -184,13 +184,13 @@ class RootCauses {
     // Attribute a disconnected agent's problems to its outage, because its last report is out of
     // date.
     const isLost = host.alive === undefined && host.record.via === 'agent';
-    if (isLost && (kind === 'gave-back' || doubtKinds.includes(kind))) return this.#ofOutage(id);
+    if (isLost && (kind === 'gave-back' || doubtKinds.includes(kind))) return this.#outageCause(id);
     if (kind !== 'long-wait' && kind !== 'gave-back') return [kind, id];
     const [version] = blocksWaitedForBy(this.#fleet, host);
     if (kind === 'gave-back') {
       const failure = this.#failureBeforeRequest(host);
       if (failure !== undefined && this.#fleet.groups.get(group)?.isBreakerOpen)
-        return this.#ofBreaker(group);
+        return this.#haltCause(group);
       if (!this.#isBlocked(failure?.version)) return [kind, id];
       return version === undefined ? undefined : ['version', version];
     }
@@ -204,7 +204,7 @@ class RootCauses {
    * Returns the root cause of a host being down. That is a blocked version or halted rollout only
    * if the host hasn't recovered since the failure behind it.
    */
-  #ofOutage(id: string): Cause {
+  #outageCause(id: string): Cause {
     const host = this.#fleet.hosts.get(id);
     if (host === undefined) return ['down', id];
     const { phase, health, record } = host;
@@ -215,7 +215,7 @@ class RootCauses {
     const { version } = versions.find((one) => this.#isBlocked(one.version)) ?? {};
     if (version !== undefined) return ['version', version];
     const isHalted = failures.length > 0 && this.#fleet.groups.get(record.group)?.isBreakerOpen;
-    return isHalted ? this.#ofBreaker(record.group) : ['down', id];
+    return isHalted ? this.#haltCause(record.group) : ['down', id];
   }
 
   /**
@@ -227,7 +227,7 @@ class RootCauses {
     return [...(this.#failures.get(record.id) ?? [])].sort((a, b) => b.at - a.at)[0];
   }
 
-  #ofBreaker(name: string): Cause {
+  #haltCause(name: string): Cause {
     const group = this.#fleet.groups.get(name);
     const failures = group?.breaker?.failures ?? [...(group?.failures.values() ?? [])];
     const [version, ...others] = new Set(failures.map((one) => one.version));

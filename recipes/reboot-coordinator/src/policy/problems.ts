@@ -10,7 +10,7 @@ import { describeHost } from './host-view.ts';
 import type { AliveRecord, DeliveryFailure } from './records/records.ts';
 import type { GroupPolicy } from './records/settings.ts';
 import type { Circumstances } from './rules/circumstances.ts';
-import { reasonsIn, type WaitReasons } from './rules/decision.ts';
+import { explainWaits, type WaitReasons } from './rules/decision.ts';
 import { openBreaker } from './rules/group-rules.ts';
 import { fleetWaitReasons } from './rules/rules.ts';
 import { type BlockKind, waitSentence } from './rules/wait-reason.ts';
@@ -40,7 +40,7 @@ export function groupProblems(
   fleet: Fleet,
   group: FleetGroup,
   what: Circumstances,
-  explain: () => WaitReasons = () => reasonsIn(fleet, group, what),
+  explain: () => WaitReasons = () => explainWaits(fleet, group, what),
 ): readonly GroupProblem[] {
   const standstills = standstillsOf(group, explain).map(
     ({ block, names, ...first }): GroupProblem => {

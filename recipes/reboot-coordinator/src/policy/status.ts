@@ -16,7 +16,7 @@ import {
   shownPolicy,
 } from './records/settings.ts';
 import type { Circumstances } from './rules/circumstances.ts';
-import { reasonsIn, type WaitReasons } from './rules/decision.ts';
+import { explainWaits, type WaitReasons } from './rules/decision.ts';
 import { versionWaitReasons } from './rules/host-rules.ts';
 import { fleetWaitReasons, groupWaitReasons } from './rules/rules.ts';
 import type { Block } from './rules/wait-reason.ts';
@@ -97,7 +97,7 @@ export function statusOf(fleet: Fleet, what: Circumstances): FleetStatus {
   for (const group of groups) fleet.wake(group, what.now);
   const problems = fleetProblems(fleet, what);
   const explained = groups.map((group) => {
-    const reasons = reasonsIn(fleet, group, what);
+    const reasons = explainWaits(fleet, group, what);
     const hosts = [...group.hosts.values()].map((host) => ({
       host,
       status: hostStatus(group, host, reasons, what.now),

@@ -17,7 +17,7 @@ import type { GroupPolicy } from '../policy/records/settings.ts';
 import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
 import { readGroup } from '../policy/records/stored-policies.ts';
 import { readHostOf } from '../policy/records/stored-records.ts';
-import { withPlace } from '../policy/steps/requests.ts';
+import { withQueuePlace } from '../policy/steps/requests.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetClock } from './fleet-clock.ts';
 import { recordText } from './fleet-feed.ts';
@@ -77,7 +77,7 @@ export class FleetStore {
   async read(id: string, call: CallOptions = {}): Promise<StoredHost> {
     const kv = await this.client.get(this.keys.host(id), call);
     if (kv === undefined) return { host: undefined, revision: 0 };
-    return { host: hostIn(kv, id), revision: kv.modRevision };
+    return { host: parseHost(kv, id), revision: kv.modRevision };
   }
 
   /**
@@ -136,13 +136,13 @@ export class FleetStore {
    * @throws any client error. After an AmbiguousError the step may have been written: read the
    * record.
    */
-  async write(kept: StoredHost, given: Step, options: StepOptions): Promise<WriteOutcome> {
-    const step = withPlace(kept.host?.phase, kept.revision, given);
+  async write(stored: StoredHost, given: Step, options: StepOptions): Promise<WriteOutcome> {
+    const step = withQueuePlace(stored.host?.phase, stored.revision, given);
     const { if: conditions = [], ...rest } = options;
     const { id } = step.host;
     const reply = await this.client.txn(
       {
-        compare: [compare.modRevision(this.keys.host(id), '=', kept.revision), ...conditions],
+        compare: [compare.modRevision(this.keys.host(id), '=', stored.revision), ...conditions],
         success: this.operations(step, rest),
         failure: [op.get(this.keys.host(id), { keysOnly: true })],
       },
@@ -151,7 +151,7 @@ export class FleetStore {
     const { revision } = reply.header;
     if (reply.succeeded) return { isWritten: true, host: step.host, revision };
     const now = reply.results[0].kv?.modRevision ?? 0;
-    return { isWritten: false, isConditionFalse: now === kept.revision };
+    return { isWritten: false, isConditionFalse: now === stored.revision };
   }
 
   /**
@@ -177,7 +177,7 @@ export class FleetStore {
    */
   async change(
     id: string,
-    make: (kept: StoredHost) => Step | undefined,
+    make: (stored: StoredHost) => Step | undefined,
     options: StepOptions,
     known?: StoredHost,
   ): Promise<WrittenHost | undefined> {
@@ -187,10 +187,10 @@ export class FleetStore {
     if (guessed?.isWritten) return guessed;
     for (;;) {
       options.signal?.throwIfAborted();
-      const kept = await this.read(id, callOf(options));
-      const step = rethrowAsInvalid(() => make(kept));
+      const stored = await this.read(id, callOf(options));
+      const step = rethrowAsInvalid(() => make(stored));
       if (step === undefined) return undefined;
-      const outcome = await this.write(kept, step, options);
+      const outcome = await this.write(stored, step, options);
       if (outcome.isWritten) return outcome;
       if (outcome.isConditionFalse) return undefined;
     }
@@ -267,13 +267,13 @@ export class FleetStore {
   historyRow(entry: HistoryEntry): Operation<unknown> {
     const time = String(entry.at).padStart(15, '0');
     const number = String(this.#rows++ % 1e6).padStart(6, '0');
-    const chance = Math.floor(this.client.clock.random() * 36 ** 6).toString(36);
-    return op.put(`${this.keys.history}${time}-${number}-${chance}`, JSON.stringify(entry));
+    const suffix = Math.floor(this.client.clock.random() * 36 ** 6).toString(36);
+    return op.put(`${this.keys.history}${time}-${number}-${suffix}`, JSON.stringify(entry));
   }
 }
 
 /** @throws InvalidError when the record is invalid. */
-export function hostIn(kv: KeyValue, id: string): RegisteredHost {
+export function parseHost(kv: KeyValue, id: string): RegisteredHost {
   return decodeHost(rethrowAsInvalid(() => readHostOf(id, recordText(kv))));
 }
 

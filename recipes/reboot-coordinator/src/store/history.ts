@@ -71,7 +71,7 @@ export async function* followHistory(
         yield entry;
       }
       for await (const { kv } of watch) {
-        const entry = entryIn(kv);
+        const entry = parseEntry(kv);
         if (entry === undefined || yielded.delete(kv.key)) continue;
         if (matches(entry, options)) yield entry;
       }
@@ -112,7 +112,7 @@ async function readRows(
       const { createRevision } = kv;
       // The rows of a transaction have the same revision, so the next page may repeat some of them.
       newest = { maxCreateRevision: createRevision };
-      const entry = entryIn(kv);
+      const entry = parseEntry(kv);
       if (entry === undefined || read.has(kv.key)) continue;
       const { key } = kv;
       read.add(key);
@@ -137,7 +137,7 @@ const pageRows = 500;
 /**
  * Parses a history row. Returns undefined for an invalid one, so that it doesn't hide the others.
  */
-export function entryIn({ wireKey, wireValue }: KeyValue): HistoryEntry | undefined {
+export function parseEntry({ wireKey, wireValue }: KeyValue): HistoryEntry | undefined {
   if (typeof wireKey !== 'string' || typeof wireValue !== 'string') return undefined;
   return ifValid(() => readEntry(wireValue));
 }
@@ -159,14 +159,14 @@ export async function trimHistory(
     const { kvs } = await client.range({ prefix }, { limit, keysOnly: true, ...call });
     const last = kvs.at(-1);
     if (last === undefined) return;
-    const { conditions, puts } = await lostRows(client, keys, kvs, call);
+    const { conditions, puts } = await lostRowWrites(client, keys, kvs, call);
     const trim = op.delete({ key: prefix, rangeEnd: Uint8Array.of(...last.keyBytes, 0) });
     await client.txn({ compare: conditions, success: [trim, ...puts] }, call);
   }
 }
 
 /** For each webhook, returns the write that counts the deleted rows after its cursor. */
-async function lostRows(
+async function lostRowWrites(
   client: Client,
   keys: FleetKeys,
   rows: readonly KeyValue[],
@@ -179,7 +179,7 @@ async function lostRows(
   const puts: Operation<unknown>[] = [];
   const newest = Math.max(...rows.map(({ modRevision }) => modRevision));
   for await (const cursor of client.scan({ prefix: keys.allNotified }, call)) {
-    const yielded = revisionIn(cursor);
+    const yielded = parseCursor(cursor);
     if (typeof cursor.wireKey !== 'string') continue;
     if (yielded === undefined || yielded >= newest || puts.length === webhooksMax) continue;
     const key = keys.untold(cursor.key.slice(keys.allNotified.length));
@@ -199,7 +199,7 @@ async function lostRows(
 const webhooksMax = 20;
 
 /** Parses a webhook's cursor: the revision up to which the rows were sent. */
-export function revisionIn({ wireValue }: KeyValue): number | undefined {
+export function parseCursor({ wireValue }: KeyValue): number | undefined {
   try {
     const { revision } = JSON.parse(String(wireValue)) as { revision?: unknown };
     return typeof revision === 'number' && Number.isSafeInteger(revision) ? revision : undefined;

@@ -9,7 +9,7 @@ import { statusOf } from '../../src/policy/status.ts';
 import { expiredSlots } from '../../src/policy/steps/deadlines.ts';
 import { recordHealth } from '../../src/policy/steps/health.ts';
 import { registerHost } from '../../src/policy/steps/registration.ts';
-import { requestReboot, withdrawRequest, withPlace } from '../../src/policy/steps/requests.ts';
+import { requestReboot, withdrawRequest, withQueuePlace } from '../../src/policy/steps/requests.ts';
 import * as slots from '../../src/policy/steps/slots.ts';
 import type { Step } from '../../src/policy/steps/step.ts';
 
@@ -218,7 +218,7 @@ export class RebootScript {
   #write(taken: Step): void {
     const { id } = taken.host;
     const was = this.#fleet.hosts.get(id);
-    const step = withPlace(was?.phase, was?.revision ?? 0, taken);
+    const step = withQueuePlace(was?.phase, was?.revision ?? 0, taken);
     const record = encodeHost(step.host);
     this.#put(this.#keys.host(id), record);
     const { failure, releases } = step;

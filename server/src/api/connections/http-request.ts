@@ -52,18 +52,18 @@ export class PipelinedRequests {
     // Start now if this response is next: Node assigns it the socket once all earlier ones are
     // sent.
     if (response.socket !== null) return start();
-    if (this.#count(socket, 1) >= waitingMax) {
+    if (this.#addToWaiting(socket, 1) >= waitingMax) {
       // Pause on the next tick, because Node resumes the socket at the end of each request.
-      process.nextTick(() => this.#count(socket, 0) >= waitingMax && socket.pause());
+      process.nextTick(() => this.#addToWaiting(socket, 0) >= waitingMax && socket.pause());
     }
     response.once('socket', () => {
-      if (this.#count(socket, -1) === waitingMax - 1) socket.resume();
+      if (this.#addToWaiting(socket, -1) === waitingMax - 1) socket.resume();
       // Defer the start, because Node is still finishing the previous response.
       setImmediate(() => socket.destroyed || start());
     });
   }
 
-  #count(socket: Socket, change: number): number {
+  #addToWaiting(socket: Socket, change: number): number {
     const count = (this.#waiting.get(socket) ?? 0) + change;
     this.#waiting.set(socket, count);
     return count;

@@ -14,25 +14,25 @@ import type { ApiReadings, ProcessReadings } from '../../metrics/readings.ts';
 import { parseAuthorization } from '../../service/auth/authorization-header.ts';
 import type { Caller } from '../../service/caller.ts';
 import type { Service } from '../../service/service.ts';
-import { type ConsoleFile, consolePage } from '../console/page.ts';
+import { type ConsoleFile, consoleHandler } from '../console/page.ts';
 import { EtcdApi } from '../etcd/etcd-api.ts';
 import { CallCounts } from '../etcd/grpc/call-counts.ts';
-import { EtcdGateway } from '../etcd/json/gateway.ts';
+import { EtcdJsonApi } from '../etcd/json/gateway.ts';
 import { etcdMethods } from '../etcd/services/all-services.ts';
 import { apiVersion, clusterVersion, storageVersion } from '../etcd/version.ts';
 import { sendError } from '../json/http/answers.ts';
 import { HttpApi } from '../json/http/http-api.ts';
 import { JsonApi } from '../json/json-api.ts';
 import { WebSocketApi } from '../json/ws/websocket-api.ts';
-import { metricsPage } from '../metrics/page.ts';
-import { ReceivedBytes } from '../received-bytes.ts';
-import { UnreadBytes } from '../unread-bytes.ts';
+import { renderMetrics } from '../metrics/page.ts';
+import { ReceiveBudget } from '../received-bytes.ts';
+import { SendBudget } from '../unread-bytes.ts';
 import { FirstRequestTimers } from './first-request-timers.ts';
 import { acceptAbsoluteTarget, HttpRequest, PipelinedRequests } from './http-request.ts';
-import { bind, checkedAddress, Listeners } from './listeners.ts';
+import { bind, requireAddress, Listeners } from './listeners.ts';
 import { type HttpHandlers, NonGrpcStreams } from './non-grpc-streams.ts';
 import { OriginGuard } from './origin.ts';
-import { ProtocolSwitch, requestTimeoutError } from './protocol-switch.ts';
+import { HttpVersionSwitch, requestTimeoutError } from './protocol-switch.ts';
 import { refuseSocket } from './refuse-socket.ts';
 import { readyEvent, TlsServer, type TlsServerOptions } from './tls-server.ts';
 
@@ -88,7 +88,7 @@ export interface ApiLimits {
   readonly handshakesMax: number;
 }
 
-export const apiLimits: ApiLimits = {
+export const defaultApiLimits: ApiLimits = {
   heartbeatMs: limits.heartbeatMs,
   silenceMs: limits.silenceMsMax,
   firstRequestMs: 5_000,
@@ -153,39 +153,39 @@ export type PortTls = Pick<TlsServerOptions, 'source' | 'refused'>;
  */
 export async function openPort(
   address: string,
-  allowed: ApiLimits = apiLimits,
+  allowed: ApiLimits = defaultApiLimits,
   tls?: PortTls,
 ): Promise<ClientPort> {
   const settings = serverSettings(allowed);
   const { firstRequestMs: handshakeMs, handshakesMax } = allowed;
-  const front = tls && new TlsServer(settings, { ...tls, handshakeMs, handshakesMax });
-  const server = front?.server ?? createServer(settings);
+  const tlsServer = tls && new TlsServer(settings, { ...tls, handshakeMs, handshakesMax });
+  const server = tlsServer?.server ?? createServer(settings);
   server.maxConnections = allowed.connectionsMax;
   server.timeout = allowed.stallMs;
   const http2 = new SocketQueue();
   const early = new EarlyRequests(server);
   const firstRequests = new FirstRequestTimers(server);
-  new ProtocolSwitch(server, {
+  new HttpVersionSwitch(server, {
     firstRequests,
     firstRequestMs: allowed.firstRequestMs,
-    begunAt: (socket) => front?.begunAt(socket) ?? performance.now(),
+    begunAt: (socket) => tlsServer?.begunAt(socket) ?? performance.now(),
     http2: (socket, begunAt) => http2.add(socket, begunAt),
   });
   const listeners = new Listeners(server);
   const bound = await listeners.open(address);
   return {
     address: bound,
-    port: checkedAddress(bound).port,
+    port: requireAddress(bound).port,
     server,
     listeners,
     firstRequests,
     early,
     http2,
-    tls: front,
+    tls: tlsServer,
     close: () => {
       const closed = listeners.close();
       early.destroy();
-      front?.cut();
+      tlsServer?.cut();
       return closed;
     },
   };
@@ -210,7 +210,7 @@ function sweepMsOf(allowed: ApiLimits): number {
  * @throws Error if the address is malformed, in use or not local.
  */
 export async function startApis(options: ApisOptions): Promise<Apis> {
-  const allowed = { ...apiLimits, ...options.limits };
+  const allowed = { ...defaultApiLimits, ...options.limits };
   const port =
     typeof options.listen === 'string'
       ? await openPort(options.listen, allowed, options.tls)
@@ -220,7 +220,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   const { service, commonNameOf } = options;
   const { heap_size_limit: heapBytesMax } = getHeapStatistics();
   const bytesMax = Math.min(limits.unsentBytesPerMemberMax, heapBytesMax / 8);
-  const [unsent, unfinished] = [new UnreadBytes(bytesMax), new ReceivedBytes(bytesMax)];
+  const [unsent, unfinished] = [new SendBudget(bytesMax), new ReceiveBudget(bytesMax)];
   const api = new JsonApi(service, unsent);
   const webSockets = new WebSocketApi({
     api,
@@ -244,13 +244,13 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
     silenceMs: allowed.quietMs,
     requestMs: allowed.requestMs,
   };
-  const gateway = new EtcdGateway(etcdApi);
+  const gateway = new EtcdJsonApi(etcdApi);
   const counts = (): ApiReadings => ({
     webSockets: webSockets.connections,
     unsentBytes: unsent.bytes,
   });
   const guard = originGuard(options, port.address);
-  const page = consolePage(options.console, port.tls === undefined ? 'ws' : 'wss');
+  const page = consoleHandler(options.console, port.tls === undefined ? 'ws' : 'wss');
   const http = new HttpApi({
     api,
     unfinished,
@@ -258,7 +258,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
     commonNameOf,
     metrics: () => {
       const own = { apis: counts(), grpc: etcdApi.counts.readings(), etcd: etcdVersions };
-      return metricsPage({ ...service.readings(), ...own }, options.process?.());
+      return renderMetrics({ ...service.readings(), ...own }, options.process?.());
     },
     console: (path, request) => page(path, request.headers, guard.membersFor(request)),
     etcd: etcdVersions,
@@ -267,7 +267,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   const apis = { http, gateway, webSockets };
   const responses = new StalledResponses();
   const wiring = { ...apis, responses, guard, service, commonNameOf };
-  const { request, continueRequest } = connect(server, wiring);
+  const { request, continueRequest } = attachHandlers(server, wiring);
   const status = new StatusPorts(serverSettings(allowed), request, port.tls);
   const plain = new NonGrpcStreams({ request, continueRequest }, allowed.stallMs);
   const etcd = new EtcdApi({
@@ -323,7 +323,7 @@ const etcdVersions = {
 function sweep(
   { webSockets, gateway, etcd }: OpenApis,
   responses: StalledResponses,
-  unsent: UnreadBytes,
+  unsent: SendBudget,
   allowed: ApiLimits,
 ): void {
   const stallMs = unsent.isUsedUp ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
@@ -338,7 +338,7 @@ function sweep(
 interface Wiring {
   readonly guard: OriginGuard;
   readonly http: HttpApi;
-  readonly gateway: EtcdGateway;
+  readonly gateway: EtcdJsonApi;
   readonly webSockets: WebSocketApi;
   readonly responses: StalledResponses;
   readonly service: Service;
@@ -346,15 +346,15 @@ interface Wiring {
 }
 
 /** Connects the APIs to the HTTP/1.1 server. The returned handlers also serve the status ports and HTTP/2. */
-function connect(server: Server, wiring: Wiring): HttpHandlers {
+function attachHandlers(server: Server, wiring: Wiring): HttpHandlers {
   const { guard, http, gateway, webSockets, responses, service, commonNameOf } = wiring;
   const handle = (incoming: IncomingMessage, response: ServerResponse) => {
     responses.add(response);
     acceptAbsoluteTarget(incoming);
     const api = gateway.serves(incoming.url) ? gateway : http;
     try {
-      const foreign = guard.check(incoming);
-      if (foreign !== undefined && answerCors(incoming, response, foreign)) return;
+      const corsOrigin = guard.check(incoming);
+      if (corsOrigin !== undefined && answerCors(incoming, response, corsOrigin)) return;
     } catch (error) {
       api.refuse(response, error);
       return;
@@ -421,7 +421,7 @@ function answerCors(request: IncomingMessage, response: ServerResponse, origin: 
 
 interface OpenApis {
   readonly http: HttpApi;
-  readonly gateway: EtcdGateway;
+  readonly gateway: EtcdJsonApi;
   readonly webSockets: WebSocketApi;
   readonly etcd: EtcdApi;
 }
@@ -456,7 +456,7 @@ class StatusPorts {
   readonly #clientTls: TlsServer | undefined;
   readonly #servers: Server[] = [];
   readonly #tlsServers: TlsServer[] = [];
-  readonly #others: Listener[] = [];
+  readonly #extraListeners: Listener[] = [];
 
   constructor(settings: ServerOptions, answer: RequestListener, clientTls: TlsServer | undefined) {
     this.#settings = settings;
@@ -480,7 +480,7 @@ class StatusPorts {
     server.maxConnections = connectionsMax;
     const { bound, others } = await bind(server, address, '--metrics-listen');
     this.#servers.push(server);
-    this.#others.push(...others);
+    this.#extraListeners.push(...others);
     return bound;
   }
 
@@ -488,14 +488,14 @@ class StatusPorts {
     if (!isTls) return createServer(this.#settings);
     if (this.#clientTls === undefined)
       throw new Error('no certificate is configured for the client port');
-    const front = this.#clientTls.another(this.#settings);
-    this.#tlsServers.push(front);
-    return front.server;
+    const tlsServer = this.#clientTls.another(this.#settings);
+    this.#tlsServers.push(tlsServer);
+    return tlsServer.server;
   }
 
   async close(): Promise<void> {
-    for (const front of this.#tlsServers) front.cut();
-    const closed = [...this.#servers, ...this.#others].map(
+    for (const tlsServer of this.#tlsServers) tlsServer.cut();
+    const closed = [...this.#servers, ...this.#extraListeners].map(
       (server) => new Promise((resolve) => server.close(resolve)),
     );
     for (const server of this.#servers) server.closeAllConnections();
@@ -611,14 +611,14 @@ class EarlyRequests {
   }
 }
 
-interface Progress {
+interface ReadProgress {
   unreadBytes: number;
   since: number;
 }
 
 /** Tracks open HTTP responses to detect clients that have stopped reading. */
 class StalledResponses {
-  readonly #open = new Map<ServerResponse, Progress>();
+  readonly #open = new Map<ServerResponse, ReadProgress>();
 
   add(response: ServerResponse): void {
     this.#open.set(response, { unreadBytes: 0, since: 0 });

@@ -1,13 +1,13 @@
 import type { Server } from 'node:http';
 import type { Server as Listener } from 'node:net';
 import { type Address, formatAddress, parseAddress } from '@lockstep/client/internal/base';
-import { forwardingTo, listenOnAll } from '../../io/listen-on-all.ts';
+import { forwardingListener, listenOnAll } from '../../io/listen-on-all.ts';
 
 /**
  * Parses host:port.
  * @throws Error, with an example of a valid address, if it is malformed.
  */
-export function checkedAddress(text: string): Address {
+export function requireAddress(text: string): Address {
   const address = parseAddress(text);
   if (address !== undefined) return address;
   throw new Error(
@@ -38,7 +38,7 @@ export class Listeners {
 
   /** Like {@link open}, but binds an additional address (`--also-listen`). */
   openOther(address: string): Promise<string> {
-    const other = forwardingTo(this.#server);
+    const other = forwardingListener(this.#server);
     this.#others.push(other);
     return this.#bind(other, address, '--also-listen');
   }
@@ -73,13 +73,13 @@ interface BindResult {
  * @throws Error if the address is malformed, in use or not local.
  */
 export async function bind(server: Listener, address: string, flag: string): Promise<BindResult> {
-  const { host, port } = checkedAddress(address);
+  const { host, port } = requireAddress(address);
   try {
     const { bound, others } = await listenOnAll(server, host, port);
     return { bound: formatAddress({ host, port: bound.port }), others };
   } catch (error) {
     const failure = error as NodeJS.ErrnoException;
-    throw new Error(listenFailure(failure, formatAddress({ host, port }), flag), { cause: error });
+    throw new Error(describeListenError(failure, formatAddress({ host, port }), flag), { cause: error });
   }
 }
 
@@ -89,7 +89,7 @@ export function isHostError({ code = '' }: NodeJS.ErrnoException): boolean {
 }
 
 /** Returns why a port could not be opened, and what to do. */
-export function listenFailure(error: NodeJS.ErrnoException, address: string, flag: string): string {
+export function describeListenError(error: NodeJS.ErrnoException, address: string, flag: string): string {
   const other = `choose another address with ${flag}`;
   switch (error.code) {
     case 'EADDRINUSE':

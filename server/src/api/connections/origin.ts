@@ -34,9 +34,9 @@ const statusPaths = /^\/(?:metrics|health|livez|readyz|version)(?:[/?]|$)/;
  * cannot own. Over TLS, browsers verify the name.
  */
 export class OriginGuard {
-  readonly #own: ReadonlySet<string>;
+  readonly #ownAddresses: ReadonlySet<string>;
   readonly #allowedOrigins: ReadonlySet<string>;
-  readonly #names: ReadonlySet<string>;
+  readonly #trustedNames: ReadonlySet<string>;
   readonly #allowsAnyOrigin: boolean;
   readonly #allowsAnyName: boolean;
   readonly #verifiesCallers: () => boolean;
@@ -44,11 +44,11 @@ export class OriginGuard {
 
   constructor(options: OriginGuardOptions) {
     const { listen, advertise = listen, hostWhitelist } = options;
-    this.#own = new Set([listen, advertise].map((host) => host.toLowerCase()));
+    this.#ownAddresses = new Set([listen, advertise].map((host) => host.toLowerCase()));
     const allowed = options.allowOrigins.map((origin) => origin.toLowerCase().replace(/\/$/, ''));
     this.#allowedOrigins = new Set(allowed);
     const hosts = [...allowed, ...hostWhitelist].map(hostOfOrigin);
-    this.#names = new Set([...this.#own, ...hosts].map(nameOf));
+    this.#trustedNames = new Set([...this.#ownAddresses, ...hosts].map(hostNameOf));
     this.#allowsAnyOrigin = allowed.includes('*');
     this.#allowsAnyName = this.#allowsAnyOrigin || hostWhitelist.includes('*');
     this.#verifiesCallers = options.verifiesCallers;
@@ -64,17 +64,17 @@ export class OriginGuard {
     const host = hostOf(request).toLowerCase();
     if (origin !== undefined) return this.#checkOrigin(origin, host, request, isWebSocket);
     if (isWebSocket || !readsKeys(request) || this.#allowsAnyName) return undefined;
-    if (this.#isKnown(host, request)) return undefined;
+    if (this.#isTrustedHost(host, request)) return undefined;
     if (request.headers.authorization !== undefined && this.#verifiesCallers()) return undefined;
     throw new TableError(
       'forbidden_origin',
-      `this member does not recognize the host name ${JSON.stringify(nameOf(host))}; add it to --host-whitelist, or use TLS`,
+      `this member does not recognize the host name ${JSON.stringify(hostNameOf(host))}; add it to --host-whitelist, or use TLS`,
     );
   }
 
   /** Returns the members that would accept a WebSocket from the requested page. */
   membersFor(request: IncomingMessage): readonly string[] {
-    const hosts = withPorts(hostOf(request).toLowerCase(), portsOf(request));
+    const hosts = withPorts(hostOf(request).toLowerCase(), defaultPortsOf(request));
     return hosts.some((host) => this.#isMember(host)) ? this.#memberAddresses() : [];
   }
 
@@ -96,8 +96,8 @@ export class OriginGuard {
     // comes from another server or from an attacker on the network.
     if (page !== pageHost && (isSecure || !isEncrypted(request))) {
       const [own = ''] = withPorts(pageHost, [isSecure ? httpsPort : httpPort]);
-      const isSame = withPorts(host, portsOf(request)).includes(own);
-      if ((isSame && this.#isKnown(host, request)) || this.#isOwn(own, request)) return undefined;
+      const isSame = withPorts(host, defaultPortsOf(request)).includes(own);
+      if ((isSame && this.#isTrustedHost(host, request)) || this.#isOwnAddress(own, request)) return undefined;
       if (isWebSocket && this.#isMember(own)) return undefined;
     }
     if (
@@ -114,18 +114,18 @@ export class OriginGuard {
   }
 
   /** Whether the host is safe from DNS rebinding: verified by TLS, local, or configured. */
-  #isKnown(host: string, request: IncomingMessage): boolean {
-    const name = nameOf(host);
-    return isEncrypted(request) || isLocalName(name) || this.#names.has(name);
+  #isTrustedHost(host: string, request: IncomingMessage): boolean {
+    const name = hostNameOf(host);
+    return isEncrypted(request) || isLocalName(name) || this.#trustedNames.has(name);
   }
 
   /**
    * Whether `host` is this member: the listen address, the advertised address, the connection's
    * local address, or loopback with the local port.
    */
-  #isOwn(host: string, request: IncomingMessage): boolean {
+  #isOwnAddress(host: string, request: IncomingMessage): boolean {
     const local = localAddress(request);
-    if (this.#own.has(host) || host === local) return true;
+    if (this.#ownAddresses.has(host) || host === local) return true;
     const port = local.slice(local.lastIndexOf(':'));
     return loopback.test(host) && host.endsWith(port);
   }
@@ -148,7 +148,7 @@ function isEncrypted({ socket }: IncomingMessage): boolean {
  * Returns the default ports for a Host without a port. A plaintext request may come from a proxy that terminates TLS,
  * so its Host can mean either port.
  */
-function portsOf(request: IncomingMessage): readonly number[] {
+function defaultPortsOf(request: IncomingMessage): readonly number[] {
   return isEncrypted(request) ? [httpsPort] : [httpPort, httpsPort];
 }
 
@@ -168,7 +168,7 @@ function hostOfOrigin(origin: string): string {
 }
 
 /** Returns the name or IP address in a Host header or in host:port, without the port and without a final dot. */
-function nameOf(host: string): string {
+function hostNameOf(host: string): string {
   return host.replace(/:\d*$/, '').replace(/\.$/, '').toLowerCase();
 }
 

@@ -6,7 +6,7 @@ import type { FirstRequestTimers } from './first-request-timers.ts';
 import { refuseSocket } from './refuse-socket.ts';
 import { readyEvent } from './tls-server.ts';
 
-export interface ProtocolSwitchOptions {
+export interface HttpVersionSwitchOptions {
   readonly firstRequests: FirstRequestTimers;
   /** Time limit for the first request, from the start of the connection, in milliseconds. */
   readonly firstRequestMs: number;
@@ -16,11 +16,11 @@ export interface ProtocolSwitchOptions {
 }
 
 /** Serves HTTP/1.1 and HTTP/2 on one port: detects the version from the first bytes of a connection. */
-export class ProtocolSwitch {
+export class HttpVersionSwitch {
   readonly #http1: (socket: Socket) => void;
-  readonly #options: ProtocolSwitchOptions;
+  readonly #options: HttpVersionSwitchOptions;
 
-  constructor(server: Server, options: ProtocolSwitchOptions) {
+  constructor(server: Server, options: HttpVersionSwitchOptions) {
     this.#options = options;
     // Detach Node's built-in listener (always the first), which starts the HTTP/1.1 parser. We call
     // it once the first bytes rule out HTTP/2.
@@ -29,27 +29,27 @@ export class ProtocolSwitch {
     if (http1 === undefined) throw new Error('the server is not accepting connections');
     server.off(ready, http1 as (socket: Socket) => void);
     this.#http1 = (socket) => http1.call(server, socket);
-    server.on(ready, (socket) => this.#listen(socket));
+    server.on(ready, (socket) => this.#detectVersion(socket));
   }
 
-  #listen(socket: Socket): void {
+  #detectVersion(socket: Socket): void {
     const giveUp = (): void => {
       socket.destroy();
     };
     const { firstRequests, firstRequestMs } = this.#options;
     const begunAt = this.#options.begunAt(socket);
-    let late = giveUp;
+    let onTimeout = giveUp;
     const leftMs = begunAt + firstRequestMs - performance.now();
-    firstRequests.expect(socket, leftMs, () => late());
+    firstRequests.expect(socket, leftMs, () => onTimeout());
     let first: Buffer = Buffer.alloc(0);
-    const look = (): void => {
+    const onReadable = (): void => {
       const chunk = socket.read() as Buffer | null;
       if (chunk === null) return;
       first = first.length === 0 ? chunk : Buffer.concat([first, chunk]);
       const known = Math.min(first.length, preface.length);
       const isHttp2 = first.subarray(0, known).equals(preface.subarray(0, known));
       if (isHttp2 && known < preface.length) return;
-      socket.off('readable', look);
+      socket.off('readable', onReadable);
       socket.off('end', giveUp);
       socket.unshift(first);
       if (isHttp2) {
@@ -60,12 +60,12 @@ export class ProtocolSwitch {
         firstRequests.received(socket);
         this.#options.http2(socket, begunAt);
       } else {
-        late = () => refuseSocket(socket, requestTimeoutError());
+        onTimeout = () => refuseSocket(socket, requestTimeoutError());
         this.#http1(socket);
       }
       socket.off('error', giveUp);
     };
-    socket.on('readable', look);
+    socket.on('readable', onReadable);
     socket.on('error', giveUp);
     socket.on('end', giveUp);
   }

@@ -44,7 +44,7 @@ export class TlsServer {
   /** Keys of the connections that have sent nothing, oldest first. */
   readonly #silent = new Set<string>();
   readonly #begunAt = new WeakMap<Socket, number>();
-  readonly #begin: (raw: Socket) => void;
+  readonly #startTls: (raw: Socket) => void;
   #generation: number;
 
   constructor(settings: ServerOptions, options: TlsServerOptions) {
@@ -65,14 +65,14 @@ export class TlsServer {
     const [begin] = server.listeners('connection');
     if (begin === undefined) throw new Error('the server is not accepting connections');
     server.off('connection', begin as (raw: Socket) => void);
-    this.#begin = (raw) => begin.call(server, raw);
+    this.#startTls = (raw) => begin.call(server, raw);
     // The server listens on TCP, so every connection is a Socket.
     server.on('connection', (raw) => this.#accept(raw as Socket));
     // Replace Node's listener, which would write an HTTP response into the failed handshake.
     server.removeAllListeners('tlsClientError');
     server.on('tlsClientError', (error, socket) => {
       const reason = clientRefusal(error, socket);
-      if (reason !== undefined) this.#refused(socket.remoteAddress, reason);
+      if (reason !== undefined) this.#reportRefusal(socket.remoteAddress, reason);
     });
     server.on('secureConnection', (socket) => this.#onSecure(socket));
   }
@@ -137,7 +137,7 @@ export class TlsServer {
       this.#generation = source.generation;
       this.server.setSecureContext(source.context);
     }
-    this.#begin(raw);
+    this.#startTls(raw);
   }
 
   #onSecure(socket: TLSSocket): void {
@@ -147,7 +147,7 @@ export class TlsServer {
     if (key !== undefined) this.#forget(key);
     const reason = this.#options.source.admit(socket);
     if (reason === undefined) return;
-    this.#refused(socket.remoteAddress, reason);
+    this.#reportRefusal(socket.remoteAddress, reason);
     socket.destroy();
   }
 
@@ -156,7 +156,7 @@ export class TlsServer {
    * print.
    */
   #refusePlaintext(raw: Socket, first: Buffer): void {
-    this.#refused(raw.remoteAddress, 'it does not use TLS');
+    this.#reportRefusal(raw.remoteAddress, 'it does not use TLS');
     if (!/^[A-Z]/.test(first.toString('latin1'))) raw.destroy();
     else {
       const sentence = 'this port requires TLS; use https:// (or wss://) instead of http://';
@@ -177,7 +177,7 @@ export class TlsServer {
     this.#silent.delete(key);
   }
 
-  #refused(address: string | undefined, reason: string): void {
+  #reportRefusal(address: string | undefined, reason: string): void {
     // `remoteAddress` is undefined once the connection is closed.
     const from = address === undefined ? '' : ` from ${address}`;
     this.#options.refused?.(`rejected a client connection${from}: ${reason}`);

@@ -1,4 +1,4 @@
-import { matchesTag } from '../http-headers.ts';
+import { matchesEtag } from '../http-headers.ts';
 
 export interface ConsoleFile {
   /** URL path; the page itself is at `/`. */
@@ -64,14 +64,14 @@ function securityHeaders(sockets: readonly string[]): Record<string, string> {
 const hostAndPort = /^[a-z\d.-]+:\d+$/i;
 const acceptsGzip = /(?:^|,)\s*gzip\s*(?:;\s*q=(?!0(?:\.0*)?\s*(?:,|$))[\d.]+\s*)?(?:,|$)/i;
 
-const notBuilt = 'The console has not been built. Run "npm run build".\n';
+const notBuiltMessage = 'The console has not been built. Run "npm run build".\n';
 
 /**
  * Returns a GET handler, which returns undefined if the path is not a console file. Its `members`
  * are the addresses that the console may fail over to.
  * @param files undefined if the console is not built; `/` then explains how to build it.
  */
-export function consolePage(
+export function consoleHandler(
   files: readonly ConsoleFile[] | undefined,
   scheme: 'ws' | 'wss',
 ): (
@@ -81,7 +81,7 @@ export function consolePage(
 ) => ConsoleAnswer | undefined {
   if (files === undefined) {
     const headers = { ...securityHeaders([]), 'content-type': 'text/plain; charset=utf-8' };
-    const body = new TextEncoder().encode(notBuilt);
+    const body = new TextEncoder().encode(notBuiltMessage);
     return (path) => (path === '/' ? { status: 503, headers, body } : undefined);
   }
   const byPath = new Map(files.map((file) => [file.path, file]));
@@ -100,7 +100,7 @@ export function consolePage(
       'cache-control': 'no-cache',
       vary: 'accept-encoding',
     };
-    if (matchesTag(request['if-none-match'], file.etag)) return { status: 304, headers };
+    if (matchesEtag(request['if-none-match'], file.etag)) return { status: 304, headers };
     const typed = { ...headers, 'content-type': file.contentType };
     return isGzip
       ? { status: 200, headers: { ...typed, 'content-encoding': 'gzip' }, body: file.gzipped() }

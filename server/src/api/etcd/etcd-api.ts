@@ -5,7 +5,7 @@ import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
 import { GrpcError, grpcErrorOf } from '../../etcd/messages/status.ts';
 import type { Service } from '../../service/service.ts';
 import type { ByteBudget } from '../byte-budget.ts';
-import type { UnreadBytes } from '../unread-bytes.ts';
+import type { SendBudget } from '../unread-bytes.ts';
 import type { CallCounts } from './grpc/call-counts.ts';
 import { messageBytesFor } from './grpc/codec.ts';
 import type { GrpcCallSetup } from './grpc/grpc-call.ts';
@@ -24,7 +24,7 @@ export interface EtcdApiOptions {
   readonly firstRequestMs: number;
   readonly requestMs: number;
   /** Unread response bytes across all connections and APIs. */
-  readonly unsent: UnreadBytes;
+  readonly unsent: SendBudget;
   readonly unfinished: ByteBudget;
   other(stream: Http2Stream, socket: Socket): void;
 }

@@ -7,7 +7,7 @@ import {
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
 import type { Forward, Service } from '../../service/service.ts';
-import { UnreadBytes } from '../unread-bytes.ts';
+import { SendBudget } from '../unread-bytes.ts';
 import { authMethods } from './methods/auth.ts';
 import { deriveMethods } from './methods/derived-methods.ts';
 import { kvMethods } from './methods/kv.ts';
@@ -18,10 +18,10 @@ import { ConnectionWatches, type NotificationSink } from './watches.ts';
 
 export class JsonApi {
   readonly service: Service;
-  readonly unread: UnreadBytes;
+  readonly unread: SendBudget;
   readonly #methods: Methods;
 
-  constructor(service: Service, unread = new UnreadBytes(Number.POSITIVE_INFINITY)) {
+  constructor(service: Service, unread = new SendBudget(Number.POSITIVE_INFINITY)) {
     this.service = service;
     this.unread = unread;
     const methods = {

@@ -21,7 +21,7 @@ import type { KeyRange, KeyValue, WatchEvent } from '../../store.ts';
  * @param path position in the request, for error messages.
  * @throws TableError `invalid_params` for a lone surrogate or base64 that is not canonical.
  */
-export function requestBytes(wire: WireBytes, name: string, path = 'params'): ByteString {
+export function decodeBytes(wire: WireBytes, name: string, path = 'params'): ByteString {
   if (typeof wire === 'string' && isAscii(wire)) return wire as ByteString;
   const bytes = bytesFromWire(wire);
   if (bytes !== undefined) return bytes;
@@ -42,8 +42,8 @@ function isAscii(text: string): boolean {
 }
 
 /** Decodes a key of a request. The key may be empty. @throws TableError `request_too_large`, `invalid_params`. */
-export function requestKey(wire: WireBytes, name: string, path = 'params'): ByteString {
-  const key = requestBytes(wire, name, path);
+export function decodeKey(wire: WireBytes, name: string, path = 'params'): ByteString {
+  const key = decodeBytes(wire, name, path);
   if (key.length <= limits.keyBytesMax) return key;
   throw new TableError(
     'request_too_large',
@@ -55,15 +55,15 @@ export function requestKey(wire: WireBytes, name: string, path = 'params'): Byte
  * Returns the range of keys that a request selects (protocol [W-22]).
  * @throws TableError `request_too_large`, `invalid_params`.
  */
-export function requestRange(selector: KeySelector, path = 'params'): KeyRange {
+export function decodeRange(selector: KeySelector, path = 'params'): KeyRange {
   const { key, rangeEnd, prefix } = selector;
   if (prefix === undefined) {
     if (key === undefined) {
       throw new TableError('invalid_params', `${path}.key or ${path}.prefix is required`);
     }
     return {
-      key: requestKey(key, 'key', path),
-      rangeEnd: rangeEnd === undefined ? emptyBytes : requestKey(rangeEnd, 'rangeEnd', path),
+      key: decodeKey(key, 'key', path),
+      rangeEnd: rangeEnd === undefined ? emptyBytes : decodeKey(rangeEnd, 'rangeEnd', path),
     };
   }
   if (key !== undefined || rangeEnd !== undefined) {
@@ -73,7 +73,7 @@ export function requestRange(selector: KeySelector, path = 'params'): KeyRange {
       `${path}.prefix and ${path}.${other} are mutually exclusive`,
     );
   }
-  const start = requestKey(prefix, 'prefix', path);
+  const start = decodeKey(prefix, 'prefix', path);
   return start.length === 0 ? everyKey : { key: start, rangeEnd: prefixEnd(start) };
 }
 
@@ -81,8 +81,8 @@ export function requestRange(selector: KeySelector, path = 'params'): KeyRange {
  * Decodes `after`, the key from which a paginated read continues. @throws TableError
  * `invalid_params`.
  */
-export function requestAfter({ after }: { readonly after?: WireBytes | undefined }): ByteString {
-  return after === undefined ? emptyBytes : requestBytes(after, 'after');
+export function decodeAfter({ after }: { readonly after?: WireBytes | undefined }): ByteString {
+  return after === undefined ? emptyBytes : decodeBytes(after, 'after');
 }
 
 const everyKey: KeyRange = { key: fromKeyEnd, rangeEnd: fromKeyEnd };
@@ -95,7 +95,7 @@ export function wirePair(kv: KeyValue): WireKeyValue {
  * Values of at least this size can be sent as raw bytes after the JSON. Smaller ones are faster
  * inline.
  */
-const separateBytesMin = 1024;
+const rawValueBytesMin = 1024;
 
 /**
  * Converts key-value pairs to the wire format.
@@ -104,7 +104,7 @@ const separateBytesMin = 1024;
  */
 export function wirePairs(kvs: readonly KeyValue[], values?: ByteString[]): WireKeyValue[] {
   return kvs.map((kv) => {
-    if (values === undefined || kv.value.length < separateBytesMin) return wirePair(kv);
+    if (values === undefined || kv.value.length < rawValueBytesMin) return wirePair(kv);
     values.push(kv.value);
     // The cast is safe: the client's transport replaces the length with the value before other code
     // sees it.
@@ -144,7 +144,7 @@ export function wireEvent(event: WatchEvent): WireEvent {
 export const pairOverheadBytes = 100;
 
 /** Returns the estimated size of a response with these pairs, not counting escapes. */
-export function answerBytes(kvs: readonly KeyValue[]): number {
+export function estimateBytes(kvs: readonly KeyValue[]): number {
   let bytes = 0;
   for (const kv of kvs) bytes += kv.key.length + kv.value.length + pairOverheadBytes;
   return bytes;

@@ -13,10 +13,10 @@ import {
 } from '@lockstep/client/protocol';
 import type { Place, QueuePosition } from '../../core/queue-position.ts';
 import type { Caller } from '../../service/caller.ts';
-import { WaitingEntries } from '../../service/lock-turns.ts';
+import { LockWaiters } from '../../service/lock-turns.ts';
 import type { Service } from '../../service/service.ts';
 import type { Stamped } from '../../store.ts';
-import { requestKey } from './keys.ts';
+import { decodeKey } from './keys.ts';
 
 /**
  * Protocol [W-43] to [W-46]: tracks one connection's lock queue entries, and notifies the client
@@ -24,12 +24,12 @@ import { requestKey } from './keys.ts';
  */
 export class ConnectionTurns {
   readonly #service: Service;
-  readonly #turns: WaitingEntries;
+  readonly #turns: LockWaiters;
   readonly #notify: (notice: TurnNotice) => void;
 
   constructor(service: Service, notify: (notice: TurnNotice) => void) {
     this.#service = service;
-    this.#turns = new WaitingEntries(service);
+    this.#turns = new LockWaiters(service);
     this.#notify = notify;
   }
 
@@ -37,7 +37,7 @@ export class ConnectionTurns {
   ask(params: WatchTurnParams, caller: Caller): Promise<WatchTurnResult> {
     return this.#service.count('watch.turn', async () => {
       const { key, createRevision, turn } = params;
-      const queuePosition = await this.#ask(key, placeOf(key, turn)(createRevision), caller, true);
+      const queuePosition = await this.#ask(key, parseTurnParams(key, turn)(createRevision), caller, true);
       return { header: this.#service.header(queuePosition.stamp), ...stateOf(queuePosition) };
     });
   }
@@ -52,10 +52,10 @@ export class ConnectionTurns {
     caller: Caller,
     put: () => Promise<ResultOf<'kv.put'>> | ResultOf<'kv.put'>,
   ): Promise<ResultOf<'kv.put'>> {
-    const placeAt = placeOf(key, turn);
+    const entryAt = parseTurnParams(key, turn);
     const result = await put();
     try {
-      const queuePosition = await this.#ask(key, placeAt(result.header.revision), caller, false);
+      const queuePosition = await this.#ask(key, entryAt(result.header.revision), caller, false);
       return Object.assign(result, stateOf(queuePosition));
     } catch (error) {
       // The put has run, so the call must not fail. The client learns of the error from `watch.turn`.
@@ -84,10 +84,10 @@ export class ConnectionTurns {
  * revision is known.
  * @throws TableError `invalid_params`, `request_too_large`.
  */
-function placeOf(wireKey: TurnNotice['key'], given: TurnRule): (createRevision: number) => Place {
-  const key = requestKey(wireKey, 'key');
-  const prefixes = given.queues.map((prefix) => requestKey(prefix, 'queues', 'params.turn'));
-  const rule = { queues: prefixes, kind: given.kind, clearedBy: given.clearedBy };
+function parseTurnParams(wireKey: TurnNotice['key'], turnRule: TurnRule): (createRevision: number) => Place {
+  const key = decodeKey(wireKey, 'key');
+  const prefixes = turnRule.queues.map((prefix) => decodeKey(prefix, 'queues', 'params.turn'));
+  const rule = { queues: prefixes, kind: turnRule.kind, clearedBy: turnRule.clearedBy };
   const queues = prefixes.map((prefix) => ({ key: prefix, rangeEnd: prefixEnd(prefix) }));
   return (createRevision) => ({
     key,

@@ -9,11 +9,11 @@ import {
 } from '@lockstep/client/protocol';
 import { deleteRangeMessage, putMessage, rangeMessage } from '../../core/messages/requests.ts';
 import type { DeleteRangeRequest, PutRequest, RangeRequest, ReadOptions } from '../../store.ts';
-import { requestBytes, requestKey, requestRange } from './keys.ts';
+import { decodeBytes, decodeKey, decodeRange } from './keys.ts';
 
-/** @throws TableError like {@link requestRange}. */
+/** @throws TableError like {@link decodeRange}. */
 export function rangeRequest(params: RangeParams, path?: string): RangeRequest {
-  return rangeMessage.of(params, requestRange(params, path));
+  return rangeMessage.of(params, decodeRange(params, path));
 }
 
 export function readOptions(
@@ -35,21 +35,21 @@ export function putRequest(params: PutParams, path = 'params'): PutRequest {
     );
   }
   return putMessage.of(params, {
-    key: requestKey(params.key, 'key', path),
-    value: value === undefined ? emptyBytes : requestBytes(value, 'value', path),
+    key: decodeKey(params.key, 'key', path),
+    value: value === undefined ? emptyBytes : decodeBytes(value, 'value', path),
   });
 }
 
-/** @throws TableError like {@link requestRange}. */
+/** @throws TableError like {@link decodeRange}. */
 export function deleteRangeRequest(params: DeleteRangeParams, path?: string): DeleteRangeRequest {
-  return deleteRangeMessage.of(params, requestRange(params, path));
+  return deleteRangeMessage.of(params, decodeRange(params, path));
 }
 
 /**
  * Validates the sequence numbers of an exactly-once write.
  * @throws TableError `invalid_params`.
  */
-export function checkedOnce(once: Once | undefined): Once | undefined {
+export function validateOnce(once: Once | undefined): Once | undefined {
   if (once === undefined) return undefined;
   if (once.sequence < 1) {
     throw new TableError(

@@ -13,7 +13,7 @@ import {
 } from '../../core/messages/requests.ts';
 import type { Service } from '../../service/service.ts';
 import type { KeyValue, Stamped } from '../../store.ts';
-import { answerBytes, wirePair, wirePairs } from './keys.ts';
+import { estimateBytes, wirePair, wirePairs } from './keys.ts';
 import type { CallContext } from './methods/method.ts';
 
 export interface ResultBuilder<Reply, Result> {
@@ -63,7 +63,7 @@ export function resultBuilder<Type extends OperationType>(
     isWrite,
     bytes: (reply) => {
       const kvs = pairsIn(reply);
-      const bytes = answerBytes(kvs);
+      const bytes = estimateBytes(kvs);
       if (!isWrite && isTooLarge(kvs, bytes)) throw tooLarge(kvs.length, bytes);
       return Math.min(bytes, limits.answerBytesMax);
     },
@@ -71,8 +71,8 @@ export function resultBuilder<Type extends OperationType>(
       // Only deletes and writing transactions need a size check here: an oversized read was already
       // rejected, and a put returns at most one pair.
       const kvs = isWrite && type !== 'put' ? pairsIn(reply) : [];
-      const isWhole = !isTooLarge(kvs, answerBytes(kvs));
-      return withReply(
+      const isWhole = !isTooLarge(kvs, estimateBytes(kvs));
+      return addReplyFields(
         { header: service.header(reply.stamp) },
         type,
         reply,
@@ -96,7 +96,7 @@ function tooLarge(pairs: number, bytes: number): TableError {
  * @param isWhole false to omit the key-value pairs.
  * @param largeValues collects values to send as raw bytes; only for a range outside a transaction.
  */
-function withReply(
+function addReplyFields(
   result: Record<string, unknown>,
   type: OperationType,
   reply: ReplyTo<OperationType>,
@@ -106,7 +106,7 @@ function withReply(
   if ('results' in reply) {
     result.succeeded = reply.succeeded;
     result.results = reply.results.map(({ type, reply, revision }) => ({
-      [type]: withReply({ revision }, type, reply, isWhole),
+      [type]: addReplyFields({ revision }, type, reply, isWhole),
     }));
     return result;
   }

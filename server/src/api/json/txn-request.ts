@@ -6,7 +6,7 @@ import {
   type TxnParams,
 } from '@lockstep/client/protocol';
 import type { Compare, TxnOperation, TxnRequest } from '../../store.ts';
-import { requestBytes, requestRange } from './keys.ts';
+import { decodeBytes, decodeRange } from './keys.ts';
 import { deleteRangeRequest, putRequest, rangeRequest } from './requests.ts';
 
 /**
@@ -34,13 +34,13 @@ function operationRequest(params: OperationParams, path: string): TxnOperation {
 }
 
 function compareRequest(params: CompareParams, path: string): Compare {
-  const { key, rangeEnd } = requestRange(params, path);
+  const { key, rangeEnd } = decodeRange(params, path);
   const { target, operator, operand } = params;
   const range = { key, rangeEnd, operator };
   if (target === 'value') {
     if (typeof operand === 'number')
       throw wrongOperand(path, target, 'a string, or {"base64": "..."}');
-    return { target, operand: requestBytes(operand, 'operand', path), ...range };
+    return { target, operand: decodeBytes(operand, 'operand', path), ...range };
   }
   if (target === 'lease') {
     if (typeof operand === 'string' && isLeaseId(operand)) return { target, operand, ...range };

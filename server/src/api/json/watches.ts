@@ -14,9 +14,9 @@ import type { Caller } from '../../service/caller.ts';
 import type { Service } from '../../service/service.ts';
 import type { Watches } from '../../service/watches.ts';
 import type { KeyRange, WatchBatch, WatchEnd, WatchRequest, WatchSink } from '../../store.ts';
-import { RevisionParts } from '../revision-parts.ts';
+import { RevisionAssembler } from '../revision-parts.ts';
 import { batchFragments, batchJson, joinedJson } from './batch-json.ts';
-import { requestRange } from './keys.ts';
+import { decodeRange } from './keys.ts';
 
 /** Sends the notifications of a connection's watches. Methods must not throw. */
 export interface NotificationSink extends Pick<WatchSink, 'comparesHistory'> {
@@ -39,23 +39,23 @@ export class ConnectionWatches {
   readonly #service: Service;
   readonly #sink: NotificationSink;
   readonly #watches: Watches;
-  readonly #fragmented = new Set<number>();
-  readonly #parts = new RevisionParts<WatchBatch>();
-  readonly #unsynced = new Set<(reason: TableError) => void>();
+  readonly #fragmentingIds = new Set<number>();
+  readonly #parts = new RevisionAssembler<WatchBatch>();
+  readonly #syncWaiters = new Set<(reason: TableError) => void>();
   #lastChosenId = 0;
   #isClosed = false;
 
-  constructor(service: Service, outlet: NotificationSink) {
+  constructor(service: Service, sink: NotificationSink) {
     this.#service = service;
-    this.#sink = outlet;
+    this.#sink = sink;
     this.#watches = service.openWatches({
-      comparesHistory: outlet.comparesHistory === true,
-      ready: () => outlet.ready(),
+      comparesHistory: sink.comparesHistory === true,
+      ready: () => sink.ready(),
       events: (watchIds, batch) => this.#deliver(watchIds, batch),
-      progress: (watchIds, revision) => outlet.progress(watchIds, revision),
+      progress: (watchIds, revision) => sink.progress(watchIds, revision),
       ended: (watchId, end) => {
         this.#forget(watchId);
-        outlet.ended(watchId, end);
+        sink.ended(watchId, end);
       },
     });
   }
@@ -64,7 +64,7 @@ export class ConnectionWatches {
     return this.#watches.size;
   }
 
-  /** @throws TableError (rejects) if the caller may not read all ranges of a watch, or like {@link requestRange}. */
+  /** @throws TableError (rejects) if the caller may not read all ranges of a watch, or like {@link decodeRange}. */
   async authorize(params: WatchCreateParams, caller: Caller): Promise<void> {
     const request = { ...watchRequest(params), startRevision: 0 };
     this.#watches.authorize(caller, request.ranges);
@@ -73,7 +73,7 @@ export class ConnectionWatches {
 
   /**
    * Starts a watch when the member has applied `minRevision`, and calls `answer` before the first event [W-31]. Throws,
-   * or rejects with, a TableError: `watch_id_taken`, `compacted`, `too_many_requests`, or like {@link requestRange}.
+   * or rejects with, a TableError: `watch_id_taken`, `compacted`, `too_many_requests`, or like {@link decodeRange}.
    */
   create(
     params: WatchCreateParams,
@@ -97,14 +97,14 @@ export class ConnectionWatches {
     answer: (result: WatchCreateResult) => void,
   ): void {
     if (this.#isClosed) return;
-    const watchId = params.watchId ?? this.#freeId();
+    const watchId = params.watchId ?? this.#nextFreeId();
     this.#watches.create(watchId, request, caller, (startRevision) => {
-      if (params.fragment === true) this.#fragmented.add(watchId);
+      if (params.fragment === true) this.#fragmentingIds.add(watchId);
       answer({ header: this.#service.header(), watchId, startRevision });
     });
   }
 
-  #freeId(): number {
+  #nextFreeId(): number {
     do this.#lastChosenId++;
     while (this.#watches.has(this.#lastChosenId));
     return this.#lastChosenId;
@@ -134,9 +134,9 @@ export class ConnectionWatches {
       'watch.progress',
       () =>
         new Promise<WatchProgressResult>((resolve, reject) => {
-          this.#unsynced.add(reject);
+          this.#syncWaiters.add(reject);
           this.#watches.whenSynced((revision) => {
-            if (!this.#unsynced.delete(reject)) return;
+            if (!this.#syncWaiters.delete(reject)) return;
             resolve({ header: { ...this.#service.header(), revision } });
           });
         }),
@@ -158,27 +158,27 @@ export class ConnectionWatches {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#watches.close();
-    this.#fragmented.clear();
-    for (const reject of this.#unsynced) reject(new TableError('server_stopped'));
-    this.#unsynced.clear();
+    this.#fragmentingIds.clear();
+    for (const reject of this.#syncWaiters) reject(new TableError('server_stopped'));
+    this.#syncWaiters.clear();
   }
 
   #forget(watchId: number): void {
-    this.#fragmented.delete(watchId);
+    this.#fragmentingIds.delete(watchId);
     this.#parts.forget(watchId);
   }
 
   #deliver(ids: readonly number[], batch: WatchBatch): void {
     const isWhole = !batch.more && !this.#parts.has(ids);
     const whole = batchJson(batch);
-    if (isWhole && (whole.length <= limits.chunkBytesMax || this.#fragmented.size === 0)) {
+    if (isWhole && (whole.length <= limits.chunkBytesMax || this.#fragmentingIds.size === 0)) {
       return this.#sink.events(ids, batch.revision, whole);
     }
-    const inFragments = ids.filter((id) => this.#fragmented.has(id));
+    const inFragments = ids.filter((id) => this.#fragmentingIds.has(id));
     for (const part of inFragments.length === 0 ? [] : batchFragments(batch)) {
       this.#sink.events(inFragments, batch.revision, part);
     }
-    const others = ids.filter((id) => !this.#fragmented.has(id));
+    const others = ids.filter((id) => !this.#fragmentingIds.has(id));
     if (isWhole && others.length > 0) this.#sink.events(others, batch.revision, whole);
     for (const id of isWhole ? [] : others) {
       const parts = this.#parts.add(id, batch, batch.more);
@@ -187,18 +187,18 @@ export class ConnectionWatches {
   }
 }
 
-/** @throws TableError like {@link requestRange}. */
+/** @throws TableError like {@link decodeRange}. */
 function watchRequest(params: WatchCreateParams): WatchRequest {
-  return watchMessage.of(params, { ranges: requestRanges(params) });
+  return watchMessage.of(params, { ranges: decodeRanges(params) });
 }
 
 /**
  * Returns the key ranges to watch, from either `ranges` or a single key or prefix. @throws
  * TableError like {@link decodeRange}.
  */
-function requestRanges(params: WatchCreateParams): readonly KeyRange[] {
+function decodeRanges(params: WatchCreateParams): readonly KeyRange[] {
   const { ranges, key, rangeEnd, prefix } = params;
-  if (ranges === undefined) return [requestRange(params)];
+  if (ranges === undefined) return [decodeRange(params)];
   if (key !== undefined || rangeEnd !== undefined || prefix !== undefined) {
     throw new TableError(
       'invalid_params',
@@ -212,5 +212,5 @@ function requestRanges(params: WatchCreateParams): readonly KeyRange[] {
       `params.ranges must contain between 1 and ${most} selectors; got ${ranges.length}`,
     );
   }
-  return ranges.map((range, at) => requestRange(range, `params.ranges[${at}]`));
+  return ranges.map((range, at) => decodeRange(range, `params.ranges[${at}]`));
 }

@@ -18,7 +18,7 @@ export interface MetricsPage {
 }
 
 /** Returns the `/metrics` response. Process metrics are omitted if `process` is undefined. */
-export function metricsPage(readings: Readings, process: ProcessReadings | undefined): MetricsPage {
+export function renderMetrics(readings: Readings, process: ProcessReadings | undefined): MetricsPage {
   const families = [
     ...collect(etcdMetrics, readings),
     ...collect(lockstepMetrics, readings),

@@ -81,7 +81,7 @@ export class AuthTable {
   #userAdd({ name, passwordHash, noPassword }: Action<'userAdd'>): AuthRefusal | undefined {
     if (name === '') return 'user_name_empty';
     if (this.#state.users.has(name)) return 'user_exists';
-    this.#setUser({ name, passwordHash, noPassword, passwordRevision: this.#next, roles: [] });
+    this.#setUser({ name, passwordHash, noPassword, passwordRevision: this.#nextRevision, roles: [] });
     return undefined;
   }
 
@@ -98,7 +98,7 @@ export class AuthTable {
     const user = this.#state.users.get(action.name);
     if (user === undefined) return 'user_not_found';
     const passwordHash = user.noPassword ? '' : action.passwordHash;
-    this.#setUser({ ...user, passwordHash, passwordRevision: this.#next });
+    this.#setUser({ ...user, passwordHash, passwordRevision: this.#nextRevision });
     return undefined;
   }
 
@@ -116,7 +116,7 @@ export class AuthTable {
     const user = this.#state.users.get(name);
     if (user === undefined) return 'user_not_found';
     if (!user.roles.includes(role)) return 'role_not_granted';
-    this.#setUser(without(user, role));
+    this.#setUser(withoutRole(user, role));
     return undefined;
   }
 
@@ -134,7 +134,7 @@ export class AuthTable {
     roles.delete(name);
     const users = new Map(this.#state.users);
     for (const [key, user] of users) {
-      if (user.roles.includes(name)) users.set(key, without(user, name));
+      if (user.roles.includes(name)) users.set(key, withoutRole(user, name));
     }
     this.#change({ users, roles });
     return undefined;
@@ -161,7 +161,7 @@ export class AuthTable {
     return undefined;
   }
 
-  get #next(): number {
+  get #nextRevision(): number {
     return this.#state.revision + 1;
   }
 
@@ -175,12 +175,12 @@ export class AuthTable {
 
   #change(changed: Partial<AuthRecords>): void {
     const { enabled, secret, users, roles } = this.#state;
-    const records = { enabled, secret, users, roles, ...changed, revision: this.#next };
+    const records = { enabled, secret, users, roles, ...changed, revision: this.#nextRevision };
     this.#state = new AuthState(records);
   }
 }
 
-function without(user: AuthUser, role: string): AuthUser {
+function withoutRole(user: AuthUser, role: string): AuthUser {
   return { ...user, roles: user.roles.filter((name) => name !== role) };
 }
 

@@ -34,7 +34,7 @@ export const promotionsSince = 2;
 export const authVersion = 2;
 
 /** From this version, a full reply table evicts clients of the user who has the most. */
-export const clientSharesSince = 4;
+export const perUserEvictionSince = 4;
 
 /** Introduced per-user lease limits. Each lease records its user. */
 export const leaseUserSince = 4;
@@ -43,7 +43,7 @@ export const leaseUserSince = 4;
 export const historyVersion = 4;
 
 /** Introduced linearizable reads that do not wait for a long command in progress. */
-export const stepsSince = 4;
+export const longCommandsSince = 4;
 
 /** Introduced the time and the author of each write. */
 export const writeOriginSince = 5;

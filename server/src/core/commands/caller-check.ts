@@ -25,7 +25,7 @@ const userCommands: ReadonlySet<Command['type']> = new Set([
  * Refuses a command that was authorized at another auth revision or while auth was disabled. The
  * command could otherwise use a permission that was revoked while it waited. The client may retry.
  */
-export function staleRefusal(
+export function staleAuthRefusal(
   auth: AuthState,
   { command, authInfo }: Envelope,
 ): 'auth_revision_old' | undefined {
@@ -59,10 +59,10 @@ export function leaseRefusal(
 export function mayRead(auth: AuthState, { authInfo }: Envelope, reply: Reply): boolean {
   if (!auth.enabled || authInfo === undefined) return true;
   const permissions = auth.permissionsOf(authInfo.user);
-  return pairsIn(reply).every(({ key }) => permissions.permits('read', { key, rangeEnd: noEnd }));
+  return pairsIn(reply).every(({ key }) => permissions.permits('read', { key, rangeEnd: noRangeEnd }));
 }
 
-const noEnd = '' as ByteString;
+const noRangeEnd = '' as ByteString;
 
 function leasesOf(command: Command): ReadonlySet<LeaseId> {
   const leases = new Set<LeaseId>();

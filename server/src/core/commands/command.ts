@@ -1,5 +1,5 @@
 import type { Alarm, Once } from '@lockstep/client/protocol';
-import type { LeaseMark } from '../lease/types.ts';
+import type { LeaseVersion } from '../lease/types.ts';
 import {
   bytes,
   choice,
@@ -25,7 +25,7 @@ export interface Origin {
 }
 
 export interface LeaseCheckpoint {
-  readonly mark: LeaseMark;
+  readonly mark: LeaseVersion;
   /** The lease's remaining TTL, in seconds. */
   readonly remaining: number;
 }
@@ -46,9 +46,9 @@ function command<Value extends object>(tag: number, message: Message<Value>, sin
 }
 
 const emptyMessage = new Message({});
-const markMessage: Message<LeaseMark> = new Message({ id: text(), renewals: count() });
+const leaseVersionMessage: Message<LeaseVersion> = new Message({ id: text(), renewals: count() });
 const checkpointMessage: Message<LeaseCheckpoint> = new Message({
-  mark: required(0, markMessage),
+  mark: required(0, leaseVersionMessage),
   remaining: count(),
 });
 
@@ -74,7 +74,7 @@ const declaredCommands = {
   /** All renewals that one member received in a tick. */
   leaseRenew: command(8, new Message({ ids: texts() })),
   /** Revokes leases that the leader saw expire, except those renewed in the meantime. */
-  leaseExpire: command(9, new Message({ marks: list(0, markMessage) })),
+  leaseExpire: command(9, new Message({ marks: list(0, leaseVersionMessage) })),
   /** Records the remaining time of long leases, so that restarted and new members do not restart the full TTL. */
   leaseCheckpoint: command(10, new Message({ checkpoints: list(0, checkpointMessage) })),
   /** Registers a client id, which is needed to run mutations at most once. */
@@ -115,12 +115,12 @@ type DeclaredCommand = {
 }[keyof typeof declaredCommands];
 
 /** Commands with a handwritten encoding in `command-codec.ts`. */
-type OtherCommand =
+type HandEncodedCommand =
   | ({ readonly type: 'txn' } & TxnRequest)
   | ({ readonly type: 'raiseAlarm' } & Alarm)
   | { readonly type: 'auth'; readonly change: AuthChange };
 
-export type Command = DeclaredCommand | OtherCommand;
+export type Command = DeclaredCommand | HandEncodedCommand;
 
 export const commands = {
   ...declaredCommands,

@@ -108,15 +108,15 @@ export class ReplyTable<Reply> {
       const idle = this.#longestIdle((user) => from === undefined || user === from);
       if (idle === undefined) break;
       this.#clients.delete(idle.clientId);
-      this.#forget(idle.replies);
+      this.#releaseBytes(idle.replies);
     }
   }
 
-  #longestIdle(mayBe: (user: string) => boolean): ClientRecord<Reply> | undefined {
+  #longestIdle(isEligible: (user: string) => boolean): ClientRecord<Reply> | undefined {
     let found: ClientRecord<Reply> | undefined;
     for (const client of this.#clients.values()) {
       const isLonger = found === undefined || client.lastActive < found.lastActive;
-      if (isLonger && mayBe(client.user)) found = client;
+      if (isLonger && isEligible(client.user)) found = client;
     }
     return found;
   }
@@ -186,7 +186,7 @@ export class ReplyTable<Reply> {
       const replies = [...client.replies];
       for (const [at, kept] of replies.entries()) {
         if (kept.reply !== undefined && isSelected(kept.reply)) {
-          this.#forget([kept]);
+          this.#releaseBytes([kept]);
           replies[at] = { ...kept, reply: undefined, bytes: 0 };
         }
         if (pace.visit()) yield;
@@ -214,13 +214,13 @@ export class ReplyTable<Reply> {
     const ackedBelow = Math.max(known.ackedBelow, acked);
     const done = positionOf(known.replies, ackedBelow);
     const replies = done === 0 ? known.replies : known.replies.slice(done);
-    if (done > 0) this.#forget(known.replies.slice(0, done));
+    if (done > 0) this.#releaseBytes(known.replies.slice(0, done));
     const client = { clientId, user, lastActive: index, ackedBelow, replies };
     this.#clients.set(clientId, client);
     return client;
   }
 
-  #forget(replies: readonly StoredReply<Reply>[]): void {
+  #releaseBytes(replies: readonly StoredReply<Reply>[]): void {
     this.#bytes -= bytesOf(replies);
   }
 }

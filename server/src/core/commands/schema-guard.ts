@@ -5,7 +5,7 @@ import type { MvccStore } from '../mvcc/store.ts';
 import {
   allOperations,
   canHaveSchema,
-  checkedRanges,
+  validationRanges,
   prefixesToCheck,
   schemaKeyStart,
   schemaKeys,
@@ -48,7 +48,7 @@ export class SchemaGuard {
       type === 'txn' ? request.compares : [],
     );
     const read = mergeSpans(
-      [schemaKeys, ...[...prefixes].flatMap(checkedRanges), ...compares].map(spanOf),
+      [schemaKeys, ...[...prefixes].flatMap(validationRanges), ...compares].map(spanOf),
     );
     for (let at = events.positionOf(checkedRevision + 1); at < events.length; at++) {
       if (spanAt(read, events.at(at).key) !== undefined) return true;
@@ -57,13 +57,13 @@ export class SchemaGuard {
   }
 
   #readPrefixes(): readonly string[] {
-    const described: string[] = [];
+    const schemaPrefixes: string[] = [];
     this.#store.walk(schemaKeys, emptyBytes, this.#store.revision, (versions, key) => {
       const prefix = schemaPrefixOf(key) ?? '';
-      if (!isTombstone(latestOf(versions)) && canHaveSchema(prefix)) described.push(prefix);
+      if (!isTombstone(latestOf(versions)) && canHaveSchema(prefix)) schemaPrefixes.push(prefix);
       return false;
     });
-    return described;
+    return schemaPrefixes;
   }
 }
 

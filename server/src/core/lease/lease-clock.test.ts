@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { LeaseId } from '@lockstep/client/protocol';
 import fc from 'fast-check';
 import { type LeaseCheckpoint, LeaseClock } from './lease-clock.ts';
-import type { LeaseMark, LeaseRecord } from './types.ts';
+import type { LeaseVersion, LeaseRecord } from './types.ts';
 
 const all = Number.POSITIVE_INFINITY;
 
@@ -15,7 +15,7 @@ function run(clock: LeaseClock, ticks: number): void {
   for (let at = 0; at < ticks; at++) clock.tick();
 }
 
-const ids = (marks: readonly LeaseMark[]) => marks.map(({ id }) => id);
+const ids = (marks: readonly LeaseVersion[]) => marks.map(({ id }) => id);
 
 test('a lease is due one tick after its TTL, and not earlier', () => {
   const clock = new LeaseClock({ ticksPerSecond: 10 });

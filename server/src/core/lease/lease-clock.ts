@@ -2,7 +2,7 @@ import type { LeaseId } from '@lockstep/client/protocol';
 import sortedBtree from 'sorted-btree';
 import { LinkedList, type Place } from '../base/linked-list.ts';
 import { compareStrings } from './lease-table.ts';
-import type { LeaseMark, LeaseObserver, LeaseRecord } from './types.ts';
+import type { LeaseVersion, LeaseObserver, LeaseRecord } from './types.ts';
 
 // The package is CommonJS: its default import is the whole module.
 const BTree = sortedBtree.default;
@@ -13,7 +13,7 @@ export interface LeaseClockOptions {
 }
 
 export interface LeaseCheckpoint {
-  readonly mark: LeaseMark;
+  readonly mark: LeaseVersion;
   /** The remaining TTL in seconds, rounded up; at least 1. */
   readonly remaining: number;
 }
@@ -35,7 +35,7 @@ interface TrackedLease {
 const checkpointSeconds = 300;
 /** Checking this many leases takes a few milliseconds. */
 const checksPerStep = 1_000;
-const isDue = 0;
+const expiredTick = 0;
 
 /**
  * Counts the remaining time of all leases in ticks. Local to a member, not replicated. A lease lives up to one tick
@@ -49,9 +49,9 @@ export class LeaseClock implements LeaseObserver {
   readonly #ticksPerSecond: number;
   readonly #checkpointTicks: number;
   readonly #leases: Leases = new BTree<LeaseId, TrackedLease>(undefined, compareStrings);
-  readonly #waiting = new Map<number, LinkedList<TrackedLease>>();
+  readonly #byCheckTick = new Map<number, LinkedList<TrackedLease>>();
   /** Leases that have expired but are not revoked yet, earliest deadline first. */
-  readonly #due = new LinkedList<TrackedLease>();
+  readonly #expired = new LinkedList<TrackedLease>();
   /** Leases that are overdue for a checkpoint, longest overdue first. */
   readonly #uncheckpointed = new LinkedList<TrackedLease>();
   #now = 0;
@@ -69,7 +69,7 @@ export class LeaseClock implements LeaseObserver {
     const known = this.#leases.get(id);
     if (known === undefined) {
       const places = { place: undefined, overdue: undefined };
-      const lease = { id, renewals, deadline, since, wake: isDue, ...places };
+      const lease = { id, renewals, deadline, since, wake: expiredTick, ...places };
       this.#leases.set(id, lease);
       this.#scheduleCheck(lease);
       return;
@@ -78,7 +78,7 @@ export class LeaseClock implements LeaseObserver {
     known.deadline = deadline;
     known.since = since;
     this.#clearOverdue(known);
-    if (known.wake !== isDue && known.wake <= deadline) return;
+    if (known.wake !== expiredTick && known.wake <= deadline) return;
     this.#dequeue(known);
     this.#scheduleCheck(known);
   }
@@ -89,7 +89,7 @@ export class LeaseClock implements LeaseObserver {
   checkpointed(id: LeaseId, seconds: number): void {
     const lease = this.#leases.get(id);
     const deadline = this.#deadlineIn(seconds);
-    if (lease === undefined || lease.wake === isDue || lease.deadline <= deadline) return;
+    if (lease === undefined || lease.wake === expiredTick || lease.deadline <= deadline) return;
     lease.deadline = deadline;
     if (lease.wake <= deadline) return;
     this.#dequeue(lease);
@@ -113,31 +113,31 @@ export class LeaseClock implements LeaseObserver {
   step(): boolean {
     let left = checksPerStep;
     for (; this.#nextTick <= this.#now; this.#nextTick++) {
-      const leases = this.#waiting.get(this.#nextTick);
+      const leases = this.#byCheckTick.get(this.#nextTick);
       if (leases === undefined) continue;
       for (let place = leases.first; place !== undefined; place = leases.first) {
         if (left-- === 0) return true;
         leases.remove(place);
-        this.#wakeUp(place.item);
+        this.#checkLease(place.item);
       }
-      this.#waiting.delete(this.#nextTick);
+      this.#byCheckTick.delete(this.#nextTick);
     }
     return false;
   }
 
   get hasDue(): boolean {
-    return this.#due.first !== undefined;
+    return this.#expired.first !== undefined;
   }
 
   /**
    * Returns up to `max` expired leases, earliest deadline first. A lease is listed until it is
    * removed or renewed.
    */
-  due(max: number): LeaseMark[] {
-    const marks: LeaseMark[] = [];
-    for (let place = this.#due.first; place !== undefined; place = place.next) {
+  due(max: number): LeaseVersion[] {
+    const marks: LeaseVersion[] = [];
+    for (let place = this.#expired.first; place !== undefined; place = place.next) {
       if (marks.length >= max) break;
-      marks.push(markOf(place.item));
+      marks.push(leaseVersionOf(place.item));
     }
     return marks;
   }
@@ -162,7 +162,7 @@ export class LeaseClock implements LeaseObserver {
       this.#clearOverdue(lease);
       lease.since = this.#now;
       const remaining = Math.max(1, Math.ceil(this.#secondsLeft(lease)));
-      checkpoints.push({ mark: markOf(lease), remaining });
+      checkpoints.push({ mark: leaseVersionOf(lease), remaining });
     }
     return checkpoints;
   }
@@ -175,12 +175,12 @@ export class LeaseClock implements LeaseObserver {
     return Math.max(0, deadline - 1 - this.#now) / this.#ticksPerSecond;
   }
 
-  #wakeUp(lease: TrackedLease): void {
+  #checkLease(lease: TrackedLease): void {
     // Compare with the tick being processed rather than the current one. It lags when many leases
     // expire together, which keeps the expired list in deadline order.
     if (lease.deadline <= this.#nextTick) {
-      lease.wake = isDue;
-      lease.place = this.#due.add(lease);
+      lease.wake = expiredTick;
+      lease.place = this.#expired.add(lease);
       this.#clearOverdue(lease);
       return;
     }
@@ -191,24 +191,24 @@ export class LeaseClock implements LeaseObserver {
   }
 
   #scheduleCheck(lease: TrackedLease): void {
-    const counted = this.#now - lease.since;
+    const elapsedTicks = this.#now - lease.since;
     // If a checkpoint is already overdue, check again one interval from now. This is normal on
     // followers, which create no checkpoints.
-    const start = counted > this.#checkpointTicks ? this.#now : lease.since;
+    const start = elapsedTicks > this.#checkpointTicks ? this.#now : lease.since;
     lease.wake = Math.min(lease.deadline, start + this.#checkpointTicks + 1);
-    let leases = this.#waiting.get(lease.wake);
+    let leases = this.#byCheckTick.get(lease.wake);
     if (leases === undefined) {
       leases = new LinkedList();
-      this.#waiting.set(lease.wake, leases);
+      this.#byCheckTick.set(lease.wake, leases);
     }
     lease.place = leases.add(lease);
   }
 
   #dequeue({ wake, place }: TrackedLease): void {
-    const leases = wake === isDue ? this.#due : this.#waiting.get(wake);
+    const leases = wake === expiredTick ? this.#expired : this.#byCheckTick.get(wake);
     if (leases === undefined || place === undefined) return;
     leases.remove(place);
-    if (wake !== isDue && leases.first === undefined) this.#waiting.delete(wake);
+    if (wake !== expiredTick && leases.first === undefined) this.#byCheckTick.delete(wake);
   }
 
   #clearOverdue(lease: TrackedLease): void {
@@ -217,6 +217,6 @@ export class LeaseClock implements LeaseObserver {
   }
 }
 
-function markOf({ id, renewals }: TrackedLease): LeaseMark {
+function leaseVersionOf({ id, renewals }: TrackedLease): LeaseVersion {
   return { id, renewals };
 }

@@ -2,7 +2,7 @@ import type { ByteString, LeaseId } from '@lockstep/client/protocol';
 import sortedBtree from 'sorted-btree';
 import type { Steps } from '../base/steps.ts';
 import type { LeaseGrantRequest } from '../model.ts';
-import type { LeaseMark, LeaseObserver, LeaseRecord } from './types.ts';
+import type { LeaseVersion, LeaseObserver, LeaseRecord } from './types.ts';
 
 // The package is CommonJS: its default import is the whole module.
 const BTree = sortedBtree.default;
@@ -53,10 +53,10 @@ export class LeaseTable {
   /** Like {@link observe}, but each step of the iterator reports one existing lease. */
   observeInSteps(observer: LeaseObserver): Generator<void> {
     this.#observers.push(observer);
-    return this.#report(observer, this.#records.clone());
+    return this.#reportExisting(observer, this.#records.clone());
   }
 
-  *#report(observer: LeaseObserver, records: Records): Generator<void> {
+  *#reportExisting(observer: LeaseObserver, records: Records): Generator<void> {
     for (const id of records.keys()) {
       const record = this.#records.get(id);
       if (record !== undefined) observer.started(record, secondsLeft(record));
@@ -127,7 +127,7 @@ export class LeaseTable {
   /** Creates a lease. Returns undefined if the ID is in use. */
   grant({ id, ttl, renewals = 0, user = '' }: LeaseGrant): LeaseRecord | undefined {
     if (this.#records.has(id)) return undefined;
-    this.#count(user, 1);
+    this.#adjustUserCount(user, 1);
     return this.#set({ id, ttl, remaining: 0, renewals, user });
   }
 
@@ -136,14 +136,14 @@ export class LeaseTable {
     const record = this.#records.get(id);
     if (record === undefined) return undefined;
     this.#records.delete(id);
-    this.#count(record.user, -1);
+    this.#adjustUserCount(record.user, -1);
     const keys = this.keys(id);
     this.#keys.delete(id);
     for (const observer of this.#observers) observer.removed(id);
     return keys;
   }
 
-  #count(user: string, change: number): void {
+  #adjustUserCount(user: string, change: number): void {
     const count = (this.#countByUser.get(user) ?? 0) + change;
     if (count === 0) this.#countByUser.delete(user);
     else this.#countByUser.set(user, count);
@@ -160,7 +160,7 @@ export class LeaseTable {
    * Like {@link revoke}, but keeps the lease and returns undefined if it was renewed after the
    * expiry was proposed.
    */
-  expire(mark: LeaseMark): ByteString[] | undefined {
+  expire(mark: LeaseVersion): ByteString[] | undefined {
     return this.#findByMark(mark) === undefined ? undefined : this.revoke(mark.id);
   }
 
@@ -168,7 +168,7 @@ export class LeaseTable {
    * Records the remaining time, so that restarted and new members do not restart the full TTL.
    * @returns false if the lease was removed or renewed after the checkpoint was proposed.
    */
-  checkpoint(mark: LeaseMark, remaining: number): boolean {
+  checkpoint(mark: LeaseVersion, remaining: number): boolean {
     const record = this.#findByMark(mark);
     if (record === undefined) return false;
     this.#records.set(record.id, { ...record, remaining });
@@ -181,7 +181,7 @@ export class LeaseTable {
    * a removed lease; later versions detach the key.
    */
   restore(record: LeaseRecord): void {
-    this.#count(record.user, 1);
+    this.#adjustUserCount(record.user, 1);
     this.#set(record);
   }
 
@@ -219,7 +219,7 @@ export class LeaseTable {
     return record;
   }
 
-  #findByMark({ id, renewals }: LeaseMark): LeaseRecord | undefined {
+  #findByMark({ id, renewals }: LeaseVersion): LeaseRecord | undefined {
     const record = this.#records.get(id);
     return record?.renewals === renewals ? record : undefined;
   }

@@ -14,7 +14,7 @@ export interface LeaseRecord {
 }
 
 /** Identifies a lease and its renewal count at the time of a proposal. */
-export interface LeaseMark {
+export interface LeaseVersion {
   readonly id: LeaseId;
   readonly renewals: number;
 }

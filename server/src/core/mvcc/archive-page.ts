@@ -38,20 +38,20 @@ const versionMessage = new Message<Omit<KeyValue, 'key'>>(versionFields);
 /** The cluster version whose encoding pages use. */
 const pageVersion = 5;
 /** A page is full at this size. Until then, each append copies the page. */
-const fullLength = 1024;
+const fullPageBytes = 1024;
 /** The memory taken by a page's object and string header, measured on Node 20. */
 const pageOverheadBytes = 104;
 /** The memory taken by the array that holds a key's pages. */
 const listOverheadBytes = 48;
 
 /** Reused for all pages. */
-const writer = new Writer(2 * fullLength);
-const readBytes = new Uint8Array(2 * fullLength);
+const writer = new Writer(2 * fullPageBytes);
+const readBuffer = new Uint8Array(2 * fullPageBytes);
 
 /** Returns a key's pages with the replaced versions and deletions appended. */
 export function appendReplaced(pages: readonly Page[], writes: readonly Replacement[]): Page[] {
   const last = pages.at(-1);
-  const open = last !== undefined && last.versions.length < fullLength ? last : undefined;
+  const open = last !== undefined && last.versions.length < fullPageBytes ? last : undefined;
   const all = pages.slice(0, open === undefined ? undefined : -1);
   let index = open?.index ?? (last?.index ?? -1) + 1;
   let count = open?.count ?? 0;
@@ -64,7 +64,7 @@ export function appendReplaced(pages: readonly Page[], writes: readonly Replacem
       writeMessage(writer, versionMessage, version, pageVersion);
       count++;
     }
-    if (start.length + writer.length < fullLength && write !== writes.at(-1)) continue;
+    if (start.length + writer.length < fullPageBytes && write !== writes.at(-1)) continue;
     all.push({
       key: last?.key ?? kv.key,
       index: index++,
@@ -87,7 +87,7 @@ export type PageEnd = Pick<Page, 'endRevision' | 'endTime'>;
  * Drops the values that were replaced or deleted before `time`. Returns the remaining pages, and
  * the revision and time at which the last dropped value was replaced.
  */
-export function replacedSince(
+export function dropReplacedBefore(
   pages: readonly Page[],
   time: number,
 ): { readonly left: readonly Page[]; readonly end: PageEnd | undefined } {
@@ -136,13 +136,13 @@ function concatFlat(start: ByteString, added: Uint8Array): ByteString {
 /** Returns the versions of a page, oldest first. */
 export function versionsOf({ key, versions }: Page): KeyValue[] {
   const { length } = versions;
-  const bytes = length > readBytes.length ? new Uint8Array(length) : readBytes.subarray(0, length);
+  const bytes = length > readBuffer.length ? new Uint8Array(length) : readBuffer.subarray(0, length);
   encodeLatin1(versions, bytes, 0);
   const reader = new Reader(bytes);
-  const ofKey = { ...keyValueMessage.empty, key };
+  const defaults = { ...keyValueMessage.empty, key };
   const read: KeyValue[] = [];
   while (!reader.atEnd)
-    read.push(readMessage(reader, versionMessage, pageVersion, ofKey) as KeyValue);
+    read.push(readMessage(reader, versionMessage, pageVersion, defaults) as KeyValue);
   return read;
 }
 

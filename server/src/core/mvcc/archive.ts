@@ -9,12 +9,12 @@ import {
   pageBytes,
   pagesBytes,
   type Replacement,
-  replacedSince,
+  dropReplacedBefore,
   withoutValues,
 } from './archive-page.ts';
 import { newKeyTree, walkTree } from './key-index.ts';
 import { keyBytes, versionBytes } from './key-value.ts';
-import type { Pace } from './pace.ts';
+import type { YieldBudget } from './pace.ts';
 import type { MvccStore, RevisionRefusal } from './store.ts';
 
 export const archiveRequestMessage = new Message({
@@ -26,7 +26,7 @@ export const archiveRequestMessage = new Message({
   bytesMax: count(),
 });
 
-export const archiveMarksMessage = new Message({
+export const archiveCursorsMessage = new Message({
   /** The events up to this revision are archived. */
   revision: count(),
   /**
@@ -44,11 +44,11 @@ export const archiveMarksMessage = new Message({
 });
 
 type ArchiveRequest = Infer<typeof archiveRequestMessage>;
-type Marks = typeof archiveMarksMessage.empty;
+type ArchiveCursors = typeof archiveCursorsMessage.empty;
 
 /** The content of an archive at one moment. */
 export interface ArchiveContent {
-  readonly marks: Readonly<Marks>;
+  readonly marks: Readonly<ArchiveCursors>;
   /** By key, and oldest first. */
   pages(): Iterable<Page>;
 }
@@ -62,19 +62,19 @@ const versionsKept = 1_000;
 const shareOfOneKey = 1 / 16;
 const shareOfDeletedKeys = 1 / 4;
 /** Each pass over a full archive evicts the pages for this fraction of its revisions. */
-const evictedShare = 1 / 8;
+const evictedFraction = 1 / 8;
 /**
  * The keys that eviction scans per unit of work, chosen so that it drops keys as fast as archiving
  * can add them.
  */
-const searchesPerStep = 1 / evictedShare;
+const searchesPerStep = 1 / evictedFraction;
 /**
  * The value bytes that count as one unit of work. Copying them takes about as long as archiving an
  * event.
  */
 export const bytesPerStep = 1024;
 const bytesPerPause = 1024 * bytesPerStep;
-const sliceKeys = 256;
+const keysPerBatch = 256;
 const allKeys: KeyRange = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };
 
 /**
@@ -86,7 +86,7 @@ const allKeys: KeyRange = { key: '\0' as ByteString, rangeEnd: '\0' as ByteStrin
  */
 export class Archive {
   #keys = newKeyTree<readonly Page[]>();
-  #marks: Marks = { ...archiveMarksMessage.empty };
+  #marks: ArchiveCursors = { ...archiveCursorsMessage.empty };
   #bytes = 0;
   #deletedBytes = 0;
 
@@ -95,7 +95,7 @@ export class Archive {
     return this.#bytes;
   }
 
-  get marks(): Readonly<Marks> {
+  get marks(): Readonly<ArchiveCursors> {
     return this.#marks;
   }
 
@@ -104,7 +104,7 @@ export class Archive {
   }
 
   /** Runs one part of an automatic compaction. The last part compacts the store. */
-  *run(store: MvccStore, request: ArchiveRequest, pace: Pace): Steps<RevisionRefusal | undefined> {
+  *run(store: MvccStore, request: ArchiveRequest, pace: YieldBudget): Steps<RevisionRefusal | undefined> {
     const { revision, bytesMax } = request;
     if (revision > store.revision) return 'future_revision';
     yield* this.#evict(request, pace);
@@ -116,12 +116,12 @@ export class Archive {
   /**
    * Archives whole revisions until the work budget (`stepsMax`) is spent or the archive is full.
    */
-  *#add(store: MvccStore, request: ArchiveRequest, pace: Pace): Steps<void> {
+  *#add(store: MvccStore, request: ArchiveRequest, pace: YieldBudget): Steps<void> {
     const { events } = store;
     const { bytesMax } = request;
     const marks = this.#marks;
-    const found = new Replacements();
-    const foundBytesMax = Math.min(bytesPerPause, bytesMax * shareOfOneKey);
+    const pending = new Replacements();
+    const pendingBytesMax = Math.min(bytesPerPause, bytesMax * shareOfOneKey);
     const end = events.positionOf(request.revision + 1);
     let stepsLeft = request.stepsMax;
     let position = events.positionOf(marks.revision + 1);
@@ -131,37 +131,37 @@ export class Archive {
       marks.revision = kv.modRevision;
       stepsLeft--;
       const prevKv = kv.version === 1 ? undefined : store.before(kv.key, kv.modRevision);
-      if (prevKv !== undefined && (prevKv.lease === noLease || this.#has(kv.key, found))) {
-        found.add({ kv, prevKv });
+      if (prevKv !== undefined && (prevKv.lease === noLease || this.#has(kv.key, pending))) {
+        pending.add({ kv, prevKv });
         stepsLeft -= prevKv.value.length / bytesPerStep;
       }
-      if (!pace.visit() && found.bytes < foundBytesMax) continue;
-      this.#store(found, bytesMax);
+      if (!pace.visit() && pending.bytes < pendingBytesMax) continue;
+      this.#flush(pending, bytesMax);
       yield;
     }
-    this.#store(found, bytesMax);
+    this.#flush(pending, bytesMax);
     if (position >= end) marks.revision = Math.max(marks.revision, request.revision);
   }
 
-  #has(key: ByteString, found: Replacements): boolean {
-    return found.byKey.has(key) || this.#keys.has(key);
+  #has(key: ByteString, pending: Replacements): boolean {
+    return pending.byKey.has(key) || this.#keys.has(key);
   }
 
   /** Appends the collected versions to their keys' pages, and empties `pending`. */
-  #store(found: Replacements, bytesMax: number): void {
-    for (const [key, writes] of found.byKey) {
+  #flush(pending: Replacements, bytesMax: number): void {
+    for (const [key, writes] of pending.byKey) {
       const old = this.#keys.get(key) ?? [];
       const pages = newestPages(appendReplaced(old, writes), bytesMax * shareOfOneKey);
       // Drop the key if the archive is far over its limit, since a single revision can delete more
       // than the archive holds.
-      if (this.#bytes > bytesMax * (1 + evictedShare)) this.#forget(old, pages.at(-1) as Page);
+      if (this.#bytes > bytesMax * (1 + evictedFraction)) this.#dropKey(old, pages.at(-1) as Page);
       else this.#replace(key, old, pages);
     }
-    found.clear();
+    pending.clear();
   }
 
   /** Continues the scan for old pages. Each full pass over the keys advances the cutoff. */
-  *#evict({ stepsMax, bytesMax }: ArchiveRequest, pace: Pace): Steps<void> {
+  *#evict({ stepsMax, bytesMax }: ArchiveRequest, pace: YieldBudget): Steps<void> {
     const marks = this.#marks;
     for (let left = stepsMax * searchesPerStep; left >= 0 && this.exceeds(bytesMax); left--) {
       const next = this.#keys.nextHigherPair(marks.searchedKey);
@@ -176,7 +176,7 @@ export class Archive {
     const marks = this.#marks;
     const isDeleted = this.#deletedBytes > bytesMax * shareOfDeletedKeys;
     const name = isDeleted ? 'oldDeletedRevision' : 'oldRevision';
-    marks[name] += Math.ceil((marks.revision - marks[name]) * evictedShare);
+    marks[name] += Math.ceil((marks.revision - marks[name]) * evictedFraction);
   }
 
   #evictPages(key: ByteString, pages: readonly Page[]): void {
@@ -184,14 +184,14 @@ export class Archive {
     const last = pages.at(-1) as Page;
     const isOld = last.endsDeleted && last.endRevision <= marks.oldDeletedRevision;
     const first = isOld ? -1 : pages.findIndex((page) => page.endRevision > marks.oldRevision);
-    if (first < 0) this.#forget(pages, last);
+    if (first < 0) this.#dropKey(pages, last);
     else if (first > 0) this.#replace(key, pages, pages.slice(first));
   }
 
   /**
    * Drops all of a key's pages, and records that the history is incomplete up to the end of `last`.
    */
-  #forget(pages: readonly Page[], last: Page): void {
+  #dropKey(pages: readonly Page[], last: Page): void {
     this.#replace(last.key, pages, []);
     this.#recordLoss(last);
   }
@@ -203,20 +203,20 @@ export class Archive {
   }
 
   #replace(key: ByteString, old: readonly Page[], pages: readonly Page[]): void {
-    this.#count(old, -1);
-    this.#count(pages, 1);
+    this.#adjustBytes(old, -1);
+    this.#adjustBytes(pages, 1);
     if (pages.length === 0) this.#keys.delete(key);
     else this.#keys.set(key, pages);
   }
 
-  #count(pages: readonly Page[], sign: 1 | -1): void {
+  #adjustBytes(pages: readonly Page[], sign: 1 | -1): void {
     const change = sign * pagesBytes(pages);
     this.#bytes += change;
     if (pages.at(-1)?.endsDeleted) this.#deletedBytes += change;
   }
 
   /** Drops all values of a range. */
-  *erase(range: KeyRange, pace: Pace): Steps<void> {
+  *erase(range: KeyRange, pace: YieldBudget): Steps<void> {
     for (const [key, pages] of this.#keysOf(range)) {
       this.#replace(key, pages, withoutValues(pages));
       if (pace.visit()) yield;
@@ -224,9 +224,9 @@ export class Archive {
   }
 
   /** Drops the versions that were replaced or deleted before a time. */
-  *expire(time: number, pace: Pace): Steps<void> {
+  *expire(time: number, pace: YieldBudget): Steps<void> {
     for (const [key, pages] of this.#keysOf(allKeys)) {
-      const { left, end } = replacedSince(pages, time);
+      const { left, end } = dropReplacedBefore(pages, time);
       if (end !== undefined) {
         this.#replace(key, pages, left);
         this.#recordLoss(end);
@@ -241,7 +241,7 @@ export class Archive {
   *#keysOf(range: KeyRange): Generator<readonly [ByteString, readonly Page[]]> {
     for (let after: ByteString | undefined = emptyBytes; after !== undefined; ) {
       const slice: (readonly [ByteString, readonly Page[]])[] = [];
-      after = this.walk(range, after, (pages, key) => slice.push([key, pages]) === sliceKeys);
+      after = this.walk(range, after, (pages, key) => slice.push([key, pages]) === keysPerBatch);
       yield* slice;
     }
   }
@@ -295,7 +295,7 @@ export class Archive {
     };
   }
 
-  restoreMarks(marks: Marks): void {
+  restoreMarks(marks: ArchiveCursors): void {
     this.#marks = marks;
   }
 

@@ -9,8 +9,8 @@ import {
   type KeyRange,
   type KeyValue,
   noLease,
-  type RecallReply,
-  type RecallRequest,
+  type ReadAsOfReply,
+  type ReadAsOfRequest,
   type WatchEvent,
   withoutValue,
 } from '../model.ts';
@@ -18,7 +18,7 @@ import type { Archive } from './archive.ts';
 import { type Page, versionsOf } from './archive-page.ts';
 import { compactVersions, countAt } from './key-history.ts';
 import { keyBytes, versionBytes } from './key-value.ts';
-import type { Pace } from './pace.ts';
+import type { YieldBudget } from './pace.ts';
 import type { MvccStore } from './store.ts';
 
 export interface HistorySource {
@@ -28,19 +28,19 @@ export interface HistorySource {
 
 /** Returns the changes to a range, newest first and sorted by key within a revision. */
 export function* readChanges(
-  past: HistorySource,
+  source: HistorySource,
   request: ChangesRequest,
-  pace: Pace,
+  pace: YieldBudget,
 ): Steps<ChangesReply> {
-  const revision = Math.min(request.revision || Infinity, past.store.revision);
+  const revision = Math.min(request.revision || Infinity, source.store.revision);
   const shown = (kv: KeyValue): KeyValue => (request.keysOnly ? withoutValue(kv) : kv);
   const latest = new LatestChanges(request);
-  for (const known of keyTimelines(past, request, emptyBytes)) {
+  for (const timeline of keyTimelines(source, request, emptyBytes)) {
     if (pace.visit()) yield;
-    const { key } = known;
+    const { key } = timeline;
     const upTo = key <= request.after && revision === request.revision ? revision - 1 : revision;
-    if (!latest.hasRoomFor(key, Math.min(upTo, known.lastRevision))) continue;
-    const versions = known.newestFirst(upTo);
+    if (!latest.hasRoomFor(key, Math.min(upTo, timeline.lastRevision))) continue;
+    const versions = timeline.newestFirst(upTo);
     let kv = versions.next().value;
     while (kv !== undefined && latest.hasRoomFor(key, kv.modRevision)) {
       const previous = versions.next().value;
@@ -50,33 +50,33 @@ export function* readChanges(
       if (pace.visit()) yield;
     }
   }
-  const { completeRevision } = past.archive.marks;
+  const { completeRevision } = source.archive.marks;
   return { events: latest.sorted(), more: latest.isCut, completeRevision };
 }
 
 /** Returns the keys of a range as they were at a revision or a time. */
 export function* readAsOf(
-  past: HistorySource,
-  request: RecallRequest,
-  pace: Pace,
-): Steps<RecallReply> {
+  source: HistorySource,
+  request: ReadAsOfRequest,
+  pace: YieldBudget,
+): Steps<ReadAsOfReply> {
   const { time, after, bytesMax } = request;
-  const revision = request.revision || past.store.revision;
+  const revision = request.revision || source.store.revision;
   const isComplete = (): boolean => {
-    const { completeRevision, completeTime } = past.archive.marks;
+    const { completeRevision, completeTime } = source.archive.marks;
     return time > 0 ? completeTime > 0 && time >= completeTime : revision >= completeRevision;
   };
-  const mayBeArchived = past.store.compactRevision > (time > 0 ? 0 : revision);
+  const mayBeArchived = source.store.compactRevision > (time > 0 ? 0 : revision);
   const kvs: KeyValue[] = [];
   const unknown: KeyValue[] = [];
   const isOneKey = request.rangeEnd === emptyBytes;
   let keys = 0;
   let bytes = 0;
-  for (const known of keyTimelines(past, request, after)) {
+  for (const timeline of keyTimelines(source, request, after)) {
     if (pace.visit()) yield;
     keys++;
     let kv: KeyValue | undefined;
-    for (const version of known.newestFirst(revision)) {
+    for (const version of timeline.newestFirst(revision)) {
       if (time === 0 || version.writtenAt <= time) {
         kv = version;
         break;
@@ -87,14 +87,14 @@ export function* readAsOf(
     // timestamp predates all timestamped ones, but may still be newer than the requested time.
     const isKnown =
       kv === undefined
-        ? isComplete() && known.startsWithCreation(mayBeArchived)
+        ? isComplete() && timeline.startsWithCreation(mayBeArchived)
         : time === 0 || kv.writtenAt > 0 || isComplete();
     if (isKnown && (kv === undefined || isTombstone(kv))) continue;
-    const found = isKnown ? (kv as KeyValue) : withoutValue(known.oldest());
+    const found = isKnown ? (kv as KeyValue) : withoutValue(timeline.oldest());
     (isKnown ? kvs : unknown).push(found);
     bytes += pairBytes(found);
     if (bytes >= bytesMax && !isOneKey)
-      return { kvs, unknown, after: known.key, complete: isComplete() };
+      return { kvs, unknown, after: timeline.key, complete: isComplete() };
   }
   // A single-key read that found any history is complete, since only keys without a trace can be
   // missing.
@@ -148,7 +148,7 @@ class KeyTimeline {
 }
 
 /** Keys read at a time from the store, and from the archive. */
-const sliceKeys = 256;
+const keysPerBatch = 256;
 
 /** Yields the keys of the range after `start` in order, deleted keys included. */
 function* keyTimelines(
@@ -159,26 +159,26 @@ function* keyTimelines(
   for (let after: ByteString | undefined = start; after !== undefined; ) {
     const slice = new Map<ByteString, KeyTimeline>();
     const timelineOf = (key: ByteString): KeyTimeline => {
-      const known = slice.get(key) ?? new KeyTimeline(key);
-      slice.set(key, known);
-      return known;
+      const timeline = slice.get(key) ?? new KeyTimeline(key);
+      slice.set(key, timeline);
+      return timeline;
     };
     let [inStore, inArchive] = [0, 0];
     const storeEnd = store.walk(range, after, 0, (versions, key) => {
       // Compacted versions count as gone even before their memory is freed.
       const left = compactVersions(versions, store.compactRevision, () => {}) ?? [];
       timelineOf(key).stored = Array.isArray(left) ? left : [left];
-      return ++inStore === sliceKeys;
+      return ++inStore === keysPerBatch;
     });
     const archiveEnd = archive.walk(range, after, (pages, key) => {
       timelineOf(key).pages = pages;
-      return ++inArchive === sliceKeys;
+      return ++inArchive === keysPerBatch;
     });
     after = [storeEnd, archiveEnd].sort()[0];
     for (const key of [...slice.keys()].sort()) {
       if (after !== undefined && key > after) break;
-      const known = timelineOf(key);
-      if (known.lastRevision > 0) yield known;
+      const timeline = timelineOf(key);
+      if (timeline.lastRevision > 0) yield timeline;
     }
   }
 }

@@ -2,7 +2,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import sortedBtree from 'sorted-btree';
 import { isTombstone, type KeyRange, type KeyValue } from '../model.ts';
 import { latestOf, type Versions } from './key-history.ts';
-import type { FrozenWalk, Visit } from './key-walk.ts';
+import type { SnapshotScan, Visit } from './key-walk.ts';
 
 // The package is CommonJS: its default import is the whole module.
 const BTree = sortedBtree.default;
@@ -72,7 +72,7 @@ export class KeyIndex {
   }
 
   /** Returns a function that scans a copy-on-write snapshot of the keys that exist now. */
-  freezeExisting(): FrozenWalk {
+  freezeExisting(): SnapshotScan {
     const tree = this.#existing.clone();
     return (range, after, visit) => walkTree(tree, range, after, visit);
   }
@@ -101,10 +101,10 @@ export function walkTree<Value>(
 ): ByteString | undefined {
   if (rangeEnd === '') return visitKey(tree, first, after, visit);
   const low = after > first ? after : first;
-  const toTheEnd = rangeEnd === '\0';
-  const high = toTheEnd ? tree.maxKey() : rangeEnd;
+  const isUnbounded = rangeEnd === '\0';
+  const high = isUnbounded ? tree.maxKey() : rangeEnd;
   if (high === undefined || high < low) return undefined;
-  const stopped = tree.forRange(low, high, toTheEnd, (key, value) => {
+  const stopped = tree.forRange(low, high, isUnbounded, (key, value) => {
     if (key === after || !visit(value, key)) return;
     return { break: key };
   });
@@ -140,8 +140,8 @@ class DeletedKeys {
 
   #step(): void {
     const { value: next } = this.#pairs.next() as IteratorResult<[ByteString, Versions], undefined>;
-    const isOver = next === undefined || (this.#rangeEnd !== '\0' && !(next[0] < this.#rangeEnd));
-    this.#next = isOver ? undefined : next;
+    const isExhausted = next === undefined || (this.#rangeEnd !== '\0' && !(next[0] < this.#rangeEnd));
+    this.#next = isExhausted ? undefined : next;
   }
 }
 

@@ -7,7 +7,7 @@ import type { Versions } from './key-history.ts';
 export type Visit<Value = Versions> = (value: Value, key: ByteString) => boolean;
 
 /** Like `KeyIndex.walk`, but scans a snapshot of the index that later writes don't affect. */
-export type FrozenWalk = (
+export type SnapshotScan = (
   range: KeyRange,
   after: ByteString,
   visit: Visit,

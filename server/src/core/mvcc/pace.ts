@@ -2,7 +2,7 @@
  * Counts the keys that a request processes, and tells it when to yield to the event loop. The first
  * pause depends only on the number of existing keys, so it is the same on all members.
  */
-export class Pace {
+export class YieldBudget {
   readonly #keysPerStep: number;
   #untilPause: number;
   #keys = 0;

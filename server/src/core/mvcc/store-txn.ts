@@ -13,22 +13,22 @@ import {
 } from '../model.ts';
 import { liveAt, type Versions } from './key-history.ts';
 import { nextVersion, tombstone, type WriteOrigin } from './key-value.ts';
-import type { FrozenWalk } from './key-walk.ts';
-import type { Pace } from './pace.ts';
+import type { SnapshotScan } from './key-walk.ts';
+import type { YieldBudget } from './pace.ts';
 import type { ViewedStore } from './view.ts';
 
 interface TxnStore extends Pick<ViewedStore, 'walk'> {
   latest(key: ByteString): KeyValue | undefined;
   record(kv: KeyValue): void;
-  freeze(revision: number): FrozenWalk | undefined;
+  freeze(revision: number): SnapshotScan | undefined;
 }
 
 /** The reads and writes of one request. Its reads include its earlier writes. */
 export class StoreTxn {
   readonly #store: TxnStore;
   readonly #mode: 'read' | 'write';
-  readonly #before: number;
-  readonly #pace: Pace;
+  readonly #baseRevision: number;
+  readonly #pace: YieldBudget;
   readonly #origin: WriteOrigin | undefined;
   readonly events: KeyValue[] = [];
 
@@ -37,24 +37,24 @@ export class StoreTxn {
     store: TxnStore,
     mode: 'read' | 'write',
     before: number,
-    pace: Pace,
+    pace: YieldBudget,
     origin?: WriteOrigin,
   ) {
     this.#store = store;
     this.#mode = mode;
-    this.#before = before;
+    this.#baseRevision = before;
     this.#pace = pace;
     this.#origin = origin;
   }
 
   /** The revision that this transaction sees: its base revision, plus one once it has written. */
   get revision(): number {
-    return this.events.length > 0 ? this.#before + 1 : this.#before;
+    return this.events.length > 0 ? this.#baseRevision + 1 : this.#baseRevision;
   }
 
   put(put: { key: ByteString; value: ByteString; lease: LeaseId }): KeyValue | undefined {
     const previous = this.#store.latest(put.key);
-    this.#record(nextVersion(previous, put, this.#before + 1, this.#origin));
+    this.#record(nextVersion(previous, put, this.#baseRevision + 1, this.#origin));
     return previous === undefined || isTombstone(previous) ? undefined : previous;
   }
 
@@ -63,7 +63,7 @@ export class StoreTxn {
     let deleted = 0;
     let found: KeyValue[] = [];
     const deleteFound = (): void => {
-      for (const { key } of found) this.#record(tombstone(key, this.#before + 1, this.#origin));
+      for (const { key } of found) this.#record(tombstone(key, this.#baseRevision + 1, this.#origin));
       deleted += found.length;
       found = [];
     };
@@ -82,13 +82,13 @@ export class StoreTxn {
 
   /** Reads at the revision of the request, or at the current one if it has none. */
   *range(request: RangeRequest): Steps<RangeReply> {
-    const gatherer = new RangeCollector(request);
+    const collector = new RangeCollector(request);
     const take = (kv: KeyValue): boolean => {
-      gatherer.take(kv);
+      collector.take(kv);
       return false;
     };
     yield* this.visit(request, take, request.revision || this.revision);
-    return yield* gatherer.reply();
+    return yield* collector.reply();
   }
 
   /**
@@ -109,7 +109,7 @@ export class StoreTxn {
       isStopped = kv !== undefined && take(kv);
       return isStopped || isPauseDue;
     };
-    let frozen: FrozenWalk | undefined;
+    let frozen: SnapshotScan | undefined;
     for (;;) {
       after = frozen
         ? frozen(range, after, visit)
@@ -131,7 +131,7 @@ export class StoreTxn {
 type SortOptions = Pick<RangeRequest, 'sortOrder' | 'sortTarget'>;
 
 /** A sorted read with a small limit sorts and trims its buffer whenever it holds this many keys. */
-const sortedMax = 4_096;
+const trimThreshold = 4_096;
 
 /**
  * Builds the reply to a range request as etcd does: the count covers the whole range, filters apply before the limit,
@@ -141,7 +141,7 @@ class RangeCollector {
   readonly #request: RangeRequest;
   /** One more than the limit, to detect whether there are more keys. */
   readonly #kvsMax: number;
-  readonly #compare: Comparison | undefined;
+  readonly #compare: Comparator | undefined;
   readonly #trimAt: number;
   readonly #dropsValues: boolean;
   #kvs: KeyValue[] = [];
@@ -151,21 +151,21 @@ class RangeCollector {
     this.#request = request;
     const { limit, countOnly, keysOnly, sortTarget } = request;
     this.#kvsMax = countOnly ? 0 : limit === 0 ? Infinity : limit + 1;
-    this.#compare = isSorted(request) ? comparison(request) : undefined;
-    this.#trimAt = 2 * this.#kvsMax <= sortedMax ? sortedMax : Infinity;
+    this.#compare = needsSorting(request) ? comparatorFor(request) : undefined;
+    this.#trimAt = 2 * this.#kvsMax <= trimThreshold ? trimThreshold : Infinity;
     this.#dropsValues = keysOnly && sortTarget !== 'value';
   }
 
   take(kv: KeyValue): void {
     this.#count++;
     if (this.#compare === undefined && this.#kvs.length >= this.#kvsMax) return;
-    if (this.#kvsMax === 0 || !this.#fits(kv)) return;
+    if (this.#kvsMax === 0 || !this.#passesFilters(kv)) return;
     this.#kvs.push(this.#dropsValues ? withoutValue(kv) : kv);
     if (this.#compare === undefined || this.#kvs.length < this.#trimAt) return;
     this.#kvs.sort(this.#compare).length = this.#kvsMax;
   }
 
-  #fits({ modRevision, createRevision }: KeyValue): boolean {
+  #passesFilters({ modRevision, createRevision }: KeyValue): boolean {
     const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = this.#request;
     return (
       (minModRevision === 0 || modRevision >= minModRevision) &&
@@ -185,18 +185,18 @@ class RangeCollector {
   }
 }
 
-type Comparison = (left: KeyValue, right: KeyValue) => number;
+type Comparator = (left: KeyValue, right: KeyValue) => number;
 
 /**
  * Returns true if the request wants an order other than ascending by key, in which keys already
  * arrive. As in etcd, a sort target without an order means ascending.
  */
-function isSorted({ sortOrder, sortTarget }: SortOptions): boolean {
+function needsSorting({ sortOrder, sortTarget }: SortOptions): boolean {
   return sortTarget === 'key' ? sortOrder === 'descend' : true;
 }
 
 /** Returns the comparator for the requested sort. Ties stay in key order, even when descending. */
-function comparison({ sortOrder, sortTarget }: SortOptions): Comparison {
+function comparatorFor({ sortOrder, sortTarget }: SortOptions): Comparator {
   const property = {
     key: 'key',
     version: 'version',

@@ -11,7 +11,7 @@ import {
   type RangeReply,
   type RangeRequest,
 } from '../model.ts';
-import { Pace } from './pace.ts';
+import { YieldBudget } from './pace.ts';
 import { MvccStore } from './store.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
@@ -274,7 +274,7 @@ test('a read that pauses among writes returns its revision, and passes no delete
   const change = (count: number, putsOfTen: number): void => {
     for (let at = 0; at < count; at++) {
       const [key, value] = [bytes(`q/${random.below(6_000)}`), bytes(String(store.revision))];
-      const txn = store.begin(new Pace(Number.POSITIVE_INFINITY));
+      const txn = store.begin(new YieldBudget(Number.POSITIVE_INFINITY));
       if (random.below(10) < putsOfTen) {
         txn.put({ key, value, lease: noLease });
         live.set(key, value);
@@ -292,7 +292,7 @@ test('a read that pauses among writes returns its revision, and passes no delete
     const expected = new Map(live);
     const found: [string, string][] = [];
     const queue = { key: bytes('q/'), rangeEnd: bytes('q0') };
-    const steps = store.read(new Pace(100)).visit(queue, ({ key, value }) => {
+    const steps = store.read(new YieldBudget(100)).visit(queue, ({ key, value }) => {
       found.push([key, value]);
       return false;
     });

@@ -11,10 +11,10 @@ import {
 } from './key-history.ts';
 import { KeyIndex } from './key-index.ts';
 import { keyBytes, versionBytes, type WriteOrigin } from './key-value.ts';
-import type { FrozenWalk } from './key-walk.ts';
-import type { Pace } from './pace.ts';
+import type { SnapshotScan } from './key-walk.ts';
+import type { YieldBudget } from './pace.ts';
 import { StoreTxn } from './store-txn.ts';
-import { Pins, StoreView } from './view.ts';
+import { RevisionPins, StoreView } from './view.ts';
 
 /** The revision of an empty store, as in etcd. */
 const initialRevision = 1;
@@ -53,17 +53,17 @@ export class MvccStore {
   readonly #index = new KeyIndex();
   readonly #events = new EventLog();
   readonly #leases: LeaseKeys;
-  readonly pins = new Pins();
+  readonly pins = new RevisionPins();
   #revision = initialRevision;
   /** The revision of the latest complete request, which may not be visible yet. */
-  #written = initialRevision;
+  #writtenRevision = initialRevision;
   /** The revision of the newest key version. Higher than `#writtenRevision` during a write. */
   #newest = 0;
   #compactRevision = 0;
   /** The event log position at which {@link sweep} resumes freeing compacted versions. */
   #sweepPosition = 0;
   #sweptRevision = 0;
-  #live = 0;
+  #liveKeyCount = 0;
   #stateBytes = 0;
   #liveBytes = 0;
   #repeatedKeyBytes = 0;
@@ -78,12 +78,12 @@ export class MvccStore {
   }
 
   get isUnwritten(): boolean {
-    return this.#written === initialRevision;
+    return this.#writtenRevision === initialRevision;
   }
 
   /** The latest revision, including unpublished writes of the log entry being applied. */
   get writtenRevision(): number {
-    return this.#written;
+    return this.#writtenRevision;
   }
 
   /** The lowest readable revision; 0 if the store was never compacted. */
@@ -92,7 +92,7 @@ export class MvccStore {
   }
 
   get keys(): number {
-    return this.#live;
+    return this.#liveKeyCount;
   }
 
   get events(): EventLog {
@@ -122,24 +122,24 @@ export class MvccStore {
   }
 
   /** Starts a write transaction for the log entry being applied. */
-  begin(pace: Pace, origin?: WriteOrigin): StoreTxn {
-    return new StoreTxn(this, 'write', this.#written, pace, origin);
+  begin(pace: YieldBudget, origin?: WriteOrigin): StoreTxn {
+    return new StoreTxn(this, 'write', this.#writtenRevision, pace, origin);
   }
 
   /** Ends a write transaction. All its writes share one new revision. */
   end({ events }: StoreTxn): readonly KeyValue[] {
-    if (events.length > 0) this.#written++;
+    if (events.length > 0) this.#writtenRevision++;
     return events;
   }
 
   /** Makes the writes of a log entry visible. */
   publish(): void {
-    this.#revision = this.#written;
+    this.#revision = this.#writtenRevision;
     this.#events.publish();
   }
 
   /** Starts a request that only reads, at the latest visible revision. */
-  read(pace: Pace): StoreTxn {
+  read(pace: YieldBudget): StoreTxn {
     return new StoreTxn(this, 'read', this.#revision, pace);
   }
 
@@ -165,7 +165,7 @@ export class MvccStore {
    * Returns a function that scans a snapshot of the existing keys, or undefined if there have been
    * writes since `revision`.
    */
-  freeze(revision: number): FrozenWalk | undefined {
+  freeze(revision: number): SnapshotScan | undefined {
     return revision < this.#newest ? undefined : this.#index.freezeExisting();
   }
 
@@ -188,7 +188,7 @@ export class MvccStore {
 
   /** Adds a version and its event. Only for {@link StoreTxn} and restoring. */
   record(kv: KeyValue): void {
-    this.#store(kv);
+    this.#addVersion(kv);
     this.#events.append(kv);
   }
 
@@ -197,10 +197,10 @@ export class MvccStore {
    * restoring.
    */
   recordBase(kv: KeyValue): void {
-    this.#store(kv);
+    this.#addVersion(kv);
   }
 
-  #store(kv: KeyValue): void {
+  #addVersion(kv: KeyValue): void {
     const versions = this.#index.get(kv.key);
     const bytes = versionBytes(kv);
     this.#stateBytes += bytes;
@@ -211,13 +211,13 @@ export class MvccStore {
     this.#newest = Math.max(this.#newest, kv.modRevision);
     if (previous !== undefined && !isTombstone(previous)) this.#removeLatest(previous);
     if (isTombstone(kv)) return;
-    this.#live++;
+    this.#liveKeyCount++;
     this.#liveBytes += bytes + keyBytes(kv.key);
     if (kv.lease !== noLease) this.#leases.attach(kv.lease, kv.key);
   }
 
   #removeLatest(kv: KeyValue): void {
-    this.#live--;
+    this.#liveKeyCount--;
     this.#liveBytes -= versionBytes(kv) + keyBytes(kv.key);
     if (kv.lease !== noLease) this.#leases.detach(kv.lease, kv.key);
   }
@@ -240,7 +240,7 @@ export class MvccStore {
    */
   advance(revision: number): RevisionRefusal | undefined {
     if (revision > this.#revision) {
-      this.#written = revision;
+      this.#writtenRevision = revision;
       this.publish();
     }
     return this.compact(revision);
@@ -307,7 +307,7 @@ export class MvccStore {
 
   /** Sets the revisions once all versions of a snapshot are recorded. */
   restored(revision: number, compactRevision: number): void {
-    this.#written = revision;
+    this.#writtenRevision = revision;
     this.publish();
     this.#compactRevision = compactRevision;
   }

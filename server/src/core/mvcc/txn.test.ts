@@ -4,7 +4,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { write } from '../../../test/support/store-requests.ts';
 import { finish } from '../base/steps.ts';
 import { type Compare, noLease, type TxnOperation, type TxnRequest } from '../model.ts';
-import { Pace } from './pace.ts';
+import { YieldBudget } from './pace.ts';
 import { MvccStore } from './store.ts';
 import { runTxn, type TxnOutcome } from './txn.ts';
 
@@ -39,7 +39,7 @@ function run(request: Partial<TxnRequest>): { outcome: TxnOutcome; writes: numbe
   for (let at = 0; at < 10; at++) {
     write(store, (txn) => txn.put({ key: bytes(`k${at}`), value: bytes('v'), lease: noLease }));
   }
-  const txn = store.begin(new Pace(3));
+  const txn = store.begin(new YieldBudget(3));
   const whole = { compares: [], success: [], failure: [], ...request };
   return { outcome: finish(runTxn(store, txn, whole, 20)), writes: store.end(txn).length };
 }

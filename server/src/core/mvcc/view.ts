@@ -5,13 +5,13 @@ import type { EventLog } from './event-log.ts';
 import { liveAt, type Versions } from './key-history.ts';
 
 /** Keys read at a time while iterating over `base`. */
-const sliceKeys = 512;
-const everything: KeyRange = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };
+const keysPerBatch = 512;
+const allKeys: KeyRange = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };
 
 export interface ViewedStore {
   readonly revision: number;
   readonly compactRevision: number;
-  readonly pins: Pins;
+  readonly pins: RevisionPins;
   readonly events: EventLog;
   walk(
     range: KeyRange,
@@ -73,10 +73,10 @@ export class StoreView implements StoreContent {
       assert(!this.#released, 'a released view was read');
       const slice: KeyValue[] = [];
       let visited = 0;
-      after = this.#store.walk(everything, after, this.compactRevision, (versions) => {
+      after = this.#store.walk(allKeys, after, this.compactRevision, (versions) => {
         const kv = liveAt(versions, this.compactRevision);
         if (kv !== undefined && kv.modRevision < this.compactRevision) slice.push(kv);
-        return ++visited === sliceKeys;
+        return ++visited === keysPerBatch;
       });
       yield* slice;
     }
@@ -96,7 +96,7 @@ export class StoreView implements StoreContent {
 }
 
 /** Revisions that long reads still need. Versions visible at a pinned revision are not freed. */
-export class Pins {
+export class RevisionPins {
   readonly #revisions = new Map<object, number>();
 
   get lowest(): number {

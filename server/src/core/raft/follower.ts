@@ -53,17 +53,17 @@ export class Follower implements Role {
   step(message: Message): void {
     switch (message.type) {
       case 'appendRequest':
-        this.#leaderActive(message.from);
+        this.#heardFromLeader(message.from);
         return this.#append(message);
       case 'heartbeat':
-        this.#leaderActive(message.from);
+        this.#heardFromLeader(message.from);
         return this.#heartbeat(message);
       case 'commitNotice':
-        this.#leaderActive(message.from);
+        this.#heardFromLeader(message.from);
         this.#adoptCommit(message.commit);
         return;
       case 'installSnapshot':
-        this.#leaderActive(message.from);
+        this.#heardFromLeader(message.from);
         return this.#install(message);
       case 'readIndexReply':
         this.#state.reads.push({ context: message.context, index: message.index });
@@ -92,7 +92,7 @@ export class Follower implements Role {
     }
   }
 
-  #leaderActive(leader: MemberId): void {
+  #heardFromLeader(leader: MemberId): void {
     this.#state.leader = leader;
     this.#elapsed = 0;
   }
@@ -102,7 +102,7 @@ export class Follower implements Role {
     const { from, commit } = request;
     const { prevIndex, prevTerm, entries } = comparablePart(request, log.knownFrom);
     if (!log.matches(prevIndex, prevTerm)) {
-      return this.#mismatch(from, { index: prevIndex, term: prevTerm }, request.prevIndex);
+      return this.#handleMismatch(from, { index: prevIndex, term: prevTerm }, request.prevIndex);
     }
     const at = entries.findIndex((entry) => !log.matches(entry.index, entry.term));
     const first = at < 0 ? undefined : entries[at];
@@ -120,11 +120,11 @@ export class Follower implements Role {
       return this.#reportConflict(from, last + 1);
     }
     log.commitTo(Math.min(commit, last));
-    this.#confirm(from, last);
+    this.#acknowledge(from, last);
   }
 
   /** Called when this log lacks the leader's entry at position `at`. */
-  #mismatch(leader: MemberId, at: LogPosition, refused: number): void {
+  #handleMismatch(leader: MemberId, at: LogPosition, refused: number): void {
     const { log } = this.#state;
     const { knownFrom, committed, lastIndex } = log;
     if (at.index < knownFrom) {
@@ -161,7 +161,7 @@ export class Follower implements Role {
     this.#state.conflict = { type: 'contradiction', leader, index };
   }
 
-  #confirm(leader: MemberId, index: number): void {
+  #acknowledge(leader: MemberId, index: number): void {
     this.#state.sendAfterWrite(leader, {
       type: 'appendReply',
       success: true,
@@ -192,7 +192,7 @@ export class Follower implements Role {
     if (state.log.matches(index, term)) {
       // The log already contains all entries of the snapshot, so they are committed.
       state.log.commitTo(index);
-      return this.#confirm(message.from, index);
+      return this.#acknowledge(message.from, index);
     }
     if (index <= state.log.committed) {
       // The snapshot conflicts with a committed entry, unless it predates `knownFrom`. In that case
@@ -205,7 +205,7 @@ export class Follower implements Role {
     state.membership = message.snapshot.membership;
     state.snapshot = message.snapshot;
     state.installing = message.snapshot;
-    this.#confirm(message.from, index);
+    this.#acknowledge(message.from, index);
   }
 
   propose(payloads: readonly Uint8Array[], batch: number): DropReason | undefined {

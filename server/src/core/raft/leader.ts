@@ -36,7 +36,7 @@ export class Leader implements Role {
   readonly #transitions: Transitions;
   readonly #progress = new Map<MemberId, Progress>();
   /** The progress of all members except this one. */
-  #others: readonly Progress[] = [];
+  #followers: readonly Progress[] = [];
   readonly #reads = new ReadIndexRounds();
   /** The highest commit index that followers may know. */
   #announced = 0;
@@ -97,7 +97,7 @@ export class Leader implements Role {
 
   #heartbeat(): void {
     this.#heartbeatElapsed = 0;
-    for (const progress of this.#others) {
+    for (const progress of this.#followers) {
       this.#state.send(progress.member, {
         type: 'heartbeat',
         // Cap the commit index at the match index, because the follower's later entries may
@@ -111,7 +111,7 @@ export class Leader implements Role {
   step(message: Message): void {
     switch (message.type) {
       case 'forwardedProposal':
-        return this.#forwarded(message);
+        return this.#onForwardedProposal(message);
       case 'readIndexRequest':
         return this.#reads.add({ context: message.context, from: message.from });
       case 'transferRequest':
@@ -129,8 +129,8 @@ export class Leader implements Role {
         const progress = this.#progress.get(message.from);
         if (progress === undefined) return;
         progress.recentlyActive = true;
-        if (message.type === 'appendReply') this.#appendReply(progress, message);
-        else this.#heartbeatReply(progress, message);
+        if (message.type === 'appendReply') this.#onAppendReply(progress, message);
+        else this.#onHeartbeatReply(progress, message);
         return;
       }
       default:
@@ -138,21 +138,21 @@ export class Leader implements Role {
     }
   }
 
-  #appendReply(progress: Progress, reply: AppendReply): void {
-    if (!reply.success) return this.#refused(progress, reply);
-    const news = progress.confirm(reply.index);
+  #onAppendReply(progress: Progress, reply: AppendReply): void {
+    if (!reply.success) return this.#onAppendRejected(progress, reply);
+    const advanced = progress.confirm(reply.index);
     if (progress.state === 'probe' && reply.index >= progress.match) progress.becomeReplicate();
     else if (progress.state === 'snapshot' && progress.match >= progress.snapshotIndex) {
       progress.becomeProbe();
       progress.becomeReplicate();
     }
-    if (news) {
+    if (advanced) {
       this.#maybeCommit();
       this.#maybeTimeoutNow(progress);
     }
   }
 
-  #refused(progress: Progress, { index, hintIndex, hintTerm }: AppendReply): void {
+  #onAppendRejected(progress: Progress, { index, hintIndex, hintTerm }: AppendReply): void {
     // Skip one conflicting term per round trip (paper 5.3).
     const hint = this.#state.log.lastIndexAtMost(hintIndex, hintTerm);
     if (!progress.refuse(index, hint)) return;
@@ -164,7 +164,7 @@ export class Leader implements Role {
     this.#sendAppend(progress, false);
   }
 
-  #heartbeatReply(progress: Progress, reply: HeartbeatReply): void {
+  #onHeartbeatReply(progress: Progress, reply: HeartbeatReply): void {
     progress.heartbeatReplied();
     if (progress.match < this.#state.log.lastIndex && progress.state !== 'snapshot') {
       // An append or its reply may be lost: send another append, even without entries.
@@ -202,7 +202,7 @@ export class Leader implements Role {
     return this.#state.options.uncommittedBytesMax;
   }
 
-  #forwarded(message: ForwardedProposal): void {
+  #onForwardedProposal(message: ForwardedProposal): void {
     const reason = this.propose(message.payloads);
     if (reason !== undefined) this.#state.dropForwarded(message, reason);
   }
@@ -271,8 +271,8 @@ export class Leader implements Role {
    */
   #nextReadIndex(): number {
     const { log, longIndex } = this.#state;
-    const excludesLong = longIndex > this.#termStart && longIndex > this.#lastReadIndex;
-    const shown = excludesLong
+    const skipsLongCommand = longIndex > this.#termStart && longIndex > this.#lastReadIndex;
+    const shown = skipsLongCommand
       ? longIndex - 1
       : Math.max(this.#termStart, this.#announced, log.applying);
     this.#lastReadIndex = Math.max(this.#lastReadIndex, shown);
@@ -341,7 +341,7 @@ export class Leader implements Role {
       this.#heartbeat();
       this.#confirmReads();
     }
-    for (const progress of this.#others) {
+    for (const progress of this.#followers) {
       while (this.#sendAppend(progress, false)) {
         // Repeat until the window is full or all entries are sent.
       }
@@ -439,6 +439,6 @@ export class Leader implements Role {
       }
       this.#progress.set(member, progress);
     }
-    this.#others = [...this.#progress.values()].filter(({ member }) => member !== this.#state.id);
+    this.#followers = [...this.#progress.values()].filter(({ member }) => member !== this.#state.id);
   }
 }

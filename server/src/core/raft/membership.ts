@@ -60,7 +60,7 @@ export function changeMembership(
   current: Membership,
   change: MembershipChange,
 ): Membership | { readonly refused: string } {
-  if (change.changes.length === 0) return leave(current);
+  if (change.changes.length === 0) return leaveJointConfig(current);
   if (isJoint(current))
     return { refused: 'the cluster must leave the joint configuration before the next change' };
   const next = withChanges(current, change.changes);
@@ -77,7 +77,7 @@ export function changeMembership(
   return { ...next, outgoing: current.voters, autoLeave: change.transition !== 'explicit' };
 }
 
-function leave(current: Membership): Membership | { readonly refused: string } {
+function leaveJointConfig(current: Membership): Membership | { readonly refused: string } {
   if (!isJoint(current)) return { refused: 'there is no joint configuration to leave' };
   return {
     voters: current.voters,
@@ -113,8 +113,8 @@ function withChanges(current: Membership, changes: readonly MemberChange[]): Mem
 
 function symmetricDifference(left: readonly MemberId[], right: readonly MemberId[]): number {
   const onlyLeft = left.filter((member) => !right.includes(member)).length;
-  const onlyPermission = right.filter((member) => !left.includes(member)).length;
-  return onlyLeft + onlyPermission;
+  const onlyRight = right.filter((member) => !left.includes(member)).length;
+  return onlyLeft + onlyRight;
 }
 
 function sorted(members: readonly MemberId[]): MemberId[] {

@@ -112,14 +112,14 @@ export class Progress {
       this.#inflightBytes -= this.#inflight[0].bytes;
       this.#inflight.shift();
     }
-    const news = index > this.match;
-    if (news) {
+    const advanced = index > this.match;
+    if (advanced) {
       this.match = index;
       this.confirmed = 0;
       this.probing = false;
     }
     this.next = Math.max(this.next, index + 1);
-    return news;
+    return advanced;
   }
 
   /**

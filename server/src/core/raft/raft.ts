@@ -49,12 +49,12 @@ export class Raft {
   /** Recently received forwarded batches, as "<sender> <batch ID>", for detecting duplicates. */
   readonly #forwardedBatches = new Set<string>();
   #lastBatch = 0;
-  #written: HardState;
+  #writtenHardState: HardState;
   #earlyElection: EarlyElection | undefined;
 
   constructor(options: RaftOptions, recovery: RaftRecovery) {
     this.#state = new RaftState(options, recovery);
-    this.#written = recovery.hardState;
+    this.#writtenHardState = recovery.hardState;
     this.#transitions = {
       becomeFollower: (term, leader) => this.#becomeFollower(term, leader),
       campaign: (kind, transfer) => this.#campaign(kind, transfer),
@@ -196,7 +196,7 @@ export class Raft {
 
   step(message: Message): void {
     if (this.#state.conflict !== undefined) return;
-    if (message.type === 'voteRequest') return this.#voteRequest(message);
+    if (message.type === 'voteRequest') return this.#onVoteRequest(message);
     if (message.type === 'forwardedProposal' && !this.#isFirstDelivery(message)) return;
     if (message.term > this.#state.term) this.#onHigherTerm(message);
     if (message.term < this.#state.term) return this.#onLowerTerm(message);
@@ -250,7 +250,7 @@ export class Raft {
    * Grants votes by the rules of paper 5.2 and 5.4.1, unless there is an active leader (thesis 4.2.3). A member that
    * is not in its own membership votes too, because the candidate's membership may be newer.
    */
-  #voteRequest(request: VoteRequest): void {
+  #onVoteRequest(request: VoteRequest): void {
     const state = this.#state;
     if (this.#hasActiveLeader && !request.transfer && request.term > state.term) return;
     if (request.term < state.term) return this.#reply(request, false, state.term);
@@ -301,11 +301,11 @@ export class Raft {
   /** Call this when write `batch` and all earlier writes are durable. */
   persisted(batch: number): void {
     while (this.#pending[0] !== undefined && this.#pending[0].batch <= batch) {
-      this.#release((this.#pending.shift() as PendingWrite).messages);
+      this.#sendHeldMessages((this.#pending.shift() as PendingWrite).messages);
     }
   }
 
-  #release(messages: readonly Message[]): void {
+  #sendHeldMessages(messages: readonly Message[]): void {
     for (const message of messages) {
       if (message.to === this.#state.id) this.step(message);
       else this.#state.messagesBeforeWrite.push(message);
@@ -362,7 +362,7 @@ export class Raft {
     state.droppedProposals = [];
     state.snapshotsTo = [];
     state.lostEntries = [];
-    for (const entry of committed) if (entry.kind === 'membership') this.#enterMembership(entry);
+    for (const entry of committed) if (entry.kind === 'membership') this.#applyMembership(entry);
     if (this.#role.name === 'leader') this.#role.leaveJointIfDue();
     return isEmpty(ready) ? undefined : ready;
   }
@@ -389,7 +389,7 @@ export class Raft {
         return undefined;
       }
       // A message to this member, such as its own vote, may cause another write.
-      this.#release(messages);
+      this.#sendHeldMessages(messages);
     }
   }
 
@@ -399,7 +399,7 @@ export class Raft {
       state.writeFrom <= state.log.lastIndex
         ? state.log.slice(state.writeFrom, Number.POSITIVE_INFINITY)
         : [];
-    const { term, vote } = this.#written;
+    const { term, vote } = this.#writtenHardState;
     const changed = term !== state.term || vote !== state.vote;
     if (entries.length === 0 && !changed && state.installing === undefined) return undefined;
     // A new commit index alone does not cause a write. The written commit index excludes the entries of this batch: a
@@ -407,16 +407,16 @@ export class Raft {
     // as committed.
     const commit = Math.min(state.log.committed, state.writeFrom - 1);
     state.writeFrom = state.log.lastIndex + 1;
-    this.#written = { term: state.term, vote: state.vote, commit };
+    this.#writtenHardState = { term: state.term, vote: state.vote, commit };
     return {
       batch: ++this.#lastBatch,
       entries,
-      hardState: this.#written,
+      hardState: this.#writtenHardState,
       snapshot: state.installing,
     };
   }
 
-  #enterMembership(entry: Entry): void {
+  #applyMembership(entry: Entry): void {
     const next = changeMembership(this.#state.membership, decodeChange(entry.payload));
     if ('refused' in next) {
       throw new InvariantError(`committed membership change ${entry.index}: ${next.refused}`);

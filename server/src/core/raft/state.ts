@@ -86,7 +86,7 @@ export class RaftState {
   readonly id: MemberId;
   readonly options: RaftOptions;
   readonly random: Random;
-  readonly #termSteps: Random;
+  readonly #termStepRandom: Random;
   readonly log: RaftLog;
   term: number;
   termMin = 0;
@@ -115,7 +115,7 @@ export class RaftState {
     this.options = options;
     this.id = options.id;
     this.random = new Random(options.seed);
-    this.#termSteps = new Random(~options.seed >>> 0);
+    this.#termStepRandom = new Random(~options.seed >>> 0);
     this.log = new RaftLog(recovery.snapshot);
     this.log.append(recovery.entries);
     const commit = Math.max(recovery.hardState.commit, impliedCommit(recovery.entries));
@@ -139,7 +139,7 @@ export class RaftState {
 
   /** Returns the term of the election that this member starts. */
   nextTerm(): number {
-    const step = 1 + this.#termSteps.below(this.options.termStepMax ?? 1);
+    const step = 1 + this.#termStepRandom.below(this.options.termStepMax ?? 1);
     return Math.max(this.term, this.termMin) + step;
   }
 

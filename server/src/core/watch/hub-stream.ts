@@ -9,7 +9,7 @@ import type {
 } from '../model.ts';
 import type { BatchMaker } from './batch-maker.ts';
 import { type EventPart, EventReader, isBefore, type WatchPosition } from './event-part.ts';
-import { receiversOf } from './receivers.ts';
+import { routeEvents } from './receivers.ts';
 import { type WatchGroup, WatchGroups } from './watch-group.ts';
 import type { WatchSource } from './watch-spec.ts';
 
@@ -26,7 +26,7 @@ type WatchState = 'live' | 'behind' | 'future' | 'paused';
 /** A cursor into the event log. A watch has no queue of its own. */
 export class Watch {
   readonly id: number;
-  readonly stream: HubStream;
+  readonly stream: ConnectionWatches;
   readonly progressNotify: boolean;
   spec: WatchSpec;
   state: WatchState = 'paused';
@@ -46,9 +46,9 @@ export class Watch {
    */
   servedInRound = 0;
   /** The group of watches with the same spec; only set in the `live` state. */
-  group: WatchGroup<HubStream, Watch> | undefined = undefined;
+  group: WatchGroup<ConnectionWatches, Watch> | undefined = undefined;
 
-  constructor(stream: HubStream, id: number, request: WatchRequest, next: number) {
+  constructor(stream: ConnectionWatches, id: number, request: WatchRequest, next: number) {
     this.stream = stream;
     this.id = id;
     this.spec = request;
@@ -62,10 +62,10 @@ export class Watch {
   }
 }
 
-export interface StreamHost {
+export interface DispatcherContext {
   readonly source: WatchSource;
   readonly eventsPerPart: number;
-  readonly groups: WatchGroups<HubStream, Watch>;
+  readonly groups: WatchGroups<ConnectionWatches, Watch>;
   /** The number of the current interval between progress notifications. */
   readonly round: number;
   /**
@@ -77,23 +77,23 @@ export interface StreamHost {
   counted(change: number): void;
   awaits(watch: Watch): void;
   noLongerAwaits(watch: Watch): void;
-  setWork(stream: HubStream, has: boolean): void;
-  setNotified(stream: HubStream, is: boolean): void;
-  forget(stream: HubStream): void;
+  setWork(stream: ConnectionWatches, has: boolean): void;
+  setNotified(stream: ConnectionWatches, is: boolean): void;
+  forget(stream: ConnectionWatches): void;
 }
 
 /** The watches of one connection. */
-export class HubStream {
+export class ConnectionWatches {
   readonly sink: WatchSink;
-  readonly #host: StreamHost;
+  readonly #dispatcher: DispatcherContext;
   readonly #watches = new Map<number, Watch>();
   readonly #behind = new Set<Watch>();
   readonly #paused = new Set<Watch>();
-  readonly #notified = new Set<Watch>();
-  readonly #synced: ((revision: number) => void)[] = [];
+  readonly #wantProgress = new Set<Watch>();
+  readonly #syncCallbacks: ((revision: number) => void)[] = [];
 
-  constructor(host: StreamHost, sink: WatchSink) {
-    this.#host = host;
+  constructor(host: DispatcherContext, sink: WatchSink) {
+    this.#dispatcher = host;
     this.sink = sink;
   }
 
@@ -111,46 +111,46 @@ export class HubStream {
    * @returns the first revision that the watch delivers.
    */
   create(watchId: number, request: WatchRequest): number {
-    const next = request.startRevision || this.#host.source.revision + 1;
+    const next = request.startRevision || this.#dispatcher.source.revision + 1;
     const watch = new Watch(this, watchId, request, next);
     this.#watches.set(watchId, watch);
-    this.#host.counted(1);
-    if (watch.progressNotify) this.#notified.add(watch);
-    if (this.#notified.size === 1) this.#host.setNotified(this, true);
+    this.#dispatcher.counted(1);
+    if (watch.progressNotify) this.#wantProgress.add(watch);
+    if (this.#wantProgress.size === 1) this.#dispatcher.setNotified(this, true);
     this.#enterState(watch);
     return next;
   }
 
   #enterState(watch: Watch): void {
-    const { revision } = this.#host.source;
+    const { revision } = this.#dispatcher.source;
     if (watch.credits !== undefined && watch.credits <= 0) {
       watch.state = 'paused';
       this.#paused.add(watch);
     } else if (watch.next > revision + 1) {
       watch.state = 'future';
-      this.#host.awaits(watch);
+      this.#dispatcher.awaits(watch);
     } else if (watch.next === revision + 1) {
       watch.state = 'live';
-      watch.group = this.#host.groups.add(watch.spec, watch);
+      watch.group = this.#dispatcher.groups.add(watch.spec, watch);
       watch.spec = watch.group.spec;
     } else {
       watch.state = 'behind';
       this.#behind.add(watch);
-      this.#host.setWork(this, true);
+      this.#dispatcher.setWork(this, true);
     }
   }
 
   #leaveState(watch: Watch): void {
     switch (watch.state) {
       case 'live':
-        if (watch.group !== undefined) this.#host.groups.remove(watch.group, watch);
+        if (watch.group !== undefined) this.#dispatcher.groups.remove(watch.group, watch);
         watch.group = undefined;
         break;
       case 'behind':
         this.#behind.delete(watch);
         break;
       case 'future':
-        this.#host.noLongerAwaits(watch);
+        this.#dispatcher.noLongerAwaits(watch);
         break;
       case 'paused':
         this.#paused.delete(watch);
@@ -177,15 +177,15 @@ export class HubStream {
     this.#leaveState(watch);
     watch.isPartial = false;
     this.#watches.delete(watch.id);
-    this.#host.counted(-1);
-    this.#notified.delete(watch);
-    if (this.#notified.size === 0) this.#host.setNotified(this, false);
+    this.#dispatcher.counted(-1);
+    this.#wantProgress.delete(watch);
+    if (this.#wantProgress.size === 0) this.#dispatcher.setNotified(this, false);
   }
 
   close(): void {
-    this.#synced.length = 0;
+    this.#syncCallbacks.length = 0;
     for (const watchId of [...this.#watches.keys()]) this.cancel(watchId);
-    this.#host.forget(this);
+    this.#dispatcher.forget(this);
   }
 
   /**
@@ -206,17 +206,17 @@ export class HubStream {
    * future are treated as synced; watches without credits may not be.
    */
   whenSynced(synced: (revision: number) => void): void {
-    this.#synced.push(synced);
+    this.#syncCallbacks.push(synced);
     this.settleSynced();
   }
 
   /** Reports to the callers of {@link whenSynced} if all watches are synced. */
   settleSynced(): void {
-    if (this.#synced.length === 0 || this.#behind.size > 0) return;
-    const { revision } = this.#host.source;
-    if (this.#host.livePosition.revision <= revision) return;
+    if (this.#syncCallbacks.length === 0 || this.#behind.size > 0) return;
+    const { revision } = this.#dispatcher.source;
+    if (this.#dispatcher.livePosition.revision <= revision) return;
     for (const watch of this.#paused) if (watch.next <= revision) return;
-    for (const synced of this.#synced.splice(0)) synced(revision);
+    for (const synced of this.#syncCallbacks.splice(0)) synced(revision);
   }
 
   /**
@@ -225,12 +225,12 @@ export class HubStream {
    */
   progress(): void {
     if (!this.sink.ready()) return;
-    const { round } = this.#host;
+    const { round } = this.#dispatcher;
     const ids: number[] = [];
-    for (const watch of this.#notified) {
+    for (const watch of this.#wantProgress) {
       if (watch.state === 'live' && watch.servedInRound !== round) ids.push(watch.id);
     }
-    if (ids.length > 0) this.sink.progress(ids, this.#host.source.revision);
+    if (ids.length > 0) this.sink.progress(ids, this.#dispatcher.source.revision);
   }
 
   deliver(ids: readonly number[], watches: readonly Iterable<Watch>[], batch: WatchBatch): void {
@@ -241,7 +241,7 @@ export class HubStream {
   #spendCredit(watch: Watch, { revision, more }: WatchBatch): void {
     watch.isPartial = more;
     if (more) return;
-    if (watch.progressNotify) watch.servedInRound = this.#host.round;
+    if (watch.progressNotify) watch.servedInRound = this.#dispatcher.round;
     if (watch.credits === undefined) return;
     if (--watch.credits === 0) this.#continueAt(watch, revision + 1);
   }
@@ -267,13 +267,13 @@ export class HubStream {
       watch.state = 'behind';
       this.#behind.add(watch);
     }
-    if (this.#behind.size > 0) this.#host.setWork(this, true);
+    if (this.#behind.size > 0) this.#dispatcher.setWork(this, true);
   }
 
   /** Makes a `future` watch live, because its start revision is about to be delivered. */
   arrived(watch: Watch): void {
     watch.state = 'live';
-    watch.group = this.#host.groups.add(watch.spec, watch);
+    watch.group = this.#dispatcher.groups.add(watch.spec, watch);
     watch.spec = watch.group.spec;
   }
 
@@ -284,22 +284,22 @@ export class HubStream {
   overtaken(watch: Watch): void {
     watch.state = 'behind';
     this.#behind.add(watch);
-    this.#host.setWork(this, true);
+    this.#dispatcher.setWork(this, true);
   }
 
   resume(): void {
-    if (this.#behind.size > 0) this.#host.setWork(this, true);
+    if (this.#behind.size > 0) this.#dispatcher.setWork(this, true);
   }
 
   catchUp(): void {
     this.#endCompacted();
-    if (this.#behind.size === 0 || !this.sink.ready()) return this.#host.setWork(this, false);
-    const { source } = this.#host;
+    if (this.#behind.size === 0 || !this.sink.ready()) return this.#dispatcher.setWork(this, false);
+    const { source } = this.#dispatcher;
     let next: WatchPosition = { revision: Number.POSITIVE_INFINITY, part: 0 };
     for (const { position } of this.#behind) if (isBefore(position, next)) next = position;
-    const groups = new WatchGroups<HubStream, Watch>();
+    const groups = new WatchGroups<ConnectionWatches, Watch>();
     for (const watch of this.#behind) groups.add(watch.spec, watch);
-    const { eventsPerPart } = this.#host;
+    const { eventsPerPart } = this.#dispatcher;
     const reader = new EventReader(source.events, next, eventsPerPart);
     let left = eventsPerPart;
     while (left > 0 && this.sink.ready()) {
@@ -316,13 +316,13 @@ export class HubStream {
     this.settleSynced();
   }
 
-  #deliverBehind(part: EventPart, groups: WatchGroups<HubStream, Watch>): void {
+  #deliverBehind(part: EventPart, groups: WatchGroups<ConnectionWatches, Watch>): void {
     const { at, events, more } = part;
-    const receivers = receiversOf(part, {
+    const receivers = routeEvents(part, {
       groups,
       partial: this.#behind,
       awaits: (watch) => watch.state === 'behind' && !isBefore(at, watch.position),
-      batches: () => this.#host.batches(at, events, more),
+      batches: () => this.#dispatcher.batches(at, events, more),
     });
     for (const [batch, watches] of receivers) {
       this.sink.events(
@@ -340,13 +340,13 @@ export class HubStream {
         watch.next = position.revision;
         watch.part = position.part;
       }
-      if (watch.next > this.#host.source.revision) this.#continueAt(watch, watch.next);
+      if (watch.next > this.#dispatcher.source.revision) this.#continueAt(watch, watch.next);
     }
-    if (this.#behind.size === 0) this.#host.setWork(this, false);
+    if (this.#behind.size === 0) this.#dispatcher.setWork(this, false);
   }
 
   #endCompacted(): void {
-    const { compactRevision } = this.#host.source;
+    const { compactRevision } = this.#dispatcher.source;
     for (const watch of [...this.#behind]) {
       if (watch.next >= compactRevision) continue;
       this.#end(watch, { reason: 'compacted', resumeRevision: compactRevision, compactRevision });
@@ -355,7 +355,7 @@ export class HubStream {
 
   endAll(reason: WatchEndReason): void {
     for (const watch of [...this.#watches.values()]) {
-      const { revision: live } = this.#host.livePosition;
+      const { revision: live } = this.#dispatcher.livePosition;
       const next = watch.state === 'live' ? Math.max(watch.next, live) : watch.next;
       this.#end(watch, { reason, resumeRevision: next, compactRevision: undefined });
     }

@@ -3,7 +3,7 @@ import type { BatchMaker } from './batch-maker.ts';
 import type { EventPart } from './event-part.ts';
 import type { GroupMember, WatchGroups } from './watch-group.ts';
 
-interface Candidates<Stream, Watch extends GroupMember<Stream>> {
+interface RoutingContext<Stream, Watch extends GroupMember<Stream>> {
   readonly groups: WatchGroups<Stream, Watch>;
   /** Includes all watches that have received earlier parts of the revision. */
   readonly partial: Iterable<Watch>;
@@ -18,17 +18,17 @@ interface Candidates<Stream, Watch extends GroupMember<Stream>> {
 /**
  * Matches events to watches. Returns each distinct batch with the watches that should receive it.
  */
-export function receiversOf<
+export function routeEvents<
   Stream,
   Watch extends GroupMember<Stream> & { readonly isPartial: boolean },
 >(
   { at, events, more }: EventPart,
-  { groups, partial, awaits, batches: make }: Candidates<Stream, Watch>,
+  { groups, partial, awaits, batches: make }: RoutingContext<Stream, Watch>,
 ): ReadonlyMap<WatchBatch, readonly Watch[]> {
   const receivers = new Map<WatchBatch, Watch[]>();
   const matching = groups.matching(events);
-  const isEnd = !more && at.part > 0;
-  if (matching === undefined && !isEnd) return receivers;
+  const isLastPart = !more && at.part > 0;
+  if (matching === undefined && !isLastPart) return receivers;
   const batches = make();
   const matched = new Set<Watch>();
   const receive = (watch: Watch, batch: WatchBatch): void => {
@@ -44,7 +44,7 @@ export function receiversOf<
       for (const watch of watches) if (awaits(watch)) receive(watch, batch);
     });
   }
-  for (const watch of isEnd ? partial : []) {
+  for (const watch of isLastPart ? partial : []) {
     if (watch.isPartial && awaits(watch) && !matched.has(watch)) receive(watch, batches.end);
   }
   return receivers;

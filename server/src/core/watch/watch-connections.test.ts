@@ -18,7 +18,7 @@ import {
   type WatchSpec,
 } from '../model.ts';
 import { nextVersion, tombstone } from '../mvcc/key-value.ts';
-import { type HubStream, WatchHub } from './watch-hub.ts';
+import { type ConnectionWatches, WatchDispatcher } from './watch-hub.ts';
 import type { WatchSource } from './watch-spec.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
@@ -110,7 +110,7 @@ interface Client {
 
 class Connection {
   readonly rig: Rig;
-  readonly stream: HubStream;
+  readonly stream: ConnectionWatches;
   readonly clients = new Map<number, Client>();
   ready = true;
   /** The delivered id lists, with a copy of their original content. */
@@ -266,14 +266,14 @@ class Rig {
   readonly random: Random;
   readonly connections: Connection[];
   readonly live = new Map<string, WatchBatch>();
-  readonly hub: WatchHub;
+  readonly hub: WatchDispatcher;
   source = new ListSource();
   catchingUp = false;
   synced = 0;
 
   constructor(seed: number) {
     this.random = new Random(seed);
-    this.hub = new WatchHub(this.source, seed % 2 === 0 ? 2 : undefined);
+    this.hub = new WatchDispatcher(this.source, seed % 2 === 0 ? 2 : undefined);
     this.connections = [1, 2, 3].map(() => new Connection(this));
   }
 

@@ -105,12 +105,12 @@ export class WatchGroups<Stream, Watch extends GroupMember<Stream>> {
       for (const range of spec.ranges) this.#ranges.remove(range, group);
       return;
     }
-    const [first, ...others] = this.#ofKey(key).filter((other) => other !== group);
+    const [first, ...others] = this.#groupsForKey(key).filter((other) => other !== group);
     if (first === undefined) this.#byKey.delete(key);
     else this.#byKey.set(key, others.length === 0 ? first : [first, ...others]);
   }
 
-  #ofKey(key: string): readonly WatchGroup<Stream, Watch>[] {
+  #groupsForKey(key: string): readonly WatchGroup<Stream, Watch>[] {
     const found = this.#byKey.get(key);
     if (found === undefined) return [];
     return found instanceof WatchGroup ? [found] : found;
@@ -120,14 +120,14 @@ export class WatchGroups<Stream, Watch extends GroupMember<Stream>> {
     const key = soleKey(spec);
     if (key === undefined) return this.#bySpec.get(specKeyOf(spec));
     const options = optionsKeyOf(spec);
-    return this.#ofKey(key).find((group) => optionsKeyOf(group.spec) === options);
+    return this.#groupsForKey(key).find((group) => optionsKeyOf(group.spec) === options);
   }
 
   #create(spec: WatchSpec): WatchGroup<Stream, Watch> {
     const group = new WatchGroup<Stream, Watch>(spec);
     const key = soleKey(spec);
     if (key !== undefined) {
-      const others = this.#ofKey(key);
+      const others = this.#groupsForKey(key);
       this.#byKey.set(key, others.length === 0 ? group : [...others, group]);
       return group;
     }
@@ -154,9 +154,9 @@ export class WatchGroups<Stream, Watch extends GroupMember<Stream>> {
     };
     for (; at < events.length; at++) {
       const { key } = events[at] as KeyValue;
-      const ofKey = this.#byKey.get(key);
-      if (ofKey instanceof WatchGroup) add(ofKey);
-      else if (ofKey !== undefined) for (const group of ofKey) add(group);
+      const keyGroups = this.#byKey.get(key);
+      if (keyGroups instanceof WatchGroup) add(keyGroups);
+      else if (keyGroups !== undefined) for (const group of keyGroups) add(group);
       this.#ranges.visit(key, add);
     }
     return found;

@@ -10,7 +10,7 @@ import {
   type WatchSpec,
 } from '../model.ts';
 import { nextVersion, tombstone } from '../mvcc/key-value.ts';
-import { WatchHub } from './watch-hub.ts';
+import { WatchDispatcher } from './watch-hub.ts';
 import type { WatchSource } from './watch-spec.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
@@ -66,7 +66,7 @@ test('a watch causes no work while its connection is full or its start revision 
   const received: string[] = [];
   let ready = false;
   const source = new FirstWrites();
-  const hub = new WatchHub(source);
+  const hub = new WatchDispatcher(source);
   const stream = hub.open(recordingSink(received, 'one', () => ready));
   stream.create(1, { ...everything, ...unlimited, startRevision: 0 });
   stream.create(2, { ...everything, ...unlimited, startRevision: 4 });
@@ -84,7 +84,7 @@ test('a watch causes no work while its connection is full or its start revision 
 
 test('connections that read the same part of the event log share the batches', () => {
   const source = new FirstWrites();
-  const hub = new WatchHub(source);
+  const hub = new WatchDispatcher(source);
   for (let write = 0; write < 40; write++) hub.publish(put(source, 'a', 'b'));
   const batches: WatchBatch[][] = [[], []];
   for (const own of batches) {
@@ -102,7 +102,7 @@ test('connections that read the same part of the event log share the batches', (
 test('a write to thousands of keys does not check every watch for every key', () => {
   let looks = 0;
   const source = new FirstWrites();
-  const hub = new WatchHub(source);
+  const hub = new WatchDispatcher(source);
   let batches = 0;
   const stream = hub.open({ ...recordingSink([], ''), events: () => batches++ });
   const names = Array.from({ length: 5_000 }, (_, at) => bytes(`key${at}`));
@@ -132,7 +132,7 @@ test('a write to thousands of keys does not check every watch for every key', ()
 test('watches with equivalent ranges share a group', () => {
   const received: string[] = [];
   const source = new FirstWrites();
-  const hub = new WatchHub(source);
+  const hub = new WatchDispatcher(source);
   const stream = hub.open(recordingSink(received, 'one'));
   const [a, b] = ['a', 'b'].map((key) => ({ key: bytes(key), rangeEnd: emptyBytes })) as [
     WatchSpec['ranges'][number],
@@ -149,7 +149,7 @@ test('watches with equivalent ranges share a group', () => {
 test('progress is sent to synced watches without an event since the last notification', () => {
   const received: string[] = [];
   const source = new FirstWrites();
-  const hub = new WatchHub(source);
+  const hub = new WatchDispatcher(source);
   const stream = hub.open(recordingSink(received, 'one'));
   const notified = { progressNotify: true, credits: undefined };
   const ranges = [{ key: bytes('b'), rangeEnd: emptyBytes }];

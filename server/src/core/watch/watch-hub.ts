@@ -2,12 +2,12 @@ import type { WatchEndReason } from '@lockstep/client/protocol';
 import type { KeyValue, WatchBatch, WatchSink } from '../model.ts';
 import { BatchMaker } from './batch-maker.ts';
 import { type EventPart, EventReader, type WatchPosition } from './event-part.ts';
-import { HubStream, type StreamHost, type Watch } from './hub-stream.ts';
-import { receiversOf } from './receivers.ts';
+import { ConnectionWatches, type DispatcherContext, type Watch } from './hub-stream.ts';
+import { routeEvents } from './receivers.ts';
 import { type WatchGroup, WatchGroups } from './watch-group.ts';
 import type { WatchSource } from './watch-spec.ts';
 
-export type { HubStream } from './hub-stream.ts';
+export type { ConnectionWatches } from './hub-stream.ts';
 
 const streamsPerSlice = 8;
 /** The number of revisions, or parts of them, whose batches are kept for other connections that read the same part of the event log. */
@@ -28,40 +28,40 @@ interface Delivery {
  * revisions only increase, and no matching event is skipped (etcd: ordered, unique, reliable,
  * atomic).
  */
-export class WatchHub {
+export class WatchDispatcher {
   #source: WatchSource;
   readonly #eventsPerPart: number;
-  readonly #groups = new WatchGroups<HubStream, Watch>();
-  readonly #streams = new Set<HubStream>();
+  readonly #groups = new WatchGroups<ConnectionWatches, Watch>();
+  readonly #streams = new Set<ConnectionWatches>();
   /** Connections with watches that must catch up from the event log, longest waiting first. */
-  readonly #catchingUp = new Set<HubStream>();
-  readonly #notified = new Set<HubStream>();
+  readonly #catchingUp = new Set<ConnectionWatches>();
+  readonly #wantProgress = new Set<ConnectionWatches>();
   /** Watches that start in the future, by start revision. */
   readonly #futureWatches = new Map<number, Set<Watch>>();
   /** A cache of the batches created while catching up, by "<revision>.<part>", oldest first. */
   readonly #batches = new Map<string, BatchMaker>();
   /** The compaction revision at which `#batches` was filled. */
-  #batchesAt = 0;
-  readonly #host: StreamHost;
+  #cachedCompactRevision = 0;
+  readonly #context: DispatcherContext;
   /**
    * The next position to deliver to live watches while a large write is delivered in slices;
    * undefined without such a backlog.
    */
   #backlogAt: WatchPosition | undefined;
   /** Live watches that have received part of the revision at `#backlogAt`. */
-  readonly #partial = new Set<Watch>();
-  #watches = 0;
-  #round = 1;
+  readonly #midRevision = new Set<Watch>();
+  #watchCount = 0;
+  #progressRound = 1;
 
   /** @param eventsPerPart a revision with more events is delivered in parts of this size. */
   constructor(source: WatchSource, eventsPerPart = 1_000) {
     this.#source = source;
     this.#eventsPerPart = eventsPerPart;
-    this.#host = this.#hostOfStreams();
+    this.#context = this.#createContext();
   }
 
   get watches(): number {
-    return this.#watches;
+    return this.#watchCount;
   }
 
   get streams(): number {
@@ -75,15 +75,15 @@ export class WatchHub {
     return count;
   }
 
-  open(sink: WatchSink): HubStream {
-    const stream = new HubStream(this.#host, sink);
+  open(sink: WatchSink): ConnectionWatches {
+    const stream = new ConnectionWatches(this.#context, sink);
     this.#streams.add(stream);
     return stream;
   }
 
   /** Publishes the events of an applied command, which may have several revisions. The source has them already. */
   publish(events: readonly KeyValue[]): void {
-    if (events.length === 0 && this.#futureWatches.size > 0) this.#startOvertaken();
+    if (events.length === 0 && this.#futureWatches.size > 0) this.#startOverdueWatches();
     if (this.#backlogAt !== undefined) return;
     if (events.length > this.#eventsPerPart) {
       this.#backlogAt = { revision: (events[0] as KeyValue).modRevision, part: 0 };
@@ -103,7 +103,7 @@ export class WatchHub {
   }
 
   #publish(revision: number, events: readonly KeyValue[]): void {
-    this.#startAwaited(revision);
+    this.#startWatchesAt(revision);
     const matching = this.#groups.matching(events);
     if (matching === undefined) return;
     const batches = new BatchMaker(this.#source, revision, events);
@@ -114,7 +114,7 @@ export class WatchHub {
       if (batch !== undefined) this.#deliver(group, batch);
       return;
     }
-    const deliveries = new Map<HubStream, Map<WatchBatch, Delivery>>();
+    const deliveries = new Map<ConnectionWatches, Map<WatchBatch, Delivery>>();
     for (const [group, positions] of matching) {
       const batch = batches.for(group.spec, positions);
       if (batch === undefined) continue;
@@ -137,8 +137,8 @@ export class WatchHub {
   }
 
   /** A fast path for the most frequent case: only one group matches. */
-  #deliver(group: WatchGroup<HubStream, Watch>, batch: WatchBatch): void {
-    const targets: [HubStream, readonly number[], Iterable<Watch>][] = [];
+  #deliver(group: WatchGroup<ConnectionWatches, Watch>, batch: WatchBatch): void {
+    const targets: [ConnectionWatches, readonly number[], Iterable<Watch>][] = [];
     group.forEach((...target) => {
       targets.push(target);
     });
@@ -149,12 +149,12 @@ export class WatchHub {
   }
 
   /** Delivers the next events to the live watches. */
-  #publishSlice(late: WatchPosition): void {
-    if (late.revision < this.#source.compactRevision) {
-      this.#allFallBehind(late);
-      return this.#startOvertaken();
+  #publishSlice(backlogAt: WatchPosition): void {
+    if (backlogAt.revision < this.#source.compactRevision) {
+      this.#allFallBehind(backlogAt);
+      return this.#startOverdueWatches();
     }
-    const reader = new EventReader(this.#source.events, late, this.#eventsPerPart);
+    const reader = new EventReader(this.#source.events, backlogAt, this.#eventsPerPart);
     for (let left = this.#eventsPerPart; left > 0; ) {
       const part = reader.read();
       if (part === undefined) {
@@ -170,18 +170,18 @@ export class WatchHub {
 
   #publishPart(part: EventPart): void {
     const { at, events, more } = part;
-    this.#startAwaited(at.revision);
-    const receivers = receiversOf(part, {
+    this.#startWatchesAt(at.revision);
+    const receivers = routeEvents(part, {
       groups: this.#groups,
-      partial: this.#partial,
+      partial: this.#midRevision,
       // Skip live watches that were created after this revision.
       awaits: (watch) => watch.state === 'live' && watch.next <= at.revision,
       batches: () => new BatchMaker(this.#source, at.revision, events, more),
     });
-    const deliveries = new Map<HubStream, Map<WatchBatch, Watch[]>>();
+    const deliveries = new Map<ConnectionWatches, Map<WatchBatch, Watch[]>>();
     for (const [batch, watches] of receivers) {
       for (const watch of watches) {
-        if (more) this.#partial.add(watch);
+        if (more) this.#midRevision.add(watch);
         const byBatch = deliveries.get(watch.stream) ?? new Map<WatchBatch, Watch[]>();
         deliveries.set(watch.stream, byBatch);
         const others = byBatch.get(batch);
@@ -189,7 +189,7 @@ export class WatchHub {
         else others.push(watch);
       }
     }
-    if (!more) this.#partial.clear();
+    if (!more) this.#midRevision.clear();
     for (const [stream, byBatch] of deliveries) {
       if (!stream.accepts(at)) continue;
       for (const [batch, watches] of byBatch) {
@@ -202,14 +202,14 @@ export class WatchHub {
   #allFallBehind(position: WatchPosition): void {
     for (const stream of this.#streams) stream.fallBehind(position);
     this.#backlogAt = undefined;
-    this.#partial.clear();
+    this.#midRevision.clear();
   }
 
   get #livePosition(): WatchPosition {
     return this.#backlogAt ?? { revision: this.#source.revision + 1, part: 0 };
   }
 
-  #startAwaited(revision: number): void {
+  #startWatchesAt(revision: number): void {
     const awaited = this.#futureWatches.get(revision);
     if (awaited === undefined) return;
     this.#futureWatches.delete(revision);
@@ -238,8 +238,8 @@ export class WatchHub {
    */
   progressDue(): void {
     if (this.#backlogAt !== undefined) return;
-    for (const stream of this.#notified) stream.progress();
-    this.#round++;
+    for (const stream of this.#wantProgress) stream.progress();
+    this.#progressRound++;
   }
 
   /**
@@ -247,7 +247,7 @@ export class WatchHub {
    * event, so that none later resumes at a compacted revision.
    */
   compacted(): void {
-    this.#round++;
+    this.#progressRound++;
     this.progressDue();
   }
 
@@ -259,11 +259,11 @@ export class WatchHub {
     this.#allFallBehind(this.#livePosition);
     this.#source = source;
     this.#batches.clear();
-    this.#startOvertaken();
+    this.#startOverdueWatches();
   }
 
   /** Starts future watches whose start revision was reached without an event. */
-  #startOvertaken(): void {
+  #startOverdueWatches(): void {
     for (const [revision, awaited] of this.#futureWatches) {
       if (revision > this.#source.revision) continue;
       this.#futureWatches.delete(revision);
@@ -279,9 +279,9 @@ export class WatchHub {
     }
   }
 
-  #hostOfStreams(): StreamHost {
+  #createContext(): DispatcherContext {
     const source = (): WatchSource => this.#source;
-    const round = (): number => this.#round;
+    const round = (): number => this.#progressRound;
     const livePosition = (): WatchPosition => this.#livePosition;
     return {
       get source() {
@@ -297,7 +297,7 @@ export class WatchHub {
       groups: this.#groups,
       batches: (position, events, more) => this.#batchesOf(position, events, more),
       counted: (change) => {
-        this.#watches += change;
+        this.#watchCount += change;
       },
       awaits: (watch) => {
         const others = this.#futureWatches.get(watch.next);
@@ -314,13 +314,13 @@ export class WatchHub {
         else this.#catchingUp.delete(stream);
       },
       setNotified: (stream, is) => {
-        if (is) this.#notified.add(stream);
-        else this.#notified.delete(stream);
+        if (is) this.#wantProgress.add(stream);
+        else this.#wantProgress.delete(stream);
       },
       forget: (stream) => {
         this.#streams.delete(stream);
         this.#catchingUp.delete(stream);
-        this.#notified.delete(stream);
+        this.#wantProgress.delete(stream);
       },
     };
   }
@@ -331,8 +331,8 @@ export class WatchHub {
     more: boolean,
   ): BatchMaker {
     // A cached batch may contain previous values that are now compacted and must not be delivered.
-    if (this.#batchesAt !== this.#source.compactRevision) this.#batches.clear();
-    this.#batchesAt = this.#source.compactRevision;
+    if (this.#cachedCompactRevision !== this.#source.compactRevision) this.#batches.clear();
+    this.#cachedCompactRevision = this.#source.compactRevision;
     const name = `${revision}.${part}`;
     let batches = this.#batches.get(name);
     if (batches !== undefined) return batches;

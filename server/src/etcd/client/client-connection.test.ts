@@ -16,7 +16,7 @@ import { NotSentError } from './call-status.ts';
 import { ClientConnection, type ConnectionOptions } from './client-connection.ts';
 import type { ClientStream, StreamListener } from './client-stream.ts';
 import { AnswerQueue } from './etcd-stream.ts';
-import { withPrefix } from './messages.ts';
+import { withLengthPrefix } from './messages.ts';
 
 const endStream = 1;
 const endHeaders = 4;
@@ -133,7 +133,7 @@ test('an unread response stops only its own stream', async (t) => {
   const stream = connection.open(block, unread);
   const read = begin(connection, 'b');
   await socket.exchange();
-  const message = withPrefix(Buffer.alloc(16_000));
+  const message = withLengthPrefix(Buffer.alloc(16_000));
   const count = Math.floor((4 * 2 ** 20) / message.length);
   const flood = (id: number) => Array.from({ length: count }, () => data(id, message));
   assert.deepEqual(textOf(await socket.exchange(...flood(1))), []);
@@ -142,7 +142,7 @@ test('an unread response stops only its own stream', async (t) => {
   assert.equal((await unread.take(stream)).length, count);
   const next = unread.take(stream);
   assert.deepEqual(textOf(await socket.exchange()), ['windowUpdate 1']);
-  await socket.exchange(data(1, withPrefix(Buffer.from('z'))));
+  await socket.exchange(data(1, withLengthPrefix(Buffer.from('z'))));
   assert.deepEqual(await next, [new Uint8Array(Buffer.from('z'))]);
 });
 

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { SystemClock } from '../../io/system-clock.ts';
 import type { Clock } from '../../ports.ts';
-import { checkSize, protocolError, settingsIn } from '../http2/frame-checks.ts';
+import { checkSize, protocolError, parseSettings } from '../http2/frame-checks.ts';
 import { FrameReader } from '../http2/frame-reader.ts';
 import {
   errorCodes,
@@ -30,9 +30,9 @@ import {
 } from './client-stream.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { type CheckedConnection, LivenessCheck, TimeoutBackoff } from './liveness-check.ts';
-import { withPrefix } from './messages.ts';
+import { withLengthPrefix } from './messages.ts';
 import { OpenStreams } from './open-streams.ts';
-import { SharedWindow } from './shared-window.ts';
+import { ConnectionSendWindow } from './shared-window.ts';
 
 /** Minimum interval between pings. etcd disconnects clients that ping more often than every 5 s. */
 const pingEveryMs = 10_000;
@@ -84,7 +84,7 @@ export class ClientConnection {
   readonly #writer: FrameWriter;
   readonly #reader: FrameReader;
   readonly #headers = new HeaderBlocks();
-  readonly #sendWindow = new SharedWindow();
+  readonly #sendWindow = new ConnectionSendWindow();
   readonly #receiveWindow = new ReceiveWindow(windowMax);
   readonly #host: StreamHost;
   readonly #streams = new OpenStreams();
@@ -130,7 +130,7 @@ export class ClientConnection {
     this.#nextId = firstId;
     this.#writer = new FrameWriter(socket, clock);
     this.#reader = new FrameReader((type, flags, id, payload) =>
-      this.#frame(type, flags, id, payload),
+      this.#onFrame(type, flags, id, payload),
     );
     this.#host = {
       writer: this.#writer,
@@ -191,10 +191,10 @@ export class ClientConnection {
    * @param isStreaming true for a streaming call. Check {@link hasCapacity} first.
    * @throws NotSentError if the connection is closed.
    */
-  open(block: Buffer, listener: StreamListener, isLasting = false): ClientStream {
+  open(block: Buffer, listener: StreamListener, isStreaming = false): ClientStream {
     if (!this.isOpen) throw new NotSentError(grpcCodes.unavailable, 'the connection is closed');
-    const stream = new ClientStream(this.#host, block, listener, isLasting);
-    if (isLasting) this.#streamingCalls++;
+    const stream = new ClientStream(this.#host, block, listener, isStreaming);
+    if (isStreaming) this.#streamingCalls++;
     if (this.#streams.size < this.#streamsMax) this.#start(stream);
     else this.#waiting.add(stream);
     return stream;
@@ -238,7 +238,7 @@ export class ClientConnection {
     if (this.#probe !== undefined && hasCapacity && !this.#isRetired) {
       this.#probeStream?.cancel(new GrpcError(grpcCodes.canceled, 'superseded by a newer request'));
       this.#probeStream = new ClientStream(this.#host, this.#probe, noopListener);
-      this.#probeStream.send(withPrefix(new Uint8Array()), true);
+      this.#probeStream.send(withLengthPrefix(new Uint8Array()), true);
       this.#start(this.#probeStream);
       return true;
     }
@@ -308,7 +308,7 @@ export class ClientConnection {
     this.#closed(this.#hasSettings ? message : 'the server does not support HTTP/2');
   }
 
-  #frame(type: number, flags: number, id: number, payload: Buffer): void {
+  #onFrame(type: number, flags: number, id: number, payload: Buffer): void {
     if (this.#isClosed) return;
     // Once connected, only stream frames count as a sign of life here: a proxy answers pings and
     // updates the connection window even if the server behind it hangs.
@@ -319,24 +319,24 @@ export class ClientConnection {
       throw protocolError('a header block is incomplete');
     switch (type) {
       case frameTypes.data:
-        return this.#data(flags, id, payload);
+        return this.#onData(flags, id, payload);
       case frameTypes.headers:
-        return this.#headerBlock(this.#headers.begin(flags, id, payload));
+        return this.#onHeaderBlock(this.#headers.begin(flags, id, payload));
       case frameTypes.continuation:
-        return this.#headerBlock(this.#headers.continue(flags, id, payload));
+        return this.#onHeaderBlock(this.#headers.continue(flags, id, payload));
       case frameTypes.reset:
         checkSize(payload, 4);
         return this.#streamOf(id)?.close(resetError(payload.readUInt32BE(0)));
       case frameTypes.settings:
-        return this.#settings(flags, id, payload);
+        return this.#onSettings(flags, id, payload);
       case frameTypes.pushPromise:
         throw protocolError('the client does not accept PUSH_PROMISE');
       case frameTypes.ping:
-        return this.#ping(flags, id, payload);
+        return this.#onPing(flags, id, payload);
       case frameTypes.goaway:
-        return this.#goaway(id, payload);
+        return this.#onGoaway(id, payload);
       case frameTypes.windowUpdate:
-        return this.#windowUpdate(id, payload);
+        return this.#onWindowUpdate(id, payload);
       default:
       // PRIORITY has no meaning for clients, and unknown frame types are ignored (RFC 9113, 5.5).
     }
@@ -349,7 +349,7 @@ export class ClientConnection {
     return this.#streams.get(id);
   }
 
-  #data(flags: number, id: number, payload: Buffer): void {
+  #onData(flags: number, id: number, payload: Buffer): void {
     const stream = this.#streamOf(id);
     if (!this.#receiveWindow.take(payload.length)) {
       throw new Http2Error(
@@ -363,7 +363,7 @@ export class ClientConnection {
     stream?.receiveData(withoutPadding(flags, payload), payload.length, isLast);
   }
 
-  #headerBlock(block: HeaderBlock | undefined): void {
+  #onHeaderBlock(block: HeaderBlock | undefined): void {
     if (block === undefined) return;
     const stream = this.#streamOf(block.stream);
     if (stream === undefined) return;
@@ -372,8 +372,8 @@ export class ClientConnection {
     else stream.cancel(new GrpcError(grpcCodes.internal, 'the response headers are invalid'));
   }
 
-  #settings(flags: number, id: number, payload: Buffer): void {
-    const settings = settingsIn(flags, id, payload);
+  #onSettings(flags: number, id: number, payload: Buffer): void {
+    const settings = parseSettings(flags, id, payload);
     if (settings === undefined) return;
     // The acknowledgment must precede all frames that use the new settings.
     this.#writer.reply(frameOf(frameTypes.settings, frameFlags.ack, 0, 0));
@@ -394,7 +394,7 @@ export class ClientConnection {
     for (const stream of this.#streams.all()) stream.widen(more);
   }
 
-  #ping(flags: number, id: number, payload: Buffer): void {
+  #onPing(flags: number, id: number, payload: Buffer): void {
     if (id !== 0) throw protocolError('PING must be sent on stream 0');
     checkSize(payload, 8);
     if (flags & frameFlags.ack) return this.#liveness.heard();
@@ -403,7 +403,7 @@ export class ClientConnection {
     this.#writer.reply(answer);
   }
 
-  #goaway(id: number, payload: Buffer): void {
+  #onGoaway(id: number, payload: Buffer): void {
     if (id !== 0) throw protocolError('GOAWAY must be sent on stream 0');
     if (payload.length < 8) throw new Http2Error(errorCodes.frameSize, 'GOAWAY is incomplete');
     const reason = payload.toString('latin1', 8);
@@ -413,7 +413,7 @@ export class ClientConnection {
     this.#retire(why, lastId);
   }
 
-  #windowUpdate(id: number, payload: Buffer): void {
+  #onWindowUpdate(id: number, payload: Buffer): void {
     checkSize(payload, 4);
     const bytes = payload.readUInt32BE(0) & windowMax;
     if (bytes === 0) throw protocolError('the WINDOW_UPDATE increment must not be 0');

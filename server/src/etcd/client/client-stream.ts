@@ -3,7 +3,7 @@ import type { ResponseHeaders } from '../http2/header-list.ts';
 import { ReceiveWindow } from '../http2/receive-window.ts';
 import { GrpcError } from '../messages/status.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import type { SharedWindow } from './shared-window.ts';
+import type { ConnectionSendWindow } from './shared-window.ts';
 
 const emptyBuffer = Buffer.alloc(0);
 
@@ -26,7 +26,7 @@ export interface StreamListener {
 /** What a stream needs from its connection. */
 export interface StreamHost {
   readonly writer: FrameWriter;
-  readonly window: SharedWindow;
+  readonly window: ConnectionSendWindow;
   closed(stream: ClientStream): void;
 }
 
@@ -35,7 +35,7 @@ export class ClientStream {
   /** True for a streaming call, which may stay open for days. */
   readonly isLasting: boolean;
   readonly #host: StreamHost;
-  readonly #block: Buffer;
+  readonly #headerBlock: Buffer;
   readonly #listener: StreamListener;
   readonly #receiveWindow = new ReceiveWindow(streamWindowBytes);
   /** The HTTP/2 stream ID; 0 until the headers are sent. */
@@ -51,7 +51,7 @@ export class ClientStream {
   constructor(host: StreamHost, block: Buffer, listener: StreamListener, isLasting = false) {
     this.isLasting = isLasting;
     this.#host = host;
-    this.#block = block;
+    this.#headerBlock = block;
     this.#listener = listener;
   }
 
@@ -63,7 +63,7 @@ export class ClientStream {
   start(id: number, sendWindow: number): void {
     this.#id = id;
     this.#sendWindow = sendWindow;
-    this.#host.writer.headers(id, this.#block);
+    this.#host.writer.headers(id, this.#headerBlock);
     this.push();
   }
 

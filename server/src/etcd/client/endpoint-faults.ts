@@ -15,7 +15,7 @@ export type EndpointFault = 'refused' | 'silent' | 'failing';
  */
 export function endpointFaultOf(error: unknown): EndpointFault | undefined {
   if (!(error instanceof GrpcError)) return undefined;
-  if (error instanceof NotSentError || isLearnersRefusal(error)) return 'refused';
+  if (error instanceof NotSentError || isRejectedByLearner(error)) return 'refused';
   // A leader that cannot write to its disk refuses to renew leases.
   if (/not a primary lessor/.test(error.message)) return 'refused';
   if (error.code === grpcCodes.deadlineExceeded) return 'silent';
@@ -26,7 +26,7 @@ export function endpointFaultOf(error: unknown): EndpointFault | undefined {
  * Whether a learner rejected the call, as they do watches and most requests. Matches the message,
  * because etcd 3.6 changed the code from unavailable to failed precondition.
  */
-export function isLearnersRefusal(error: unknown): boolean {
+export function isRejectedByLearner(error: unknown): boolean {
   return error instanceof GrpcError && /rpc not supported for learner/.test(error.message);
 }
 

@@ -21,7 +21,7 @@ import { GrpcError, grpcCodes } from '../messages/status.ts';
 import { NotSentError } from './call-status.ts';
 import { ClientConnection } from './client-connection.ts';
 import { type ClientPorts, dial, type EtcdTls, urlOf } from './dialing.ts';
-import { endpointFaultOf, isLearnersRefusal } from './endpoint-faults.ts';
+import { endpointFaultOf, isRejectedByLearner } from './endpoint-faults.ts';
 import { EtcdStream } from './etcd-stream.ts';
 import { TimeoutBackoff } from './liveness-check.ts';
 import { decodeAnswer, encodeRequest } from './messages.ts';
@@ -161,8 +161,8 @@ export class EtcdClient {
       const connected = this.#getConnection();
       try {
         if (connected.checking !== undefined) await connected.checking;
-        const held = this.#options.checkToken?.(used);
-        if (held !== undefined) await held;
+        const tokenCheck = this.#options.checkToken?.(used);
+        if (tokenCheck !== undefined) await tokenCheck;
         return await this.#run(connected, method, message, { token: used, timeoutMs });
       } catch (error) {
         const isIgnored = error instanceof NotSentError && connected.connection.isUsedUp;
@@ -170,8 +170,8 @@ export class EtcdClient {
         // A corrupt member rejects calls without running them.
         const isCorrupt = error instanceof GrpcError && error.code === grpcCodes.dataLoss;
         const mayResend = isCorrupt
-          ? await this.#leaveUnhealthy(connected)
-          : this.#leaveFaulty(connected, error);
+          ? await this.#failOverIfUnhealthy(connected)
+          : this.#failOverOnError(connected, error);
         if (!mayResend || --endpointsLeft === 0) throw error;
       }
     }
@@ -200,7 +200,7 @@ export class EtcdClient {
     const status = await this.#checkedStatus(connected, timeoutMs);
     const reason = unhealthyReasonIn(status);
     if (reason === undefined) return status;
-    const leaving = this.#leaveUnhealthy(connected);
+    const leaving = this.#failOverIfUnhealthy(connected);
     // If we can fail over, return the new member's status instead. Don't wait for that during an
     // election.
     if (reason === 'no_leader' || !(await leaving)) return status;
@@ -214,7 +214,7 @@ export class EtcdClient {
       this.reasons.clear();
       return status;
     } catch (error) {
-      this.#leaveFaulty(connected, error);
+      this.#failOverOnError(connected, error);
       throw error;
     }
   }
@@ -251,10 +251,10 @@ export class EtcdClient {
         // Other calls may have taken the free streams in the meantime.
         if (connection.isOpen && !connection.hasCapacity) continue;
         const block = headers.encode(method, all);
-        const failed = (error: GrpcError): void => void this.#leaveFaulty(connected, error);
+        const failed = (error: GrpcError): void => void this.#failOverOnError(connected, error);
         return new EtcdStream(method, connection, { block, answerBytesMax, failed });
       } catch (error) {
-        if (!this.#leaveFaulty(connected, error) || --endpointsLeft === 0) throw error;
+        if (!this.#failOverOnError(connected, error) || --endpointsLeft === 0) throw error;
       }
     }
   }
@@ -285,7 +285,7 @@ export class EtcdClient {
    * Fails over to the next endpoint if this one caused the error. Returns whether the call is known
    * not to have run, and can be resent.
    */
-  #leaveFaulty(connected: EndpointConnection, error: unknown): boolean {
+  #failOverOnError(connected: EndpointConnection, error: unknown): boolean {
     const fault = endpointFaultOf(error);
     if (fault === undefined) return false;
     this.reasons.set(connected.endpoint, (error as GrpcError).message);
@@ -300,7 +300,7 @@ export class EtcdClient {
    * Fails over to a healthy member, and resolves with whether it did. If there is none, the client
    * stays, which keeps serializable reads working.
    */
-  async #leaveUnhealthy(connected: EndpointConnection): Promise<boolean> {
+  async #failOverIfUnhealthy(connected: EndpointConnection): Promise<boolean> {
     if (this.#options.checkMember === undefined) return false;
     if (!this.#connections.includes(connected)) return true;
     const atMs = this.#clock.monotonicMs();
@@ -435,10 +435,10 @@ export class EtcdClient {
  * our client certificate, as etcd does for its own HTTP gateway. etcd logs a warning for each such
  * request.
  */
-export const withoutCertificate = 'without certificate';
+export const ignoreCertificateToken = 'without certificate';
 
 /** How many tokens have their header blocks cached. */
-const tokensMax = 1_000;
+const cachedTokensMax = 1_000;
 
 /** Encodes the headers of calls to one endpoint, once for each token and method. */
 class CallHeaders {
@@ -455,7 +455,7 @@ class CallHeaders {
   blockOf(method: DescMethod, token = ''): Buffer {
     let blocks = this.#blocks.get(token);
     if (blocks === undefined) {
-      if (this.#blocks.size >= tokensMax) this.#blocks.clear();
+      if (this.#blocks.size >= cachedTokensMax) this.#blocks.clear();
       blocks = new Map();
       this.#blocks.set(token, blocks);
     }
@@ -478,7 +478,7 @@ class CallHeaders {
       ':path': `/${method.parent.typeName}/${method.name}`,
       'content-type': 'application/grpc',
       te: 'trailers',
-      ...(token === withoutCertificate ? { ...others, 'grpcgateway-accept': '*/*' } : metadata),
+      ...(token === ignoreCertificateToken ? { ...others, 'grpcgateway-accept': '*/*' } : metadata),
     });
   }
 }
@@ -519,7 +519,7 @@ async function statusFromWatch(
     }
     throw new GrpcError(grpcCodes.unavailable, 'the member did not report its status');
   } catch (error) {
-    if (!isLearnersRefusal(error)) throw error;
+    if (!isRejectedByLearner(error)) throw error;
     return create(StatusResponseSchema, { leader: unknownLeaderId, isLearner: true });
   } finally {
     stopTimer();

@@ -5,7 +5,7 @@ import { GrpcError, grpcCodes } from '../messages/status.ts';
 import { CallStatus } from './call-status.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { ClientStream, StreamListener } from './client-stream.ts';
-import { decodeAnswer, encodeRequest, withPrefix } from './messages.ts';
+import { decodeAnswer, encodeRequest, withLengthPrefix } from './messages.ts';
 
 /**
  * Buffers a streaming call's responses until they are read. The stream's receive window bounds the
@@ -91,7 +91,7 @@ export class EtcdStream<Method extends DescMethod> {
   }
 
   send(request: MessageInitShape<Method['input']>): void {
-    this.#stream.send(withPrefix(encodeRequest(this.#method, request)));
+    this.#stream.send(withLengthPrefix(encodeRequest(this.#method, request)));
   }
 
   /** Half-closes the stream: no more requests, but responses still arrive. */

@@ -34,7 +34,7 @@ export class FrameWriter {
   readonly #clock: Clock;
   #frames: Buffer[] = [];
   #bytes = 0;
-  #isDue = false;
+  #isFlushScheduled = false;
   #unreadReplies = 0;
   readonly #flush = (): void => this.#write();
   readonly #onWritten = (): void => {
@@ -50,8 +50,8 @@ export class FrameWriter {
     this.#frames.push(frame);
     this.#bytes += frame.length;
     if (this.#bytes >= writeBytesMax) this.#write();
-    else if (!this.#isDue) {
-      this.#isDue = true;
+    else if (!this.#isFlushScheduled) {
+      this.#isFlushScheduled = true;
       this.#clock.defer(this.#flush);
     }
   }
@@ -101,7 +101,7 @@ export class FrameWriter {
   }
 
   #write(): void {
-    this.#isDue = false;
+    this.#isFlushScheduled = false;
     const frames = this.#frames;
     if (frames.length === 0) return;
     const bytes = Buffer.concat(frames, this.#bytes);

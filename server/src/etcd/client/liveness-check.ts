@@ -20,16 +20,16 @@ const goodChecks = 10;
  * out.
  */
 export class TimeoutBackoff {
-  readonly #endpoints: number;
+  readonly #endpointCount: number;
   /** Connections that timed out since the last good one. */
   #timeouts = 0;
 
   constructor(endpoints: number) {
-    this.#endpoints = endpoints;
+    this.#endpointCount = endpoints;
   }
 
   get checks(): number {
-    const rounds = Math.floor(this.#timeouts / this.#endpoints);
+    const rounds = Math.floor(this.#timeouts / this.#endpointCount);
     return Math.min(checksMin * 2 ** rounds, checksMax);
   }
 
@@ -89,11 +89,11 @@ export class LivenessCheck {
     } else if (++this.#unanswered === this.#checksMax) {
       // Read pending input before giving up: after this process was paused, timers fire before
       // buffered replies are read.
-      this.#clock.defer(() => this.#decide());
+      this.#clock.defer(() => this.#giveUpIfSilent());
     }
   }
 
-  #decide(): void {
+  #giveUpIfSilent(): void {
     if (this.#isHeard) return;
     this.#backoff.exhausted(this.#heardChecks >= goodChecks);
     this.#connection.giveUp();

@@ -30,7 +30,7 @@ export function decodeAnswer<Method extends DescMethod>(
 }
 
 /** Prepends the gRPC length prefix to an encoded message. */
-export function withPrefix(message: Uint8Array): Buffer {
+export function withLengthPrefix(message: Uint8Array): Buffer {
   const bytes = Buffer.allocUnsafe(prefixBytes + message.length);
   writePrefix(bytes, message.length);
   bytes.set(message, prefixBytes);

@@ -1,7 +1,7 @@
 import type { ClientStream } from './client-stream.ts';
 
 /** The size of the stream array: a power of two, above the usual number of concurrent calls. */
-const slots = 1024;
+const arraySize = 1024;
 
 /**
  * A connection's open streams by ID. Calls are short, so most streams live in a fixed array whose
@@ -9,7 +9,7 @@ const slots = 1024;
  * streams until the next full garbage collection.
  */
 export class OpenStreams {
-  readonly #recent: (ClientStream | undefined)[] = new Array(slots).fill(undefined);
+  readonly #recent: (ClientStream | undefined)[] = new Array(arraySize).fill(undefined);
   /** Streams whose array index was taken over by a later stream. */
   readonly #displaced = new Map<number, ClientStream>();
   #size = 0;
@@ -46,5 +46,5 @@ export class OpenStreams {
 }
 
 function indexOf(id: number): number {
-  return (id >>> 1) % slots;
+  return (id >>> 1) % arraySize;
 }

@@ -6,7 +6,7 @@ export interface WaitingStream {
 }
 
 /** The server's flow-control window of a connection (RFC 9113, 5.2), which all its streams share. */
-export class SharedWindow {
+export class ConnectionSendWindow {
   #bytes = initialWindow;
   readonly #waiting = new Set<WaitingStream>();
 

@@ -5,7 +5,7 @@ import { GrpcError, grpcCodes } from '../messages/status.ts';
 import { AnswerTooLargeError, CallStatus } from './call-status.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { ClientStream, StreamListener } from './client-stream.ts';
-import { withPrefix } from './messages.ts';
+import { withLengthPrefix } from './messages.ts';
 
 export interface UnaryCallOptions {
   readonly timeoutMs: number;
@@ -35,7 +35,7 @@ export function callUnary(
       const sentence = `no response within ${timeoutMs} ms`;
       stream.cancel(new GrpcError(grpcCodes.deadlineExceeded, sentence));
     });
-    stream.send(withPrefix(message), true);
+    stream.send(withLengthPrefix(message), true);
   });
 }
 
@@ -65,12 +65,12 @@ class UnaryCall implements StreamListener {
   }
 
   data(bytes: Buffer, stream: ClientStream): void {
-    const isBegun = this.#reader.held > 0;
+    const hasPartialMessage = this.#reader.held > 0;
     // Copy a message that arrived in one piece, since the connection reuses the buffer behind
     // `bytes`.
     for (const message of this.#messagesIn(bytes))
-      this.#answer = isBegun ? message : Buffer.from(message);
-    this.#count(this.#reader.expected);
+      this.#answer = hasPartialMessage ? message : Buffer.from(message);
+    this.#reserve(this.#reader.expected);
     stream.consumed(bytes.length);
   }
 
@@ -78,7 +78,7 @@ class UnaryCall implements StreamListener {
    * Reserves budget for a large read response.
    * @throws GrpcError, which ends the call, if other large responses have used it up.
    */
-  #count(bytes: number): void {
+  #reserve(bytes: number): void {
     const { reads, answerBytesMax } = this.#options;
     if (reads === undefined || this.#readBytes > 0 || bytes < largeBytes) return;
     if (reads.bytes + bytes > answerBytesMax)

@@ -27,7 +27,7 @@ export const metaKeys = {
  * Identifies the Lockstep cluster that wrote a file. Stored as JSON in the `meta` bucket, where
  * etcd ignores it. Clients use the ids to recognize a restored cluster.
  */
-export interface Origin {
+export interface SourceCluster {
   readonly clusterId: string;
   readonly memberId: string;
   readonly formerClusterIds: readonly string[];
@@ -39,5 +39,5 @@ export interface Origin {
  * The length of a key in the `key` bucket: the revision, "_" and the position within the revision,
  * with both numbers as big-endian u64. Deletions append "t".
  */
-export const revisionBytes = 17;
-export const tombstoneMark = 't';
+export const revisionKeyBytes = 17;
+export const tombstoneSuffix = 't';

@@ -9,7 +9,7 @@ import {
   pageKinds,
 } from './page-format.ts';
 import { BytesRow } from './rows.ts';
-import { type NewPage, PageCount, pageBytes, type Row, treePages } from './tree-pages.ts';
+import { type NewPage, PageAllocator, pageBytes, type Row, treePages } from './tree-pages.ts';
 
 /** The page number with which etcd indicates that no freelist is stored. */
 const noFreeList = 0xffff_ffff_ffff_ffffn;
@@ -37,7 +37,7 @@ export class DatabaseWriter {
 
   /** Yields the file in chunks, and undefined wherever the caller may let other work run. */
   *parts(): Generator<Uint8Array | undefined, void, undefined> {
-    const count = new PageCount();
+    const count = new PageAllocator();
     let [root, pages] = [0, 0];
     for (const page of databasePages(this.#buckets, count)) {
       root = page.id;
@@ -46,7 +46,7 @@ export class DatabaseWriter {
     this.#bytes = count.total * pageBytes;
     yield Buffer.concat([0, 1].map((id) => metaPage(id, root, count.total)));
     let part: Buffer[] = [];
-    for (const page of databasePages(this.#buckets, new PageCount())) {
+    for (const page of databasePages(this.#buckets, new PageAllocator())) {
       if (part.push(page.encode()) < pagesPerStep) continue;
       yield Buffer.concat(part);
       part = [];
@@ -56,7 +56,7 @@ export class DatabaseWriter {
 }
 
 /** Yields every page except the two meta pages, ending with the root. */
-function* databasePages(buckets: Buckets, count: PageCount): Generator<NewPage> {
+function* databasePages(buckets: Buckets, count: PageAllocator): Generator<NewPage> {
   const rows: Row[] = [];
   for (const [name, rowsOf] of buckets) {
     rows.push(bucketRow(name, yield* treePages(rowsOf(), count)));

@@ -2,7 +2,7 @@ import { BackupError } from '../../storage/errors.ts';
 import {
   bucketHeaderBytes,
   elementBytes,
-  isBucket,
+  bucketFlag,
   metaBytes,
   metaChecksum,
   metaChecksumAt,
@@ -64,13 +64,13 @@ export class Database {
     this.#meta = this.#newestMeta();
     const { pages, pageBytes, root } = this.#meta;
     if (pages * pageBytes > file.bytes) {
-      throw this.#fault(
+      throw this.#corruptionError(
         file.bytes,
         `the file is truncated (its header specifies ${pages * pageBytes} bytes)`,
       );
     }
-    for (const { flags, key, value } of this.#elements(this.#page(root))) {
-      if ((flags & isBucket) !== 0) this.#buckets.set(key.toString('latin1'), value);
+    for (const { flags, key, value } of this.#elements(this.#readPage(root))) {
+      if ((flags & bucketFlag) !== 0) this.#buckets.set(key.toString('latin1'), value);
     }
   }
 
@@ -87,14 +87,14 @@ export class Database {
   *entries(bucket: string): Generator<Entry> {
     const value = this.#buckets.get(bucket);
     if (value === undefined) return;
-    if (value.length < bucketHeaderBytes) throw this.#fault(0, `the bucket "${bucket}" is invalid`);
-    const root = this.#number(value, 0);
-    const page = root === 0 ? this.#parsed(value.subarray(bucketHeaderBytes), 0) : this.#page(root);
+    if (value.length < bucketHeaderBytes) throw this.#corruptionError(0, `the bucket "${bucket}" is invalid`);
+    const root = this.#readUint64(value, 0);
+    const page = root === 0 ? this.#parsePage(value.subarray(bucketHeaderBytes), 0) : this.#readPage(root);
     let last: Buffer | undefined;
     for (const { key, value } of this.#elements(page)) {
       // Require strictly ascending keys, which also detects a page that is referenced twice.
       if (last !== undefined && Buffer.compare(last, key) >= 0) {
-        throw this.#fault(page.offset, `the keys in bucket "${bucket}" are out of order`);
+        throw this.#corruptionError(page.offset, `the keys in bucket "${bucket}" are out of order`);
       }
       last = key;
       yield { key, value };
@@ -108,7 +108,7 @@ export class Database {
       .sort((a, b) => b.transaction - a.transaction);
     const [newest] = found;
     if (newest === undefined) {
-      throw this.#fault(0, 'the header checksum does not match');
+      throw this.#corruptionError(0, 'the header checksum does not match');
     }
     return newest;
   }
@@ -119,43 +119,43 @@ export class Database {
     if (meta.readBigUInt64LE(metaChecksumAt) !== metaChecksum(meta)) return undefined;
     const version = meta.readUInt32LE(4);
     if (version !== metaVersion) {
-      throw this.#fault(offset, `the database version (${version}) is not supported`);
+      throw this.#corruptionError(offset, `the database version (${version}) is not supported`);
     }
     const pageBytes = meta.readUInt32LE(8);
     if (!pageSizes.includes(pageBytes)) {
-      throw this.#fault(offset, `the database page size (${pageBytes}) is not supported`);
+      throw this.#corruptionError(offset, `the database page size (${pageBytes}) is not supported`);
     }
     return {
       pageBytes,
-      root: this.#number(meta, 16),
-      pages: this.#number(meta, 40),
-      transaction: this.#number(meta, 48),
+      root: this.#readUint64(meta, 16),
+      pages: this.#readUint64(meta, 40),
+      transaction: this.#readUint64(meta, 48),
     };
   }
 
-  #number(bytes: Buffer, at: number): number {
+  #readUint64(bytes: Buffer, at: number): number {
     return Number(bytes.readBigUInt64LE(at));
   }
 
-  #page(id: number): Page {
+  #readPage(id: number): Page {
     const { pageBytes, pages } = this.#meta;
     const offset = id * pageBytes;
-    if (id < 2 || id >= pages) throw this.#fault(0, `page ${id} does not exist`);
+    if (id < 2 || id >= pages) throw this.#corruptionError(0, `page ${id} does not exist`);
     const first = this.#file.read(offset, pageBytes);
     const overflow = first.readUInt32LE(12);
-    if (this.#number(first, 0) !== id || id + overflow >= pages) {
-      throw this.#fault(offset, `page ${id} is corrupt`);
+    if (this.#readUint64(first, 0) !== id || id + overflow >= pages) {
+      throw this.#corruptionError(offset, `page ${id} is corrupt`);
     }
     const bytes = overflow === 0 ? first : this.#file.read(offset, (1 + overflow) * pageBytes);
-    return this.#parsed(bytes, offset);
+    return this.#parsePage(bytes, offset);
   }
 
-  #parsed(bytes: Buffer, offset: number): Page {
-    if (bytes.length < pageHeaderBytes) throw this.#fault(offset, 'a page is truncated');
+  #parsePage(bytes: Buffer, offset: number): Page {
+    if (bytes.length < pageHeaderBytes) throw this.#corruptionError(offset, 'a page is truncated');
     const page = { offset, kind: bytes.readUInt16LE(8), count: bytes.readUInt16LE(10), bytes };
     const isNode = page.kind === pageKinds.leaf || page.kind === pageKinds.branch;
     if (!isNode || pageHeaderBytes + page.count * elementBytes > bytes.length) {
-      throw this.#fault(offset, 'a page is corrupt');
+      throw this.#corruptionError(offset, 'a page is corrupt');
     }
     return page;
   }
@@ -174,9 +174,9 @@ export class Database {
       const at = pageHeaderBytes + next * elementBytes;
       if (page.kind === pageKinds.branch) {
         if (++read > this.#meta.pages || open.length === depthMax) {
-          throw this.#fault(page.offset, 'a page is referenced twice');
+          throw this.#corruptionError(page.offset, 'a page is referenced twice');
         }
-        open.push({ page: this.#page(this.#number(page.bytes, at + 8)), next: 0 });
+        open.push({ page: this.#readPage(this.#readUint64(page.bytes, at + 8)), next: 0 });
         continue;
       }
       const { bytes } = page;
@@ -184,13 +184,13 @@ export class Database {
       const valueAt = keyAt + bytes.readUInt32LE(at + 8);
       const end = valueAt + bytes.readUInt32LE(at + 12);
       if (end > bytes.length)
-        throw this.#fault(page.offset, 'a key or value extends past the end of its page');
+        throw this.#corruptionError(page.offset, 'a key or value extends past the end of its page');
       const flags = bytes.readUInt32LE(at);
       yield { flags, key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, end) };
     }
   }
 
-  #fault(offset: number, what: string): BackupError {
+  #corruptionError(offset: number, what: string): BackupError {
     return new BackupError(this.#file.name, offset, what);
   }
 }

@@ -4,23 +4,23 @@ import { crc32c } from '../../core/base/crc32c.ts';
 import { historyVersion } from '../../core/cluster/cluster-version.ts';
 import { newHistory } from '../../core/cluster/history.ts';
 import type { LeaseRecord } from '../../core/lease/types.ts';
-import { MachineImage, marksMessage } from '../../core/machine-image.ts';
+import { MachineImage, watermarksMessage } from '../../core/machine-image.ts';
 import { Archive } from '../../core/mvcc/archive.ts';
 import { emptyMembership } from '../../core/raft/membership.ts';
 import { BackupError } from '../../storage/errors.ts';
 import { storageFormat } from '../../storage/identity.ts';
 import type { BackupHeader } from '../../storage/snapshots/backup-decoder.ts';
 import { ProtoReader } from '../messages/proto-reader.ts';
-import { buckets, metaKeys, type Origin } from './buckets.ts';
+import { buckets, metaKeys, type SourceCluster } from './buckets.ts';
 import { Database, type ReadableFile } from './database.ts';
 import { StoredKeys } from './stored-keys.ts';
-import { storedUsers } from './stored-users.ts';
+import { readAuthState } from './stored-users.ts';
 
 const pieceBytes = 1024 * 1024;
 /** etcd's tools append a SHA-256 to the database, whose size is a multiple of this. */
 const blockBytes = 512;
 const digestBytes = 32;
-const unknownOrigin: Origin = { clusterId: '', memberId: '', formerClusterIds: [], members: [] };
+const unknownOrigin: SourceCluster = { clusterId: '', memberId: '', formerClusterIds: [], members: [] };
 
 export interface EtcdSnapshot {
   readonly header: BackupHeader;
@@ -54,13 +54,13 @@ export function readEtcdSnapshot(
       store: new StoredKeys(database, meta),
       archive: new Archive().view(),
       leases: leasesOf(database),
-      auth: storedUsers(database, secret),
+      auth: readAuthState(database, secret),
       members: membersOf(database, origin),
       replies: [],
       alarms: [],
       hashCheck: { check: 0, reports: [] },
       history: { ...newHistory, formerClusterIds: origin.formerClusterIds },
-      marks: marksMessage.empty,
+      marks: watermarksMessage.empty,
     });
     let [hash, chunkBytes] = [0, 0];
     for (const chunk of image.chunks()) {
@@ -117,10 +117,10 @@ function verify(file: ReadableFile): string {
   return secret.digest('base64url');
 }
 
-function originOf(meta: ReadonlyMap<string, Buffer>): Origin {
+function originOf(meta: ReadonlyMap<string, Buffer>): SourceCluster {
   const stored = meta.get(metaKeys.origin);
   // The cast is safe: only Lockstep writes this entry.
-  return stored === undefined ? unknownOrigin : (JSON.parse(stored.toString()) as Origin);
+  return stored === undefined ? unknownOrigin : (JSON.parse(stored.toString()) as SourceCluster);
 }
 
 function numberOf(value: Buffer | undefined): number {
@@ -144,7 +144,7 @@ function leasesOf(database: Database) {
 }
 
 /** Returns the names of the original members. A restored cluster has different members. */
-function membersOf(database: Database, origin: Origin) {
+function membersOf(database: Database, origin: SourceCluster) {
   const names = [...database.entries(buckets.members)].map(({ value }) => {
     // etcd stores each member as JSON. The name is empty until the member has started.
     const { name = '' } = JSON.parse(value.toString()) as { readonly name?: string };

@@ -9,7 +9,7 @@ import { MachineRestorer } from '../../core/machine-restorer.ts';
 import { emptyMembership } from '../../core/raft/membership.ts';
 import { DatabaseWriter } from './database-writer.ts';
 import { readEtcdSnapshot } from './etcd-snapshot.ts';
-import { EtcdWriter } from './etcd-writer.ts';
+import { EtcdSnapshotWriter } from './etcd-writer.ts';
 import { BytesRow } from './rows.ts';
 
 const position = { index: 9, term: 2, membership: { ...emptyMembership, voters: ['5'] } };
@@ -59,7 +59,7 @@ function machineAfter(commands: readonly Command[]): Machine {
 
 function restored(machine: Machine): Machine {
   const tables = machine.tables();
-  const writer = new EtcdWriter({ tables, position, clusterId: '3', memberId: '5' });
+  const writer = new EtcdSnapshotWriter({ tables, position, clusterId: '3', memberId: '5' });
   const content = Buffer.concat([...writer.parts()].filter((part) => part !== undefined));
   tables.store.release();
   const read = (offset: number, length: number) => content.subarray(offset, offset + length);

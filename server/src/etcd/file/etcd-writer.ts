@@ -5,7 +5,7 @@ import type { AuthRole, AuthUser } from '../../core/model.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { RoleSchema, UserSchema } from '../gen/auth_pb.ts';
 import { arrayOf } from '../messages/scalars.ts';
-import { authKeys, buckets, metaKeys, type Origin } from './buckets.ts';
+import { authKeys, buckets, metaKeys, type SourceCluster } from './buckets.ts';
 import { type Buckets, DatabaseWriter } from './database-writer.ts';
 import { BytesRow, bigEndian, keyRows, LeaseRow, revisionKey } from './rows.ts';
 import { sortVersions } from './sorted-versions.ts';
@@ -14,7 +14,7 @@ import type { Row } from './tree-pages.ts';
 
 const itemsPerStep = 4_096;
 
-export interface WrittenState {
+export interface StateToWrite {
   readonly tables: MachineTables;
   readonly position: SnapshotMeta;
   readonly clusterId: string;
@@ -25,11 +25,11 @@ export interface WrittenState {
  * Writes the state as an etcd database. Members and alarms are omitted, because etcd 3.4 would keep
  * them in a restored cluster.
  */
-export class EtcdWriter {
-  readonly #state: WrittenState;
+export class EtcdSnapshotWriter {
+  readonly #state: StateToWrite;
   #writer: DatabaseWriter | undefined;
 
-  constructor(state: WrittenState) {
+  constructor(state: StateToWrite) {
     this.#state = state;
   }
 
@@ -81,7 +81,7 @@ export class EtcdWriter {
     const { store, history, members } = tables;
     const names = members.map(({ name }) => name).sort();
     const { formerClusterIds } = history;
-    const origin: Origin = { clusterId, memberId, formerClusterIds, members: names };
+    const origin: SourceCluster = { clusterId, memberId, formerClusterIds, members: names };
     // Build the JSON by hand: member IDs exceed 2^53, so `JSON.stringify` can't write them as
     // numbers.
     const voters = position.membership.voters.join();

@@ -15,7 +15,7 @@ export const elementBytes = 16;
 export const bucketHeaderBytes = 16;
 export const pageKinds = { branch: 1, leaf: 2, meta: 4 } as const;
 /** The flag of a leaf element whose value is a bucket. */
-export const isBucket = 1;
+export const bucketFlag = 1;
 export const metaMagic = 0xed0c_daed;
 export const metaVersion = 2;
 export const metaChecksumAt = 56;

@@ -5,7 +5,7 @@ import { isTombstone, type KeyValue } from '../../core/model.ts';
 import type { StoreContent } from '../../core/mvcc/view.ts';
 import { lengthOf, writeFields } from '../messages/proto-codec.ts';
 import type { ProtoWriter } from '../messages/proto-writer.ts';
-import { revisionBytes, tombstoneMark } from './buckets.ts';
+import { revisionKeyBytes, tombstoneSuffix } from './buckets.ts';
 import type { SortedVersions } from './sorted-versions.ts';
 import type { Row } from './tree-pages.ts';
 
@@ -47,7 +47,7 @@ const separator = 0x5f;
 
 /** @param position the number of earlier writes at this revision. */
 export function revisionKey(revision: number, position = 0, isDeletion = false): Buffer {
-  const key = Buffer.alloc(revisionBytes + (isDeletion ? 1 : 0), tombstoneMark);
+  const key = Buffer.alloc(revisionKeyBytes + (isDeletion ? 1 : 0), tombstoneSuffix);
   key.writeBigUInt64BE(BigInt(revision), 0);
   key[8] = separator;
   key.writeBigUInt64BE(BigInt(position), 9);
@@ -64,7 +64,7 @@ class KeyRow implements Row {
   }
 
   get keyBytes(): number {
-    return revisionBytes + (isTombstone(this.#kv) ? 1 : 0);
+    return revisionKeyBytes + (isTombstone(this.#kv) ? 1 : 0);
   }
 
   get valueBytes(): number {

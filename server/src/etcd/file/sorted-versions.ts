@@ -37,13 +37,13 @@ function byRevision(left: KeyValue, right: KeyValue): number {
 function* merge(left: SortedVersions, right: SortedVersions): Steps<SortedVersions> {
   const lists: KeyValue[][] = [];
   let list: KeyValue[] = [];
-  const [ofLeft, ofPermission] = [new Cursor(left), new Cursor(right)];
+  const [leftCursor, rightCursor] = [new Cursor(left), new Cursor(right)];
   for (;;) {
-    const [l, r] = [ofLeft.present, ofPermission.present];
+    const [l, r] = [leftCursor.present, rightCursor.present];
     const takesLeft = r === undefined || (l !== undefined && l.modRevision <= r.modRevision);
     const next = takesLeft ? l : r;
     if (next === undefined) break;
-    (takesLeft ? ofLeft : ofPermission).advance();
+    (takesLeft ? leftCursor : rightCursor).advance();
     if (list.push(next) < listLength) continue;
     lists.push(list);
     list = [];

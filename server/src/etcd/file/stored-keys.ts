@@ -4,7 +4,7 @@ import type { KeyValue } from '../../core/model.ts';
 import { tombstone } from '../../core/mvcc/key-value.ts';
 import type { StoreContent } from '../../core/mvcc/view.ts';
 import { readFields } from '../messages/proto-codec.ts';
-import { buckets, metaKeys, revisionBytes } from './buckets.ts';
+import { buckets, metaKeys, revisionKeyBytes } from './buckets.ts';
 import type { Database, Entry } from './database.ts';
 
 /** Reads the keys in an etcd database, and their history since the last compaction. */
@@ -69,7 +69,7 @@ export class StoredKeys implements StoreContent {
 }
 
 function revisionOf(key: Buffer): number {
-  if (key.length < revisionBytes) throw new RangeError('a revision is truncated');
+  if (key.length < revisionKeyBytes) throw new RangeError('a revision is truncated');
   return Number(key.readBigUInt64BE(0));
 }
 
@@ -82,7 +82,7 @@ function isEvent(value: Buffer): boolean {
 }
 
 function isDeletion({ key }: Entry): boolean {
-  return key.length > revisionBytes;
+  return key.length > revisionKeyBytes;
 }
 
 function keyValueOf(entry: Entry): KeyValue {

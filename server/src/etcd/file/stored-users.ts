@@ -7,7 +7,7 @@ import { bytesOf } from '../messages/scalars.ts';
 import { authKeys, buckets } from './buckets.ts';
 import type { Database, Entry } from './database.ts';
 
-const firstKey = '\0' as ByteString;
+const lowestKey = '\0' as ByteString;
 export const permissionTypes = {
   read: Permission_Type.READ,
   write: Permission_Type.WRITE,
@@ -19,7 +19,7 @@ const kinds = ['read', 'write', 'readwrite'] as const;
  * Reads the users, roles and authentication status from an etcd database.
  * @param secret the token signing key, which etcd keeps outside the database.
  */
-export function storedUsers(database: Database, secret: string): AuthState {
+export function readAuthState(database: Database, secret: string): AuthState {
   let enabled = false;
   let revision = 1;
   for (const { key, value } of database.entries(buckets.auth)) {
@@ -54,7 +54,7 @@ function roleOf({ value }: Entry): AuthRole {
     ({ permType, key, rangeEnd }): AuthPermission => ({
       kind: kindOf(permType),
       // An empty key means the first possible key.
-      key: bytesOf(key) || firstKey,
+      key: bytesOf(key) || lowestKey,
       rangeEnd: bytesOf(rangeEnd),
     }),
   );

@@ -1,6 +1,6 @@
 import { assert } from '../../core/base/assert.ts';
 import { ProtoWriter } from '../messages/proto-writer.ts';
-import { elementBytes, isBucket, pageHeaderBytes, pageKinds } from './page-format.ts';
+import { elementBytes, bucketFlag, pageHeaderBytes, pageKinds } from './page-format.ts';
 
 export const pageBytes = 4_096;
 /** Maximum children per branch page. This many keys from etcd's largest bucket fill one. */
@@ -28,7 +28,7 @@ export interface NewPage extends Child {
 }
 
 /** Allocates page IDs in file order. */
-export class PageCount {
+export class PageAllocator {
   /** The number of all pages so far. The first two are meta pages. */
   total = 2;
 
@@ -46,8 +46,8 @@ export class PageCount {
  * @param rows sorted by key.
  * @returns the id of the root page, or 0 if there are no rows.
  */
-export function* treePages(rows: Iterable<Row>, count: PageCount): Generator<NewPage, number> {
-  const tree = new Tree(count);
+export function* treePages(rows: Iterable<Row>, count: PageAllocator): Generator<NewPage, number> {
+  const tree = new TreeBuilder(count);
   let leaf: Row[] = [];
   let bytes = pageHeaderBytes;
   for (const row of rows) {
@@ -65,12 +65,12 @@ export function* treePages(rows: Iterable<Row>, count: PageCount): Generator<New
   return yield* tree.finish();
 }
 
-class Tree {
-  readonly #count: PageCount;
+class TreeBuilder {
+  readonly #count: PageAllocator;
   /** For each tree level, from the leaves up, the pages that have no parent yet. */
   readonly #levels: Child[][] = [];
 
-  constructor(count: PageCount) {
+  constructor(count: PageAllocator) {
     this.#count = count;
   }
 
@@ -109,7 +109,7 @@ class LeafPage implements NewPage {
   readonly #pages: number;
   readonly #rows: readonly Row[];
 
-  constructor(rows: readonly Row[], bytes: number, count: PageCount) {
+  constructor(rows: readonly Row[], bytes: number, count: PageAllocator) {
     ({ id: this.id, pages: this.#pages } = count.add(bytes));
     this.firstRow = rows[0] as Row;
     this.#rows = rows;
@@ -122,7 +122,7 @@ class LeafPage implements NewPage {
     let keyAt = at + rows.length * elementBytes;
     const writer = new ProtoWriter(page.length);
     for (const row of rows) {
-      page.writeUInt32LE(row.isBucket ? isBucket : 0, at);
+      page.writeUInt32LE(row.isBucket ? bucketFlag : 0, at);
       page.writeUInt32LE(keyAt - at, at + 4);
       page.writeUInt32LE(row.keyBytes, at + 8);
       page.writeUInt32LE(row.valueBytes, at + 12);
@@ -143,7 +143,7 @@ class BranchPage implements NewPage {
   readonly #pages: number;
   readonly #children: readonly Child[];
 
-  constructor(children: readonly Child[], count: PageCount) {
+  constructor(children: readonly Child[], count: PageAllocator) {
     let bytes = pageHeaderBytes;
     for (const { firstRow } of children) bytes += elementBytes + firstRow.keyBytes;
     ({ id: this.id, pages: this.#pages } = count.add(bytes));

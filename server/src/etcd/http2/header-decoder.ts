@@ -4,7 +4,7 @@ import { decodeHuffman } from './huffman.ts';
 import { staticTable } from './static-table.ts';
 
 /** Overhead of a field in the size of a table or header list (RFC 7541, 4.1; RFC 9113, 6.5.2). */
-const fieldBytes = 32;
+const fieldOverheadBytes = 32;
 /** The default size of the dynamic table. */
 const tableBytesMax = 4_096;
 /** Limit on integers, far above every valid index or length. */
@@ -50,7 +50,7 @@ export class HeaderDecoder {
    * @throws Http2Error `compression`; further blocks of the connection cannot be decoded.
    */
   decode(block: Buffer): HeaderList | undefined {
-    const known = this.#resultOf(this.#last, block) ?? this.#resultOf(this.#beforeLast, block);
+    const known = this.#cachedList(this.#last, block) ?? this.#cachedList(this.#beforeLast, block);
     if (known !== undefined) return known;
     const generation = this.#generation;
     this.#bytes = block;
@@ -58,7 +58,7 @@ export class HeaderDecoder {
     const fields: HeaderField[] = [];
     let listBytes = 0;
     while (this.#at < block.length) {
-      const field = this.#field(fields.length === 0 && listBytes === 0);
+      const field = this.#readField(fields.length === 0 && listBytes === 0);
       if (field === undefined) continue;
       listBytes += sizeOf(field);
       if (listBytes <= this.#listBytesMax) fields.push(field);
@@ -75,30 +75,30 @@ export class HeaderDecoder {
     return list;
   }
 
-  #resultOf(past: DecodedBlock | undefined, block: Buffer): HeaderList | undefined {
+  #cachedList(past: DecodedBlock | undefined, block: Buffer): HeaderList | undefined {
     return past?.generation === this.#generation && past.block.equals(block)
       ? past.list
       : undefined;
   }
 
   /** Reads one field representation (RFC 7541, 6). Returns undefined for a dynamic table size update. */
-  #field(isFirst: boolean): HeaderField | undefined {
+  #readField(isFirst: boolean): HeaderField | undefined {
     const kind = this.#bytes[this.#at] ?? 0;
-    if (kind & 0x80) return this.#entry(this.#number(7));
+    if (kind & 0x80) return this.#entry(this.#readInteger(7));
     if (kind & 0x40) {
-      const field = this.#literal(this.#number(6));
+      const field = this.#readLiteral(this.#readInteger(6));
       this.#insert(field);
       return field;
     }
     if (kind & 0x20) {
-      const size = this.#number(5);
+      const size = this.#readInteger(5);
       if (!isFirst || size > tableBytesMax)
         throw malformed('a misplaced or oversized table size update');
       this.#tableBytesMax = size;
       this.#evict();
       return undefined;
     }
-    return this.#literal(this.#number(4));
+    return this.#readLiteral(this.#readInteger(4));
   }
 
   #entry(index: number): HeaderField {
@@ -110,14 +110,14 @@ export class HeaderDecoder {
     return field;
   }
 
-  #literal(index: number): HeaderField {
-    const name = index === 0 ? this.#string() : this.#entry(index).name;
-    return { name, value: this.#string() };
+  #readLiteral(index: number): HeaderField {
+    const name = index === 0 ? this.#readString() : this.#entry(index).name;
+    return { name, value: this.#readString() };
   }
 
-  #string(): string {
+  #readString(): string {
     const isHuffman = ((this.#bytes[this.#at] ?? 0) & 0x80) !== 0;
-    const length = this.#number(7);
+    const length = this.#readInteger(7);
     const end = this.#at + length;
     if (end > this.#bytes.length) throw malformed('a truncated string');
     const text = isHuffman
@@ -129,19 +129,19 @@ export class HeaderDecoder {
   }
 
   /** Reads an integer whose prefix has `prefixBits` bits (RFC 7541, 5.1). */
-  #number(prefixBits: number): number {
+  #readInteger(prefixBits: number): number {
     const most = 2 ** prefixBits - 1;
-    let value = this.#byte() & most;
+    let value = this.#readByte() & most;
     if (value < most) return value;
     for (let factor = 1; ; factor *= 128) {
-      const byte = this.#byte();
+      const byte = this.#readByte();
       value += (byte & 0x7f) * factor;
       if (value > numberMax || factor > numberMax) throw malformed('a number that is too large');
       if (byte < 0x80) return value;
     }
   }
 
-  #byte(): number {
+  #readByte(): number {
     const byte = this.#bytes[this.#at++];
     if (byte === undefined) throw malformed('an incomplete field');
     return byte;
@@ -164,7 +164,7 @@ export class HeaderDecoder {
 }
 
 function sizeOf({ name, value }: HeaderField): number {
-  return name.length + value.length + fieldBytes;
+  return name.length + value.length + fieldOverheadBytes;
 }
 
 function malformed(what: string): Http2Error {

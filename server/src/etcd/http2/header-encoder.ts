@@ -18,22 +18,22 @@ export function encodeHeaders(headers: HeadersToSend): Buffer {
   const parts: Buffer[] = [];
   for (const [name, values] of Object.entries(headers)) {
     for (const value of Array.isArray(values) ? values : [values])
-      parts.push(...fieldOf(name, `${value}`));
+      parts.push(...encodeField(name, `${value}`));
   }
   return Buffer.concat(parts);
 }
 
-function fieldOf(name: string, value: string): Buffer[] {
+function encodeField(name: string, value: string): Buffer[] {
   const whole = value === '' ? undefined : indexes.get(`${name}=${value}`);
-  if (whole !== undefined) return [numberOf(whole, 7, 0x80)];
+  if (whole !== undefined) return [encodeInteger(whole, 7, 0x80)];
   const known = indexes.get(name);
   const named =
-    known === undefined ? [numberOf(0, 4, 0), ...stringOf(name)] : [numberOf(known, 4, 0)];
-  return [...named, ...stringOf(value)];
+    known === undefined ? [encodeInteger(0, 4, 0), ...encodeString(name)] : [encodeInteger(known, 4, 0)];
+  return [...named, ...encodeString(value)];
 }
 
-function stringOf(text: string): Buffer[] {
-  return [numberOf(Buffer.byteLength(text, 'latin1'), 7, 0), Buffer.from(text, 'latin1')];
+function encodeString(text: string): Buffer[] {
+  return [encodeInteger(Buffer.byteLength(text, 'latin1'), 7, 0), Buffer.from(text, 'latin1')];
 }
 
 /**
@@ -41,7 +41,7 @@ function stringOf(text: string): Buffer[] {
  * @param prefixBits size of the prefix in the first byte.
  * @param kind the other bits of the first byte.
  */
-function numberOf(value: number, prefixBits: number, kind: number): Buffer {
+function encodeInteger(value: number, prefixBits: number, kind: number): Buffer {
   const most = 2 ** prefixBits - 1;
   if (value < most) return Buffer.from([kind | value]);
   const bytes = [kind | most];

@@ -71,14 +71,14 @@ function headersOf(
   allowedPseudo: ReadonlySet<string>,
 ): RequestHeaders | undefined {
   const headers: Record<string, string> = Object.create(null);
-  let isBegun = false;
+  let hasRegularField = false;
   for (const { name, value: sent } of fields) {
     const value = trimBlanks(sent);
     const before = headers[name];
     if (name.startsWith(':')) {
-      if (isBegun || !allowedPseudo.has(name) || before !== undefined) return undefined;
+      if (hasRegularField || !allowedPseudo.has(name) || before !== undefined) return undefined;
     } else {
-      isBegun = true;
+      hasRegularField = true;
       if (!validName.test(name) || connectionHeaders.has(name)) return undefined;
       if (name === 'te' && value !== 'trailers') return undefined;
     }

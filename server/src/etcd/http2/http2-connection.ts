@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { checkSize, protocolError, settingsIn } from './frame-checks.ts';
+import { checkSize, protocolError, parseSettings } from './frame-checks.ts';
 import { FrameReader } from './frame-reader.ts';
 import {
   errorCodes,
@@ -20,7 +20,7 @@ import { type HeaderBlock, HeaderBlocks, headerBytesMax } from './header-blocks.
 import { encodeHeaders } from './header-encoder.ts';
 import { Http2Stream, type StreamHost } from './http2-stream.ts';
 import { ReceiveWindow } from './receive-window.ts';
-import { Sender } from './sender.ts';
+import { FrameSender } from './sender.ts';
 
 export interface Http2ConnectionOptions {
   readonly streamsMax: number;
@@ -55,7 +55,7 @@ export class Http2Connection {
   readonly #socket: Duplex;
   readonly #options: Http2ConnectionOptions;
   readonly #reader: FrameReader;
-  readonly #sender: Sender;
+  readonly #sender: FrameSender;
   readonly #headers = new HeaderBlocks();
   readonly #receiveWindow = new ReceiveWindow(unreadBytesMax);
   readonly #streams = new Map<number, Http2Stream>();
@@ -80,9 +80,9 @@ export class Http2Connection {
   constructor(socket: Duplex, options: Http2ConnectionOptions) {
     this.#socket = socket;
     this.#options = options;
-    this.#sender = new Sender(socket);
+    this.#sender = new FrameSender(socket);
     this.#reader = new FrameReader(
-      (type, flags, id, payload) => this.#frame(type, flags, id, payload),
+      (type, flags, id, payload) => this.#onFrame(type, flags, id, payload),
       () => this.#sender.isFull,
     );
     this.#host = {
@@ -206,7 +206,7 @@ export class Http2Connection {
     return chunk.subarray(due.length);
   }
 
-  #frame(type: number, flags: number, id: number, payload: Buffer): void {
+  #onFrame(type: number, flags: number, id: number, payload: Buffer): void {
     if (this.#isOver) return;
     if (!this.#hasSettings && type !== frameTypes.settings)
       throw protocolError('the first frame must be SETTINGS');
@@ -215,26 +215,26 @@ export class Http2Connection {
     }
     switch (type) {
       case frameTypes.data:
-        return this.#data(flags, id, payload);
+        return this.#onData(flags, id, payload);
       case frameTypes.headers:
-        return this.#headerBlock(this.#headers.begin(flags, id, payload));
+        return this.#onHeaderBlock(this.#headers.begin(flags, id, payload));
       case frameTypes.continuation:
-        return this.#headerBlock(this.#headers.continue(flags, id, payload));
+        return this.#onHeaderBlock(this.#headers.continue(flags, id, payload));
       case frameTypes.reset:
         checkSize(payload, 4);
-        return this.#openStream(id)?.close();
+        return this.#streamOf(id)?.close();
       case frameTypes.settings:
-        return this.#settings(flags, id, payload);
+        return this.#onSettings(flags, id, payload);
       case frameTypes.pushPromise:
         throw protocolError('a client must not send PUSH_PROMISE');
       case frameTypes.ping:
-        return this.#ping(flags, id, payload);
+        return this.#onPing(flags, id, payload);
       case frameTypes.goaway:
         if (id !== 0) throw protocolError('GOAWAY must be sent on stream 0');
         // Nothing to do: the client opens no more streams, and closes the connection itself.
         return;
       case frameTypes.windowUpdate:
-        return this.#windowUpdate(id, payload);
+        return this.#onWindowUpdate(id, payload);
       case frameTypes.priority:
         if (id === 0) throw protocolError('PRIORITY must not be sent on stream 0');
         return checkSize(payload, 5);
@@ -244,14 +244,14 @@ export class Http2Connection {
   }
 
   /** Returns undefined if the stream is closed. @throws Http2Error if the stream was never opened. */
-  #openStream(id: number): Http2Stream | undefined {
+  #streamOf(id: number): Http2Stream | undefined {
     if (id === 0 || id > this.#lastStream || id % 2 === 0)
       throw protocolError(`stream ${id} was never opened`);
     return this.#streams.get(id);
   }
 
-  #data(flags: number, id: number, payload: Buffer): void {
-    const stream = this.#openStream(id);
+  #onData(flags: number, id: number, payload: Buffer): void {
+    const stream = this.#streamOf(id);
     if (!this.#receiveWindow.take(payload.length)) {
       throw new Http2Error(
         errorCodes.flowControl,
@@ -278,14 +278,14 @@ export class Http2Connection {
   }
 
   /** Handles a header block: a new request, or the trailers of an open stream. */
-  #headerBlock(block: HeaderBlock | undefined): void {
+  #onHeaderBlock(block: HeaderBlock | undefined): void {
     if (block === undefined) return;
     const { stream: id, isLast, list } = block;
     if (id > this.#lastStream) {
       this.#open(block);
       return;
     }
-    const stream = this.#openStream(id);
+    const stream = this.#streamOf(id);
     if (stream === undefined) return;
     if (stream.hasEnded) stream.reset(errorCodes.streamClosed);
     else if (isLast && list?.areTrailers) this.#receive(stream, emptyBuffer, 0, true);
@@ -324,8 +324,8 @@ export class Http2Connection {
     this.#endWhenDone();
   }
 
-  #settings(flags: number, id: number, payload: Buffer): void {
-    const settings = settingsIn(flags, id, payload);
+  #onSettings(flags: number, id: number, payload: Buffer): void {
+    const settings = parseSettings(flags, id, payload);
     if (settings === undefined) return;
     this.#hasSettings = true;
     this.#settingsCount++;
@@ -342,7 +342,7 @@ export class Http2Connection {
     this.#sender.streamWindow = window;
   }
 
-  #ping(flags: number, id: number, payload: Buffer): void {
+  #onPing(flags: number, id: number, payload: Buffer): void {
     if (id !== 0) throw protocolError('PING must be sent on stream 0');
     checkSize(payload, 8);
     if (flags & frameFlags.ack) {
@@ -355,10 +355,10 @@ export class Http2Connection {
     this.#options.pinged();
   }
 
-  #windowUpdate(id: number, payload: Buffer): void {
+  #onWindowUpdate(id: number, payload: Buffer): void {
     checkSize(payload, 4);
     const bytes = payload.readUInt32BE(0) & windowMax;
-    const stream = id === 0 ? undefined : this.#openStream(id);
+    const stream = id === 0 ? undefined : this.#streamOf(id);
     if (bytes === 0) {
       if (id === 0) throw protocolError('the WINDOW_UPDATE increment must not be 0');
       stream?.reset(errorCodes.protocol);

@@ -1,7 +1,7 @@
 import { errorCodes, frameTypes, numbersFrame, windowMax } from './frames.ts';
 import type { RequestHeaders } from './header-list.ts';
 import { ReceiveWindow } from './receive-window.ts';
-import type { Sender } from './sender.ts';
+import type { FrameSender } from './sender.ts';
 
 export interface StreamReader {
   /**
@@ -15,14 +15,14 @@ export interface StreamReader {
 }
 
 export interface StreamHost {
-  readonly sender: Sender;
+  readonly sender: FrameSender;
   consumed(bytes: number): void;
   /** Calls `read` when the client has read all frames sent so far. */
   whenRead(read: () => void): void;
   over(stream: Http2Stream): void;
 }
 
-interface Piece {
+interface QueuedChunk {
   readonly bytes: Buffer;
   readonly taken: () => void;
 }
@@ -37,14 +37,14 @@ export class Http2Stream {
   readonly #host: StreamHost;
   #reader: StreamReader | undefined;
   /** The send window minus SETTINGS_INITIAL_WINDOW_SIZE, which the client may change (RFC 9113, 6.9.2). */
-  #granted = 0;
+  #sendWindowDelta = 0;
   readonly #receiveWindow = new ReceiveWindow();
   /** Received bytes for which {@link consumed} was not called. */
   #heldBytes = 0;
   #received = 0;
   readonly #contentLength: string | undefined;
   /** Data that waits for the send window. */
-  #unsent: Piece[] = [];
+  #unsent: QueuedChunk[] = [];
   /** Whether {@link writePieces} has more pieces to queue. */
   #hasMorePieces = false;
   #isEnding = false;
@@ -132,15 +132,15 @@ export class Http2Stream {
   push(): void {
     const { sender } = this.#host;
     while (this.#unsent.length > 0) {
-      const [{ bytes, taken }] = this.#unsent as [Piece];
-      const ownWindow = sender.streamWindow + this.#granted;
+      const [{ bytes, taken }] = this.#unsent as [QueuedChunk];
+      const ownWindow = sender.streamWindow + this.#sendWindowDelta;
       const available = Math.min(ownWindow, sender.window);
       if (available <= 0 && bytes.length > 0) {
         sender.wait(this, ownWindow > 0);
         return;
       }
       const part = bytes.subarray(0, available);
-      this.#granted -= part.length;
+      this.#sendWindowDelta -= part.length;
       sender.data(this.id, part, false);
       if (part.length < bytes.length) this.#unsent[0] = { bytes: bytes.subarray(available), taken };
       else {
@@ -153,8 +153,8 @@ export class Http2Stream {
 
   /** Called by the connection for a WINDOW_UPDATE. Returns false if the window becomes too large. */
   widen(bytes: number): boolean {
-    this.#granted += bytes;
-    if (this.#host.sender.streamWindow + this.#granted > windowMax) return false;
+    this.#sendWindowDelta += bytes;
+    if (this.#host.sender.streamWindow + this.#sendWindowDelta > windowMax) return false;
     this.push();
     return true;
   }
@@ -188,7 +188,7 @@ export class Http2Stream {
   /** Closes the stream without sending a frame. */
   close(): void {
     if (this.isOver) return;
-    this.#over();
+    this.#markClosed();
     const unsent = this.#unsent;
     this.#unsent = [];
     for (const { taken } of unsent) taken();
@@ -206,11 +206,11 @@ export class Http2Stream {
       const stop = numbersFrame(frameTypes.reset, this.id, errorCodes.noError);
       this.#host.whenRead(() => sender.add(stop));
     }
-    this.#over();
+    this.#markClosed();
     sender.whenTaken(() => this.#reader?.closed());
   }
 
-  #over(): void {
+  #markClosed(): void {
     this.isOver = true;
     this.#host.sender.forget(this);
     if (this.#heldBytes > 0) this.consumed(this.#heldBytes);

@@ -2,7 +2,7 @@
  * The code lengths of all bytes and of the end-of-string symbol, as base-36 digits (RFC 7541, appendix B). The code is
  * canonical: codes of the same length are consecutive numbers, in the order of their symbols.
  */
-const lengths =
+const codeLengths =
   'dnsssssssoussussssssssusssssssss6aacd68baa8b8666555666666678f6ca' +
   'd67777777777777777777777878djde6f56565666577666567655677777fbeds' +
   'kmkkmmmnmnnnnnonoomnonnnnlmnmnnomlkmmnnlnmmolmnnllmlnmnnkmmmnmmn' +
@@ -18,15 +18,15 @@ interface Codes {
 }
 
 const symbols: number[] = [];
-const codesOfLength: readonly Codes[] = codes();
+const codesOfLength: readonly Codes[] = buildCodeTable();
 
-function codes(): Codes[] {
+function buildCodeTable(): Codes[] {
   const all: Codes[] = [];
   let next = 0;
   for (let bits = 0; bits <= bitsMax; bits++) {
     const at = symbols.length;
     for (let symbol = 0; symbol <= endOfString; symbol++) {
-      if (Number.parseInt(lengths.charAt(symbol), 36) === bits) symbols.push(symbol);
+      if (Number.parseInt(codeLengths.charAt(symbol), 36) === bits) symbols.push(symbol);
     }
     const count = symbols.length - at;
     all.push({ first: next, count, at });
@@ -36,11 +36,11 @@ function codes(): Codes[] {
 }
 
 /** Largest ratio of decoded to encoded bytes: the shortest code has five bits. */
-const growth = 8 / 5;
+const expansionMax = 8 / 5;
 
 /** Returns undefined if the string contains the end-of-string symbol or has invalid padding (RFC 7541, 5.2). */
 export function decodeHuffman(bytes: Buffer): string | undefined {
-  const text = Buffer.allocUnsafe(Math.ceil(bytes.length * growth));
+  const text = Buffer.allocUnsafe(Math.ceil(bytes.length * expansionMax));
   let length = 0;
   let code = 0;
   let bits = 0;

@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { turn } from '../../../../test/support/turn.ts';
-import { Sender, type WaitingStream } from './sender.ts';
+import { FrameSender, type WaitingStream } from './sender.ts';
 
 /** With each push, uses up the connection's window and waits again. */
 class GreedyStream implements WaitingStream {
   pushes = 0;
-  readonly #sender: Sender;
+  readonly #sender: FrameSender;
   readonly #hasOwn: boolean;
 
-  constructor(sender: Sender, hasOwn: boolean) {
+  constructor(sender: FrameSender, hasOwn: boolean) {
     this.#sender = sender;
     this.#hasOwn = hasOwn;
     sender.wait(this, hasOwn);
@@ -24,7 +24,7 @@ class GreedyStream implements WaitingStream {
 }
 
 test('enlarging a window resumes the streams that wait for it, in order', async () => {
-  const sender = new Sender(new PassThrough());
+  const sender = new FrameSender(new PassThrough());
   sender.data(1, Buffer.alloc(sender.window), false);
   const waiting = [0, 1, 2].map(() => new GreedyStream(sender, true));
   const narrow = new GreedyStream(sender, false);
@@ -43,7 +43,7 @@ test('enlarging a window resumes the streams that wait for it, in order', async 
 
 test('callbacks of a sender run in order as writes complete, and the rest when the connection closes', async () => {
   const socket = new PassThrough({ highWaterMark: 1 });
-  const sender = new Sender(socket);
+  const sender = new FrameSender(socket);
   const taken: number[] = [];
   for (let n = 0; n < 4; n++) {
     // Two of these buffers make one write.

@@ -27,7 +27,7 @@ export interface WaitingStream {
 }
 
 /** Sends a connection's frames, batching those from one event loop iteration into one write. */
-export class Sender {
+export class FrameSender {
   /** Whether the client changed the table size limit: the next header block must state the size in use (RFC 7541, 4.2). */
   isTableChanged = false;
   readonly #socket: Duplex;
@@ -41,12 +41,12 @@ export class Sender {
   #queue: (Buffer | WriteCallback)[] = [];
   /** Bytes of the queue and of the write in progress. */
   #unsentBytes = 0;
-  #write:
+  #currentWrite:
     | { readonly bytes: number; readonly taken: WriteCallback[]; readonly since: number }
     | undefined;
   #isClosed = false;
-  #isDue = false;
-  #isWidened = false;
+  #isFlushScheduled = false;
+  #isResumeScheduled = false;
   readonly #flush = (): void => this.#send();
   readonly #onWritten = (): void => this.#written();
 
@@ -66,8 +66,8 @@ export class Sender {
   set streamWindow(bytes: number) {
     const isWider = bytes > this.#streamWindow;
     this.#streamWindow = bytes;
-    if (!isWider || this.#isWidened) return;
-    this.#isWidened = true;
+    if (!isWider || this.#isResumeScheduled) return;
+    this.#isResumeScheduled = true;
     process.nextTick(() => this.#resumeBlocked());
   }
 
@@ -78,7 +78,7 @@ export class Sender {
 
   /** Returns how long the write in progress has taken, or 0. @param now by `performance.now()`. */
   stalledMs(now: number): number {
-    return this.#write === undefined ? 0 : now - this.#write.since;
+    return this.#currentWrite === undefined ? 0 : now - this.#currentWrite.since;
   }
 
   /** Enlarges the connection's window. Returns false if the window becomes too large. */
@@ -118,7 +118,7 @@ export class Sender {
       const isWhole = at === whole.length;
       const ends = isLast && type === frameTypes.headers ? frameFlags.endStream : 0;
       const flags = (isWhole ? frameFlags.endHeaders : 0) | ends;
-      this.#payload(type, flags, stream, part);
+      this.#addFrame(type, flags, stream, part);
       type = frameTypes.continuation;
     } while (at < whole.length);
   }
@@ -131,7 +131,7 @@ export class Sender {
       const part = bytes.subarray(at, at + frameBytesMax);
       at += part.length;
       const ends = isLast && at === bytes.length;
-      this.#payload(frameTypes.data, ends ? frameFlags.endStream : 0, stream, part);
+      this.#addFrame(frameTypes.data, ends ? frameFlags.endStream : 0, stream, part);
     } while (at < bytes.length);
   }
 
@@ -150,8 +150,8 @@ export class Sender {
 
   close(): void {
     this.#isClosed = true;
-    const queue = [...(this.#write?.taken ?? []), ...this.#queue];
-    this.#write = undefined;
+    const queue = [...(this.#currentWrite?.taken ?? []), ...this.#queue];
+    this.#currentWrite = undefined;
     this.#queue = [];
     for (const item of queue) if (typeof item === 'function') item();
   }
@@ -162,20 +162,20 @@ export class Sender {
    * byte.
    */
   #resumeBlocked(): void {
-    this.#isWidened = false;
+    this.#isResumeScheduled = false;
     const streams = [...this.#streamBlocked];
     this.#streamBlocked.clear();
     for (const stream of streams) stream.push();
   }
 
   #scheduleFlush(): void {
-    if (this.#isDue || this.#write !== undefined) return;
-    this.#isDue = true;
+    if (this.#isFlushScheduled || this.#currentWrite !== undefined) return;
+    this.#isFlushScheduled = true;
     process.nextTick(this.#flush);
   }
 
   #send(): void {
-    this.#isDue = false;
+    this.#isFlushScheduled = false;
     if (this.#isClosed || !this.#socket.writable) return;
     const frames: Buffer[] = [];
     const taken: WriteCallback[] = [];
@@ -191,22 +191,22 @@ export class Sender {
       count++;
     }
     this.#queue = count === this.#queue.length ? [] : this.#queue.slice(count);
-    this.#write = { bytes, taken, since: performance.now() };
+    this.#currentWrite = { bytes, taken, since: performance.now() };
     this.#socket.write(Buffer.concat(frames, bytes), this.#onWritten);
   }
 
   #written(): void {
     // {@link close} has already run the callbacks.
-    if (this.#write === undefined) return;
-    const { bytes, taken } = this.#write;
-    this.#write = undefined;
+    if (this.#currentWrite === undefined) return;
+    const { bytes, taken } = this.#currentWrite;
+    this.#currentWrite = undefined;
     this.#unsentBytes -= bytes;
     if (this.#socket.isPaused() && !this.isFull) this.#socket.resume();
     if (this.#queue.length > 0) this.#scheduleFlush();
     for (const one of taken) one();
   }
 
-  #payload(type: number, flags: number, stream: number, payload: Buffer): void {
+  #addFrame(type: number, flags: number, stream: number, payload: Buffer): void {
     const frame = frameOf(type, flags, stream, payload.length);
     frame.set(payload, frameHeadBytes);
     this.add(frame);

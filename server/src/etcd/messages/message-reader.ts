@@ -26,9 +26,9 @@ export class MessageReader {
    * @throws GrpcError `unimplemented` if a message is compressed, `resourceExhausted` if a message is too large.
    */
   push(chunk: Buffer): Buffer[] {
-    const isBegun = this.#partial.length > 0;
-    if (isBegun) this.#partial.add(chunk);
-    const all = isBegun ? this.#partial.all : chunk;
+    const hasPartial = this.#partial.length > 0;
+    if (hasPartial) this.#partial.add(chunk);
+    const all = hasPartial ? this.#partial.all : chunk;
     const messages: Buffer[] = [];
     let at = 0;
     for (;;) {
@@ -37,8 +37,8 @@ export class MessageReader {
       messages.push(all.subarray(at + prefixBytes, end));
       at = end;
     }
-    if (isBegun && at === 0) return messages;
-    if (isBegun) this.#partial.take();
+    if (hasPartial && at === 0) return messages;
+    if (hasPartial) this.#partial.take();
     if (at < all.length) this.#partial.add(all.subarray(at));
     return messages;
   }

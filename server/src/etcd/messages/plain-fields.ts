@@ -8,7 +8,7 @@ import { Auth, Cluster, Maintenance, type Member, MemberSchema } from '../gen/rp
 import { countOf } from './scalars.ts';
 
 /** The etcd methods that a row in `plain-methods.ts` can refer to. */
-export const etcdAdministration = { ...Cluster.method, ...Maintenance.method, ...Auth.method };
+export const etcdAdminMethods = { ...Cluster.method, ...Maintenance.method, ...Auth.method };
 
 /** Maps the type of a store field to the matching type in etcd's messages. */
 export type EtcdValue<Value> = Value extends string
@@ -28,7 +28,7 @@ export type FieldNames = Readonly<Record<string, string>>;
 
 type Fields = Record<string, unknown>;
 
-const longs: ReadonlySet<ScalarType | undefined> = new Set([ScalarType.INT64, ScalarType.UINT64]);
+const int64Types: ReadonlySet<ScalarType | undefined> = new Set([ScalarType.INT64, ScalarType.UINT64]);
 
 export function fieldsForEtcd(
   values: object,
@@ -41,7 +41,7 @@ export function fieldsForEtcd(
     const value = (values as Fields)[name];
     const { message, scalar } = schema.field[etcdName] ?? {};
     if (message === MemberSchema) fields[etcdName] = (value as MemberInfo[]).map(memberOf);
-    else fields[etcdName] = typeof value === 'number' && longs.has(scalar) ? BigInt(value) : value;
+    else fields[etcdName] = typeof value === 'number' && int64Types.has(scalar) ? BigInt(value) : value;
   }
   return fields;
 }

@@ -44,11 +44,11 @@ export function writeFields<Value extends object>(
 export function writeNested<Value extends object>(
   writer: ProtoWriter,
   number: number,
-  described: Message<Value>,
+  schema: Message<Value>,
   message: Value,
 ): void {
   const start = writer.begin(number);
-  writeFields(writer, described, message);
+  writeFields(writer, schema, message);
   writer.end(start);
 }
 
@@ -76,14 +76,14 @@ export function lengthOf<Value extends object>(
 }
 
 /** Reads a protobuf message and ignores unknown fields. @throws RangeError for invalid bytes. */
-export function readFields<Value extends object>(bytes: Buffer, described: Message<Value>): Value {
-  return readFrom(new ProtoReader(bytes), described);
+export function readFields<Value extends object>(bytes: Buffer, schema: Message<Value>): Value {
+  return readFrom(new ProtoReader(bytes), schema);
 }
 
-function readFrom<Value extends object>(reader: ProtoReader, described: Message<Value>): Value {
-  const message = { ...described.empty } as Record<string, unknown>;
+function readFrom<Value extends object>(reader: ProtoReader, schema: Message<Value>): Value {
+  const message = { ...schema.empty } as Record<string, unknown>;
   for (let number = reader.next(); number !== 0; number = reader.next()) {
-    const field = described.numbered[number];
+    const field = schema.numbered[number];
     if (field === undefined) {
       reader.skip();
       continue;
@@ -100,7 +100,7 @@ function readFrom<Value extends object>(reader: ProtoReader, described: Message<
         message[name] = String(reader.big());
         break;
       case 'choice':
-        message[name] = wordAt(words, reader.number());
+        message[name] = enumNameAt(words, reader.number());
         break;
       case 'flag':
       case 'bit':
@@ -120,15 +120,15 @@ function readFrom<Value extends object>(reader: ProtoReader, described: Message<
   return message as Value;
 }
 
-function wordAt(words: readonly string[], at: number): string {
+function enumNameAt(words: readonly string[], at: number): string {
   const word = words[at];
   if (word === undefined) throw new RangeError(`a field has an unknown value (${at})`);
   return word;
 }
 
-function readNested(reader: ProtoReader, described: Message<object>): object {
+function readNested(reader: ProtoReader, schema: Message<object>): object {
   const outer = reader.enter();
-  const message = readFrom(reader, described);
+  const message = readFrom(reader, schema);
   reader.leave(outer);
   return message;
 }
@@ -138,12 +138,12 @@ function readNested(reader: ProtoReader, described: Message<object>): object {
  * unknown value of a `choice`.
  */
 export function messageOf<Value extends object>(
-  described: Message<Value>,
+  schema: Message<Value>,
   decoded: { readonly [Name in keyof Value]?: unknown },
 ): Value {
   const values: Readonly<Record<string, unknown>> = decoded;
-  const message = { ...described.empty } as Record<string, unknown>;
-  for (const { name, kind, words, inner } of described.fields) {
+  const message = { ...schema.empty } as Record<string, unknown>;
+  for (const { name, kind, words, inner } of schema.fields) {
     const value = values[name];
     if (value === undefined) continue;
     switch (kind) {
@@ -154,7 +154,7 @@ export function messageOf<Value extends object>(
         message[name] = countOf(value as bigint);
         break;
       case 'choice':
-        message[name] = wordAt(words, value as number);
+        message[name] = enumNameAt(words, value as number);
         break;
       case 'message':
         message[name] = messageOf(inner as Message<object>, value as object);

@@ -48,6 +48,6 @@ export class MigrationError extends Error {
   override readonly name = 'MigrationError';
 }
 
-export function textOf(key: ByteString): string {
+export function quoteKey(key: ByteString): string {
   return JSON.stringify(Buffer.from(key, 'latin1').toString());
 }

@@ -37,7 +37,7 @@ interface TrackedLease {
  * Copies the leases of copied keys with their ids. During the migration, this class renews the leases at the
  * target. At the end, each lease gets the TTL that remains at the source.
  */
-export class Leases {
+export class LeaseCopier {
   readonly #host: LeaseHost;
   readonly #tracked = new Map<string, TrackedLease>();
   readonly #stop = new AbortController();
@@ -54,15 +54,15 @@ export class Leases {
     const { TTL, grantedTTL } = await source.call(Lease.method.leaseTimeToLive, { ID: id });
     // Only a negative TTL means expired; 0 means that less than a second remains.
     if (TTL < 0n) return false;
-    const endsAt = endOf(TTL);
+    const endsAt = expiryOf(TTL);
     if (!(await this.#grant(id, grantedTTL))) {
-      const there = await target.call(Lease.method.leaseTimeToLive, { ID: id });
+      const atTarget = await target.call(Lease.method.leaseTimeToLive, { ID: id });
       // Restore the full TTL if an earlier run shortened it for the handover and was then
       // interrupted.
-      if (there.grantedTTL < grantedTTL) await this.#regrant(id, grantedTTL);
+      if (atTarget.grantedTTL < grantedTTL) await this.#regrant(id, grantedTTL);
     }
     const ttl = Number(grantedTTL);
-    this.#tracked.set(id, { ttl, endsAt, renewAt: renewalOf(ttl) });
+    this.#tracked.set(id, { ttl, endsAt, renewAt: nextRenewalAt(ttl) });
     this.#renewing ??= this.#renewDue().catch(() => {});
     return true;
   }
@@ -114,7 +114,7 @@ export class Leases {
         const kept = this.#tracked.get(ID);
         if (kept === undefined) continue;
         if (TTL <= 0n) this.#tracked.delete(ID);
-        else kept.renewAt = renewalOf(kept.ttl);
+        else kept.renewAt = nextRenewalAt(kept.ttl);
       }
     } finally {
       signal.removeEventListener('abort', stop);
@@ -156,7 +156,7 @@ export class Leases {
    * lease list comes from one member and may be stale.
    */
   async #hasEnded(id: string): Promise<boolean> {
-    return (await this.#timeOf(id)).TTL < 0n;
+    return (await this.#sourceTtlOf(id)).TTL < 0n;
   }
 
   async #revoke(id: string): Promise<void> {
@@ -165,7 +165,7 @@ export class Leases {
       const { header } = await this.#host.target.call(Lease.method.leaseRevoke, { ID: id });
       this.#host.revoked(Number(header?.revision ?? 0n));
     } catch (error) {
-      if (!isGone(error)) throw error;
+      if (!isNotFound(error)) throw error;
     }
   }
 
@@ -187,7 +187,7 @@ export class Leases {
         if (TTL < 0n) {
           ended++;
           await this.#revoke(id);
-        } else if (2n * TTL >= grantedTTL || endOf(TTL) > endedAt + renewalMarginMs)
+        } else if (2n * TTL >= grantedTTL || expiryOf(TTL) > endedAt + renewalMarginMs)
           renewed.push(id);
         else await this.#regrant(id, TTL || 1n);
       }
@@ -203,13 +203,13 @@ export class Leases {
   async #remainingTtl(id: string): Promise<LeaseTimeToLiveResponse> {
     const until = performance.now() + lastSecondMs;
     for (;;) {
-      const left = await this.#timeOf(id);
+      const left = await this.#sourceTtlOf(id);
       if (left.TTL !== 0n || performance.now() >= until) return left;
       await pauseOrThrow(pollMs, this.#host.source.signal);
     }
   }
 
-  #timeOf(id: string): Promise<LeaseTimeToLiveResponse> {
+  #sourceTtlOf(id: string): Promise<LeaseTimeToLiveResponse> {
     return this.#host.source.call(Lease.method.leaseTimeToLive, { ID: id });
   }
 
@@ -242,11 +242,11 @@ export class Leases {
   }
 }
 
-function endOf(left: bigint): number {
+function expiryOf(left: bigint): number {
   return performance.now() + Number(left) * 1000;
 }
 
-function renewalOf(ttl: number): number {
+function nextRenewalAt(ttl: number): number {
   return performance.now() + (ttl * 1000) / 3;
 }
 
@@ -254,6 +254,6 @@ function isDenied(error: unknown): boolean {
   return error instanceof GrpcError && error.code === grpcCodes.permissionDenied;
 }
 
-function isGone(error: unknown): boolean {
+function isNotFound(error: unknown): boolean {
   return error instanceof GrpcError && error.code === grpcCodes.notFound;
 }

@@ -9,13 +9,13 @@ import {
   MigrationError,
   type MigrationEvent,
   type MigrationResult,
-  textOf,
+  quoteKey,
 } from './events.ts';
-import { Leases } from './leases.ts';
+import { LeaseCopier } from './leases.ts';
 import { isMarker, Marker } from './marker.ts';
 import { OvertakenError, type Pair, RangeCursor } from './range-cursor.ts';
 import { firstLead, leadMax, leadMin, raiseByWriting } from './revision-lead.ts';
-import { TargetGuard } from './target-guard.ts';
+import { ForeignWriteDetector } from './target-guard.ts';
 import { TargetWriter } from './target-writer.ts';
 import { bytesOfItem, type Change, WatchFeed } from './watch-feed.ts';
 
@@ -48,7 +48,7 @@ export interface MigrationOptions {
 
 const reportEveryMs = 2_000;
 /** Interval of the checks for leases that expired at the source. */
-const dropEveryMs = 10_000;
+const leaseCheckMs = 10_000;
 /** Number of final comparisons that may find new changes before the migration fails. */
 const finalAttempts = 5;
 
@@ -69,13 +69,13 @@ export class Migration {
   readonly #source: ClusterClient;
   readonly #target: ClusterClient;
   readonly #marker: Marker;
-  readonly #locks = new Locks();
-  readonly #leases: Leases;
+  readonly #locks = new SourceLocks();
+  readonly #leases: LeaseCopier;
   readonly #writer: TargetWriter;
-  #guard: TargetGuard | undefined;
+  #guard: ForeignWriteDetector | undefined;
   #isFinishing = false;
-  #lead = firstLead;
-  #dropAt = 0;
+  #revisionLead = firstLead;
+  #leaseCheckAt = 0;
 
   /** @throws Error if an endpoint is invalid. */
   constructor(options: MigrationOptions) {
@@ -90,7 +90,7 @@ export class Migration {
     const marker = new Marker(target, options.prefix);
     const own = (revision: number): void => this.#guard?.own(revision, 'write');
     const revoked = (revision: number): void => this.#guard?.own(revision, 'revoke');
-    const leases = new Leases({ source, target, revoked, write: (all) => this.#writer.write(all) });
+    const leases = new LeaseCopier({ source, target, revoked, write: (all) => this.#writer.write(all) });
     this.#source = source;
     this.#target = target;
     this.#marker = marker;
@@ -146,7 +146,7 @@ export class Migration {
       await this.#marker.remove();
       throw new MigrationError('the source and target are the same cluster');
     }
-    await this.#raise(source.revision);
+    await this.#raiseRevision(source.revision);
     if (this.#guard !== undefined) return;
     this.#watchTarget(this.#marker.revision);
     if (known !== undefined) return;
@@ -184,7 +184,7 @@ export class Migration {
     const pages = new RangeCursor(this.#target, this.#range, 0, true);
     const found = await pages.next(({ key }) => !isMarker(key));
     if (found === undefined) return;
-    const key = textOf(found.key);
+    const key = quoteKey(found.key);
     throw new MigrationError(
       `the target already has keys under this prefix, such as ${key}, and any that do not ` +
         'exist on the source would be deleted. Delete them yourself, or pass --overwrite',
@@ -208,20 +208,20 @@ export class Migration {
     // overwritten the key.
     const pages = new RangeCursor(this.#target, this.#range, 0, true);
     const found = await pages.next(({ key, revision }) => revision > last && !isMarker(key));
-    if (found !== undefined) throw writtenByOthers(found);
+    if (found !== undefined) throw foreignWriteError(found);
   }
 
   #watchTarget(after: number): void {
-    this.#guard = new TargetGuard(this.#target, this.#range, after);
+    this.#guard = new ForeignWriteDetector(this.#target, this.#range, after);
   }
 
   /** Raises the target's revision above the source's, and compacts the revisions below. */
-  async #raise(sourceRevision: number): Promise<void> {
+  async #raiseRevision(sourceRevision: number): Promise<void> {
     const { from, raisedTo } = this.#marker.state;
     if (this.#options.lowerRevision || sourceRevision + leadMin < raisedTo) return;
     const now = await this.#target.revision(this.#range);
-    const revision = Math.max(now, sourceRevision + this.#lead);
-    this.#lead = Math.min(2 * this.#lead, leadMax);
+    const revision = Math.max(now, sourceRevision + this.#revisionLead);
+    this.#revisionLead = Math.min(2 * this.#revisionLead, leadMax);
     const reached = await this.#raiseTo({ now, revision, source: sourceRevision });
     this.#marker.set({ from, raisedTo: reached });
     await this.#writer.write([]);
@@ -277,7 +277,7 @@ export class Migration {
 
   /** Returns the number of leases handed over. */
   async #handOver(): Promise<number> {
-    await this.#raise(await this.#source.revision(this.#range));
+    await this.#raiseRevision(await this.#source.revision(this.#range));
     await this.#leases.follow(this.#options.prefix === '');
     return this.#leases.handOver();
   }
@@ -368,7 +368,7 @@ export class Migration {
         );
         if (reached === 0) continue;
         if (await this.#checkForeignChanges()) return { why: 'again' };
-        await this.#raise(reached);
+        await this.#raiseRevision(reached);
         await this.#followLeases();
         const changes = this.#writer.changes - before.changes;
         const now = performance.now();
@@ -407,9 +407,9 @@ export class Migration {
   }
 
   async #followLeases(): Promise<void> {
-    if (performance.now() < this.#dropAt) return;
+    if (performance.now() < this.#leaseCheckAt) return;
     await this.#leases.follow(this.#options.prefix === '');
-    this.#dropAt = performance.now() + dropEveryMs;
+    this.#leaseCheckAt = performance.now() + leaseCheckMs;
   }
 
   /**
@@ -421,7 +421,7 @@ export class Migration {
     await guard?.reached(this.#marker.revision);
     const foreign = guard?.take();
     if (foreign === undefined) return false;
-    if (foreign.put !== undefined && !this.#options.overwrite) throw writtenByOthers(foreign.put);
+    if (foreign.put !== undefined && !this.#options.overwrite) throw foreignWriteError(foreign.put);
     await this.#leases.check();
     this.#reportRestart(
       foreign.isUnknown
@@ -432,9 +432,9 @@ export class Migration {
   }
 }
 
-function writtenByOthers({ key, revision }: Pick<Pair, 'key' | 'revision'>): MigrationError {
+function foreignWriteError({ key, revision }: Pick<Pair, 'key' | 'revision'>): MigrationError {
   return new MigrationError(
-    `another client is writing to the target (${textOf(key)} at revision ` +
+    `another client is writing to the target (${quoteKey(key)} at revision ` +
       `${revision}), which is not allowed before the cutover. Stop that client, ` +
       'then rerun with --overwrite to reset these keys to their values on the source',
   );
@@ -445,7 +445,7 @@ interface ComparedSides {
   readonly target: ClusterClient;
   readonly range: KeyRange;
   readonly writer: TargetWriter;
-  readonly leases: Leases;
+  readonly leases: LeaseCopier;
   isLeftOut(pair: Pair): boolean;
   readonly tell: (event: MigrationEvent) => void;
 }
@@ -465,22 +465,22 @@ async function compareSides(sides: ComparedSides, revision: number): Promise<Com
   let reportAt = performance.now() + reportEveryMs;
   for (;;) {
     if (!source.isReady || !target.isReady) await Promise.all([source.load(), target.load()]);
-    const theirs = await source.next(isCopied);
-    const ours = await target.next(isCompared);
-    if (theirs !== undefined && (ours === undefined || theirs.key <= ours.key)) {
+    const sourcePair = await source.next(isCopied);
+    const targetPair = await target.next(isCompared);
+    if (sourcePair !== undefined && (targetPair === undefined || sourcePair.key <= targetPair.key)) {
       found.keys++;
-      if (!isSame(theirs, ours)) {
+      if (!isSame(sourcePair, targetPair)) {
         found.written++;
-        await writer.put(theirs);
-      } else if (theirs.lease !== '0') {
+        await writer.put(sourcePair);
+      } else if (sourcePair.lease !== '0') {
         // An earlier run has granted this lease, and this run must renew it.
-        await leases.ensure(theirs.lease);
+        await leases.ensure(sourcePair.lease);
       }
       source.step();
-      if (ours?.key === theirs.key) target.step();
-    } else if (ours !== undefined) {
+      if (targetPair?.key === sourcePair.key) target.step();
+    } else if (targetPair !== undefined) {
       found.deleted++;
-      await writer.remove(ours.key);
+      await writer.remove(targetPair.key);
       target.step();
     } else break;
     if (performance.now() < reportAt) continue;
@@ -499,7 +499,7 @@ function isSame(one: Pair, other: Pair | undefined): boolean {
   );
 }
 
-const namedMax = 10;
+const listedLocksMax = 10;
 
 /** Returns true if a key is an entry in the queue of a lock or election, of etcd's clients or Lockstep's. */
 function isQueueEntry({ key, lease }: Pick<Pair, 'key' | 'lease'>): boolean {
@@ -507,7 +507,7 @@ function isQueueEntry({ key, lease }: Pick<Pair, 'key' | 'lease'>): boolean {
 }
 
 /** The queue entries at the source that are not copied: holders of locks and leaderships, and waiting clients. */
-class Locks {
+class SourceLocks {
   readonly #entries = new Set<ByteString>();
 
   get count(): number {
@@ -517,7 +517,7 @@ class Locks {
   /** The first entries in sorted order, for messages. */
   get named(): readonly string[] {
     return [...this.#entries]
-      .slice(0, namedMax)
+      .slice(0, listedLocksMax)
       .map((key) => Buffer.from(key, 'latin1').toString())
       .sort();
   }

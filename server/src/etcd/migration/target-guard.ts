@@ -25,20 +25,20 @@ export type OwnRequest = 'write' | 'revoke';
  * Watches the target for changes that other clients make after a given revision, telling them apart
  * from the migration's own writes by revision.
  */
-export class TargetGuard {
+export class ForeignWriteDetector {
   readonly #side: ClusterClient;
   readonly #range: KeyRange;
   #feed: WatchFeed;
   #isClosed = false;
   readonly #done: Promise<void>;
   /** Revisions of the migration's own requests whose events may still arrive. */
-  readonly #own = new Map<number, OwnRequest>();
+  readonly #ownRevisions = new Map<number, OwnRequest>();
   /**
    * Suspected changes by other clients, one per revision. A pending response may still show that
    * the migration made them.
    */
-  readonly #seen = new Map<number, Change>();
-  #isUnknown = false;
+  readonly #suspects = new Map<number, Change>();
+  #mayMissDeletes = false;
   #reached = 0;
   #failure: unknown;
   #wake: (() => void) | undefined;
@@ -77,34 +77,34 @@ export class TargetGuard {
       if (pair.revision >= from) this.#record({ type: 'put', ...pair });
       return this.#isClosed;
     });
-    this.#isUnknown = true;
+    this.#mayMissDeletes = true;
     this.#feed = new WatchFeed(this.#side, this.#range, now);
   }
 
   #check(change: Change): void {
     // Forget our earlier revisions. Events arrive in order, so none are left to come for them.
-    for (const own of this.#own.keys()) {
+    for (const own of this.#ownRevisions.keys()) {
       if (own >= change.revision) break;
-      this.#own.delete(own);
+      this.#ownRevisions.delete(own);
     }
     this.#record(change);
   }
 
   #record(change: Change): void {
     const { revision, key } = change;
-    if (isMarker(key) || isOf(this.#own.get(revision), change)) return;
-    const known = this.#seen.get(revision);
-    if (known === undefined ? this.#seen.size < recordedMax : known.type === 'delete') {
-      this.#seen.set(revision, change);
+    if (isMarker(key) || isCausedBy(this.#ownRevisions.get(revision), change)) return;
+    const known = this.#suspects.get(revision);
+    if (known === undefined ? this.#suspects.size < recordedMax : known.type === 'delete') {
+      this.#suspects.set(revision, change);
     }
   }
 
   /** Marks a revision as caused by the migration itself. */
   own(revision: number, request: OwnRequest): void {
-    const seen = this.#seen.get(revision);
-    if (seen !== undefined && isOf(request, seen)) this.#seen.delete(revision);
+    const seen = this.#suspects.get(revision);
+    if (seen !== undefined && isCausedBy(request, seen)) this.#suspects.delete(revision);
     // Remember the revision, since more events from the same write may follow.
-    if (this.#own.get(revision) !== 'write') this.#own.set(revision, request);
+    if (this.#ownRevisions.get(revision) !== 'write') this.#ownRevisions.set(revision, request);
   }
 
   /**
@@ -113,11 +113,11 @@ export class TargetGuard {
    */
   take(): ForeignChanges | undefined {
     if (this.#failure !== undefined) throw this.#failure;
-    if (this.#seen.size === 0 && !this.#isUnknown) return undefined;
-    const put = [...this.#seen.values()].find(({ type }) => type === 'put');
-    const foreign = { put, isUnknown: this.#isUnknown };
-    this.#seen.clear();
-    this.#isUnknown = false;
+    if (this.#suspects.size === 0 && !this.#mayMissDeletes) return undefined;
+    const put = [...this.#suspects.values()].find(({ type }) => type === 'put');
+    const foreign = { put, isUnknown: this.#mayMissDeletes };
+    this.#suspects.clear();
+    this.#mayMissDeletes = false;
     return foreign;
   }
 
@@ -137,6 +137,6 @@ export class TargetGuard {
   }
 }
 
-function isOf(request: OwnRequest | undefined, { type }: Change): boolean {
+function isCausedBy(request: OwnRequest | undefined, { type }: Change): boolean {
   return request === 'write' || (request === 'revoke' && type === 'delete');
 }

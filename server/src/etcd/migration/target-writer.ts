@@ -3,8 +3,8 @@ import { KV } from '../gen/rpc_pb.ts';
 import { arrayOf } from '../messages/scalars.ts';
 import { GrpcError, grpcCodes } from '../messages/status.ts';
 import type { ClusterClient } from './cluster-client.ts';
-import { MigrationError, textOf } from './events.ts';
-import type { Leases } from './leases.ts';
+import { MigrationError, quoteKey } from './events.ts';
+import type { LeaseCopier } from './leases.ts';
 import type { Marker, Operation } from './marker.ts';
 import type { Pair } from './range-cursor.ts';
 
@@ -25,7 +25,7 @@ const leaseAttempts = 5;
 export interface WriterHost {
   readonly target: ClusterClient;
   readonly marker: Marker;
-  readonly leases: Leases;
+  readonly leases: LeaseCopier;
   own(revision: number): void;
 }
 
@@ -72,15 +72,15 @@ export class TargetWriter {
     this.#batch = new Map();
     this.#bytes = 0;
     for (let attempt = 1; batch.size > 0; attempt++) {
-      await this.#dropEnded(batch);
+      await this.#ensureLeases(batch);
       try {
         if (bytes > largePairBytes) await this.#writeAlone(batch);
         else await this.write([...batch].map(([key, pair]) => operationOf(key, pair)));
         return;
       } catch (error) {
         // Retry if a lease expired at the target because it wasn't renewed in time.
-        const isLease = error instanceof GrpcError && error.code === grpcCodes.notFound;
-        if (!isLease || attempt === leaseAttempts) throw error;
+        const isLeaseMissing = error instanceof GrpcError && error.code === grpcCodes.notFound;
+        if (!isLeaseMissing || attempt === leaseAttempts) throw error;
         await this.#host.leases.check();
       }
     }
@@ -90,7 +90,7 @@ export class TargetWriter {
    * Copies the batch's leases to the target, and turns a put into a delete if its lease has expired
    * at the source.
    */
-  async #dropEnded(batch: Map<ByteString, Pair | undefined>): Promise<void> {
+  async #ensureLeases(batch: Map<ByteString, Pair | undefined>): Promise<void> {
     for (const [key, pair] of batch) {
       if (pair === undefined || pair.lease === '0') continue;
       if (!(await this.#host.leases.ensure(pair.lease))) batch.set(key, undefined);
@@ -128,7 +128,7 @@ function isTooLarge(error: unknown): boolean {
 
 function tooLarge({ key, value }: Pair): MigrationError {
   return new MigrationError(
-    `${textOf(key)} is too large for the target (its value is ` +
+    `${quoteKey(key)} is too large for the target (its value is ` +
       `${value.length} bytes). Shrink or delete it on the source`,
   );
 }

@@ -13,7 +13,7 @@ interface CachedReply {
 }
 
 /** After this long, a token is rechecked with etcd, as it is for watches. */
-const verifiedMs = 60_000;
+const tokenRecheckMs = 60_000;
 /** Memory overhead per watched range, reply and pair, excluding keys and values. */
 const rangeBytes = 2_000;
 const replyBytes = 500;
@@ -37,9 +37,9 @@ export class CachedRange {
   /** The tokens for which etcd has allowed a read, and when each result expires. */
   readonly #verifiedUntil = new Map<string | undefined, number>();
   /** The revision of the latest event; undefined until the watch has started. */
-  #changedAt: number | undefined;
+  #changedRevision: number | undefined;
   /** The watch has received all events up to this revision. */
-  #complete = 0;
+  #syncedRevision = 0;
   #bytes = rangeBytes;
 
   constructor(watchId: number) {
@@ -52,7 +52,7 @@ export class CachedRange {
 
   /** Records that the watch has started, and reports all events after `revision`. */
   started(revision: number): void {
-    this.#changedAt ??= revision;
+    this.#changedRevision ??= revision;
   }
 
   /** Returns a reply that is valid at `minRevision` or later, stamped with the latest revision at which it is valid. */
@@ -69,7 +69,7 @@ export class CachedRange {
       return undefined;
     }
     const { reply } = kept;
-    const revision = Math.max(reply.stamp.revision, this.#complete);
+    const revision = Math.max(reply.stamp.revision, this.#syncedRevision);
     if (revision < want.minRevision) return undefined;
     const stamp: Stamp = { ...reply.stamp, revision };
     return reply.revision === undefined ? { ...reply, stamp } : { ...reply, revision, stamp };
@@ -79,7 +79,7 @@ export class CachedRange {
    * Caches a reply from the cluster, unless the watch hasn't started or has seen a newer change.
    */
   set(name: string, reply: Stamped<KeyReply>): void {
-    if (this.#changedAt === undefined || reply.stamp.revision < this.#changedAt) return;
+    if (this.#changedRevision === undefined || reply.stamp.revision < this.#changedRevision) return;
     this.#delete(name);
     const bytes = sizeOf(reply, name);
     this.#replies.set(name, { reply, bytes });
@@ -93,7 +93,7 @@ export class CachedRange {
     }
     // Reinsert the token to keep the map sorted by expiry, so that expired tokens come first.
     this.#dropToken(token);
-    this.#verifiedUntil.set(token, now + verifiedMs);
+    this.#verifiedUntil.set(token, now + tokenRecheckMs);
     this.#bytes += tokenSize(token);
   }
 
@@ -102,14 +102,14 @@ export class CachedRange {
   }
 
   changed(revision: number): void {
-    this.#changedAt = revision;
+    this.#changedRevision = revision;
     for (const [name, { reply }] of this.#replies) {
       if (reply.stamp.revision < revision) this.#delete(name);
     }
   }
 
   completed(revision: number): void {
-    this.#complete = revision;
+    this.#syncedRevision = revision;
   }
 
   clear(): void {

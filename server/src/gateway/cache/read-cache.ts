@@ -26,7 +26,7 @@ export interface CachedRead<Reply extends KeyReply> {
  * The largest fraction of the cache that one reply may use. Larger ones would evict too many
  * others.
  */
-const shareMax = 1 / 8;
+const replyShareMax = 1 / 8;
 /** A range isn't cached if its cache key (user, start and end) is longer than this. */
 const rangeNameMax = 1_000;
 /** How many ranges to remember as read once. A range is watched only from its second read on. */
@@ -39,7 +39,7 @@ export class ReadCache {
   readonly #stream: UpstreamWatchStream;
   /** Cached ranges, keyed by user and key range, least recently used first. */
   readonly #ranges = new Map<string, CachedRange>();
-  readonly #names = new Map<number, string>();
+  readonly #namesByWatchId = new Map<number, string>();
   readonly #readOnce = new Set<string>();
   readonly #running = new Map<string, Promise<Stamped<KeyReply>>>();
   #lastWatchId = 0;
@@ -93,16 +93,16 @@ export class ReadCache {
     this.#running.set(id, reading);
     try {
       const reply = await reading;
-      this.#keep(rangeName, request, reply);
+      this.#cacheReply(rangeName, request, reply);
       return reply;
     } finally {
       this.#running.delete(id);
     }
   }
 
-  #keep(rangeName: string, request: CachedRead<KeyReply>, reply: Stamped<KeyReply>): void {
+  #cacheReply(rangeName: string, request: CachedRead<KeyReply>, reply: Stamped<KeyReply>): void {
     const { name, user } = request;
-    if (sizeOf(reply, name) > this.#bytesMax * shareMax) return;
+    if (sizeOf(reply, name) > this.#bytesMax * replyShareMax) return;
     const cached = this.#ranges.get(rangeName);
     if (cached !== undefined) {
       this.#resize(cached, () => {
@@ -122,13 +122,13 @@ export class ReadCache {
     const cached = new CachedRange(++this.#lastWatchId);
     const { watchId } = cached;
     this.#ranges.set(rangeName, cached);
-    this.#names.set(watchId, rangeName);
+    this.#namesByWatchId.set(watchId, rangeName);
     this.#bytes += cached.bytes;
     this.#evict(cached);
     const watch = watchMessage.of({ ranges: [range], progressNotify: true, keysOnly: true });
     try {
       await this.#stream.prepare(watch, user);
-      if (this.#names.has(watchId)) cached.started(this.#stream.create(watchId, watch, user) - 1);
+      if (this.#namesByWatchId.has(watchId)) cached.started(this.#stream.create(watchId, watch, user) - 1);
     } catch {
       // Leave the range uncached. The reads themselves report the error, such as a missing
       // permission.
@@ -138,7 +138,7 @@ export class ReadCache {
 
   #update(ids: readonly number[], update: (range: CachedRange) => void): void {
     for (const id of ids) {
-      const cached = this.#ranges.get(this.#names.get(id) ?? '');
+      const cached = this.#ranges.get(this.#namesByWatchId.get(id) ?? '');
       if (cached !== undefined) this.#resize(cached, () => update(cached));
     }
   }
@@ -159,9 +159,9 @@ export class ReadCache {
   }
 
   #forget(watchId: number): void {
-    const rangeName = this.#names.get(watchId) ?? '';
+    const rangeName = this.#namesByWatchId.get(watchId) ?? '';
     const cached = this.#ranges.get(rangeName);
-    this.#names.delete(watchId);
+    this.#namesByWatchId.delete(watchId);
     this.#stream.cancel(watchId);
     if (cached?.watchId !== watchId) return;
     this.#bytes -= cached.bytes;

@@ -6,7 +6,7 @@ export const clientTtl = 600;
 
 const renewalMs = (clientTtl * 1000) / 3;
 const clientsMax = 50_000;
-const acknowledgedMin = 64;
+const deletionBatchMin = 64;
 
 interface ClientRecord {
   readonly renewedMs: number;
@@ -89,7 +89,7 @@ export class ClientRecords {
   takeDeletion(clientId: string, ackedBelow: number): boolean {
     const record = this.#records.get(clientId);
     const { deletedBelow, closedBelow } = record ?? newRecord;
-    if (ackedBelow <= closedBelow && ackedBelow - deletedBelow < acknowledgedMin) return false;
+    if (ackedBelow <= closedBelow && ackedBelow - deletedBelow < deletionBatchMin) return false;
     if (record !== undefined) record.deletedBelow = Math.max(deletedBelow, ackedBelow);
     return true;
   }
@@ -117,7 +117,7 @@ export class ClientRecords {
 }
 
 /** The upper 32 bits of all client ids: "lkst". etcd chooses an id with these bits once in four billion leases. */
-const upperBits = 0x6c6b7374n;
+const clientIdPrefix = 0x6c6b7374n;
 
 /**
  * Returns a random client ID, which is also its lease ID. Every gateway recognizes these leases by
@@ -125,9 +125,9 @@ const upperBits = 0x6c6b7374n;
  */
 function newClientId(): LeaseId {
   const lower = BigInt(randomBytes(4).readUInt32LE());
-  return String((upperBits << 32n) | lower);
+  return String((clientIdPrefix << 32n) | lower);
 }
 
 export function isClientId(id: LeaseId): boolean {
-  return BigInt(id) >> 32n === upperBits;
+  return BigInt(id) >> 32n === clientIdPrefix;
 }

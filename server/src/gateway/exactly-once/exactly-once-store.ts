@@ -22,7 +22,7 @@ import { NonTxnWrites } from './non-txn-writes.ts';
 import { receiptAt, receiptPut } from './receipts.ts';
 import { reconstructReplies } from './reconstruct-replies.ts';
 import { checkUserLease, checkUserPut, receiptPrefix, userRange, userTxn } from './user-keys.ts';
-import type { Writer } from './writer.ts';
+import type { WriterIdentity } from './writer.ts';
 
 export { ClientRecords } from './client-records.ts';
 export { receiptPrefix, userRange } from './user-keys.ts';
@@ -40,7 +40,7 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
   readonly #store: Pick<Store, 'run'>;
   readonly #writes: ExactlyOnceWrites;
   readonly #nonTxnWrites: NonTxnWrites;
-  readonly #written: (once: Once, revision: number, value?: ByteString) => void;
+  readonly #onWritten: (once: Once, revision: number, value?: ByteString) => void;
 
   /**
    * @param clients shared by the stores of all users of a gateway.
@@ -49,11 +49,11 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
   constructor(
     store: Pick<Store, 'run'>,
     clients: ClientRecords,
-    writer?: Writer,
+    writer?: WriterIdentity,
     written: (receipt: KeyValue) => void = () => {},
   ) {
     this.#store = store;
-    this.#written = (once, revision, value) => {
+    this.#onWritten = (once, revision, value) => {
       clients.noteReceipt(once);
       written(receiptAt(once, revision, value));
     };
@@ -66,8 +66,8 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
     request: RequestOf<Name>,
     options: RunOptions = {},
   ): Promise<Stamped<ReplyOf<Name>>> {
-    const own = this.#methods[name];
-    return own === undefined ? this.#store.run(name, request, options) : own(request, options);
+    const handler = this.#methods[name];
+    return handler === undefined ? this.#store.run(name, request, options) : handler(request, options);
   }
 
   /** Methods that use sequence numbers or receipts, or that must hide receipts. */
@@ -127,7 +127,7 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
   ): Promise<{ readonly result: TxnOperationReply | undefined; readonly stamp: Stamp }> {
     const outcome = await this.#writes.run(once, [operation, receiptPut(once)]);
     const { stamp } = outcome;
-    this.#written(once, stamp.revision);
+    this.#onWritten(once, stamp.revision);
     const [result] = outcome.isFirst
       ? outcome.results
       : await reconstructReplies(this.#store, [operation], stamp.revision);
@@ -142,13 +142,13 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
     };
     const outcome = await this.#writes
       .run(once, [{ type: 'txn', request: recorded }])
-      .catch(explainOperations);
+      .catch(explainTxnLimit);
     const { stamp } = outcome;
     if (outcome.isFirst) {
       const { succeeded, results } = replyOf(outcome.results[0], 'txn');
       const branch = succeeded ? txn.success : txn.failure;
       if (hasReceipt(branch)) {
-        this.#written(once, stamp.revision, succeeded ? succeededValue : failedValue);
+        this.#onWritten(once, stamp.revision, succeeded ? succeededValue : failedValue);
       }
       return { succeeded, results: results.slice(0, branch.length), stamp };
     }
@@ -179,7 +179,7 @@ function withReceipt(
  * Rethrows the error. For `too_many_operations`, explains that the gateway adds three: two
  * conditions and the receipt.
  */
-function explainOperations(error: unknown): never {
+function explainTxnLimit(error: unknown): never {
   if (!(error instanceof TableError) || error.code !== 'too_many_operations') throw error;
   throw new TableError(
     error.code,

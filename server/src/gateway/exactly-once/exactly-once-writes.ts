@@ -23,14 +23,14 @@ import {
   clientPut,
   deleteAcknowledged,
   encodeSortable,
-  isNew,
+  firstRunConditions,
   ownerKey,
   ownerPut,
   receiptKey,
 } from './receipts.ts';
 import { readAt } from './reconstruct-replies.ts';
 import { receiptPrefix } from './user-keys.ts';
-import type { Writer } from './writer.ts';
+import type { WriterIdentity } from './writer.ts';
 
 export type WriteOutcome =
   | {
@@ -58,13 +58,13 @@ const clientIdPattern = /^[1-9]\d{0,18}$/;
 export class ExactlyOnceWrites {
   readonly #store: Pick<Store, 'run'>;
   readonly #clients: ClientRecords;
-  readonly #writer: Writer | undefined;
+  readonly #writer: WriterIdentity | undefined;
 
   /**
    * @param store the store of one user, which ignores `once`.
    * @param writer undefined for a caller without a user, who can write only while authentication is disabled.
    */
-  constructor(store: Pick<Store, 'run'>, clients: ClientRecords, writer: Writer | undefined) {
+  constructor(store: Pick<Store, 'run'>, clients: ClientRecords, writer: WriterIdentity | undefined) {
     this.#store = store;
     this.#clients = clients;
     this.#writer = writer;
@@ -123,10 +123,10 @@ export class ExactlyOnceWrites {
     const deletion = deletes ? [deleteAcknowledged(once)] : [];
     if (deletes && claim.length > 0)
       await this.#txn({ compares: [], success: deletion, failure: [] });
-    const besides = claim.length > 0 ? claim : deletion;
+    const housekeeping = claim.length > 0 ? claim : deletion;
     const request = {
-      compares: isNew(once),
-      success: [...operations, ...besides],
+      compares: firstRunConditions(once),
+      success: [...operations, ...housekeeping],
       failure: [],
     };
     const { succeeded, results, stamp } = await this.#txn(request);

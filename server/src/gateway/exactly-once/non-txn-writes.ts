@@ -79,24 +79,24 @@ export class NonTxnWrites {
 
   grant(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
     return request.id === noLease
-      ? this.#grantDerived(request, once)
-      : this.#grantChosen(request, once);
+      ? this.#grantWithDerivedId(request, once)
+      : this.#grantWithChosenId(request, once);
   }
 
   /**
    * Grants a lease whose ID is derived from the client ID and sequence number, so that a retry
    * finds the same lease and needs no receipt.
    */
-  async #grantDerived(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
+  async #grantWithDerivedId(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
     await this.#writes.checkClient(once);
     return this.#grantOrRenew({ ...request, id: derivedLeaseId(once) });
   }
 
-  async #grantChosen(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
+  async #grantWithChosenId(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
     const { id } = request;
     const { receipt, stamp } = await this.#grantReceipt(id, once);
-    if (receipt === takenValue) throw new TableError('lease_exists');
-    if (receipt !== intendedValue) return { id, ttl: Number(receipt), stamp };
+    if (receipt === idTakenReceipt) throw new TableError('lease_exists');
+    if (receipt !== grantPendingReceipt) return { id, ttl: Number(receipt), stamp };
     const reply = await this.#grantOrRenew(request);
     const granted = putOf(receiptKey(once), String(reply.ttl) as ByteString, once.clientId);
     // Record the grant in the receipt. If that fails, a retry may grant the lease again after it
@@ -113,7 +113,7 @@ export class NonTxnWrites {
     id: LeaseId,
     once: Once,
   ): Promise<{ readonly receipt: ByteString; readonly stamp: Stamp }> {
-    const value = (await probeLease(this.#store, id)) === 'missing' ? intendedValue : takenValue;
+    const value = (await probeLease(this.#store, id)) === 'missing' ? grantPendingReceipt : idTakenReceipt;
     return receiptOf(await this.#writes.run(once, [receiptPut(once, value)]), value);
   }
 
@@ -143,8 +143,8 @@ export class NonTxnWrites {
  * Receipt values for a lease grant: the ID was already taken, or the grant is pending. Once the
  * lease is granted, the receipt holds its TTL.
  */
-const takenValue = 'taken' as ByteString;
-const intendedValue = emptyBytes;
+const idTakenReceipt = 'taken' as ByteString;
+const grantPendingReceipt = emptyBytes;
 
 function receiptOf(outcome: WriteOutcome, written: ByteString) {
   return { receipt: outcome.isFirst ? written : outcome.receipt, stamp: outcome.stamp };

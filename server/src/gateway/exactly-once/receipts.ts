@@ -70,7 +70,7 @@ export function clientPut(clientId: string, ackedBelow: number): PutRequest {
  * Returns the conditions for running a write: the client exists and hasn't acknowledged it, and it
  * has no receipt.
  */
-export function isNew(once: Once): readonly Compare[] {
+export function firstRunConditions(once: Once): readonly Compare[] {
   return [
     acknowledgesLessThan(once.clientId, once.sequence + 1),
     { key: receiptKey(once), rangeEnd: emptyBytes, target: 'create', operator: '=', operand: 0 },

@@ -30,19 +30,19 @@ export async function reconstructReplies(
   operations: readonly TxnOperation[],
   revision: number,
 ): Promise<readonly TxnOperationReply[]> {
-  const flat = operations.flatMap((operation) => operationsIn(operation, revision));
+  const flat = operations.flatMap((operation) => flattenOperation(operation, revision));
   const replies = await repliesOf(store, flat, revision);
   return nestReplies(operations, replies[Symbol.iterator]());
 }
 
 /** Flattens nested transactions into their operations. Throws if one has conditions. */
-function operationsIn(operation: TxnOperation, revision: number): readonly TxnOperation[] {
+function flattenOperation(operation: TxnOperation, revision: number): readonly TxnOperation[] {
   if (operation.type !== 'txn') return [operation];
   const { compares, success } = operation.request;
   // Give up on a nested transaction with conditions, since the receipt doesn't record which branch
   // ran.
   if (compares.length > 0) throw evictedError(revision);
-  return success.flatMap((inner) => operationsIn(inner, revision));
+  return success.flatMap((inner) => flattenOperation(inner, revision));
 }
 
 /** Puts the replies of nested operations into the replies of their transactions. */
@@ -74,14 +74,14 @@ async function repliesOf(
   let before = revision - 1;
   let next = 0;
   return steps.map(({ read, reply }) => {
-    const state = read === undefined ? nothing : (states[next++] ?? nothing);
+    const state = read === undefined ? emptyReply : (states[next++] ?? emptyReply);
     const replied = reply(state, before);
     before = replied.revision;
     return replied;
   });
 }
 
-const nothing: RangeReply = { kvs: [], more: false, count: 0 };
+const emptyReply: RangeReply = { kvs: [], more: false, count: 0 };
 
 async function readAll(
   store: Pick<Store, 'run'>,

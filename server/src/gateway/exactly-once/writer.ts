@@ -4,7 +4,7 @@ import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
 
 /** The user who makes exactly-once writes and owns the client's sequence numbers [W-101]. */
-export interface Writer {
+export interface WriterIdentity {
   readonly token: string;
   /** Returns the user's name as UTF-8. */
   name(): Promise<ByteString>;
@@ -14,7 +14,7 @@ export interface Writer {
  * Returns the identity for a user's exactly-once writes. A name in another gateway's token is
  * verified by reading that user from the cluster, which only the user and root may do.
  */
-export function writerOf(calls: UpstreamCalls, user: UpstreamUser | undefined): Writer | undefined {
+export function writerOf(calls: UpstreamCalls, user: UpstreamUser | undefined): WriterIdentity | undefined {
   if (user === undefined) return undefined;
   const { name, token, claimedName } = user;
   const confirmedName = async (): Promise<string> => {

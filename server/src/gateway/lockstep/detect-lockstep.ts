@@ -1,7 +1,7 @@
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { type EtcdTls, secureOptions } from '../../etcd/client/dialing.ts';
-import { pause } from '../pause.ts';
-import { LockstepMembers, type LockstepMembersOptions } from './lockstep-members.ts';
+import { sleep } from '../pause.ts';
+import { CallForwarder, type CallForwarderOptions } from './lockstep-members.ts';
 
 const answerMsMax = 2_000;
 
@@ -26,14 +26,14 @@ export async function isLockstepMember(
   session.on('error', () => {});
   const timer = setTimeout(() => session.destroy(), answerMsMax);
   try {
-    return await versionAnswer(session);
+    return await probeVersion(session);
   } finally {
     clearTimeout(timer);
     session.destroy();
   }
 }
 
-function versionAnswer(session: ClientHttp2Session): Promise<boolean | undefined> {
+function probeVersion(session: ClientHttp2Session): Promise<boolean | undefined> {
   return new Promise((resolve) => {
     const stream = session.request({ ':path': '/version' });
     let status = 0;
@@ -46,7 +46,7 @@ function versionAnswer(session: ClientHttp2Session): Promise<boolean | undefined
       text += chunk;
     });
     stream.on('end', () => {
-      if (status !== 0) resolve(status >= 500 ? undefined : status === 200 && namesLockstep(text));
+      if (status !== 0) resolve(status >= 500 ? undefined : status === 200 && hasLockstepVersion(text));
     });
     stream.on('error', () => {});
     stream.on('close', () => {
@@ -57,7 +57,7 @@ function versionAnswer(session: ClientHttp2Session): Promise<boolean | undefined
   });
 }
 
-function namesLockstep(text: string): boolean {
+function hasLockstepVersion(text: string): boolean {
   try {
     const versions: unknown = JSON.parse(text);
     return typeof versions === 'object' && versions !== null && 'lockstep' in versions;
@@ -68,7 +68,7 @@ function namesLockstep(text: string): boolean {
 
 const retryMs = 500;
 
-export interface OpenMembersOptions extends Omit<LockstepMembersOptions, 'clusterId'> {
+export interface OpenForwarderOptions extends Omit<CallForwarderOptions, 'clusterId'> {
   /** Returns whether a server is a Lockstep member. The default requests the server's version. */
   readonly isLockstep?: typeof isLockstepMember | undefined;
   /** The cluster, and the endpoint of its member that answers at present. */
@@ -80,18 +80,18 @@ export interface OpenMembersOptions extends Omit<LockstepMembersOptions, 'cluste
  * etcd. Checking one endpoint once is enough, because only members with the same cluster ID are
  * ever used.
  */
-export async function openMembers({
+export async function openForwarder({
   cluster,
   isLockstep = isLockstepMember,
   ...options
-}: OpenMembersOptions): Promise<LockstepMembers | undefined> {
+}: OpenForwarderOptions): Promise<CallForwarder | undefined> {
   const { tls, clock } = options;
   for (;;) {
     const { endpoint, clusterId } = cluster;
     const url = endpoint.startsWith('https:') ? endpoint : `http://${endpoint}`;
     const isMember = clusterId === undefined ? undefined : await isLockstep(url, tls);
     if (isMember === false) return undefined;
-    if (isMember && clusterId !== undefined) return new LockstepMembers({ ...options, clusterId });
-    await pause(clock, retryMs);
+    if (isMember && clusterId !== undefined) return new CallForwarder({ ...options, clusterId });
+    await sleep(clock, retryMs);
   }
 }

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { formatNotification, TableError } from '@lockstep/client/protocol';
 import { WebSocketServer } from 'ws';
 import { SteppedClock } from '../../../test/support/stepped-clock.ts';
-import { LockstepMembers, type LockstepMembersOptions } from './lockstep-members.ts';
+import { CallForwarder, type CallForwarderOptions } from './lockstep-members.ts';
 
 const header = { clusterId: '7', memberId: '1', revision: 1, term: 1 };
 
@@ -68,7 +68,7 @@ class ScriptedMember {
 }
 
 interface Rig {
-  readonly members: LockstepMembers;
+  readonly members: CallForwarder;
   readonly clock: SteppedClock;
   /** Returns the name of the member that ran the put. */
   put(): Promise<string>;
@@ -77,12 +77,12 @@ interface Rig {
 function open(
   t: TestContext,
   servers: readonly ScriptedMember[],
-  options: Partial<LockstepMembersOptions> = {},
+  options: Partial<CallForwarderOptions> = {},
 ): Rig {
   const clock = new SteppedClock();
   const replaced = (): never => assert.fail('the history was not replaced');
   const urls = servers.map(({ url }) => url);
-  const members = new LockstepMembers({
+  const members = new CallForwarder({
     urls,
     clock,
     clusterId: '7',

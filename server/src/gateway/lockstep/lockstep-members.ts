@@ -19,11 +19,11 @@ import type { BackupOptions, History, SnapshotStream } from '../../store.ts';
 import { hasCode } from '../errors.ts';
 import { tokenOf } from '../tokens.ts';
 import { errorOf, rewriteMemberList } from './answers.ts';
-import { MemberConnection } from './member-connection.ts';
+import { MemberSelector } from './member-connection.ts';
 import type { MemberLink } from './member-link.ts';
 import { LostCallError, MemberRequests, MemberSnapshot, textOf } from './member-requests.ts';
 
-export interface LockstepMembersOptions {
+export interface CallForwarderOptions {
   /** The members as http://host:port or https://host:port. */
   readonly urls: readonly string[];
   readonly tls?: EtcdTls | undefined;
@@ -56,27 +56,27 @@ const anonymousMethods: ReadonlySet<UnaryMethodName> = new Set<UnaryMethodName>(
 /**
  * Forwards JSON protocol calls to an upstream Lockstep cluster, using one member until it fails.
  */
-export class LockstepMembers {
-  readonly #options: LockstepMembersOptions;
+export class CallForwarder {
+  readonly #options: CallForwarderOptions;
   readonly #requests: MemberRequests;
-  readonly #connection: MemberConnection;
+  readonly #selector: MemberSelector;
   #heartbeat: HeartbeatParams | undefined;
   /**
    * The cluster and history IDs of the store that we forward to. `#identity` fills in the history
    * ID.
    */
-  readonly #served: StoreHistory;
+  readonly #servedHistory: StoreHistory;
   readonly #identity: StoreIdentity;
   #epochs: readonly Epoch[] = [];
 
-  constructor(options: LockstepMembersOptions) {
+  constructor(options: CallForwarderOptions) {
     this.#options = options;
-    this.#served = { clusterId: options.clusterId };
-    this.#identity = new StoreIdentity(options.replaced, this.#served);
+    this.#servedHistory = { clusterId: options.clusterId };
+    this.#identity = new StoreIdentity(options.replaced, this.#servedHistory);
     this.#requests = new MemberRequests(options.tls);
-    this.#connection = new MemberConnection({
+    this.#selector = new MemberSelector({
       ...options,
-      heartbeat: (heartbeat) => this.#note(heartbeat),
+      heartbeat: (heartbeat) => this.#onHeartbeat(heartbeat),
     });
   }
 
@@ -85,7 +85,7 @@ export class LockstepMembers {
    * early 0.1 members (f5000ef) never do.
    */
   get history(): History | undefined {
-    const { historyId: id = '' } = this.#served;
+    const { historyId: id = '' } = this.#servedHistory;
     const { formerClusterIds = [] } = this.#heartbeat ?? {};
     return id === '' && formerClusterIds.length === 0
       ? undefined
@@ -104,10 +104,10 @@ export class LockstepMembers {
     return this.#epochs.length === 0 ? undefined : this.#heartbeat?.revision;
   }
 
-  #note(heartbeat: HeartbeatParams): void {
+  #onHeartbeat(heartbeat: HeartbeatParams): void {
     this.#identity.check(heartbeat);
-    const isReplaced = this.#identity.history !== this.#served;
-    if (isReplaced || heartbeat.clusterId !== this.#served.clusterId) return;
+    const isReplaced = this.#identity.history !== this.#servedHistory;
+    if (isReplaced || heartbeat.clusterId !== this.#servedHistory.clusterId) return;
     this.#heartbeat = heartbeat;
     this.#epochs = heartbeat.epochs ?? this.#epochs;
   }
@@ -169,15 +169,15 @@ export class LockstepMembers {
   ): Promise<Answer> {
     // Allow one extra attempt, so that the member that failed first can be tried again.
     for (let triesLeft = this.#options.urls.length + 1; ; triesLeft--) {
-      const link = await this.#connection.link();
+      const link = await this.#selector.link();
       try {
         return await send(link, (call) => link.watch(call));
       } catch (error) {
         // A corrupt member rejects calls without running them.
-        if (hasCode(error, 'corrupt') && triesLeft > 1 && (await this.#connection.replace(link)))
+        if (hasCode(error, 'corrupt') && triesLeft > 1 && (await this.#selector.replace(link)))
           continue;
         if (!(error instanceof LostCallError)) throw error;
-        if (!error.isSent) this.#connection.leave(link, error.message);
+        if (!error.isSent) this.#selector.leave(link, error.message);
         if (triesLeft > 1 && (isRetryable || !error.isSent)) continue;
         throw noResponseError(link.url, error);
       }
@@ -208,7 +208,7 @@ export class LockstepMembers {
   }
 
   close(): void {
-    this.#connection.close();
+    this.#selector.close();
     this.#requests.close();
   }
 }

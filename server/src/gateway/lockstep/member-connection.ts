@@ -3,7 +3,7 @@ import type { EtcdTls } from '../../etcd/client/dialing.ts';
 import type { Cancel, Clock } from '../../ports.ts';
 import { MemberLink } from './member-link.ts';
 
-export interface MemberConnectionOptions {
+export interface MemberSelectorOptions {
   readonly urls: readonly string[];
   readonly tls?: EtcdTls | undefined;
   readonly clock: Clock;
@@ -23,9 +23,9 @@ type OpenResult =
   | { readonly reason: string };
 
 /** Chooses the member for the calls: a healthy one, until it stops or a search finds a better one. */
-export class MemberConnection {
-  readonly #options: MemberConnectionOptions;
-  #at = 0;
+export class MemberSelector {
+  readonly #options: MemberSelectorOptions;
+  #urlIndex = 0;
   #link: MemberLink | undefined;
   #choosing: Promise<MemberLink> | undefined;
   /** The current or most recent search for a healthier member. */
@@ -36,13 +36,13 @@ export class MemberConnection {
   readonly #stopTicks: Cancel;
   #isClosed = false;
 
-  constructor(options: MemberConnectionOptions) {
+  constructor(options: MemberSelectorOptions) {
     this.#options = options;
-    this.#stopTicks = options.clock.every(retryMs, () => this.#keep());
-    this.#keep();
+    this.#stopTicks = options.clock.every(retryMs, () => this.#ensureConnected());
+    this.#ensureConnected();
   }
 
-  #keep(): void {
+  #ensureConnected(): void {
     // Ignore a failure here. If no member responds, the next call reports why.
     if (this.#link === undefined) this.link().catch(() => {});
   }
@@ -61,7 +61,7 @@ export class MemberConnection {
     this.#opening.get(link)?.({ reason });
     if (this.#link !== link) return;
     this.#link = undefined;
-    this.#at++;
+    this.#urlIndex++;
     link.retire();
   }
 
@@ -88,7 +88,7 @@ export class MemberConnection {
         throw new Error('the member is no better');
       }
       current.retire();
-      this.#at = urls.indexOf(url);
+      this.#urlIndex = urls.indexOf(url);
       this.#use(opened.link);
     };
     await Promise.any(urls.filter((url) => url !== current.url).map(take)).catch(() => {});
@@ -99,7 +99,7 @@ export class MemberConnection {
     const reasons: string[] = [];
     let leaderless: MemberLink | undefined;
     for (let left = urls.length; left > 0; left--) {
-      const url = urls[this.#at % urls.length] ?? '';
+      const url = urls[this.#urlIndex % urls.length] ?? '';
       const opened = await this.#open(url);
       if ('reason' in opened) reasons.push(`${url}: ${opened.reason}`);
       else if (opened.hasLeader) {
@@ -107,7 +107,7 @@ export class MemberConnection {
         return this.#use(opened.link);
       } else if (leaderless === undefined) leaderless = opened.link;
       else opened.link.close();
-      this.#at++;
+      this.#urlIndex++;
     }
     // Fall back to a member without a leader, which can still serve serializable reads.
     if (leaderless !== undefined) return this.#use(leaderless);
@@ -127,7 +127,7 @@ export class MemberConnection {
         url,
         tls,
         clock,
-        heartbeat: (heartbeat) => this.#take(link, heartbeat),
+        heartbeat: (heartbeat) => this.#onHeartbeat(link, heartbeat),
         suspected: () => void this.replace(link),
         closed: (reason) => this.leave(link, reason),
       });
@@ -138,7 +138,7 @@ export class MemberConnection {
     });
   }
 
-  #take(link: MemberLink, heartbeat: HeartbeatParams): void {
+  #onHeartbeat(link: MemberLink, heartbeat: HeartbeatParams): void {
     this.#options.heartbeat(heartbeat);
     if (heartbeat.clusterId !== this.#options.clusterId) {
       link.close();

@@ -1,6 +1,6 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import { allOperations } from '../../core/schema-keys.ts';
-import { type AccessRule, rules } from '../../service/access-rules.ts';
+import { type AccessRule, accessRules } from '../../service/access-rules.ts';
 import type { Caller } from '../../service/caller.ts';
 import {
   isReadOnly,
@@ -40,7 +40,7 @@ export function requiredPermissions<Name extends StoreMethod>(
     needs.leases.add(id);
     return true;
   };
-  const rule: AccessRule<Name> = rules[name];
+  const rule: AccessRule<Name> = accessRules[name];
   rule.authorize(recorder, request, { mayUseLease });
   return needs;
 }

@@ -1,23 +1,23 @@
 import type { Clock } from '../../ports.ts';
-import type { GatewayWatch } from './gateway-watch.ts';
-import type { RevisionBatches } from './revision-batches.ts';
+import type { ClientWatch } from './gateway-watch.ts';
+import type { EventBatchCache } from './revision-batches.ts';
 
 const eventsPerIteration = 2_000;
 const eventsPerWatch = 200;
 
 /** Delivers logged events to lagging watches, round-robin, until they catch up. */
-export class DeliveryQueue {
+export class CatchUpQueue {
   readonly #clock: Clock;
-  readonly #batches: RevisionBatches;
-  readonly #watches = new Set<GatewayWatch>();
+  readonly #batches: EventBatchCache;
+  readonly #watches = new Set<ClientWatch>();
   #isScheduled = false;
 
-  constructor(clock: Clock, batches: RevisionBatches) {
+  constructor(clock: Clock, batches: EventBatchCache) {
     this.#clock = clock;
     this.#batches = batches;
   }
 
-  add(watch: GatewayWatch): void {
+  add(watch: ClientWatch): void {
     this.#watches.add(watch);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -42,7 +42,7 @@ export class DeliveryQueue {
    * Delivers buffered events to one watch. Returns how many it read, or 0 if the watch has caught
    * up or can't take more.
    */
-  #deliver(watch: GatewayWatch): number {
+  #deliver(watch: ClientWatch): number {
     let count = 0;
     while (count < eventsPerWatch) {
       if (watch.feed !== undefined || !watch.canReceive || !watch.owner.sink.ready()) return 0;

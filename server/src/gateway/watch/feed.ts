@@ -5,14 +5,14 @@ import { GrpcError } from '../../etcd/messages/status.ts';
 import type { Clock } from '../../ports.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../calls.ts';
-import { isRefusal } from '../errors.ts';
+import { isAuthError } from '../errors.ts';
 import type { RestoreDetector } from '../restore-detector.ts';
-import type { DeliveryQueue } from './delivery-queue.ts';
-import type { GatewayWatch, WatchFeed, WatchOwner } from './gateway-watch.ts';
-import type { LogMemory } from './log-memory.ts';
-import type { RevisionBatches } from './revision-batches.ts';
-import { type FeedRevision, RevisionLog } from './revision-log.ts';
-import { type CallItem, type TopicPlan, WatchCall } from './watch-call.ts';
+import type { CatchUpQueue } from './delivery-queue.ts';
+import type { ClientWatch, WatchFeed, WatchOwner } from './gateway-watch.ts';
+import type { EventLogBudget } from './log-memory.ts';
+import type { EventBatchCache } from './revision-batches.ts';
+import { type FeedRevision, FeedEventLog } from './revision-log.ts';
+import { type CallItem, type UpstreamSpec, WatchCall } from './watch-call.ts';
 
 const retryMsMin = 100;
 const retryMsMax = 2_000;
@@ -27,16 +27,16 @@ const idleMsMax = 5_000;
 export interface FeedSetup {
   readonly calls: UpstreamCalls;
   readonly clock: Clock;
-  readonly batches: RevisionBatches;
-  readonly memory: LogMemory;
-  readonly queue: DeliveryQueue;
+  readonly batches: EventBatchCache;
+  readonly memory: EventLogBudget;
+  readonly queue: CatchUpQueue;
   readonly history: Pick<RestoreDetector, 'confirm' | 'lost' | 'received'>;
   readonly waitingBytesMax: number;
 }
 
 /** What a feed needs from the group of client watches that share it. */
 export interface FeedOwner {
-  readonly plan: TopicPlan;
+  readonly plan: UpstreamSpec;
   readonly user: UpstreamUser | undefined;
   /** The feed has received events or progress. */
   advanced(feed: Feed): void;
@@ -47,13 +47,13 @@ export interface FeedOwner {
 
 /** One upstream watch, its latest events, and the clients' watches that are up to date with it. */
 export class Feed implements WatchFeed {
-  readonly log: RevisionLog;
+  readonly log: FeedEventLog;
   complete: number;
   /** True once the feed has received all events from before it was opened. */
   isCaughtUp = false;
   readonly #setup: FeedSetup;
   readonly #owner: FeedOwner;
-  readonly #live = new Map<WatchOwner, Set<GatewayWatch>>();
+  readonly #liveWatches = new Map<WatchOwner, Set<ClientWatch>>();
   #call: WatchCall | undefined;
   #isReading = false;
   #isClosed = false;
@@ -70,16 +70,16 @@ export class Feed implements WatchFeed {
    */
   #hadLeader = false;
   #idleSince: number | undefined;
-  #goal = 0;
+  #targetRevision = 0;
   /** The revision at which the next progress notification is due. */
-  #notifyAt: number | undefined;
+  #notifyRevision: number | undefined;
   #wake: (() => void) | undefined;
 
   /** @param next the first revision to read. */
   constructor(setup: FeedSetup, owner: FeedOwner, next: number) {
     this.#setup = setup;
     this.#owner = owner;
-    this.log = new RevisionLog(next);
+    this.log = new FeedEventLog(next);
     this.complete = next - 1;
     this.#silentSince = setup.clock.monotonicMs();
     setup.memory.add(this.log);
@@ -98,8 +98,8 @@ export class Feed implements WatchFeed {
   }
 
   /** Returns the watches that are up to date. */
-  watches(): GatewayWatch[] {
-    return [...this.#live.values()].flatMap((watches) => [...watches]);
+  watches(): ClientWatch[] {
+    return [...this.#liveWatches.values()].flatMap((watches) => [...watches]);
   }
 
   /** Starts at an earlier revision, if the feed has not begun to read. */
@@ -110,21 +110,21 @@ export class Feed implements WatchFeed {
     return true;
   }
 
-  join(watch: GatewayWatch): void {
+  join(watch: ClientWatch): void {
     watch.feed = this;
-    const others = this.#live.get(watch.owner);
-    if (others === undefined) this.#live.set(watch.owner, new Set([watch]));
+    const others = this.#liveWatches.get(watch.owner);
+    if (others === undefined) this.#liveWatches.set(watch.owner, new Set([watch]));
     else others.add(watch);
     this.#idleSince = undefined;
     this.#wake?.();
   }
 
-  leave(watch: GatewayWatch): void {
-    const watches = this.#live.get(watch.owner);
+  leave(watch: ClientWatch): void {
+    const watches = this.#liveWatches.get(watch.owner);
     watches?.delete(watch);
-    if (watches?.size === 0) this.#live.delete(watch.owner);
+    if (watches?.size === 0) this.#liveWatches.delete(watch.owner);
     watch.feed = undefined;
-    if (this.#live.size === 0) this.#idleSince = this.#setup.clock.monotonicMs();
+    if (this.#liveWatches.size === 0) this.#idleSince = this.#setup.clock.monotonicMs();
   }
 
   /**
@@ -159,13 +159,13 @@ export class Feed implements WatchFeed {
   }
 
   reach(revision: number): void {
-    this.#goal = Math.max(this.#goal, revision);
-    this.#call?.reach(this.#goal);
+    this.#targetRevision = Math.max(this.#targetRevision, revision);
+    this.#call?.reach(this.#targetRevision);
   }
 
   /** Sends progress notifications when all events up to `revision` were received. */
   notify(revision: number): void {
-    this.#notifyAt = revision;
+    this.#notifyRevision = revision;
     this.reach(revision);
     this.#notifyIfDue();
   }
@@ -177,7 +177,7 @@ export class Feed implements WatchFeed {
       this.#hadLeader = false;
       this.endAll('no_leader');
     }
-    if (this.#live.size === 0) return;
+    if (this.#liveWatches.size === 0) return;
     if (this.#call !== undefined) this.#call.tick();
     else this.open();
   }
@@ -198,16 +198,16 @@ export class Feed implements WatchFeed {
       if (this.#isClosed) return stream.cancel();
       const whole = { ...plan, waitingBytesMax, start: this.complete + 1 };
       this.#call = new WatchCall(stream, whole, clock, calls.isProgressExact);
-      this.#call.reach(this.#goal);
+      this.#call.reach(this.#targetRevision);
       for await (const item of this.#call.items()) {
         if (this.#isClosed || !this.#take(item)) break;
         // Stop reading while no client is keeping up, so that backpressure reaches the upstream
         // member instead of filling the log.
-        if (this.#live.size === 0) await this.#waitForDemand();
+        if (this.#liveWatches.size === 0) await this.#waitForDemand();
       }
     } catch (error) {
       if (!(error instanceof TableError || error instanceof GrpcError)) throw error;
-      if (isRefusal(error)) this.#owner.refused();
+      if (isAuthError(error)) this.#owner.refused();
       // At the upstream stream limit, end the watches so that clients can try another gateway.
       // Those that retry here are told the reason.
       if (error instanceof TableError && error.code === 'too_many_requests') {
@@ -217,7 +217,7 @@ export class Feed implements WatchFeed {
       this.#call?.close();
       this.#call = undefined;
       this.#isReading = false;
-      this.#lost();
+      this.#onDisconnected();
     }
   }
 
@@ -227,7 +227,7 @@ export class Feed implements WatchFeed {
     });
   }
 
-  #lost(): void {
+  #onDisconnected(): void {
     const { clock, history } = this.#setup;
     if (!this.#isClosed) history.lost();
     const now = clock.monotonicMs();
@@ -281,8 +281,8 @@ export class Feed implements WatchFeed {
   }
 
   #deliver(revision: FeedRevision): void {
-    for (const [owner, watches] of this.#live) {
-      const byBatch = new Map<WatchBatch, GatewayWatch[]>();
+    for (const [owner, watches] of this.#liveWatches) {
+      const byBatch = new Map<WatchBatch, ClientWatch[]>();
       for (const watch of watches) {
         if (watch.next > revision.revision) continue;
         const [batch] = this.#setup.batches.of(revision, watch.request);
@@ -300,7 +300,7 @@ export class Feed implements WatchFeed {
     }
   }
 
-  #send(owner: WatchOwner, receivers: readonly GatewayWatch[], batch: WatchBatch): void {
+  #send(owner: WatchOwner, receivers: readonly ClientWatch[], batch: WatchBatch): void {
     const open = receivers.filter(({ isClosed }) => !isClosed);
     for (const watch of open) {
       watch.delivered(batch.revision);
@@ -314,7 +314,7 @@ export class Feed implements WatchFeed {
    * Moves a watch from live delivery to the catch-up queue, which replays the log once its client
    * is ready.
    */
-  #fallBehind(watch: GatewayWatch, revision: number): void {
+  #fallBehind(watch: ClientWatch, revision: number): void {
     if (watch.isClosed) return;
     this.leave(watch);
     watch.next = revision;
@@ -322,14 +322,14 @@ export class Feed implements WatchFeed {
   }
 
   #notifyIfDue(): void {
-    if (this.#notifyAt === undefined || this.complete < this.#notifyAt) return;
-    this.#notifyAt = undefined;
+    if (this.#notifyRevision === undefined || this.complete < this.#notifyRevision) return;
+    this.#notifyRevision = undefined;
     this.#sendProgress(false);
   }
 
   /** @param includeActive also notify watches that had an event since the last notification. */
   #sendProgress(includeActive: boolean): void {
-    for (const [owner, watches] of this.#live) {
+    for (const [owner, watches] of this.#liveWatches) {
       const ids: number[] = [];
       for (const watch of watches) {
         const isDue = watch.request.progressNotify && (includeActive || !watch.isServed);

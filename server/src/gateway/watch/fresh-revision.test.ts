@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FreshRevision } from './fresh-revision.ts';
+import { CurrentRevisionReader } from './fresh-revision.ts';
 
 test('callers share a request for the revision, but not one that was sent before their call', async () => {
   const answers: ((revision: number) => void)[] = [];
-  const fresh = new FreshRevision(() => new Promise((resolve) => answers.push(resolve)));
+  const fresh = new CurrentRevisionReader(() => new Promise((resolve) => answers.push(resolve)));
   const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
   const first = fresh.read();
   await turn();

@@ -2,7 +2,7 @@
  * Reads the cluster's revision. Callers share requests, but never one already in flight, whose
  * answer might predate a write that the caller has seen.
  */
-export class FreshRevision {
+export class CurrentRevisionReader {
   readonly #read: () => Promise<number>;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<number> | undefined;

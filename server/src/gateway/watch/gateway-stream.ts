@@ -2,8 +2,8 @@ import { TableError } from '@lockstep/client/protocol';
 import type { WatchEnd, WatchRequest, WatchSink } from '../../core/model.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { WatchStream } from '../../store.ts';
-import type { DeliveryQueue } from './delivery-queue.ts';
-import { GatewayWatch, type WatchOwner } from './gateway-watch.ts';
+import type { CatchUpQueue } from './delivery-queue.ts';
+import { ClientWatch, type WatchOwner } from './gateway-watch.ts';
 import type { Topic } from './topic.ts';
 
 /** A {@link WatchStream} whose watches each have a user, whom the cluster authorizes. */
@@ -17,7 +17,7 @@ export interface UpstreamWatchStream extends Omit<WatchStream, 'create'> {
 }
 
 export interface StreamHost {
-  readonly queue: DeliveryQueue;
+  readonly queue: CatchUpQueue;
   /** The latest revision that the gateway knows. */
   readonly latest: number;
   currentRevision(): Promise<number>;
@@ -37,7 +37,7 @@ export interface StreamHost {
 export class GatewayStream implements UpstreamWatchStream, WatchOwner {
   readonly sink: WatchSink;
   readonly #host: StreamHost;
-  readonly #watches = new Map<number, GatewayWatch>();
+  readonly #watches = new Map<number, ClientWatch>();
   readonly #syncRequests: SyncRequests;
 
   constructor(host: StreamHost, sink: WatchSink) {
@@ -61,7 +61,7 @@ export class GatewayStream implements UpstreamWatchStream, WatchOwner {
     if (this.#watches.has(watchId)) throw new TableError('watch_id_taken');
     const next = request.startRevision || this.#host.latest + 1;
     const topic = this.#host.topicOf(request, user);
-    const watch = new GatewayWatch(watchId, { owner: this, topic, next, user }, request);
+    const watch = new ClientWatch(watchId, { owner: this, topic, next, user }, request);
     this.#watches.set(watchId, watch);
     topic.watches.add(watch);
     this.#host.counted(1);
@@ -69,7 +69,7 @@ export class GatewayStream implements UpstreamWatchStream, WatchOwner {
     return next;
   }
 
-  #deliver(watch: GatewayWatch): void {
+  #deliver(watch: ClientWatch): void {
     if (watch.topic.ranges.length > 0) this.#host.queue.add(watch);
   }
 
@@ -81,7 +81,7 @@ export class GatewayStream implements UpstreamWatchStream, WatchOwner {
     return true;
   }
 
-  #remove(watch: GatewayWatch): void {
+  #remove(watch: ClientWatch): void {
     watch.isClosed = true;
     watch.feed?.leave(watch);
     watch.topic.watches.delete(watch);
@@ -89,7 +89,7 @@ export class GatewayStream implements UpstreamWatchStream, WatchOwner {
     this.#watches.delete(watch.id);
   }
 
-  end(watch: GatewayWatch, end: WatchEnd): void {
+  end(watch: ClientWatch, end: WatchEnd): void {
     if (watch.isClosed) return;
     this.#remove(watch);
     this.sink.ended(watch.id, end);
@@ -140,11 +140,11 @@ interface SyncRequest {
 
 /** Calls back when the watches of a stream have received all events up to a current revision. */
 class SyncRequests {
-  readonly #watches: ReadonlyMap<number, GatewayWatch>;
+  readonly #watches: ReadonlyMap<number, ClientWatch>;
   readonly #currentRevision: () => Promise<number>;
   #waiting: SyncRequest[] = [];
 
-  constructor(watches: ReadonlyMap<number, GatewayWatch>, currentRevision: () => Promise<number>) {
+  constructor(watches: ReadonlyMap<number, ClientWatch>, currentRevision: () => Promise<number>) {
     this.#watches = watches;
     this.#currentRevision = currentRevision;
   }

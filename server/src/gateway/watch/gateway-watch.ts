@@ -1,23 +1,23 @@
 import type { KeyRange, WatchEnd, WatchRequest, WatchSink } from '../../core/model.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
-import type { RevisionLog } from './revision-log.ts';
+import type { FeedEventLog } from './revision-log.ts';
 
 /** The client connection that a watch belongs to. */
 export interface WatchOwner {
   readonly sink: WatchSink;
   /** Removes the watch and reports its end. */
-  end(watch: GatewayWatch, end: WatchEnd): void;
+  end(watch: ClientWatch, end: WatchEnd): void;
 }
 
 /**
  * An upstream watch, which delivers live events to the client watches that have caught up with it.
  */
 export interface WatchFeed {
-  readonly log: RevisionLog;
+  readonly log: FeedEventLog;
   /** All events up to this revision were received. */
   readonly complete: number;
-  join(watch: GatewayWatch): void;
-  leave(watch: GatewayWatch): void;
+  join(watch: ClientWatch): void;
+  leave(watch: ClientWatch): void;
   /** Requests progress until all events up to `revision` were received. */
   reach(revision: number): void;
 }
@@ -26,7 +26,7 @@ export interface WatchFeed {
 export interface WatchTopic {
   /** The watched key ranges; empty if no key can match. */
   readonly ranges: readonly KeyRange[];
-  readonly watches: Set<GatewayWatch>;
+  readonly watches: Set<ClientWatch>;
   /** Returns a feed that has the events from `next` on, or will soon have them. */
   feedAt(next: number): WatchFeed;
 }
@@ -35,7 +35,7 @@ export interface WatchTopic {
  * A client's watch. Its position is just a revision, so it can continue on any upstream feed for
  * the same user and ranges.
  */
-export class GatewayWatch {
+export class ClientWatch {
   readonly id: number;
   readonly owner: WatchOwner;
   readonly topic: WatchTopic;
@@ -59,15 +59,15 @@ export class GatewayWatch {
 
   constructor(
     id: number,
-    place: Pick<GatewayWatch, 'owner' | 'topic' | 'next' | 'user'>,
+    initial: Pick<ClientWatch, 'owner' | 'topic' | 'next' | 'user'>,
     request: WatchRequest,
   ) {
     this.id = id;
-    this.owner = place.owner;
-    this.topic = place.topic;
-    this.start = place.next;
-    this.next = place.next;
-    this.user = place.user;
+    this.owner = initial.owner;
+    this.topic = initial.topic;
+    this.start = initial.next;
+    this.next = initial.next;
+    this.user = initial.user;
     this.request = request;
     this.credits = request.credits;
   }

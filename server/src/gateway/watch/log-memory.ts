@@ -1,4 +1,4 @@
-import type { RevisionLog } from './revision-log.ts';
+import type { FeedEventLog } from './revision-log.ts';
 
 export interface LogLimits {
   readonly logBytesMax: number;
@@ -6,9 +6,9 @@ export interface LogLimits {
 }
 
 /** Limits the memory that the feeds' event logs use, individually and in total. */
-export class LogMemory {
+export class EventLogBudget {
   readonly #limits: LogLimits;
-  readonly #logs = new Set<RevisionLog>();
+  readonly #logs = new Set<FeedEventLog>();
 
   constructor(limits: LogLimits) {
     this.#limits = limits;
@@ -20,16 +20,16 @@ export class LogMemory {
     return sum;
   }
 
-  add(log: RevisionLog): void {
+  add(log: FeedEventLog): void {
     this.#logs.add(log);
   }
 
-  delete(log: RevisionLog): void {
+  delete(log: FeedEventLog): void {
     this.#logs.delete(log);
   }
 
   /** Trims a log to its size limit. Call this after it has grown. */
-  limit(log: RevisionLog): void {
+  limit(log: FeedEventLog): void {
     log.shrinkTo(this.#limits.logBytesMax);
   }
 

@@ -2,7 +2,7 @@ import { emptyBytes, TableError } from '@lockstep/client/protocol';
 import type { KeyRange } from '../../core/model.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import { withoutPassword } from '../reauthenticate.ts';
-import type { GatewayWatch } from './gateway-watch.ts';
+import type { ClientWatch } from './gateway-watch.ts';
 import type { Topic } from './topic.ts';
 
 /** Limit of the checks that run at the same time. Each costs the cluster a request that reads nothing. */
@@ -57,7 +57,7 @@ export class PermissionChecks {
    * requests also keep etcd's simple tokens from expiring.
    */
   async #check(topics: readonly Topic[]): Promise<void> {
-    const byToken = new Map<string | undefined, GatewayWatch[]>();
+    const byToken = new Map<string | undefined, ClientWatch[]>();
     for (const { watches } of topics) {
       for (const watch of watches) {
         const others = byToken.get(watch.user?.token);
@@ -73,7 +73,7 @@ export class PermissionChecks {
         const hasPassword = watch.user?.logInAgain !== undefined;
         const isRefused =
           !hasPassword || (await this.#checkAccess(watch.user, [anyKey])) === 'token refused';
-        if (isRefused) endWithToken(watch);
+        if (isRefused) endForInvalidToken(watch);
       }
     });
     await forEach(topics, async (topic) => {
@@ -98,13 +98,13 @@ export class PermissionChecks {
       const code = error instanceof TableError ? error.code : undefined;
       if (code === 'permission_denied') return 'denied';
       // Anonymous watches get `user_name_empty` once authentication is enabled.
-      const isToken = code === 'invalid_auth_token' || code === 'user_name_empty';
-      return isToken ? 'token refused' : undefined;
+      const isTokenError = code === 'invalid_auth_token' || code === 'user_name_empty';
+      return isTokenError ? 'token refused' : undefined;
     }
   }
 }
 
-function endWithToken(watch: GatewayWatch): void {
+function endForInvalidToken(watch: ClientWatch): void {
   const resumeRevision = watch.position;
   const reason = 'permission_denied';
   watch.owner.end(watch, { reason, needsLogin: true, resumeRevision, compactRevision: undefined });

@@ -1,5 +1,5 @@
 /** How long an event may be queued in an etcd member while other responses overtake it. */
-const queueMs = 50;
+const eventDelayMsMax = 50;
 /**
  * Time allowed for a member to send past events. It looks for them every 100 ms, and reads at least
  * `revisionsPerMs`.
@@ -30,8 +30,8 @@ export class ProgressVerifier {
    * The progress response that is waiting to be confirmed, and the watches that have had events
    * since.
    */
-  #first: ProgressResponse | undefined;
-  readonly #servedSinceFirst = new Set<number>();
+  #unconfirmed: ProgressResponse | undefined;
+  readonly #activeWatches = new Set<number>();
 
   /**
    * @param start the first revision of the watches.
@@ -61,7 +61,7 @@ export class ProgressVerifier {
 
   served(watch: number): void {
     this.#hasEventSinceLatest = true;
-    this.#servedSinceFirst.add(watch);
+    this.#activeWatches.add(watch);
   }
 
   caughtUp(watch: number): void {
@@ -80,21 +80,21 @@ export class ProgressVerifier {
       for (const watch of this.#watches) pass(watch, revision);
       return;
     }
-    const [first, latest] = [this.#first, this.#latest];
+    const [first, latest] = [this.#unconfirmed, this.#latest];
     if (latest !== undefined && this.isCaughtUp && !this.#hasEventSinceLatest) {
       for (const watch of this.#watches) pass(watch, latest.revision);
     }
     this.#latest = { revision, at: now };
     this.#hasEventSinceLatest = false;
     if (first !== undefined) {
-      if (now - first.at < (this.isCaughtUp ? queueMs : this.#catchUpMs)) return;
+      if (now - first.at < (this.isCaughtUp ? eventDelayMsMax : this.#catchUpMs)) return;
       for (const watch of this.#watches) {
-        if (this.#servedSinceFirst.has(watch)) continue;
+        if (this.#activeWatches.has(watch)) continue;
         this.#behind.delete(watch);
         pass(watch, first.revision);
       }
     }
-    this.#first = this.#latest;
-    this.#servedSinceFirst.clear();
+    this.#unconfirmed = this.#latest;
+    this.#activeWatches.clear();
   }
 }

@@ -10,7 +10,7 @@ const eventsPerPart = 1_000;
  * Splits a revision's events into batches. Watches with the same options share the batches, so an
  * API encodes each only once.
  */
-export class RevisionBatches {
+export class EventBatchCache {
   readonly #cache = new Map<FeedRevision, Map<string, readonly WatchBatch[]>>();
 
   /** Returns the parts of the revision for a watch; none if its filters exclude all events. */

@@ -8,7 +8,7 @@ export interface FeedRevision {
 }
 
 /** A feed's recent events, grouped by revision, from which lagging watches catch up. */
-export class RevisionLog {
+export class FeedEventLog {
   /** The first revision that the log covers. It has every event from there on. */
   first: number;
   bytes = 0;
@@ -74,7 +74,7 @@ export class RevisionLog {
   }
 
   /** Prepends the revisions of a log that ends where this one starts, or later. */
-  prepend(earlier: RevisionLog): void {
+  prepend(earlier: FeedEventLog): void {
     if (earlier.first >= this.first) return;
     const added = earlier.#revisions
       .slice(earlier.#dropped)

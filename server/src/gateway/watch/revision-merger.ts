@@ -4,7 +4,7 @@ import type { FeedRevision } from './revision-log.ts';
 /** Estimated memory of an event without its key and value. */
 const eventOverheadBytes = 150;
 
-interface Part {
+interface RangeProgress {
   /** The last revision whose events were all received. */
   received: number;
   /** All events up to this revision were received; may be a revision without events. */
@@ -18,13 +18,13 @@ interface Part {
  * passed it. The ranges of the watches do not overlap.
  */
 export class RevisionMerger {
-  readonly #parts: readonly Part[];
-  #taken: number;
+  readonly #watches: readonly RangeProgress[];
+  #lastTakenRevision: number;
 
   /** @param after the revision before the start of the watches. */
   constructor(watches: number, after: number) {
-    this.#taken = after;
-    this.#parts = Array.from({ length: watches }, () => ({
+    this.#lastTakenRevision = after;
+    this.#watches = Array.from({ length: watches }, () => ({
       received: after,
       passed: after,
       waiting: [],
@@ -34,7 +34,7 @@ export class RevisionMerger {
 
   /** The revision up to which every upstream watch has delivered all its events. */
   get complete(): number {
-    return Math.min(...this.#parts.map(({ passed }) => passed));
+    return Math.min(...this.#watches.map(({ passed }) => passed));
   }
 
   /**
@@ -43,12 +43,12 @@ export class RevisionMerger {
    * @returns the revision of an event that is too late, because a later revision was already taken.
    */
   add(watch: number, events: readonly WatchEvent[], isWhole: boolean): number | undefined {
-    const part = this.#parts[watch];
+    const part = this.#watches[watch];
     const last = events.at(-1)?.kv.modRevision;
     if (part === undefined || last === undefined) return undefined;
     const added = events.filter(({ kv }) => kv.modRevision > part.received);
     const first = added[0]?.kv.modRevision;
-    if (first !== undefined && first <= this.#taken) return first;
+    if (first !== undefined && first <= this.#lastTakenRevision) return first;
     for (const event of added) part.waiting.push(event);
     part.waitingBytes += bytesOfEvents(added);
     part.received = Math.max(part.received, isWhole ? last : last - 1);
@@ -58,16 +58,16 @@ export class RevisionMerger {
 
   /** The size of the events of a watch that wait until the other watches have passed their revisions. */
   waitingBytes(watch: number): number {
-    return this.#parts[watch]?.waitingBytes ?? 0;
+    return this.#watches[watch]?.waitingBytes ?? 0;
   }
 
   /** The first revision whose events were not all received from the watch. */
   nextOf(watch: number): number {
-    return (this.#parts[watch]?.received ?? 0) + 1;
+    return (this.#watches[watch]?.received ?? 0) + 1;
   }
 
   pass(watch: number, revision: number): void {
-    const part = this.#parts[watch];
+    const part = this.#watches[watch];
     if (part !== undefined) part.passed = Math.max(part.passed, revision);
   }
 
@@ -75,7 +75,7 @@ export class RevisionMerger {
   take(): FeedRevision[] {
     const { complete } = this;
     const byRevision = new Map<number, WatchEvent[]>();
-    for (const part of this.#parts) {
+    for (const part of this.#watches) {
       const later = part.waiting.findIndex(({ kv }) => kv.modRevision > complete);
       const taken = part.waiting.splice(0, later === -1 ? part.waiting.length : later);
       part.waitingBytes -= bytesOfEvents(taken);
@@ -89,7 +89,7 @@ export class RevisionMerger {
     const whole = [...byRevision]
       .sort(([one], [other]) => one - other)
       .map(([revision, events]) => ({ revision, events, bytes: bytesOfEvents(events) }));
-    this.#taken = whole.at(-1)?.revision ?? this.#taken;
+    this.#lastTakenRevision = whole.at(-1)?.revision ?? this.#lastTakenRevision;
     return whole;
   }
 }

@@ -2,8 +2,8 @@ import type { WatchEndReason } from '@lockstep/client/protocol';
 import type { KeyRange } from '../../core/model.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import { Feed, type FeedSetup } from './feed.ts';
-import type { GatewayWatch, WatchTopic } from './gateway-watch.ts';
-import type { TopicPlan } from './watch-call.ts';
+import type { ClientWatch, WatchTopic } from './gateway-watch.ts';
+import type { UpstreamSpec } from './watch-call.ts';
 
 /**
  * A watch joins an existing feed that is at most this many revisions behind its start. Catching up
@@ -26,14 +26,14 @@ export interface TopicSetup extends FeedSetup {
 /** One user's watches on the same ranges. They usually share a single upstream feed. */
 export class Topic implements WatchTopic {
   /** What to watch upstream. The ranges are sorted, and empty if no key can match. */
-  readonly plan: TopicPlan;
-  readonly watches = new Set<GatewayWatch>();
+  readonly plan: UpstreamSpec;
+  readonly watches = new Set<ClientWatch>();
   /** The user whose token is used to open upstream watches. */
   user: UpstreamUser | undefined;
   readonly #setup: TopicSetup;
   #feeds: Feed[] = [];
 
-  constructor(setup: TopicSetup, plan: TopicPlan, user: UpstreamUser | undefined) {
+  constructor(setup: TopicSetup, plan: UpstreamSpec, user: UpstreamUser | undefined) {
     this.#setup = setup;
     this.plan = plan;
     this.user = user;

@@ -11,13 +11,13 @@ import type { UpstreamCalls } from '../calls.ts';
 import { hasCode } from '../errors.ts';
 import { userRange } from '../exactly-once/user-keys.ts';
 import type { RestoreDetector } from '../restore-detector.ts';
-import { DeliveryQueue } from './delivery-queue.ts';
-import { FreshRevision } from './fresh-revision.ts';
+import { CatchUpQueue } from './delivery-queue.ts';
+import { CurrentRevisionReader } from './fresh-revision.ts';
 import type { UpstreamWatchStream } from './gateway-stream.ts';
 import { GatewayStream, type StreamHost } from './gateway-stream.ts';
-import { LogMemory } from './log-memory.ts';
+import { EventLogBudget } from './log-memory.ts';
 import { PermissionChecks } from './permission-checks.ts';
-import { RevisionBatches } from './revision-batches.ts';
+import { EventBatchCache } from './revision-batches.ts';
 import { Topic, type TopicSetup } from './topic.ts';
 import { WatchCall } from './watch-call.ts';
 
@@ -68,25 +68,25 @@ export class UpstreamWatches {
   readonly #streams = new Set<GatewayStream>();
   /** Streams with unanswered calls of `whenSynced`. */
   readonly #syncing = new Set<GatewayStream>();
-  readonly #queue: DeliveryQueue;
+  readonly #queue: CatchUpQueue;
   readonly #topicSetup: TopicSetup;
   readonly #streamHost: StreamHost;
   readonly #stopTicks: Cancel;
-  readonly #revision: FreshRevision;
+  readonly #revision: CurrentRevisionReader;
   readonly #permissions: PermissionChecks;
-  #watches = 0;
-  #latest = 0;
+  #watchCount = 0;
+  #latestRevision = 0;
   #notifyAt: number;
   #refreshAt: number;
 
   constructor(options: UpstreamWatchesOptions) {
     this.#options = options;
     const { calls, clock, history } = options;
-    this.#revision = new FreshRevision(() => options.currentRevision());
+    this.#revision = new CurrentRevisionReader(() => options.currentRevision());
     this.#permissions = new PermissionChecks((user, ranges) => options.authorize(user, ranges));
-    const batches = new RevisionBatches();
-    this.#queue = new DeliveryQueue(clock, batches);
-    const memory = new LogMemory({
+    const batches = new EventBatchCache();
+    this.#queue = new CatchUpQueue(clock, batches);
+    const memory = new EventLogBudget({
       logBytesMax: options.logBytesMax ?? 16 * mebibyte,
       totalBytesMax: options.totalBytesMax ?? 128 * mebibyte,
     });
@@ -98,11 +98,11 @@ export class UpstreamWatches {
       history,
       queue: this.#queue,
       waitingBytesMax: options.waitingBytesMax ?? 8 * mebibyte,
-      latest: () => this.#latest,
+      latest: () => this.#latestRevision,
       refused: (topic) => void this.#permissions.refused(topic),
       advanced: () => this.#settle(),
     };
-    this.#streamHost = this.#hostOfStreams();
+    this.#streamHost = this.#createStreamHost();
     this.#notifyAt = clock.monotonicMs() + notifyMs;
     this.#refreshAt = clock.monotonicMs() + refreshMs;
     this.#stopTicks = clock.every(tickMs, () => this.#tick());
@@ -116,7 +116,7 @@ export class UpstreamWatches {
     const [streams, topics] = [this.#streams, this.#topics];
     return {
       streams: streams.size,
-      watches: this.#watches,
+      watches: this.#watchCount,
       get behind() {
         let count = 0;
         for (const stream of streams) count += stream.behind;
@@ -160,8 +160,8 @@ export class UpstreamWatches {
     this.#topics.clear();
   }
 
-  #hostOfStreams(): StreamHost {
-    const latest = (): number => this.#latest;
+  #createStreamHost(): StreamHost {
+    const latest = (): number => this.#latestRevision;
     return {
       get latest() {
         return latest();
@@ -171,7 +171,7 @@ export class UpstreamWatches {
       prepare: (request, user) => this.#prepare(request, user),
       topicOf: (request, user) => this.#topicOf(request, user),
       counted: (change) => {
-        this.#watches += change;
+        this.#watchCount += change;
       },
       setSyncing: (stream, is) => {
         if (is) this.#syncing.add(stream);
@@ -183,7 +183,7 @@ export class UpstreamWatches {
 
   async #currentRevision(): Promise<number> {
     const revision = await this.#revision.read();
-    this.#latest = Math.max(this.#latest, revision);
+    this.#latestRevision = Math.max(this.#latestRevision, revision);
     return revision;
   }
 
@@ -195,12 +195,12 @@ export class UpstreamWatches {
     const topic = this.#topicOf(request, user);
     if (topic.feeds.length === 0) this.#options.calls.checkCapacity?.();
     const { startRevision } = request;
-    if (startRevision === 0 || startRevision > this.#latest) return;
+    if (startRevision === 0 || startRevision > this.#latestRevision) return;
     if (topic.ranges.length === 0) return;
     // Check that the cluster still has the start revision, since our event logs may hold values
     // that it has compacted or erased.
     const check = (revision: number): Promise<void> =>
-      checkHistory(this.#options.calls, user, { ranges: topic.ranges, startRevision: revision });
+      checkNotCompacted(this.#options.calls, user, { ranges: topic.ranges, startRevision: revision });
     await check(startRevision);
     if (!request.prevKv || startRevision === 1 || topic.feeds.length === 0) return;
     await check(startRevision - 1).catch((error: unknown) => {
@@ -268,7 +268,7 @@ interface WatchStart {
 }
 
 /** Rejects with TableError `compacted` if the events from the start revision on are compacted. */
-async function checkHistory(
+async function checkNotCompacted(
   calls: UpstreamCalls,
   user: UpstreamUser | undefined,
   { ranges, startRevision }: WatchStart,

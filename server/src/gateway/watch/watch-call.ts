@@ -20,9 +20,9 @@ type CallClock = Pick<Clock, 'monotonicMs' | 'every'>;
 export type UpstreamStream = EtcdStream<typeof Watch.method.watch>;
 
 /** What to watch upstream. The ranges don't overlap, and each gets its own etcd watch. */
-export type TopicPlan = Pick<WatchRequest, 'ranges' | 'prevKv'>;
+export type UpstreamSpec = Pick<WatchRequest, 'ranges' | 'prevKv'>;
 
-export interface CallPlan extends TopicPlan {
+export interface WatchCallSpec extends UpstreamSpec {
   readonly start: number;
   /** With several ranges, a watch pauses when this many bytes wait for the events of the other watches. */
   readonly waitingBytesMax: number;
@@ -53,7 +53,7 @@ export type CallItem =
 /** One gRPC Watch call to an upstream member, with a watch for each of a feed's ranges. */
 export class WatchCall {
   readonly #stream: UpstreamStream;
-  readonly #plan: CallPlan;
+  readonly #plan: WatchCallSpec;
   readonly #clock: CallClock;
   readonly #merger: RevisionMerger;
   readonly #verifier: ProgressVerifier;
@@ -64,10 +64,10 @@ export class WatchCall {
   #cancelRepeat: Cancel | undefined;
   #askAgainMs = askAgainMsMin;
   /** Progress is requested until the feed is complete up to this revision. */
-  #goal = 0;
+  #targetRevision = 0;
 
   /** @param isExact see {@link ProgressVerifier}. */
-  constructor(stream: UpstreamStream, plan: CallPlan, clock: CallClock, isExact = false) {
+  constructor(stream: UpstreamStream, plan: WatchCallSpec, clock: CallClock, isExact = false) {
     this.#stream = stream;
     this.#plan = plan;
     this.#clock = clock;
@@ -81,19 +81,19 @@ export class WatchCall {
   }
 
   close(): void {
-    this.#answered();
+    this.#stopRepeating();
     this.#stream.cancel();
   }
 
   /** Requests progress, also with later ticks, until all events up to `revision` were received. */
   reach(revision: number): void {
-    if (revision <= this.#goal) return;
-    this.#goal = revision;
+    if (revision <= this.#targetRevision) return;
+    this.#targetRevision = revision;
     this.tick();
   }
 
   tick(): void {
-    if (this.#goal > this.#merger.complete && this.#createdAt.size > 0) this.#requestProgress();
+    if (this.#targetRevision > this.#merger.complete && this.#createdAt.size > 0) this.#requestProgress();
   }
 
   #requestProgress(): void {
@@ -101,13 +101,13 @@ export class WatchCall {
     this.#stream.send({ requestUnion: { case: 'progressRequest', value: {} } });
     const pauseMs = this.#askAgainMs;
     this.#cancelRepeat = this.#clock.every(pauseMs, () => {
-      this.#answered();
+      this.#stopRepeating();
       this.#askAgainMs = Math.min(2 * pauseMs, askAgainMsMax);
       this.tick();
     });
   }
 
-  #answered(): void {
+  #stopRepeating(): void {
     this.#cancelRepeat?.();
     this.#cancelRepeat = undefined;
     this.#askAgainMs = askAgainMsMin;
@@ -151,16 +151,16 @@ export class WatchCall {
       // Trust a per-watch progress notification, which a member sends only once that watch has all
       // its events.
       this.#verifier.caughtUp(watch);
-      this.#pass(watch, revision);
+      this.#markProgress(watch, revision);
       return this.#takeRevisions(true);
     }
-    this.#answered();
+    this.#stopRepeating();
     this.#verifier.answered(revision, this.#clock.monotonicMs(), (each, upTo) =>
-      this.#pass(each, upTo),
+      this.#markProgress(each, upTo),
     );
     // A second response can confirm this one immediately. Otherwise the next request waits for a
     // tick.
-    if (this.#verifier.isCaughtUp && revision >= this.#goal) this.tick();
+    if (this.#verifier.isCaughtUp && revision >= this.#targetRevision) this.tick();
     return this.#takeRevisions();
   }
 
@@ -210,7 +210,7 @@ export class WatchCall {
    * Marks a watch as complete up to `revision`, unless it is paused. A progress response doesn't
    * cover a paused watch, even if it arrives before the watch is recreated.
    */
-  #pass(watch: number, revision: number): void {
+  #markProgress(watch: number, revision: number): void {
     if (!this.#paused.has(watch)) this.#merger.pass(watch, revision);
   }
 

@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 const usageIds = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
 type Usage = keyof typeof usageIds;
 
-export interface Purpose {
+export interface CertRequirements {
   /** The host name or IP address that others connect to. */
   readonly host: string;
   readonly usages: readonly Usage[];
@@ -21,7 +21,7 @@ export type Validity = Pick<X509Certificate, 'validFrom' | 'validTo'>;
 
 export function certProblemsOf(
   certificate: X509Certificate,
-  purpose: Purpose | undefined,
+  purpose: CertRequirements | undefined,
 ): CertProblem[] {
   return [
     validityProblem(certificate),

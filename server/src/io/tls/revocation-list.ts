@@ -14,7 +14,7 @@ export interface RevocationList {
   readonly nextUpdate: Date | undefined;
 }
 
-interface Element {
+interface DerElement {
   readonly tag: number;
   readonly content: Buffer;
 }
@@ -74,7 +74,7 @@ function issuersOf({ raw }: X509Certificate): readonly string[] {
 /**
  * In both certificates and CRLs, the first sequence is the algorithm and the second is the issuer.
  */
-function issuerIn(fields: readonly Element[]): string {
+function issuerIn(fields: readonly DerElement[]): string {
   const [, name] = fields.filter(({ tag }) => tag === tags.sequence);
   return nameOf(contentOf(name, tags.sequence));
 }
@@ -93,7 +93,7 @@ function nameOf(der: Buffer): string {
   return texts.sort().join();
 }
 
-function signedFields(der: Buffer): Element[] {
+function signedFields(der: Buffer): DerElement[] {
   const [whole] = elementsOf(der);
   const [body] = elementsOf(contentOf(whole, tags.sequence));
   return elementsOf(contentOf(body, tags.sequence));
@@ -101,7 +101,7 @@ function signedFields(der: Buffer): Element[] {
 
 function readList(der: Buffer): RevocationList {
   const fields = signedFields(der);
-  const isTime = ({ tag }: Element): boolean =>
+  const isTime = ({ tag }: DerElement): boolean =>
     tag === tags.utcTime || tag === tags.generalizedTime;
   const [thisUpdate, nextUpdate] = fields.filter(isTime).map(dateOf);
   if (thisUpdate === undefined) throw new Error('its thisUpdate field is missing');
@@ -116,8 +116,8 @@ function readList(der: Buffer): RevocationList {
 }
 
 /** Splits the content of a sequence in DER (X.690, 8.1). @throws Error if an element is incomplete. */
-function elementsOf(der: Buffer): Element[] {
-  const elements: Element[] = [];
+function elementsOf(der: Buffer): DerElement[] {
+  const elements: DerElement[] = [];
   let at = 0;
   while (at < der.length) {
     const [tag = 0, short = 0] = der.subarray(at, at + 2);
@@ -132,13 +132,13 @@ function elementsOf(der: Buffer): Element[] {
   return elements;
 }
 
-function contentOf(element: Element | undefined, tag: number): Buffer {
+function contentOf(element: DerElement | undefined, tag: number): Buffer {
   if (element?.tag !== tag) throw new Error('it is not a revocation list');
   return element.content;
 }
 
 /** Times are YYMMDDHHMMSSZ from 1950 to 2049, and YYYYMMDDHHMMSSZ after that. */
-function dateOf({ tag, content }: Element): Date {
+function dateOf({ tag, content }: DerElement): Date {
   const text = content.toString('latin1');
   const century = tag === tags.generalizedTime ? '' : text < '5' ? '20' : '19';
   const iso = `${century}${text}`.replace(

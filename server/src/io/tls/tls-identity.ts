@@ -7,7 +7,7 @@ import {
   type CertProblem,
   certProblemsOf,
   firstToExpireOf,
-  type Purpose,
+  type CertRequirements,
   type Validity,
   validityProblem,
 } from './certificate-problems.ts';
@@ -29,7 +29,7 @@ export interface TlsIdentityOptions {
   readonly crlFile?: string | undefined;
   readonly allowedNames?: AllowedNames | undefined;
   /** What clients or peers require of the certificate. */
-  readonly purpose?: Purpose | undefined;
+  readonly purpose?: CertRequirements | undefined;
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   readonly maxVersion: 'TLSv1.2' | 'TLSv1.3';
   /** Allowed ciphers in OpenSSL format; undefined uses Node's defaults. */
@@ -153,11 +153,11 @@ export class TlsIdentity {
   }
 
   async #check(): Promise<void> {
-    const stamp = await stampOf(this.#options);
+    const stamp = await changeStampOf(this.#options);
     if (stamp === this.#loaded.stamp || stamp === this.#refusedStamp) return;
     try {
       const loaded = await load(this.#options);
-      const problem = this.#reasonToKeep(loaded.leaf);
+      const problem = this.#newCertProblem(loaded.leaf);
       if (problem !== undefined) return await this.#keepCertificate(loaded.stamp, problem);
       this.#use(loaded);
       this.#refusedStamp = '';
@@ -190,7 +190,7 @@ export class TlsIdentity {
   /**
    * Returns a problem that only the new certificate has, provided the old one is currently valid.
    */
-  #reasonToKeep(next: X509Certificate): CertProblem | undefined {
+  #newCertProblem(next: X509Certificate): CertProblem | undefined {
     const present = this.certProblems.map(({ kind }) => kind);
     if (present.includes('time')) return undefined;
     return certProblemsOf(next, this.#options.purpose).find(({ kind }) => !present.includes(kind));
@@ -232,14 +232,14 @@ export class TlsIdentity {
   }
 
   #warnOf(what: string, validity: Validity): void {
-    const problem = validityProblem(validity)?.text ?? nearExpiry(validity);
+    const problem = validityProblem(validity)?.text ?? expiryWarning(validity);
     if (problem === undefined) return;
     this.#warnedAt = Date.now();
     this.#events.warned(`${what} ${problem}`);
   }
 }
 
-function nearExpiry({ validFrom, validTo }: Validity): string | undefined {
+function expiryWarning({ validFrom, validTo }: Validity): string | undefined {
   const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
   if (to - Date.now() >= Math.min(warnMsMax, (to - from) / 4)) return undefined;
   return `expires on ${validTo}; replace the file (no restart needed)`;
@@ -268,7 +268,7 @@ interface LoadedFiles {
 async function load(options: TlsIdentityOptions, pair?: LoadedFiles['pair']): Promise<LoadedFiles> {
   // Compute the stamp before reading: if a file is replaced in the meantime, the stamp differs and the files are read
   // again.
-  const stamp = await stampOf(options);
+  const stamp = await changeStampOf(options);
   const { certFile, keyFile, caFile, crlFile, minVersion, maxVersion, ciphers } = options;
   const [cert, key, ca, lists] = await Promise.all([
     pair?.cert ?? readTextOf('certificate', certFile),
@@ -336,7 +336,7 @@ async function readCrls(file: string): Promise<readonly RevocationList[]> {
 }
 
 /** Returns a string that changes when a file is written or replaced, also through a symbolic link. */
-async function stampOf(options: TlsIdentityOptions): Promise<string> {
+async function changeStampOf(options: TlsIdentityOptions): Promise<string> {
   const { certFile, keyFile, caFile, crlFile } = options;
   const files = [certFile, keyFile, caFile, crlFile].filter((file) => file !== undefined);
   const stamps = await Promise.all(

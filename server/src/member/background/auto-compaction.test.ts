@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import {
-  AutoCompaction,
+  CompactionSchedule,
   type AutoCompactionOptions,
   type HistoryState,
 } from './auto-compaction.ts';
@@ -11,14 +11,14 @@ const roomy = { historyBytes: 0, historyBytesMax: 1_000 };
 
 /** Returns the proposal for a store that has not freed any memory yet. */
 function tickUnswept(
-  auto: AutoCompaction,
+  auto: CompactionSchedule,
   state: Omit<HistoryState, 'sweptRevision'>,
 ): number | undefined {
   return auto.tick({ ...state, sweptRevision: 0 });
 }
 
-function compaction(options: Partial<AutoCompactionOptions>): AutoCompaction {
-  return new AutoCompaction({
+function compaction(options: Partial<AutoCompactionOptions>): CompactionSchedule {
+  return new CompactionSchedule({
     mode: 'periodic',
     retentionTicks: 100,
     revisions: 50,
@@ -32,7 +32,7 @@ function compaction(options: Partial<AutoCompactionOptions>): AutoCompaction {
  * with its revision.
  */
 function simulate(
-  auto: AutoCompaction,
+  auto: CompactionSchedule,
   ticks: number,
   room: (compactRevision: number) => Pick<HistoryState, 'historyBytes' | 'historyBytesMax'>,
 ): [revision: number, target: number][] {
@@ -148,7 +148,7 @@ test('a proposal lies above the compact revision, at most at the newest revision
   const step = fc.record({ writes: fc.nat(3), applied: fc.boolean(), full: fc.boolean() });
   fc.assert(
     fc.property(options, fc.array(step, { maxLength: 300 }), (chosen, steps) => {
-      const auto = new AutoCompaction(chosen);
+      const auto = new CompactionSchedule(chosen);
       const revisions: number[] = [];
       let revision = 1;
       let compactRevision = 0;

@@ -35,7 +35,7 @@ const samplesPerRetention = 10;
  * Decides when to compact and up to which revision. Every member records the age of revisions, so that a new
  * leader can continue.
  */
-export class AutoCompaction {
+export class CompactionSchedule {
   readonly #options: AutoCompactionOptions;
   readonly #sampleTicks: number;
   /**
@@ -58,7 +58,7 @@ export class AutoCompaction {
     const { mode } = this.#options;
     if (mode === 'off') return undefined;
     if (mode === 'periodic') this.#sample(state.revision);
-    const target = Math.max(this.#scheduled(state), this.#overLimit(state));
+    const target = Math.max(this.#scheduledRevision(state), this.#overLimitRevision(state));
     this.#now++;
     return target === 0 ? undefined : target;
   }
@@ -72,7 +72,7 @@ export class AutoCompaction {
   }
 
   /** Returns the revision that the configured mode compacts at, or 0. */
-  #scheduled({ revision, compactRevision }: HistoryState): number {
+  #scheduledRevision({ revision, compactRevision }: HistoryState): number {
     if (this.#now < this.#nextScheduled) return 0;
     const target =
       this.#options.mode === 'periodic'
@@ -87,7 +87,7 @@ export class AutoCompaction {
    * If the history exceeds its size limit, returns the revision to compact at to halve it;
    * otherwise 0.
    */
-  #overLimit(state: HistoryState): number {
+  #overLimitRevision(state: HistoryState): number {
     const { revision, compactRevision, sweptRevision, historyBytes, historyBytesMax } = state;
     if (historyBytes <= historyBytesMax) {
       this.#nextOverLimit = 0;

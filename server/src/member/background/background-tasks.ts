@@ -2,10 +2,10 @@ import { type Alarm, errorTable, TableError } from '@lockstep/client/protocol';
 import type { AuthState } from '../../core/auth/auth-state.ts';
 import { erasureSince, historyVersion } from '../../core/cluster/cluster-version.ts';
 import type { Command } from '../../core/commands/command.ts';
-import type { Applied, Machine } from '../../core/machine.ts';
+import type { ApplyResult, Machine } from '../../core/machine.ts';
 import type { MemberOptions } from '../options.ts';
 import { RevisionWaits } from '../revision-waits.ts';
-import { type CompactionEvents, Compactions } from './compactions.ts';
+import { type CompactionEvents, CompactionProposer } from './compactions.ts';
 import { DeferredWrites } from './deferred-writes.ts';
 import { HashChecks, type HashResult } from './hash-checks.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
@@ -34,7 +34,7 @@ export interface BackgroundEvents extends CompactionEvents {
  */
 export class BackgroundTasks {
   readonly leases: LeaseKeeper;
-  readonly compactions: Compactions;
+  readonly compactions: CompactionProposer;
   /** The callers waiting for the memory below a compacted revision to be freed. */
   readonly sweeps = new RevisionWaits();
   /** Called when roles, users or permissions have changed. */
@@ -52,7 +52,7 @@ export class BackgroundTasks {
    * True if this member's hash differed from the majority's in the last conclusive check. It
    * outlasts the alarm, because clearing that doesn't repair the data.
    */
-  #isOutvoted = false;
+  #hasDiverged = false;
   #alarms: readonly Alarm[];
   #clusterVersion: number;
   #auth: AuthState;
@@ -73,7 +73,7 @@ export class BackgroundTasks {
       events.machine().leases,
       ticksPerSecond,
     );
-    this.compactions = new Compactions(options, events);
+    this.compactions = new CompactionProposer(options, events);
     this.#hashes = new HashChecks(
       { memberId: options.memberId, everyTicks: options.hashCheckTicks },
       (command) => this.#proposeOnce(command),
@@ -114,8 +114,8 @@ export class BackgroundTasks {
     const { memberId } = disk.isFull ? this.#options : quota;
     if (action === 'raise') this.#proposeOnce({ type: 'raiseAlarm', memberId, alarm: 'nospace' });
     if (action !== 'clear') return;
-    const own = raised.find(({ byHand }) => !byHand);
-    if (own !== undefined) this.#proposeOnce({ type: 'clearAlarm', ...own });
+    const automatic = raised.find(({ byHand }) => !byHand);
+    if (automatic !== undefined) this.#proposeOnce({ type: 'clearAlarm', ...automatic });
   }
 
   /**
@@ -178,7 +178,7 @@ export class BackgroundTasks {
     this.#events.propose(command, () => this.#inProgress.delete(command.type));
   }
 
-  applied(applied: Applied): void {
+  applied(applied: ApplyResult): void {
     const machine = this.#events.machine();
     if (applied.reply.type === 'hashCheck') this.#hashes.begin(applied.reply.check, machine);
     this.checkAlarms();
@@ -202,11 +202,11 @@ export class BackgroundTasks {
     const { alarms, hashCheck } = machine;
     const { memberId } = this.#options;
     const isAlarmed = alarms.hasFor(memberId, 'corrupt');
-    if (isAlarmed || this.#isOutvoted) {
-      this.#isOutvoted =
-        hashCheck.isOutvoted(memberId, machine.reporters().length) ?? this.#isOutvoted;
+    if (isAlarmed || this.#hasDiverged) {
+      this.#hasDiverged =
+        hashCheck.isOutvoted(memberId, machine.reporters().length) ?? this.#hasDiverged;
     }
-    const corrupt = isAlarmed || this.#isOutvoted;
+    const corrupt = isAlarmed || this.#hasDiverged;
     if (corrupt && !this.#wasCorrupt) this.#events.corrupt();
     this.#wasCorrupt = corrupt;
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type CompactionEvents, Compactions } from './compactions.ts';
+import { type CompactionEvents, CompactionProposer } from './compactions.ts';
 
 /** Lets history grow under a quota of 100 bytes, and returns its size at the first compaction. */
 function compactsAt({
@@ -30,7 +30,7 @@ function compactsAt({
     leads: () => leads,
     propose: () => proposedAt.push(store.stateBytes - liveBytes),
   };
-  const compactions = new Compactions(
+  const compactions = new CompactionProposer(
     {
       autoCompaction: { mode: 'periodic', retentionTicks: 36_000, revisions: 0, everyTicks: 3_600 },
       archiveBytes: 0,

@@ -2,12 +2,12 @@ import { archiveSince, erasureSince } from '../../core/cluster/cluster-version.t
 import type { Command } from '../../core/commands/command.ts';
 import type { Machine } from '../../core/machine.ts';
 import { bytesPerStep } from '../../core/mvcc/archive.ts';
-import type { EventReports } from '../event-reports.ts';
+import type { EventLogger } from '../event-reports.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Outcome } from '../proposals.ts';
-import { AutoCompaction } from './auto-compaction.ts';
+import { CompactionSchedule } from './auto-compaction.ts';
 import type { DiskSpace } from './disk-space.ts';
-import { EarlyDiscards, type Shortage } from './early-discards.ts';
+import { EarlyCompactions, type Shortage } from './early-discards.ts';
 import { smallestMajority } from './majority-limits.ts';
 import type { Quota } from './quota.ts';
 
@@ -19,7 +19,7 @@ type CompactionOptions = Pick<
 export interface CompactionEvents {
   readonly disk: DiskSpace;
   readonly quota: Quota;
-  readonly reports: EventReports;
+  readonly reports: EventLogger;
   machine(): Machine;
   leads(): boolean;
   /** The cluster time. */
@@ -33,11 +33,11 @@ export interface CompactionEvents {
 const stepsMin = 2_000;
 
 /** Proposes the commands of automatic compactions one after the other, and keeps the archive within its limit. */
-export class Compactions {
-  readonly discards = new EarlyDiscards();
+export class CompactionProposer {
+  readonly discards = new EarlyCompactions();
   readonly #options: CompactionOptions;
   readonly #events: CompactionEvents;
-  readonly #schedule: AutoCompaction;
+  readonly #schedule: CompactionSchedule;
   /** The revision at which the store should be compacted. */
   #target = 0;
   /** Whether the current compaction discards history early, and whether that has been reported. */
@@ -48,7 +48,7 @@ export class Compactions {
   constructor(options: CompactionOptions, events: CompactionEvents) {
     this.#options = options;
     this.#events = events;
-    this.#schedule = new AutoCompaction(options.autoCompaction);
+    this.#schedule = new CompactionSchedule(options.autoCompaction);
   }
 
   /**
@@ -135,14 +135,14 @@ export class Compactions {
    */
   #proposeNext(written: number): void {
     if (this.#isProposed) return;
-    const command = this.#command(stepsMin + 2 * written);
+    const command = this.#nextCommand(stepsMin + 2 * written);
     if (command === undefined) {
       this.#timing = 'onTime';
       return;
     }
     const { store, archive } = this.#events.machine();
-    const isCut = archive.exceeds(this.#bytesMax) && !archive.exceeds(this.#options.archiveBytes);
-    if (isCut && this.#timing === 'onTime') this.#timing = 'early';
+    const isShrunkForSpace = archive.exceeds(this.#bytesMax) && !archive.exceeds(this.#options.archiveBytes);
+    if (isShrunkForSpace && this.#timing === 'onTime') this.#timing = 'early';
     const shortage = this.#timing === 'early' ? this.#shortage : undefined;
     const [events, bytes] = [store.events.length, store.stateBytes];
     const added = (): number =>
@@ -171,7 +171,7 @@ export class Compactions {
     this.#events.reports.historyDiscarded(shortage);
   }
 
-  #command(stepsMax: number): Command | undefined {
+  #nextCommand(stepsMax: number): Command | undefined {
     if (!this.#mayPropose) return undefined;
     const { store, archive } = this.#events.machine();
     const isDue = this.#target > store.compactRevision || archive.exceeds(this.#bytesMax);

@@ -10,7 +10,7 @@ import type { Snapshots } from '../snapshots/snapshots.ts';
 import { type Limit, majorityBytes } from './majority-limits.ts';
 import { clearThreshold, mebibytes } from './quota.ts';
 
-export interface DiskSpaceHost {
+export interface DiskSpaceContext {
   readonly options: Pick<MemberOptions, 'autoCompaction' | 'memberId' | 'tickMs'>;
   readonly raft: Pick<Raft, 'membership' | 'leader'>;
   readonly links: Pick<Links, 'peer' | 'announce'>;
@@ -57,7 +57,7 @@ type Remedy = 'none' | 'inProgress' | 'removeOlder' | 'saveSnapshot';
  * is low on space, so a single such member continues until its disk is full.
  */
 export class DiskSpace {
-  readonly #host: DiskSpaceHost;
+  readonly #member: DiskSpaceContext;
   readonly #files: SnapshotFiles;
   readonly #saveSnapshot: () => void;
   #capacity: DiskCapacity;
@@ -67,11 +67,11 @@ export class DiskSpace {
   #fullTicks = 0;
   #announcedBytes = Infinity;
   #isRemoving = false;
-  #wasWorking = false;
+  #wasReclaiming = false;
   #isLogWaiting = false;
 
-  constructor(host: DiskSpaceHost, files: SnapshotFiles, saveSnapshot: () => void) {
-    this.#host = host;
+  constructor(host: DiskSpaceContext, files: SnapshotFiles, saveSnapshot: () => void) {
+    this.#member = host;
     this.#files = files;
     this.#saveSnapshot = saveSnapshot;
     this.#capacity = host.wal.measureDisk();
@@ -103,7 +103,7 @@ export class DiskSpace {
 
   /** The largest snapshot size that each voter's disk allows. */
   get limits(): readonly Limit[] {
-    const { voters } = this.#host.raft.membership;
+    const { voters } = this.#member.raft.membership;
     return voters.map((id) => ({
       memberId: id,
       bytes: this.#isAbsent(id) ? 0 : this.#limitOf(id),
@@ -115,7 +115,7 @@ export class DiskSpace {
    * space.
    */
   #isAbsent(memberId: MemberId): boolean {
-    const { options, links } = this.#host;
+    const { options, links } = this.#member;
     const peer = links.peer(memberId);
     const isUnknown = peer !== undefined && !peer.isUp && peer.diskBytes === undefined;
     return isUnknown && this.#ticks * options.tickMs >= startupGraceMs;
@@ -126,14 +126,14 @@ export class DiskSpace {
    * reason to discard history. Version 1.2 members trigger compaction for their own disks.
    */
   #limitOf(memberId: MemberId): number {
-    const { options, links } = this.#host;
+    const { options, links } = this.#member;
     if (memberId === options.memberId) return this.snapshotBytesMax;
     return links.peer(memberId)?.diskBytes ?? Infinity;
   }
 
   /** True if the leader is older than version 1.3, and so doesn't know its peers' disk sizes. */
   get isUnknownToLeader(): boolean {
-    const leader = this.#host.links.peer(this.#host.raft.leader);
+    const leader = this.#member.links.peer(this.#member.raft.leader);
     return leader?.isUp === true && leader.diskBytes === undefined;
   }
 
@@ -160,7 +160,7 @@ export class DiskSpace {
   get headroom(): number {
     const bytes = majorityBytes(this.limits) - this.#liveBytes;
     if (bytes <= 0) return Infinity;
-    return Math.max(0, bytes - 2 * this.#host.machine.store.repeatedKeyBytes);
+    return Math.max(0, bytes - 2 * this.#member.machine.store.repeatedKeyBytes);
   }
 
   /**
@@ -176,7 +176,7 @@ export class DiskSpace {
   }
 
   problems(nameOf: (memberId: MemberId) => string): string[] {
-    const learners = this.#host.raft.membership.learners
+    const learners = this.#member.raft.membership.learners
       .filter((id) => this.isTooSmall(id))
       .map(
         (id) =>
@@ -186,10 +186,10 @@ export class DiskSpace {
   }
 
   #ownProblems(): string[] {
-    const disk = `the disk holding ${this.#host.wal.location}`;
+    const disk = `the disk holding ${this.#member.wal.location}`;
     const free = `(${mebibytes(this.freeBytes)} MiB free)`;
     if (this.isFull) return [`${disk} is nearly full ${free}; free up disk space or delete keys`];
-    if (!this.isTooSmall(this.#host.options.memberId)) return [];
+    if (!this.isTooSmall(this.#member.options.memberId)) return [];
     return [
       `${disk} does not have enough space for the keys and their history ${free}. Free up or add disk space, or this member will stop when the disk fills up`,
     ];
@@ -197,7 +197,7 @@ export class DiskSpace {
 
   tick(): void {
     this.#ticks++;
-    const isDue = ++this.#ticksSinceMeasured * this.#host.options.tickMs >= measureMs;
+    const isDue = ++this.#ticksSinceMeasured * this.#member.options.tickMs >= measureMs;
     if (isDue || this.#fullTicks > 0) this.#measure();
     const part = this.isFull ? clearThreshold : 1;
     this.#fullTicks = this.#liveBytes >= part * this.snapshotBytesMax ? this.#fullTicks + 1 : 0;
@@ -212,7 +212,7 @@ export class DiskSpace {
     ];
     if (less >= (1 - announceThreshold) * more) return;
     this.#announcedBytes = bytes;
-    this.#host.links.announce();
+    this.#member.links.announce();
   }
 
   /**
@@ -220,28 +220,28 @@ export class DiskSpace {
    * applied.
    */
   step(): void {
-    const { wal } = this.#host;
+    const { wal } = this.#member;
     const hasGrown =
       wal.appendedBytes - this.#measuredAtLogBytes >= this.#capacity.segmentBytes / 4;
-    if (hasGrown || this.#wasWorking !== this.#isWorking) this.#measure();
+    if (hasGrown || this.#wasReclaiming !== this.#isReclaiming) this.#measure();
     const remedy = this.#fitsSegments(segmentsLeft.reclaim) ? 'none' : this.#remedy();
     if (remedy === 'removeOlder') this.#removeOlder();
     if (remedy === 'saveSnapshot') this.#saveSnapshot();
-    this.#wasWorking = this.#isWorking;
-    if (this.#isLogWaiting && !this.#isWorking) wal.resume();
+    this.#wasReclaiming = this.#isReclaiming;
+    if (this.#isLogWaiting && !this.#isReclaiming) wal.resume();
   }
 
-  get #isWorking(): boolean {
-    return this.#isRemoving || this.#host.snapshots.isBusy || this.#host.wal.isReleasing;
+  get #isReclaiming(): boolean {
+    return this.#isRemoving || this.#member.snapshots.isBusy || this.#member.wal.isReleasing;
   }
 
   get #memoryOnlyBytes(): number {
-    return this.#host.machine.store.keys * memoryOnlyBytes;
+    return this.#member.machine.store.keys * memoryOnlyBytes;
   }
 
   /** An upper bound on the size of a snapshot taken now. */
   get #snapshotBytes(): number {
-    const { stateBytes, store } = this.#host.machine;
+    const { stateBytes, store } = this.#member.machine;
     return stateBytes + store.repeatedKeyBytes - this.#memoryOnlyBytes;
   }
 
@@ -254,7 +254,7 @@ export class DiskSpace {
 
   /** The part of a snapshot that no automatic compaction removes. */
   get #liveBytes(): number {
-    const { machine, options } = this.#host;
+    const { machine, options } = this.#member;
     if (options.autoCompaction.mode === 'off') return this.#snapshotBytes - machine.archive.bytes;
     return machine.store.liveBytes + machine.leases.bytes - this.#memoryOnlyBytes;
   }
@@ -264,17 +264,17 @@ export class DiskSpace {
    * snapshot.
    */
   #fitsSegments(segments: number): boolean {
-    const rest = Math.max(0, this.#snapshotBytes - this.#host.snapshots.writtenBytes);
+    const rest = Math.max(0, this.#snapshotBytes - this.#member.snapshots.writtenBytes);
     return this.#capacity.freeBytes - rest >= segments * this.#capacity.segmentBytes;
   }
 
   #remedy(): Remedy {
-    const { wal, snapshots, appliedIndex } = this.#host;
+    const { wal, snapshots, appliedIndex } = this.#member;
     const { newestIndex } = this.#files;
     if (this.#isRemoving) return 'inProgress';
     if (this.#files.holdsBefore(newestIndex) || wal.releasable(newestIndex) > 0)
       return 'removeOlder';
-    if (this.#isWorking) return 'inProgress';
+    if (this.#isReclaiming) return 'inProgress';
     const hasShrunk = snapshots.lastBytes > 2 * this.#snapshotBytes + this.#capacity.segmentBytes;
     const helps = appliedIndex > newestIndex && (hasShrunk || wal.releasable(appliedIndex) > 0);
     return helps && this.fitsSnapshot ? 'saveSnapshot' : 'none';
@@ -284,18 +284,18 @@ export class DiskSpace {
     const { newestIndex } = this.#files;
     this.#isRemoving = true;
     this.#files.removeOlder((error) => {
-      if (error !== undefined) return this.#host.fail(error);
-      this.#host.wal.release(newestIndex, () => {
+      if (error !== undefined) return this.#member.fail(error);
+      this.#member.wal.release(newestIndex, () => {
         this.#isRemoving = false;
         this.#measure();
-        this.#host.wakeUp();
+        this.#member.wakeUp();
       });
     });
   }
 
   #measure(): void {
-    this.#capacity = this.#host.wal.measureDisk();
-    this.#measuredAtLogBytes = this.#host.wal.appendedBytes;
+    this.#capacity = this.#member.wal.measureDisk();
+    this.#measuredAtLogBytes = this.#member.wal.appendedBytes;
     this.#ticksSinceMeasured = 0;
   }
 }

@@ -1,7 +1,7 @@
 import type { MemberId } from '@lockstep/client/protocol';
 
 /** How long `status` keeps reporting an early compaction. */
-const shownSeconds = 24 * 60 * 60;
+const reportForSeconds = 24 * 60 * 60;
 
 /** The resource that a majority of the voters is short of. */
 export interface Shortage {
@@ -10,7 +10,7 @@ export interface Shortage {
 }
 
 /** Records when this member made the cluster discard history before its retention ended. */
-export class EarlyDiscards {
+export class EarlyCompactions {
   /** The number of early compactions since this process started. */
   count = 0;
   #latest: { readonly shortage: Shortage; readonly atSeconds: number } | undefined;
@@ -22,12 +22,12 @@ export class EarlyDiscards {
 
   problems(nowSeconds: number, nameOf: (memberId: MemberId) => string): string[] {
     const latest = this.#latest;
-    if (latest === undefined || nowSeconds - latest.atSeconds >= shownSeconds) return [];
-    return [discardSentence(latest.shortage, nameOf)];
+    if (latest === undefined || nowSeconds - latest.atSeconds >= reportForSeconds) return [];
+    return [earlyCompactionMessage(latest.shortage, nameOf)];
   }
 }
 
-export function discardSentence(
+export function earlyCompactionMessage(
   { of, memberIds }: Shortage,
   nameOf: (memberId: MemberId) => string,
 ): string {

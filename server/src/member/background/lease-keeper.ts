@@ -42,7 +42,7 @@ export class LeaseKeeper {
   /** Each step starts the countdown for one existing lease. */
   #starting: Iterator<void>;
   /** The callbacks of the renewals queued for the next log entry, by lease ID. */
-  #next = new Map<LeaseId, RenewCallback[]>();
+  #queuedRenewals = new Map<LeaseId, RenewCallback[]>();
   #waiting = 0;
   #sentThisTick = false;
   #expiring = false;
@@ -82,8 +82,8 @@ export class LeaseKeeper {
   renew(id: LeaseId, done: RenewCallback): void {
     if (this.#waiting >= renewalsWaitingMax) return done('too_many_requests', 0, undefined);
     this.#waiting++;
-    const others = this.#next.get(id);
-    if (others === undefined) this.#next.set(id, [done]);
+    const others = this.#queuedRenewals.get(id);
+    if (others === undefined) this.#queuedRenewals.set(id, [done]);
     else others.push(done);
     if (!this.#sentThisTick) this.#sendRenewals();
   }
@@ -91,7 +91,7 @@ export class LeaseKeeper {
   tick(leads: boolean): void {
     this.#clock.tick();
     this.#sentThisTick = false;
-    if (this.#next.size > 0) this.#sendRenewals();
+    if (this.#queuedRenewals.size > 0) this.#sendRenewals();
     if (!leads) return;
     this.#expire();
     this.#checkpoint();
@@ -99,8 +99,8 @@ export class LeaseKeeper {
 
   #sendRenewals(): void {
     this.#sentThisTick = true;
-    const taken = [...this.#next].slice(0, renewalsPerEntry);
-    for (const [id] of taken) this.#next.delete(id);
+    const taken = [...this.#queuedRenewals].slice(0, renewalsPerEntry);
+    for (const [id] of taken) this.#queuedRenewals.delete(id);
     this.#propose({ type: 'leaseRenew', ids: taken.map(([id]) => id) }, (outcome) => {
       taken.forEach(([, waiting], at) => {
         this.#waiting -= waiting.length;

@@ -5,7 +5,7 @@ import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
 import { type Limit, majorityBytes, quorumBytes } from './majority-limits.ts';
 
-export interface QuotaHost {
+export interface QuotaContext {
   readonly options: Pick<MemberOptions, 'memberId' | 'quotaBytes' | 'stateBytesMax'>;
   readonly raft: Pick<Raft, 'membership'>;
   readonly links: Pick<Links, 'peer'>;
@@ -31,12 +31,12 @@ const userLeaseShareMax = 0.25;
 
 /** The cluster's effective quota: the largest state size that a majority of the voters allows. */
 export class Quota {
-  readonly #host: QuotaHost;
+  readonly #member: QuotaContext;
   #limits: readonly Limit[];
   #effective: Limit;
 
-  constructor(host: QuotaHost) {
-    this.#host = host;
+  constructor(host: QuotaContext) {
+    this.#member = host;
     this.#effective = { memberId: host.options.memberId, bytes: host.options.quotaBytes };
     this.#limits = [this.#effective];
   }
@@ -68,7 +68,7 @@ export class Quota {
    * the largest.
    */
   update(): void {
-    const { options, raft } = this.#host;
+    const { options, raft } = this.#member;
     const own = { memberId: options.memberId, bytes: options.quotaBytes };
     const reported = raft.membership.voters.map((memberId) =>
       memberId === own.memberId ? own : { memberId, bytes: this.#reportedBy(memberId) },
@@ -81,7 +81,7 @@ export class Quota {
   }
 
   #reportedBy(memberId: MemberId): number {
-    return this.#host.links.peer(memberId)?.quotaBytes ?? Infinity;
+    return this.#member.links.peer(memberId)?.quotaBytes ?? Infinity;
   }
 
   /** Returns the alarm change to propose. The leader repeats the proposal until it is applied. */
@@ -97,7 +97,7 @@ export class Quota {
   }
 
   problems(stateBytes: number, nameOf: (memberId: MemberId) => string): string[] {
-    const learners = this.#host.raft.membership.learners
+    const learners = this.#member.raft.membership.learners
       .filter((id) => this.isTooSmall(id, stateBytes))
       .map(
         (id) =>
@@ -111,7 +111,7 @@ export class Quota {
   }
 
   #ownProblems(stateBytes: number): string[] {
-    const { quotaBytes } = this.#host.options;
+    const { quotaBytes } = this.#member.options;
     if (stateBytes < quotaBytes) return [];
     return [
       `the store uses ${mebibytes(stateBytes)} MiB, which exceeds this member's ` +
@@ -125,7 +125,7 @@ export class Quota {
    * quota still allows it.
    */
   reasonToStop(stateBytes: number): string | undefined {
-    const { quotaBytes, stateBytesMax = Infinity } = this.#host.options;
+    const { quotaBytes, stateBytesMax = Infinity } = this.#member.options;
     if (quotaBytes >= this.bytes || stateBytes < Math.max(quotaBytes, stateBytesMax))
       return undefined;
     return (

@@ -2,7 +2,7 @@ import type { Raft } from '../../core/raft/raft.ts';
 import type { Wal } from '../../storage/wal/wal.ts';
 import type { MemberOptions } from '../options.ts';
 
-export interface DiskMonitorHost {
+export interface DiskMonitorContext {
   readonly options: MemberOptions;
   readonly raft: Pick<Raft, 'committed' | 'lastIndex'>;
   readonly wal: Pick<Wal, 'isIdle' | 'probe' | 'onWritten'>;
@@ -20,7 +20,7 @@ const probeAfterIdleMs = 15_000;
  * other members have committed later entries meanwhile. That comparison keeps equally slow members healthy.
  */
 export class DiskMonitor {
-  readonly #host: DiskMonitorHost;
+  readonly #member: DiskMonitorContext;
   readonly #outpacedTicksMax: number;
   /** The end of the log when the previous write finished. */
   #lastIndex: number;
@@ -29,9 +29,9 @@ export class DiskMonitor {
   #outpacedTicks = 0;
   #didLastWriteStall = false;
 
-  constructor(host: DiskMonitorHost) {
+  constructor(host: DiskMonitorContext) {
     const { options, raft, wal } = host;
-    this.#host = host;
+    this.#member = host;
     this.#outpacedTicksMax = Math.max(
       outpacedMsMin / options.tickMs,
       2 * options.raft.electionTicks,
@@ -58,11 +58,11 @@ export class DiskMonitor {
   }
 
   get #isWriteStalled(): boolean {
-    return this.isOutpaced || this.#pendingTicks >= this.#host.options.callTicks;
+    return this.isOutpaced || this.#pendingTicks >= this.#member.options.callTicks;
   }
 
   tick(): void {
-    const { options, raft, wal } = this.#host;
+    const { options, raft, wal } = this.#member;
     if (!wal.isIdle) {
       this.#pendingTicks++;
       if (raft.committed > this.#lastIndex) this.#outpacedTicks++;

@@ -1,19 +1,19 @@
 import { describeUnhealthy, type UnhealthyReason } from '@lockstep/client/internal/base';
 import type { Raft } from '../../core/raft/raft.ts';
 import { noMember } from '../../core/raft/types.ts';
-import type { WatchHub } from '../../core/watch/watch-hub.ts';
+import type { WatchDispatcher } from '../../core/watch/watch-hub.ts';
 import { blocksProgress } from '../../unhealthy.ts';
 import type { DiskSpace } from '../background/disk-space.ts';
-import type { EventReports } from '../event-reports.ts';
-import type { Leadership } from '../leadership.ts';
+import type { EventLogger } from '../event-reports.ts';
+import type { LeaderTracker } from '../leadership.ts';
 import type { Links } from '../peers/links.ts';
-import { DiskMonitor, type DiskMonitorHost } from './disk-monitor.ts';
+import { DiskMonitor, type DiskMonitorContext } from './disk-monitor.ts';
 
-interface Host extends DiskMonitorHost {
+interface HealthContext extends DiskMonitorContext {
   readonly raft: Raft;
   readonly links: Links;
-  readonly hub: WatchHub;
-  readonly leadership: Leadership;
+  readonly hub: WatchDispatcher;
+  readonly leadership: LeaderTracker;
   readonly disk: DiskSpace;
   readonly isCorrupt: boolean;
   readonly isAwaitingData: boolean;
@@ -22,8 +22,8 @@ interface Host extends DiskMonitorHost {
 /** The one answer to "can this member serve?", for clients, health checks, `status` and the metrics. */
 export class Health {
   readonly disk: DiskMonitor;
-  readonly #member: Host;
-  readonly #reports: EventReports;
+  readonly #member: HealthContext;
+  readonly #reports: EventLogger;
   /**
    * How long the member may lack a responsive leader and still be healthy: enough for an ordinary
    * election.
@@ -36,7 +36,7 @@ export class Health {
   #announced: UnhealthyReason | undefined;
   #reported: UnhealthyReason | undefined;
 
-  constructor(member: Host, reports: EventReports) {
+  constructor(member: HealthContext, reports: EventLogger) {
     this.disk = new DiskMonitor(member);
     this.#member = member;
     this.#reports = reports;

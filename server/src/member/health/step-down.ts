@@ -6,7 +6,7 @@ import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
 import type { Health } from './health.ts';
 
-interface Host {
+interface StepDownContext {
   readonly options: MemberOptions;
   readonly raft: Raft;
   readonly machine: Machine;
@@ -22,14 +22,14 @@ interface Host {
  * forever.
  */
 export class StepDown {
-  readonly #member: Host;
+  readonly #member: StepDownContext;
   /** The commit index at the previous tick. A follower that keeps up has reached it by now. */
   #committed = 0;
   #attempts = 0;
   #ticksUntilAttempt = 0;
   #ticksWithoutSuccessor = 0;
 
-  constructor(member: Host) {
+  constructor(member: StepDownContext) {
     this.#member = member;
   }
 

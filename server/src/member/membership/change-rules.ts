@@ -8,7 +8,7 @@ import type { ChangeRequest } from './change-request.ts';
 /** Limit of learners without automatic promotion; etcd's default (max-learners). */
 const learnersMax = 1;
 /** A learner with this fraction of the leader's log may be promoted (etcd's readyPercentThreshold). */
-const inSyncShare = 0.9;
+const inSyncFraction = 0.9;
 
 /** The leader's view of the cluster. */
 export interface ClusterView {
@@ -55,9 +55,9 @@ export function decide(view: ClusterView, request: ChangeRequest): Decision {
     case 'remove':
       return decideRemove(view, request.memberId);
     case 'update':
-      return decideMove(view, request);
+      return decideAddressUpdate(view, request);
     case 'promote':
-      return promotionOf(view, request.memberId);
+      return decidePromotion(view, request.memberId);
     case 'replace':
       return decideReplace(view, request);
   }
@@ -71,13 +71,13 @@ function decideAdd(
   const after = voters.length + 1;
   const started = voters.filter((id) => isStarted(view, id)).length;
   // Skip the quorum check when adding a second voter, or a single-member cluster could never grow.
-  const isFirst = started === 1 && after === 2;
-  if (!learner && !isFirst && started < quorumOf(after)) {
+  const isSecondVoter = started === 1 && after === 2;
+  if (!learner && !isSecondVoter && started < quorumOf(after)) {
     return { refused: 'not_enough_started_members' };
   }
   if (!voters.every((id) => view.isUp(id))) return { refused: 'unhealthy_cluster' };
   if (isAddressTaken(view, peerAddress)) return { refused: 'peer_address_exists' };
-  if (learner && waitingLearners(view) >= learnersMax) return { refused: 'too_many_learners' };
+  if (learner && manualLearnerCount(view) >= learnersMax) return { refused: 'too_many_learners' };
   if (!learner && view.clusterVersion < promotionsSince) return { refused: 'cluster_too_old' };
   return { add: { peerAddress, promotion: learner ? undefined : { replaces: '' } } };
 }
@@ -95,7 +95,7 @@ function decideRemove(view: ClusterView, memberId: MemberId): Decision {
   return keepsQuorum(voters, change, view.isUp) ? { change } : { refused: 'unhealthy_cluster' };
 }
 
-function decideMove(
+function decideAddressUpdate(
   view: ClusterView,
   { memberId, peerAddress }: { readonly memberId: MemberId; readonly peerAddress: string },
 ): Decision {
@@ -106,12 +106,12 @@ function decideMove(
 }
 
 /** Returns the change that promotes a learner, and removes the member that the learner replaces. */
-export function promotionOf(view: ClusterView, memberId: MemberId): Decision {
+export function decidePromotion(view: ClusterView, memberId: MemberId): Decision {
   const { voters, learners } = view.membership;
   const record = recordOf(view, memberId);
   if (record === undefined) return { refused: 'member_not_found' };
   if (!learners.includes(memberId)) return { refused: 'not_a_learner' };
-  const isBehind = view.match(memberId) < inSyncShare * view.lastIndex;
+  const isBehind = view.match(memberId) < inSyncFraction * view.lastIndex;
   if (isBehind || view.isTooSmall(memberId)) return { refused: 'learner_not_ready' };
   const replaces = record.promotion?.replaces ?? '';
   const after = [...voters.filter((id) => id !== replaces), memberId];
@@ -169,7 +169,7 @@ function votersAfterPromotions({ membership, members }: ClusterView): MemberId[]
   return [...membership.voters, ...coming];
 }
 
-function waitingLearners({ membership, members }: ClusterView): number {
+function manualLearnerCount({ membership, members }: ClusterView): number {
   return members.filter(
     ({ memberId, promotion }) => membership.learners.includes(memberId) && promotion === undefined,
   ).length;

@@ -6,7 +6,7 @@ import { type Membership, noMember } from '../../core/raft/types.ts';
 import { type ChangeOutcome, type ChangeRequest, encodeRequest } from './change-request.ts';
 import { type Addition, type ClusterView, decide, keepsQuorum } from './change-rules.ts';
 import { addedMemberIdOf } from './cluster-identity.ts';
-import { highestForAll } from './cluster-upgrade.ts';
+import { highestCommonVersion } from './cluster-upgrade.ts';
 import type { MembershipContext } from './context.ts';
 
 const waitingMax = 64;
@@ -47,7 +47,7 @@ interface ChangeInProgress {
  * takes effect even if it is invalid.
  */
 export class MembershipChanges {
-  readonly #host: MembershipContext;
+  readonly #member: MembershipContext;
   readonly #view: () => ClusterView;
   #waiting: PendingChange[] = [];
   #inProgress: ChangeInProgress | undefined;
@@ -55,7 +55,7 @@ export class MembershipChanges {
   #lastNumber = 0;
 
   constructor(host: MembershipContext, view: () => ClusterView) {
-    this.#host = host;
+    this.#member = host;
     this.#view = view;
   }
 
@@ -72,23 +72,23 @@ export class MembershipChanges {
     this.#waiting.push({
       number: ++this.#lastNumber,
       request,
-      deadlineTick: this.#tick + this.#host.options.callTicks,
+      deadlineTick: this.#tick + this.#member.options.callTicks,
       done,
       isForwarded,
       sentTo: noMember,
       triedTransfer: false,
       pinged: new Map(),
     });
-    this.#host.wakeUp();
+    this.#member.wakeUp();
   }
 
   tick(): void {
     this.#tick++;
-    const { raft } = this.#host;
+    const { raft } = this.#member;
     for (const waiting of [...this.#waiting]) {
       if (waiting.deadlineTick > this.#tick) continue;
-      const isLost = waiting.sentTo === noMember && raft.leader === noMember;
-      this.#settle(waiting, failed(isLost ? 'no_leader' : 'timeout'));
+      const isLeaderless = waiting.sentTo === noMember && raft.leader === noMember;
+      this.#settle(waiting, failed(isLeaderless ? 'no_leader' : 'timeout'));
     }
     const late = this.#inProgress;
     if (late !== undefined && late.waiting.deadlineTick <= this.#tick) this.#end(failed('timeout'));
@@ -101,7 +101,7 @@ export class MembershipChanges {
    */
   step(): void {
     this.#checkEntry();
-    const { raft } = this.#host;
+    const { raft } = this.#member;
     while (raft.membershipSettled && this.#inProgress === undefined) {
       const next = this.#waiting.find(({ sentTo }) => sentTo === noMember);
       if (next === undefined || !this.#begin(next)) return;
@@ -110,9 +110,9 @@ export class MembershipChanges {
 
   #checkEntry(): void {
     const { entry, memberId = noMember } = this.#inProgress ?? {};
-    if (entry === undefined || this.#host.appliedIndex < entry.index) return;
+    if (entry === undefined || this.#member.appliedIndex < entry.index) return;
     // A new leader may have overwritten the entry.
-    const isOurs = this.#host.raft.termAt(entry.index) === entry.term;
+    const isOurs = this.#member.raft.termAt(entry.index) === entry.term;
     this.#end(isOurs ? this.#success(memberId) : failed('leader_changed'));
   }
 
@@ -122,7 +122,7 @@ export class MembershipChanges {
     const decision = decide(this.#view(), request);
     if ('refused' in decision && this.#isUpgradePending(decision.refused)) return false;
     if ('refused' in decision) this.#settle(waiting, failed(decision.refused));
-    else if ('move' in decision) this.#move(waiting, decision.move);
+    else if ('move' in decision) this.#updateAddress(waiting, decision.move);
     else if ('add' in decision) this.#add(waiting, decision.add);
     else if (!this.#hasQuorumAnswered(waiting, decision.change)) return false;
     else if (this.#transferBeforeRemoval(waiting, decision.change)) return false;
@@ -138,7 +138,7 @@ export class MembershipChanges {
    * An open link isn't enough, since it stays up for several seconds after a member hangs.
    */
   #hasQuorumAnswered({ pinged }: PendingChange, change: readonly MemberChange[]): boolean {
-    const { links, options, raft } = this.#host;
+    const { links, options, raft } = this.#member;
     const answered = new Set([options.memberId]);
     for (const { peer } of links.up()) {
       const [before, now] = [pinged.get(peer.id), peer.traffic.receivedBytes];
@@ -156,13 +156,13 @@ export class MembershipChanges {
    */
   #isUpgradePending(refused: ErrorCode): boolean {
     if (refused !== 'cluster_too_old') return false;
-    const { raft, machine, links } = this.#host;
-    return (highestForAll(raft, machine.build, links.up()) ?? 0) >= promotionsSince;
+    const { raft, machine, links } = this.#member;
+    return (highestCommonVersion(raft, machine.build, links.up()) ?? 0) >= promotionsSince;
   }
 
-  #move(waiting: PendingChange, { promotion: _, ...record }: MemberRecord): void {
-    this.#take(waiting, { memberId: record.memberId, entry: undefined });
-    this.#host.propose({ type: 'register', ...record }, (outcome) => {
+  #updateAddress(waiting: PendingChange, { promotion: _, ...record }: MemberRecord): void {
+    this.#markInProgress(waiting, { memberId: record.memberId, entry: undefined });
+    this.#member.propose({ type: 'register', ...record }, (outcome) => {
       if (this.#inProgress?.waiting !== waiting) return;
       if (!outcome.ok) return this.#end(failed(outcome.code));
       const isRefused = outcome.reply.type !== 'register' || outcome.reply.refused !== undefined;
@@ -171,7 +171,7 @@ export class MembershipChanges {
   }
 
   #add(waiting: PendingChange, { peerAddress, promotion, instead }: Addition): void {
-    const { raft, options, machine } = this.#host;
+    const { raft, options, machine } = this.#member;
     const memberId = addedMemberIdOf(options.clusterId, raft.lastIndex + 1);
     if (machine.members.get(memberId) !== undefined) {
       return this.#settle(waiting, failed('member_exists'));
@@ -192,7 +192,7 @@ export class MembershipChanges {
     const isRemoved = changes.some(({ action, member }) => action === 'remove' && member === self);
     if (!isRemoved || waiting.triedTransfer) return false;
     waiting.triedTransfer = true;
-    return transferLeadership(this.#host, this.#view());
+    return transferLeadership(this.#member, this.#view());
   }
 
   #propose(
@@ -200,15 +200,15 @@ export class MembershipChanges {
     changes: readonly MemberChange[],
     { memberId, context }: { readonly memberId: MemberId; readonly context: string },
   ): void {
-    const { raft } = this.#host;
+    const { raft } = this.#member;
     const entry = { index: raft.lastIndex + 1, term: raft.term };
     const refused = raft.proposeMembership({ changes, transition: 'auto', context });
     if (refused !== undefined) return this.#settle(waiting, failed('unhealthy_cluster'));
-    this.#take(waiting, { memberId, entry });
-    this.#host.wakeUp();
+    this.#markInProgress(waiting, { memberId, entry });
+    this.#member.wakeUp();
   }
 
-  #take(waiting: PendingChange, what: Omit<ChangeInProgress, 'waiting'>): void {
+  #markInProgress(waiting: PendingChange, what: Omit<ChangeInProgress, 'waiting'>): void {
     this.#waiting = this.#waiting.filter((other) => other !== waiting);
     this.#inProgress = { waiting, ...what };
   }
@@ -217,7 +217,7 @@ export class MembershipChanges {
     const ended = this.#inProgress;
     this.#inProgress = undefined;
     ended?.waiting.done(outcome);
-    this.#host.wakeUp();
+    this.#member.wakeUp();
   }
 
   #settle(waiting: PendingChange, outcome: ChangeOutcome): void {
@@ -226,12 +226,12 @@ export class MembershipChanges {
   }
 
   #success(memberId: MemberId): ChangeOutcome {
-    const { machine, raft } = this.#host;
+    const { machine, raft } = this.#member;
     return { ok: true, memberId, members: memberInfos(machine.members, raft) };
   }
 
   #forward(): void {
-    const { raft, links } = this.#host;
+    const { raft, links } = this.#member;
     if (raft.role === 'leader') return;
     for (const waiting of [...this.#waiting]) {
       if (waiting.isForwarded) this.#settle(waiting, failed('not_leader'));

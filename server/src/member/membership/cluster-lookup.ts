@@ -2,7 +2,7 @@ import { DecodeError } from '../../core/base/codec.ts';
 import type { MemberRecord } from '../../core/cluster/member-table.ts';
 import type { Cancel, Clock, PeerLink, PeerNetwork } from '../../ports.ts';
 import { decodeFrame, encodeFrame, type LookedUpMember } from '../peers/frame.ts';
-import { wipedSentence } from '../peers/links.ts';
+import { wipedDiskMessage } from '../peers/links.ts';
 
 const retryMs = 1_000;
 /**
@@ -27,7 +27,7 @@ export interface Lookup {
   readonly timeoutMs: number;
 }
 
-type Done = (error: Error | undefined, place?: ClusterMember) => void;
+type Done = (error: Error | undefined, identity?: ClusterMember) => void;
 
 /**
  * Finds out which member of a running cluster this process is, from the first member that answers. Errors are
@@ -42,13 +42,13 @@ export function lookUpCluster(
   const reasons = new Map<string, string>();
   const untilMs = clock.monotonicMs() + lookup.timeoutMs;
   let stop: Cancel = () => {};
-  let isOver = false;
-  const finish: Done = (error, place) => {
-    if (isOver) return;
-    isOver = true;
+  let isFinished = false;
+  const finish: Done = (error, identity) => {
+    if (isFinished) return;
+    isFinished = true;
     stop();
     for (const { link } of links.values()) link.close();
-    done(error, place);
+    done(error, identity);
   };
   const disconnect = (address: string): void => {
     links.get(address)?.link.close();
@@ -109,7 +109,7 @@ function ownRecordIn(members: readonly LookedUpMember[], lookup: Lookup): Looked
   const own = here.find(({ isBound }) => !isBound);
   if (own === undefined) {
     const [bound] = here;
-    if (bound !== undefined) return wipedSentence(bound.name);
+    if (bound !== undefined) return wipedDiskMessage(bound.name);
     const known = members
       .map((one) => `${one.name || one.memberId} at ${one.peerAddress}`)
       .join(', ');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { thisBuild } from '../../core/cluster/cluster-version.ts';
 import { membershipOf } from '../../core/raft/membership.ts';
-import { highestForAll } from './cluster-upgrade.ts';
+import { highestCommonVersion } from './cluster-upgrade.ts';
 
 describe('the highest cluster version for all members', () => {
   const membership = membershipOf(['1', '2', '3'], ['4']);
@@ -12,7 +12,7 @@ describe('the highest cluster version for all members', () => {
       other: { memberId, versions: { lowest: 1, highest: most } },
     }));
   const decided = (highest: Readonly<Record<string, number>>, of = membership) =>
-    highestForAll({ id: '1', membership: of }, build, others(highest));
+    highestCommonVersion({ id: '1', membership: of }, build, others(highest));
 
   test('is the lowest of the versions that the members support', () => {
     assert.equal(decided({ 2: 3, 3: 3, 4: 3 }), 3);

@@ -3,7 +3,7 @@ import type { Machine } from '../../core/machine.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { DiskSpace } from '../background/disk-space.ts';
 import type { Quota } from '../background/quota.ts';
-import type { Leadership } from '../leadership.ts';
+import type { LeaderTracker } from '../leadership.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
 import type { Outcome } from '../proposals.ts';
@@ -15,7 +15,7 @@ export interface MembershipContext {
   readonly links: Links;
   readonly quota: Quota;
   readonly disk: DiskSpace;
-  readonly leadership: Leadership;
+  readonly leadership: LeaderTracker;
   readonly appliedIndex: number;
   readonly joined: boolean;
   readonly running: boolean;

@@ -1,21 +1,21 @@
 import type { Cancel } from '../../ports.ts';
 import { ReplaceMemberError } from '../../storage/errors.ts';
-import type { Presence } from '../peers/frame.ts';
-import { probePresence, probesMax, type SurveyPorts } from './peer-survey.ts';
+import type { PeerInfo } from '../peers/frame.ts';
+import { probePeerInfo, probesMax, type ProbeIo } from './peer-survey.ts';
 
 const probeIntervalMs = 2_000;
 /** A foreign peer is forgotten after this long without a rejected link to or from it. */
 const forgetMs = 10_000;
 
-interface Host {
-  presence(): Presence;
+interface ForeignPeersContext {
+  presence(): PeerInfo;
   fail(error: Error): void;
 }
 
 interface ForeignPeer {
   readonly askedAtMs: number;
   readonly cancel: Cancel;
-  answer: Presence | undefined;
+  answer: PeerInfo | undefined;
 }
 
 /**
@@ -23,13 +23,13 @@ interface ForeignPeer {
  * address. A member with data only reports them.
  */
 export class ForeignPeers {
-  readonly #ports: SurveyPorts;
-  readonly #host: Host;
+  readonly #ports: ProbeIo;
+  readonly #member: ForeignPeersContext;
   readonly #byAddress = new Map<string, ForeignPeer>();
 
-  constructor(ports: SurveyPorts, host: Host) {
+  constructor(ports: ProbeIo, host: ForeignPeersContext) {
     this.#ports = ports;
-    this.#host = host;
+    this.#member = host;
   }
 
   /**
@@ -43,8 +43,8 @@ export class ForeignPeers {
     if (known === undefined && this.#byAddress.size >= probesMax) return;
     if (known !== undefined && askedAtMs - known.askedAtMs < probeIntervalMs) return;
     known?.cancel();
-    const self = (): Presence => this.#host.presence();
-    const cancel = probePresence(this.#ports, address, self, (answer) => {
+    const self = (): PeerInfo => this.#member.presence();
+    const cancel = probePeerInfo(this.#ports, address, self, (answer) => {
       peer.answer = answer;
       if (answer !== undefined) this.#exitIfExpected(answer);
     });
@@ -56,18 +56,18 @@ export class ForeignPeers {
    * Stops an empty member if the peer's cluster is waiting for it, so that it joins on restart.
    * This is how it finds its cluster when all its configured peers are gone.
    */
-  #exitIfExpected(other: Presence): void {
-    const self = this.#host.presence();
+  #exitIfExpected(other: PeerInfo): void {
+    const self = this.#member.presence();
     if (self.stage !== 'empty' || !expectsMemberAt(other, self.address)) return;
     const sentence = `${describeMember(other)} belongs to a cluster that is waiting for this member; restart this member to join it`;
-    this.#host.fail(new ReplaceMemberError(sentence));
+    this.#member.fail(new ReplaceMemberError(sentence));
   }
 
   /** Returns the foreign peers that have a leader, and so accept writes that this cluster lacks. */
-  inOtherClusters(): Presence[] {
+  inOtherClusters(): PeerInfo[] {
     this.#forgetSilent();
     return [...this.#byAddress.values()].flatMap(({ answer }) =>
-      answer?.stage === 'led' && isOtherStore(answer, this.#host.presence()) ? answer : [],
+      answer?.stage === 'led' && isOtherStore(answer, this.#member.presence()) ? answer : [],
     );
   }
 
@@ -97,16 +97,16 @@ export class ForeignPeers {
  * Returns true if two members serve different stores. History IDs are compared too, because a
  * founding member that lost its disk derives the same cluster ID again.
  */
-function isOtherStore(one: Presence, other: Presence): boolean {
+function isOtherStore(one: PeerInfo, other: PeerInfo): boolean {
   if (one.clusterId !== other.clusterId) return true;
   return one.historyId !== '' && other.historyId !== '' && one.historyId !== other.historyId;
 }
 
 /** Returns true if `other`'s cluster has a leader and is waiting for a new member at `address`. */
-export function expectsMemberAt(other: Presence, address: string): boolean {
+export function expectsMemberAt(other: PeerInfo, address: string): boolean {
   return other.stage === 'led' && other.awaited.includes(address);
 }
 
-export function describeMember({ name, address }: Pick<Presence, 'name' | 'address'>): string {
+export function describeMember({ name, address }: Pick<PeerInfo, 'name' | 'address'>): string {
   return `${name === '' ? 'the member' : `member ${name}`} at ${address}`;
 }

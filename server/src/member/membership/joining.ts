@@ -1,5 +1,5 @@
 import { ReplaceMemberError } from '../../storage/errors.ts';
-import type { Presence } from '../peers/frame.ts';
+import type { PeerInfo } from '../peers/frame.ts';
 import type { Refusal } from '../peers/incoming-link.ts';
 import { joinAdvice, type Links } from '../peers/links.ts';
 import { describeMember } from './foreign-peers.ts';
@@ -21,12 +21,12 @@ const inquiryPauseTicks = 5;
  * If the cluster does not know the id, the member was removed or its addition is not applied yet. It was
  * removed if its own member table contains the id.
  */
-export class Joining {
+export class EmptyDiskVoteGuard {
   readonly #links: Links;
   readonly #voters: readonly string[];
   readonly #self: { memberId: string; directoryId: string };
   readonly #isInOwnTable: () => boolean;
-  #pause = 0;
+  #ticksUntilInquiry = 0;
   #state: 'inquiring' | 'joined' | 'refused' | 'removed' = 'inquiring';
 
   constructor(
@@ -65,8 +65,8 @@ export class Joining {
   tick(): void {
     if (this.#state !== 'inquiring') return;
     let fresh = 1;
-    const isDue = this.#pause-- <= 0;
-    if (isDue) this.#pause = inquiryPauseTicks;
+    const isDue = this.#ticksUntilInquiry-- <= 0;
+    if (isDue) this.#ticksUntilInquiry = inquiryPauseTicks;
     for (const { peer, other } of this.#links.up()) {
       if (other.fresh && this.#voters.includes(peer.id)) fresh++;
       // Also send an inquiry to members that were new when their link came up: they may have a leader by now.
@@ -89,7 +89,7 @@ export class Joining {
 }
 
 /** Returns the error of an empty member whose id the cluster no longer has. */
-export function unknownIdError(self: Presence): Error {
+export function unknownIdError(self: PeerInfo): Error {
   return new ReplaceMemberError(
     `member ${self.name} has no data, and its ID was removed from the cluster. ${joinAdvice(self)}`,
   );
@@ -97,8 +97,8 @@ export function unknownIdError(self: Presence): Error {
 
 /** Returns the error for a member that cannot continue because a member with data rejected it. */
 export function refusedError(
-  self: Presence,
-  other: Pick<Presence, 'name' | 'address'>,
+  self: PeerInfo,
+  other: Pick<PeerInfo, 'name' | 'address'>,
   { kind, sentence }: Refusal,
 ): Error {
   if (self.stage === 'restored') {

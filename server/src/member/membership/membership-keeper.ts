@@ -1,9 +1,9 @@
 import { decodeChange, isJoint, isMember } from '../../core/raft/membership.ts';
 import { RemovedMemberError, ReplaceMemberError } from '../../storage/errors.ts';
-import type { EventReports } from '../event-reports.ts';
+import type { EventLogger } from '../event-reports.ts';
 import type { PeerFrame } from '../peers/frame.ts';
 import type { IncomingLink } from '../peers/incoming-link.ts';
-import { removedSentence } from '../peers/links.ts';
+import { removedMessage } from '../peers/links.ts';
 import type { Peer } from '../peers/peer.ts';
 import {
   type ChangeOutcome,
@@ -12,19 +12,19 @@ import {
   decodeRequest,
   encodeOutcome,
 } from './change-request.ts';
-import { type ClusterView, promotionOf, quorumOf } from './change-rules.ts';
+import { type ClusterView, decidePromotion, quorumOf } from './change-rules.ts';
 import { MembershipChanges, transferLeadership } from './changes.ts';
 import type { MembershipContext } from './context.ts';
 
 export class MembershipKeeper {
-  readonly #host: MembershipContext;
-  readonly #reports: EventReports;
+  readonly #member: MembershipContext;
+  readonly #reports: EventLogger;
   readonly #changes: MembershipChanges;
   readonly #promotion: LearnerPromotion;
   readonly #removal: RemovalDetector;
 
-  constructor(host: MembershipContext, reports: EventReports) {
-    this.#host = host;
+  constructor(host: MembershipContext, reports: EventLogger) {
+    this.#member = host;
     this.#reports = reports;
     const view = (): ClusterView => viewOf(host);
     this.#changes = new MembershipChanges(host, view);
@@ -34,7 +34,7 @@ export class MembershipKeeper {
 
   /** Forwards the change to the leader if necessary. The outcome arrives within `callTicks`. */
   request(request: ChangeRequest, done: (outcome: ChangeOutcome) => void): void {
-    if (!this.#host.running) return done({ ok: false, code: 'server_stopped' });
+    if (!this.#member.running) return done({ ok: false, code: 'server_stopped' });
     this.#changes.request(request, done);
   }
 
@@ -46,7 +46,7 @@ export class MembershipKeeper {
 
   /** Updates the member table and the links for a `membership` entry. Raft already uses the new configuration. */
   apply(payload: Uint8Array): void {
-    const { machine, links, raft } = this.#host;
+    const { machine, links, raft } = this.#member;
     machine.applyMembership(decodeChange(payload));
     links.sync();
     // Report only the final configuration of a joint change.
@@ -61,7 +61,7 @@ export class MembershipKeeper {
    * Handles a membership change forwarded by another member. @throws DecodeError if it is invalid.
    */
   requested(link: IncomingLink, { number, text }: PeerFrame & { type: 'changeRequest' }): void {
-    if (this.#host.machine.members.get(link.memberId) === undefined) return link.close();
+    if (this.#member.machine.members.get(link.memberId) === undefined) return link.close();
     const done = (outcome: ChangeOutcome): void =>
       link.answer({ type: 'changeReply', number, text: encodeOutcome(outcome) });
     this.#changes.request(decodeRequest(text), done, true);
@@ -109,14 +109,14 @@ const lingerTicks = 2;
  * message from the members that removed it, or by an inquiry that it sends after some time without a leader.
  */
 class RemovalDetector {
-  readonly #host: MembershipContext;
+  readonly #member: MembershipContext;
   #isReportedRemoved = false;
   /** The highest log index at which another member still listed this member. */
   #knownAsOf = 0;
-  #goneTicks = 0;
+  #ticksSinceRemoval = 0;
 
   constructor(host: MembershipContext) {
-    this.#host = host;
+    this.#member = host;
   }
 
   /**
@@ -131,32 +131,32 @@ class RemovalDetector {
     readonly asOf: number;
   }): void {
     if (isKnown) this.#knownAsOf = Math.max(this.#knownAsOf, asOf);
-    else if (asOf > Math.max(this.#knownAsOf, this.#isInOwnState ? this.#host.appliedIndex : 0)) {
+    else if (asOf > Math.max(this.#knownAsOf, this.#isListedLocally ? this.#member.appliedIndex : 0)) {
       this.#isReportedRemoved = true;
     }
   }
 
   tick(): void {
-    const { options, leadership, links, joined } = this.#host;
+    const { options, leadership, links, joined } = this.#member;
     if (!joined) return;
     const { electionTicks } = options.raft;
-    if (this.#isGone) {
-      if (++this.#goneTicks < lingerTicks) return;
-      return this.#host.fail(new RemovedMemberError(removedSentence(options.name)));
+    if (this.#isRemoved) {
+      if (++this.#ticksSinceRemoval < lingerTicks) return;
+      return this.#member.fail(new RemovedMemberError(removedMessage(options.name)));
     }
-    this.#goneTicks = 0;
+    this.#ticksSinceRemoval = 0;
     if (this.#isReplacedInPlace) {
       const sentence = `the cluster is waiting for a replacement for ${options.name} at this address`;
-      return this.#host.fail(new ReplaceMemberError(`${sentence}; restart this member to join`));
+      return this.#member.fail(new ReplaceMemberError(`${sentence}; restart this member to join`));
     }
     const { leaderlessTicks } = leadership;
     if (leaderlessTicks < 3 * electionTicks || leaderlessTicks % inquiryPauseTicks !== 0) return;
     for (const { peer } of links.up()) peer.send({ type: 'inquiry' });
   }
 
-  get #isGone(): boolean {
+  get #isRemoved(): boolean {
     // At index 0, this member has not applied its own addition yet.
-    return this.#isReportedRemoved || (this.#host.appliedIndex > 0 && !this.#isInOwnState);
+    return this.#isReportedRemoved || (this.#member.appliedIndex > 0 && !this.#isListedLocally);
   }
 
   /**
@@ -164,7 +164,7 @@ class RemovalDetector {
    * become that member. False while it may be behind, or the cluster needs its vote.
    */
   get #isReplacedInPlace(): boolean {
-    const { machine, raft, options, leadership, links, appliedIndex } = this.#host;
+    const { machine, raft, options, leadership, links, appliedIndex } = this.#member;
     if (leadership.leaderlessTicks > 0 || appliedIndex < raft.lastIndex) return false;
     const { voters } = raft.membership;
     if (voters.filter((id) => links.isUp(id)).length < quorumOf(voters.length)) return false;
@@ -177,8 +177,8 @@ class RemovalDetector {
       );
   }
 
-  get #isInOwnState(): boolean {
-    const { machine, raft, options } = this.#host;
+  get #isListedLocally(): boolean {
+    const { machine, raft, options } = this.#member;
     const { memberId } = options;
     return machine.members.get(memberId) !== undefined || isMember(raft.membership, memberId);
   }
@@ -189,39 +189,39 @@ class RemovalDetector {
  * entries that the leader had an election timeout ago. Only the leader promotes.
  */
 class LearnerPromotion {
-  readonly #host: MembershipContext;
+  readonly #member: MembershipContext;
   readonly #view: () => ClusterView;
   #ticks = 0;
   /**
    * The index that a learner must reach to be promoted: the leader's last index at the previous
    * check.
    */
-  #mark: number | undefined;
+  #catchUpIndex: number | undefined;
 
   constructor(host: MembershipContext, view: () => ClusterView) {
-    this.#host = host;
+    this.#member = host;
     this.#view = view;
   }
 
   tick(): void {
-    const { raft, options } = this.#host;
+    const { raft, options } = this.#member;
     if (++this.#ticks % options.raft.electionTicks !== 0) return;
-    const mark = this.#mark;
-    this.#mark = raft.role === 'leader' ? raft.lastIndex : undefined;
-    if (mark !== undefined && raft.membershipSettled) this.#promote(mark);
+    const catchUpIndex = this.#catchUpIndex;
+    this.#catchUpIndex = raft.role === 'leader' ? raft.lastIndex : undefined;
+    if (catchUpIndex !== undefined && raft.membershipSettled) this.#promote(catchUpIndex);
   }
 
-  #promote(mark: number): void {
-    const { raft } = this.#host;
+  #promote(catchUpIndex: number): void {
+    const { raft } = this.#member;
     const view = this.#view();
     for (const { memberId, name, promotion } of view.members) {
-      const isReady = name !== '' && view.isUp(memberId) && view.match(memberId) >= mark;
+      const isReady = name !== '' && view.isUp(memberId) && view.match(memberId) >= catchUpIndex;
       if (promotion === undefined || !isReady) continue;
-      const decision = promotionOf(view, memberId);
+      const decision = decidePromotion(view, memberId);
       if (!('change' in decision)) continue;
-      if (promotion.replaces === view.self && transferLeadership(this.#host, view)) return;
+      if (promotion.replaces === view.self && transferLeadership(this.#member, view)) return;
       raft.proposeMembership({ changes: decision.change, transition: 'auto', context: '' });
-      return this.#host.wakeUp();
+      return this.#member.wakeUp();
     }
   }
 }

@@ -1,53 +1,53 @@
 /** Finds out which clusters run at other peer addresses. */
 import { DecodeError } from '../../core/base/codec.ts';
 import type { Cancel, Clock, PeerLink, PeerLinkHandler, PeerNetwork } from '../../ports.ts';
-import { decodeFrame, encodeFrame, type PeerFrame, type Presence } from '../peers/frame.ts';
+import { decodeFrame, encodeFrame, type PeerFrame, type PeerInfo } from '../peers/frame.ts';
 
 /** Any process can dial this member, so limit the number of addresses that it probes in return. */
 export const probesMax = 32;
 const answerMsMax = 2_000;
 
-export interface SurveyPorts {
+export interface ProbeIo {
   readonly network: PeerNetwork;
   readonly clock: Clock;
 }
 
 /** Probes one address. Calls `done` once, with undefined if no member answers in time. */
-export function probePresence(
-  { network, clock }: SurveyPorts,
+export function probePeerInfo(
+  { network, clock }: ProbeIo,
   address: string,
-  self: () => Presence,
-  done: (other: Presence | undefined) => void,
+  self: () => PeerInfo,
+  done: (other: PeerInfo | undefined) => void,
 ): Cancel {
   const cancel = (): void => {
     stopTimer();
     link.close();
   };
-  const finish = (other?: Presence): void => {
+  const finish = (other?: PeerInfo): void => {
     cancel();
     done(other);
   };
   const stopTimer = clock.every(answerMsMax, () => finish());
   const link = network.dial(address, {
     opened: () => link.send(encodeFrame({ type: 'survey', self: self() })),
-    frame: (bytes) => finish(presenceFrom(tryDecodeFrame(bytes), address)),
+    frame: (bytes) => finish(peerInfoFrom(tryDecodeFrame(bytes), address)),
     drained: () => {},
     closed: () => finish(),
   });
   return cancel;
 }
 
-function presenceFrom(frame: PeerFrame | undefined, address: string): Presence | undefined {
+function peerInfoFrom(frame: PeerFrame | undefined, address: string): PeerInfo | undefined {
   if (frame?.type === 'surveyReply') return { ...frame.self, address };
   if (frame?.type !== 'lookupReply') return undefined;
   // Versions up to 1.1 treat the probe as a lookup, which they answer only if they have a leader.
   const { clusterId, members } = frame;
   const name = members.find(({ peerAddress }) => peerAddress === address)?.name ?? '';
   const awaited = members.filter(({ isBound }) => !isBound).map(({ peerAddress }) => peerAddress);
-  return { ...presenceDefaults, name, address, clusterId, stage: 'led', awaited };
+  return { ...peerInfoDefaults, name, address, clusterId, stage: 'led', awaited };
 }
 
-export const presenceDefaults = { historyId: '', formerClusterIds: [], awaited: [] } as const;
+export const peerInfoDefaults = { historyId: '', formerClusterIds: [], awaited: [] } as const;
 
 function tryDecodeFrame(bytes: Uint8Array): PeerFrame | undefined {
   try {
@@ -58,13 +58,13 @@ function tryDecodeFrame(bytes: Uint8Array): PeerFrame | undefined {
   }
 }
 
-export interface SurveyPlan {
-  self(): Presence;
+export interface ProbePlan {
+  self(): PeerInfo;
   readonly addresses: readonly string[];
   /** How long to also probe members that dial in; 0 ignores them. */
   readonly listenMs: number;
   /** Returns true if this response settles the matter, so that probing can end early. */
-  isConclusive(other: Presence): boolean;
+  isConclusive(other: PeerInfo): boolean;
 }
 
 /**
@@ -72,16 +72,16 @@ export interface SurveyPlan {
  * member takes over the port. Each probe describes its sender, so if two processes start together,
  * at least one learns of the other.
  */
-export class Survey {
-  readonly #ports: SurveyPorts;
-  readonly #plan: SurveyPlan;
-  readonly #done: (others: readonly Presence[]) => void;
-  readonly #responses = new Map<string, Presence>();
+export class ClusterProbe {
+  readonly #ports: ProbeIo;
+  readonly #plan: ProbePlan;
+  readonly #done: (others: readonly PeerInfo[]) => void;
+  readonly #responses = new Map<string, PeerInfo>();
   readonly #pending = new Map<string, Cancel>();
   #stopTimer: Cancel = () => {};
   #phase: 'listening' | 'collecting' | 'over' = 'listening';
 
-  constructor(ports: SurveyPorts, plan: SurveyPlan, done: (others: readonly Presence[]) => void) {
+  constructor(ports: ProbeIo, plan: ProbePlan, done: (others: readonly PeerInfo[]) => void) {
     this.#ports = ports;
     this.#plan = plan;
     this.#done = done;
@@ -90,7 +90,7 @@ export class Survey {
   start(): void {
     const { addresses, listenMs } = this.#plan;
     this.#ports.network.accept((link) => this.#handlerOf(link));
-    for (const address of addresses) this.#ask(address);
+    for (const address of addresses) this.#probe(address);
     if (listenMs === 0) this.#collect();
     else this.#stopTimer = this.#ports.clock.every(listenMs, () => this.#collect());
   }
@@ -98,13 +98,13 @@ export class Survey {
   #handlerOf(link: PeerLink): PeerLinkHandler {
     return {
       opened: () => {},
-      frame: (bytes) => this.#dialed(link, tryDecodeFrame(bytes)),
+      frame: (bytes) => this.#onIncoming(link, tryDecodeFrame(bytes)),
       drained: () => {},
       closed: () => {},
     };
   }
 
-  #dialed(link: PeerLink, frame: PeerFrame | undefined): void {
+  #onIncoming(link: PeerLink, frame: PeerFrame | undefined): void {
     if (frame?.type === 'survey') {
       link.send(encodeFrame({ type: 'surveyReply', self: this.#plan.self() }));
       return this.#noteDialer(frame.self);
@@ -112,19 +112,19 @@ export class Survey {
     link.close();
     if (frame?.type !== 'hello' || frame.self.fresh) return;
     const { name, peerAddress: address, clusterId } = frame.self;
-    this.#noteDialer({ ...presenceDefaults, name, address, clusterId, stage: 'starting' });
+    this.#noteDialer({ ...peerInfoDefaults, name, address, clusterId, stage: 'starting' });
   }
 
-  #noteDialer(other: Presence): void {
+  #noteDialer(other: PeerInfo): void {
     if (this.#phase === 'over' || this.#plan.listenMs === 0) return;
     if (this.#responses.has(other.address) || this.#responses.size >= probesMax) return;
     this.#responses.set(other.address, other);
-    this.#ask(other.address);
+    this.#probe(other.address);
   }
 
-  #ask(address: string): void {
+  #probe(address: string): void {
     if (this.#pending.has(address)) return;
-    const cancel = probePresence(this.#ports, address, this.#plan.self, (other) => {
+    const cancel = probePeerInfo(this.#ports, address, this.#plan.self, (other) => {
       this.#pending.delete(address);
       if (other !== undefined) this.#responses.set(address, other);
       if (other !== undefined && this.#plan.isConclusive(other)) this.#finish();

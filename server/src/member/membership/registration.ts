@@ -1,6 +1,6 @@
 import type { MemberTable } from '../../core/cluster/member-table.ts';
 import type { Command } from '../../core/commands/command.ts';
-import type { Introduction } from '../peers/frame.ts';
+import type { HandshakeInfo } from '../peers/frame.ts';
 import type { Outcome } from '../proposals.ts';
 
 export interface RegistrationEvents {
@@ -21,7 +21,7 @@ export class Registration {
   }
 
   /** Binds a member id to its data directory. The leader calls this when a link comes up and at each tick. */
-  bind(other: Introduction): void {
+  bind(other: HandshakeInfo): void {
     if (this.#events.members().get(other.memberId)?.directoryId !== '') return;
     if (this.#binding.has(other.memberId)) return;
     this.#binding.add(other.memberId);
@@ -29,7 +29,7 @@ export class Registration {
   }
 
   /** Called at intervals. Registers this member after its first start, and when its client address has changed. */
-  keepCurrent(self: Introduction): void {
+  keepCurrent(self: HandshakeInfo): void {
     const known = this.#events.members().get(self.memberId);
     if (this.#inProgress || known === undefined) return;
     if (known.directoryId === self.directoryId && known.clientAddress === self.clientAddress) {
@@ -44,7 +44,7 @@ export class Registration {
   }
 }
 
-function registerCommand(member: Introduction): Extract<Command, { type: 'register' }> {
+function registerCommand(member: HandshakeInfo): Extract<Command, { type: 'register' }> {
   const { memberId, directoryId, name, clientAddress, peerAddress } = member;
   return { type: 'register', memberId, directoryId, name, clientAddress, peerAddress };
 }

@@ -22,7 +22,7 @@ export class CommitNotices {
   #held: Message[] = [];
   #noticeAtMs = Number.NEGATIVE_INFINITY;
   /** True if an append has followed the last notice within {@link holdMs}. */
-  #isSteady = false;
+  #isUnderLoad = false;
   #cancel: Cancel | undefined;
 
   constructor(links: Pick<Links, 'post' | 'flush'>, clock: Pick<Clock, 'monotonicMs' | 'every'>) {
@@ -36,9 +36,9 @@ export class CommitNotices {
   }
 
   post(message: Message): void {
-    if (message.type === 'commitNotice') return this.#notice(message);
+    if (message.type === 'commitNotice') return this.#postNotice(message);
     if (message.type === 'appendRequest')
-      this.#isSteady = this.#clock.monotonicMs() - this.#noticeAtMs < holdMs;
+      this.#isUnderLoad = this.#clock.monotonicMs() - this.#noticeAtMs < holdMs;
     this.#release();
     this.#links.post(message);
   }
@@ -47,14 +47,14 @@ export class CommitNotices {
     this.#cancel?.();
   }
 
-  #notice(notice: Message): void {
+  #postNotice(notice: Message): void {
     this.#noticeAtMs = this.#clock.monotonicMs();
     const activeAtMs = this.#activeAtMs.get(notice.to) ?? Number.NEGATIVE_INFINITY;
-    if (!this.#isSteady || this.#noticeAtMs - activeAtMs < activeMs)
+    if (!this.#isUnderLoad || this.#noticeAtMs - activeAtMs < activeMs)
       return this.#links.post(notice);
     this.#held.push(notice);
     this.#cancel ??= this.#clock.every(holdMs, () => {
-      this.#isSteady = false;
+      this.#isUnderLoad = false;
       this.#release();
       this.#links.flush();
     });

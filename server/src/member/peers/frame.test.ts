@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeFrame, encodeFrame, type Introduction, peerProtocolVersion } from './frame.ts';
+import { decodeFrame, encodeFrame, type HandshakeInfo, peerProtocolVersion } from './frame.ts';
 
-const self: Introduction = {
+const self: HandshakeInfo = {
   protocol: peerProtocolVersion,
   clusterId: '42',
   initialCluster: 'a=a:2380',

@@ -11,7 +11,7 @@ import { listLength, readMessage, readMeta, writeMessage, writeMeta } from './me
 export const peerProtocolVersion = 1;
 
 /** The identity of a member and its cluster, sent in the first frame in each direction. */
-export interface Introduction {
+export interface HandshakeInfo {
   readonly protocol: number;
   readonly clusterId: string;
   /** The sender's member list, used in the error message when cluster IDs differ. */
@@ -49,14 +49,14 @@ export interface LookedUpMember extends Omit<MemberRecord, 'promotion' | 'direct
  * - `leaderless`: it has lost its leader.
  * - `led`: it has a leader.
  */
-export type Stage = (typeof stages)[number];
+export type MemberStage = (typeof stages)[number];
 const stages = ['empty', 'restored', 'starting', 'leaderless', 'led'] as const;
 
 /** How a process describes itself to a peer that may belong to another cluster. */
-export interface Presence {
+export interface PeerInfo {
   readonly name: string;
   readonly address: string;
-  readonly stage: Stage;
+  readonly stage: MemberStage;
   /** The ids are '' while they are unknown. */
   readonly clusterId: string;
   readonly historyId: string;
@@ -67,11 +67,11 @@ export interface Presence {
 
 export type PeerFrame =
   /** Sent by the dialer: its identity, and the member id that it expects at the address. */
-  | { readonly type: 'hello'; readonly to: string; readonly self: Introduction }
+  | { readonly type: 'hello'; readonly to: string; readonly self: HandshakeInfo }
   /** Sent by the accepting member: its identity, or a refusal, after which the link is closed. */
   | {
       readonly type: 'welcome';
-      readonly self: Introduction;
+      readonly self: HandshakeInfo;
       readonly wallMs?: number;
       /**
        * The sender's quota; requires `wallMs` to be set. Members before version 1.2 neither send
@@ -127,8 +127,8 @@ export type PeerFrame =
   /**
    * Asks which cluster the process belongs to. Sent instead of a hello, and answered immediately.
    */
-  | { readonly type: 'survey'; readonly self: Presence }
-  | { readonly type: 'surveyReply'; readonly self: Presence }
+  | { readonly type: 'survey'; readonly self: PeerInfo }
+  | { readonly type: 'surveyReply'; readonly self: PeerInfo }
   /** A membership change forwarded to the leader, and the outcome. */
   | { readonly type: 'changeRequest'; readonly number: number; readonly text: string }
   | { readonly type: 'changeReply'; readonly number: number; readonly text: string }
@@ -179,17 +179,17 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
   switch (frame.type) {
     case 'hello':
       writer.text(frame.to);
-      writeIntroduction(writer, frame.self);
+      writeHandshakeInfo(writer, frame.self);
       break;
     case 'welcome':
-      writeIntroduction(writer, frame.self);
+      writeHandshakeInfo(writer, frame.self);
       writeTime(writer, frame);
       if (frame.quotaBytes !== undefined) writer.number(frame.quotaBytes);
-      writeDisk(writer, frame);
+      writeDiskLimit(writer, frame);
       break;
     case 'pong':
       writeTime(writer, frame);
-      writeDisk(writer, frame);
+      writeDiskLimit(writer, frame);
       if (frame.unhealthy !== undefined) writer.text(frame.unhealthy);
       break;
     case 'refusal':
@@ -221,7 +221,7 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       break;
     case 'survey':
     case 'surveyReply':
-      writePresence(writer, frame.self);
+      writePeerInfo(writer, frame.self);
       break;
     case 'changeRequest':
     case 'changeReply':
@@ -244,14 +244,14 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
   const tag = reader.u8();
   switch (tag) {
     case tags.hello:
-      return { type: 'hello', to: reader.text(), self: readIntroduction(reader) };
+      return { type: 'hello', to: reader.text(), self: readHandshakeInfo(reader) };
     case tags.welcome:
       return {
         type: 'welcome',
-        self: readIntroduction(reader),
+        self: readHandshakeInfo(reader),
         ...readTime(reader),
         ...(reader.atEnd ? {} : { quotaBytes: reader.number() }),
-        ...readDisk(reader),
+        ...readDiskLimit(reader),
       };
     case tags.refusal: {
       const kind = refusalKinds[reader.u8()];
@@ -266,7 +266,7 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
       return {
         type: 'pong',
         ...readTime(reader),
-        ...readDisk(reader),
+        ...readDiskLimit(reader),
         ...(reader.atEnd ? {} : { unhealthy: reader.text() }),
       };
     case tags.inquiryReply:
@@ -278,9 +278,9 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
         asOf: reader.atEnd ? 0 : reader.number(),
       };
     case tags.lookup:
-      return reader.atEnd ? { type: 'lookup' } : { type: 'survey', self: readPresence(reader) };
+      return reader.atEnd ? { type: 'lookup' } : { type: 'survey', self: readPeerInfo(reader) };
     case tags.surveyReply:
-      return { type: 'surveyReply', self: readPresence(reader) };
+      return { type: 'surveyReply', self: readPeerInfo(reader) };
     case tags.lookupReply: {
       const clusterId = reader.text();
       const members: LookedUpMember[] = [];
@@ -322,12 +322,12 @@ function readTime(reader: Reader): { readonly wallMs?: number } {
   return reader.atEnd ? {} : { wallMs: reader.number() };
 }
 
-function writeDisk(writer: Writer, { diskBytes }: { readonly diskBytes?: number }): void {
+function writeDiskLimit(writer: Writer, { diskBytes }: { readonly diskBytes?: number }): void {
   if (diskBytes === undefined) return;
   writer.number(Math.min(Math.max(0, Math.floor(diskBytes)), Number.MAX_SAFE_INTEGER));
 }
 
-function readDisk(reader: Reader): { readonly diskBytes?: number } {
+function readDiskLimit(reader: Reader): { readonly diskBytes?: number } {
   return reader.atEnd ? {} : { diskBytes: reader.number() };
 }
 
@@ -357,7 +357,7 @@ function readMember(reader: Reader): LookedUpMember {
   };
 }
 
-function writePresence(writer: Writer, self: Presence): void {
+function writePeerInfo(writer: Writer, self: PeerInfo): void {
   writer.u8(stages.indexOf(self.stage)).text(self.name).text(self.address);
   writer.text(self.clusterId).text(self.historyId);
   for (const list of [self.formerClusterIds, self.awaited]) {
@@ -366,7 +366,7 @@ function writePresence(writer: Writer, self: Presence): void {
   }
 }
 
-function readPresence(reader: Reader): Presence {
+function readPeerInfo(reader: Reader): PeerInfo {
   const stage = stages[reader.u8()];
   if (stage === undefined) throw new DecodeError('unknown member stage');
   const texts = (): string[] => Array.from({ length: listLength(reader) }, () => reader.text());
@@ -381,7 +381,7 @@ function readPresence(reader: Reader): Presence {
   };
 }
 
-function writeIntroduction(writer: Writer, self: Introduction): void {
+function writeHandshakeInfo(writer: Writer, self: HandshakeInfo): void {
   // The protocol version comes first, so that every build can detect a different format.
   writer.number(self.protocol);
   writer.text(self.clusterId).text(self.initialCluster).text(self.memberId);
@@ -391,7 +391,7 @@ function writeIntroduction(writer: Writer, self: Introduction): void {
   writer.number(self.versions.lowest).number(self.versions.highest).number(self.clusterVersion);
 }
 
-function readIntroduction(reader: Reader): Introduction {
+function readHandshakeInfo(reader: Reader): HandshakeInfo {
   return {
     protocol: reader.number(),
     clusterId: reader.text(),
@@ -407,16 +407,16 @@ function readIntroduction(reader: Reader): Introduction {
 }
 
 /** Older builds omit the versions and support only the first one. */
-function readVersions(reader: Reader): Pick<Introduction, 'versions' | 'clusterVersion'> {
+function readVersions(reader: Reader): Pick<HandshakeInfo, 'versions' | 'clusterVersion'> {
   if (reader.atEnd) return { versions: { lowest: 1, highest: 1 }, clusterVersion: 0 };
   const versions = { lowest: reader.number(), highest: reader.number() };
   return { versions, clusterVersion: reader.number() };
 }
 
-export function introductionOf(
-  member: Omit<Introduction, 'protocol' | 'fresh' | 'versions' | 'clusterVersion'>,
+export function handshakeInfoOf(
+  member: Omit<HandshakeInfo, 'protocol' | 'fresh' | 'versions' | 'clusterVersion'>,
   state: { readonly fresh: boolean; readonly applied: boolean; readonly machine: Machine },
-): Introduction {
+): HandshakeInfo {
   const { fresh, applied, machine } = state;
   return {
     protocol: peerProtocolVersion,

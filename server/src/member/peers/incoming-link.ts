@@ -3,9 +3,9 @@ import type { PeerLink, PeerLinkHandler } from '../../ports.ts';
 import {
   decodeFrame,
   encodeFrame,
-  type Introduction,
+  type HandshakeInfo,
   type PeerFrame,
-  type Presence,
+  type PeerInfo,
   type RefusalKind,
 } from './frame.ts';
 import type { Source } from './source-probe.ts';
@@ -21,10 +21,10 @@ export interface IncomingLinkEvents {
   diskBytes(): number;
   unhealthy(): string | undefined;
   wallMs(): number;
-  introduce(): Introduction;
-  presence(): Presence;
+  introduce(): HandshakeInfo;
+  presence(): PeerInfo;
   /** Called when another member dialed. Returns a refusal, or undefined to accept the link. */
-  hello(other: Introduction, to: string): Refusal | undefined;
+  hello(other: HandshakeInfo, to: string): Refusal | undefined;
   /** Returns the traffic counters of a member, or undefined if the member is unknown. */
   traffic(memberId: string): PeerTraffic | undefined;
   /** Called when a process that is not a member yet requests the list of members. */
@@ -44,7 +44,7 @@ const silentTicksMax = 40;
 export class IncomingLink {
   readonly #link: PeerLink;
   readonly #events: IncomingLinkEvents;
-  #other: Introduction | undefined;
+  #other: HandshakeInfo | undefined;
   #traffic: PeerTraffic | undefined;
   #silentTicks = 0;
   #refused = false;

@@ -3,9 +3,9 @@ import type { MemberTable } from '../../core/cluster/member-table.ts';
 import type { Message } from '../../core/raft/message.ts';
 import type { RequestTotals } from '../../metrics/readings.ts';
 import type { PeerNetwork } from '../../ports.ts';
-import { type Introduction, type PeerFrame, type Presence, peerProtocolVersion } from './frame.ts';
+import { type HandshakeInfo, type PeerFrame, type PeerInfo, peerProtocolVersion } from './frame.ts';
 import { IncomingLink, type Refusal } from './incoming-link.ts';
-import { checkMessage, checkPosition } from './message-check.ts';
+import { checkMessage, checkSnapshotMeta } from './message-check.ts';
 import { Peer } from './peer.ts';
 
 const incomingLinksMax = 64;
@@ -19,8 +19,8 @@ export interface LinksEvents {
   monotonicMs(): number;
   wallMs(): number;
   timeReported(peer: Peer, wallMs: number): void;
-  introduce(): Introduction;
-  presence(): Presence;
+  introduce(): HandshakeInfo;
+  presence(): PeerInfo;
   /** Called when a link to or from a process with another cluster's data was rejected. */
   foreignPeerSeen(address: string): void;
   members(): MemberTable;
@@ -37,13 +37,13 @@ export interface LinksEvents {
   lookedUp(incoming: IncomingLink): void;
   /** Called with the reply to a frame that this member sent. */
   answer(peer: Peer, frame: PeerFrame): void;
-  up(peer: Peer, other: Introduction): void;
+  up(peer: Peer, other: HandshakeInfo): void;
   down(peer: Peer): void;
   dialFailed(peer: Peer): void;
   unreachable(peer: Peer): void;
   incomingClosed(incoming: IncomingLink): void;
   /** Called when this member refused the link of another member. */
-  refusedIncoming(other: Introduction, refusal: Refusal): void;
+  refusedIncoming(other: HandshakeInfo, refusal: Refusal): void;
   /** Called when the cluster version is higher than this build supports. */
   outdated(sentence: string): void;
   /** Called when another member refused the link of this member. */
@@ -68,7 +68,7 @@ export class Links {
   /** Members in the table at the last `sync`. */
   readonly #listed = new Set<string>();
   /** The handshake that each connected peer sent, by member ID. */
-  readonly #introductions = new Map<string, Introduction>();
+  readonly #handshakes = new Map<string, HandshakeInfo>();
 
   constructor(network: PeerNetwork, events: LinksEvents) {
     this.#network = network;
@@ -125,7 +125,7 @@ export class Links {
       peer.close('it is no longer a member');
       this.#peers.delete(peer.id);
     }
-    for (const id of wanted) if (!this.#peers.has(id)) this.#peers.set(id, this.#peer(id));
+    for (const id of wanted) if (!this.#peers.has(id)) this.#peers.set(id, this.#createPeer(id));
   }
 
   /**
@@ -153,7 +153,7 @@ export class Links {
     }
   }
 
-  #peer(memberId: string): Peer {
+  #createPeer(memberId: string): Peer {
     return new Peer(memberId, this.#network, {
       monotonicMs: () => this.#events.monotonicMs(),
       addresses: () => this.#addressesOf(memberId),
@@ -163,7 +163,7 @@ export class Links {
       requestTotals: () => this.requestTotals?.(),
       timeReported: (peer, wallMs) => this.#events.timeReported(peer, wallMs),
       welcomed: (peer, other) => {
-        this.#introductions.set(peer.id, other);
+        this.#handshakes.set(peer.id, other);
         const problem = this.#problem(other);
         this.#noteForeignPeer(peer.address, problem, other);
         return problem?.sentence;
@@ -173,11 +173,11 @@ export class Links {
         this.#events.refused(peer, refusal);
       },
       up: (peer) => {
-        const other = this.#introductions.get(peer.id);
+        const other = this.#handshakes.get(peer.id);
         if (other !== undefined) this.#events.up(peer, other);
       },
       down: (peer) => {
-        this.#introductions.delete(peer.id);
+        this.#handshakes.delete(peer.id);
         this.#events.down(peer);
       },
       dialFailed: (peer) => this.#events.dialFailed(peer),
@@ -195,7 +195,7 @@ export class Links {
     if ((isForeign || isOutdated) && !other.fresh) this.#events.foreignPeerSeen(address);
   }
 
-  #refusalOf(other: Introduction, to: string): Refusal | undefined {
+  #refusalOf(other: HandshakeInfo, to: string): Refusal | undefined {
     const self = this.#events.introduce();
     const problem = this.#problem(other);
     if (problem !== undefined) return problem;
@@ -220,7 +220,7 @@ export class Links {
   }
 
   /** Returns why the link must be refused, or undefined. */
-  #problem(other: Introduction): Refusal | undefined {
+  #problem(other: HandshakeInfo): Refusal | undefined {
     const self = this.#events.introduce();
     if (other.protocol !== peerProtocolVersion) {
       return {
@@ -242,7 +242,7 @@ export class Links {
     const record = this.#events.members().get(other.memberId);
     const isBound = record !== undefined && record.directoryId !== '';
     if (isBound && record.directoryId !== other.directoryId) {
-      return { kind: 'wiped', sentence: wipedSentence(record.name) };
+      return { kind: 'wiped', sentence: wipedDiskMessage(record.name) };
     }
     return this.#versionProblem(self, other, record !== undefined);
   }
@@ -253,7 +253,7 @@ export class Links {
    * reported by a member in the table with the right data directory, because any process can dial. In all
    * other cases one of the members may lag, and the link is retried.
    */
-  #versionProblem(self: Introduction, other: Introduction, isMember: boolean): Refusal | undefined {
+  #versionProblem(self: HandshakeInfo, other: HandshakeInfo, isMember: boolean): Refusal | undefined {
     let sentence: string | undefined;
     if (other.versions.highest < self.clusterVersion) sentence = unsupportedVersion(other, self);
     else if (self.versions.highest < other.clusterVersion) {
@@ -281,13 +281,13 @@ export class Links {
       this.#events.messages(frame.messages);
       return;
     }
-    if (frame.type === 'snapshotBegin') checkPosition(frame, unknownDialer);
+    if (frame.type === 'snapshotBegin') checkSnapshotMeta(frame, unknownDialer);
     this.#events.request(incoming, frame);
   }
 
   /** Returns what the peer sent in its hello or welcome frame; undefined if it is not connected. */
-  introduction(id: string): Introduction | undefined {
-    return this.#introductions.get(id);
+  introduction(id: string): HandshakeInfo | undefined {
+    return this.#handshakes.get(id);
   }
 
   peer(id: string): Peer | undefined {
@@ -304,9 +304,9 @@ export class Links {
   }
 
   /** Yields each connected peer with its handshake. */
-  *up(): Iterable<{ peer: Peer; other: Introduction }> {
+  *up(): Iterable<{ peer: Peer; other: HandshakeInfo }> {
     for (const peer of this.#peers.values()) {
-      const other = this.#introductions.get(peer.id);
+      const other = this.#handshakes.get(peer.id);
       if (peer.isUp && other !== undefined) yield { peer, other };
     }
   }
@@ -339,8 +339,8 @@ export class Links {
     for (const peer of this.down()) {
       // A member has no name until it has started.
       const name = this.#events.members().get(peer.id)?.name ?? peer.id;
-      const place = name === '' ? peer.address : `${name} at ${peer.address}`;
-      problems.push(`not connected to ${place}: ${peer.problem || 'still connecting'}`);
+      const peerLabel = name === '' ? peer.address : `${name} at ${peer.address}`;
+      problems.push(`not connected to ${peerLabel}: ${peer.problem || 'still connecting'}`);
     }
     return problems;
   }
@@ -370,7 +370,7 @@ export class Links {
   }
 }
 
-function clusterMismatch(other: Introduction, self: Introduction): string {
+function clusterMismatch(other: HandshakeInfo, self: HandshakeInfo): string {
   const both = `${other.name} and ${self.name} belong to different clusters`;
   if (other.initialCluster === self.initialCluster) {
     return (
@@ -387,18 +387,18 @@ function clusterMismatch(other: Introduction, self: Introduction): string {
 
 /** Returns why a build does not support the cluster version of another member, or undefined. */
 function unsupportedVersion(
-  { name, versions }: Introduction,
-  other: Introduction,
+  { name, versions }: HandshakeInfo,
+  other: HandshakeInfo,
 ): string | undefined {
   return unsupportedReason(versions, versionOf(other), `the build running on ${name}`);
 }
 
 /** True if a member without state would start at a higher cluster version than that of the other member. */
-function isTooNew(one: Introduction, other: Introduction): boolean {
+function isTooNew(one: HandshakeInfo, other: HandshakeInfo): boolean {
   return one.clusterVersion === 0 && one.versions.lowest > versionOf(other);
 }
 
-function tooNewMessage(one: Introduction, other: Introduction): string | undefined {
+function tooNewMessage(one: HandshakeInfo, other: HandshakeInfo): string | undefined {
   if (other.clusterVersion > 0) return unsupportedVersion(one, other);
   return (
     `cannot form a new cluster: ${one.name} would start at cluster version ${one.versions.lowest}, ` +
@@ -407,18 +407,18 @@ function tooNewMessage(one: Introduction, other: Introduction): string | undefin
 }
 
 /** Returns the cluster version of a member's state. A new cluster starts at the lowest version of the build. */
-function versionOf({ clusterVersion, versions }: Introduction): number {
+function versionOf({ clusterVersion, versions }: HandshakeInfo): number {
   return clusterVersion === 0 ? versions.lowest : clusterVersion;
 }
 
-export function joinAdvice({ name, address }: Pick<Presence, 'name' | 'address'>): string {
+export function joinAdvice({ name, address }: Pick<PeerInfo, 'name' | 'address'>): string {
   return (
     `To join that cluster, run "lockstep member replace ${name}" there (or "lockstep member ` +
     `add ${name} --peer-address ${address}" if ${name} is not a member yet), then restart this member`
   );
 }
 
-export function wipedSentence(name: string): string {
+export function wipedDiskMessage(name: string): string {
   return (
     `the ID of member ${name} is bound to a different data directory. A member that lost its disk cannot ` +
     'rejoin with its old ID, because its votes and acknowledged log entries are gone. Restore the old ' +
@@ -426,7 +426,7 @@ export function wipedSentence(name: string): string {
   );
 }
 
-export function removedSentence(name: string): string {
+export function removedMessage(name: string): string {
   return (
     `member ${name} was removed from the cluster, so stop and disable its service. To add this host again, ` +
     `run "lockstep member add ${name} --peer-address HOST:PORT" against the other members and restart ` +

@@ -4,7 +4,7 @@ import { DecodeError } from '../../core/base/codec.ts';
 import { encodeCommand } from '../../core/commands/command-codec.ts';
 import { membershipOf } from '../../core/raft/membership.ts';
 import type { Message } from '../../core/raft/message.ts';
-import { checkMessage, checkPosition } from './message-check.ts';
+import { checkMessage, checkSnapshotMeta } from './message-check.ts';
 
 const ends = { from: '2', to: '1' };
 const link = {
@@ -101,14 +101,14 @@ describe('a message that no correct member sends is refused', () => {
 
   test('a snapshot with an invalid term, index or membership', () => {
     const meta = { index: 9, term: 4, membership: membershipOf(['1', '2']) };
-    checkPosition({ term: 5, meta }, true);
+    checkSnapshotMeta({ term: 5, meta }, true);
     for (const wrong of [
       { term: 3, meta },
       { term: 5, meta: { ...meta, index: 2 ** 52 } },
       { term: 5, meta: { ...meta, membership: membershipOf([]) } },
       { term: 2 ** 50, meta },
     ]) {
-      assert.throws(() => checkPosition(wrong, true), DecodeError);
+      assert.throws(() => checkSnapshotMeta(wrong, true), DecodeError);
     }
   });
 

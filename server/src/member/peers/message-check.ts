@@ -63,7 +63,7 @@ export function checkMessage(message: Message, link: LinkState): void {
 const leaderOnlyTypes: readonly Message['type'][] = ['appendRequest', 'heartbeat', 'commitNotice'];
 
 /** Refuses a snapshot with an invalid position. @throws DecodeError */
-export function checkPosition(
+export function checkSnapshotMeta(
   { term, meta }: { readonly term: number; readonly meta: SnapshotMeta },
   unknownDialer: boolean,
 ): void {

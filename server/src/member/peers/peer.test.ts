@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PeerLinkHandler, PeerNetwork } from '../../ports.ts';
-import type { Introduction } from './frame.ts';
+import type { HandshakeInfo } from './frame.ts';
 import { Peer } from './peer.ts';
 
 test('the problem of a peer is the error of its last dial', () => {
@@ -17,7 +17,7 @@ test('the problem of a peer is the error of its last dial', () => {
     monotonicMs: () => 0,
     addresses: () => ['b:1'],
     source: () => undefined,
-    introduce: (): Introduction => assert.fail(),
+    introduce: (): HandshakeInfo => assert.fail(),
     requestTotals: () => undefined,
     welcomed: () => undefined,
     refused: () => {},

@@ -5,11 +5,11 @@ import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../../ports.ts';
 import {
   decodeFrame,
   encodeFrame,
-  type Introduction,
+  type HandshakeInfo,
   type PeerFrame,
-  type Presence,
+  type PeerInfo,
 } from './frame.ts';
-import { type Source, SourceProbe } from './source-probe.ts';
+import { type Source, StaleDnsProbe } from './source-probe.ts';
 import { PeerTraffic } from './traffic.ts';
 
 /** Above this number of unsent bytes per peer, Raft messages are dropped. Raft repeats them where necessary. */
@@ -26,12 +26,12 @@ export interface PeerEvents {
   /** Returns the possible addresses (host:port) before each dial; empty if none is known. */
   addresses(): readonly string[];
   source(): Source | undefined;
-  presence(): Presence;
-  introduce(): Introduction;
+  presence(): PeerInfo;
+  introduce(): HandshakeInfo;
   /** Returns what to send with a ping. */
   requestTotals(): RequestTotals | undefined;
   /** Called when the other member accepted the link. Returns a reason to refuse it, or undefined. */
-  welcomed(peer: Peer, other: Introduction): string | undefined;
+  welcomed(peer: Peer, other: HandshakeInfo): string | undefined;
   refused(peer: Peer, refusal: PeerFrame & { type: 'refusal' }): void;
   timeReported(peer: Peer, wallMs: number): void;
   up(peer: Peer): void;
@@ -54,7 +54,7 @@ export class Peer {
   readonly traffic = new PeerTraffic();
   readonly #network: PeerNetwork;
   readonly #events: PeerEvents;
-  readonly #probe: SourceProbe;
+  readonly #probe: StaleDnsProbe;
   /**
    * Where the probe found the peer. It overrides DNS until a dial fails, so that the redial after a
    * crash reaches the right host and triggers a fast failover.
@@ -88,7 +88,7 @@ export class Peer {
     this.id = id;
     this.#network = network;
     this.#events = events;
-    this.#probe = new SourceProbe(network, {
+    this.#probe = new StaleDnsProbe(network, {
       presence: () => events.presence(),
       candidate: () => this.#untriedSource(),
       confirmed: (source) => {

@@ -1,6 +1,6 @@
 import { DecodeError } from '../../core/base/codec.ts';
 import type { PeerLink, PeerNetwork } from '../../ports.ts';
-import { decodeFrame, encodeFrame, type Presence } from './frame.ts';
+import { decodeFrame, encodeFrame, type PeerInfo } from './frame.ts';
 
 /**
  * The delay before the first probe. It gives the regular DNS-based dial a head start, so that a
@@ -18,8 +18,8 @@ export interface Source {
   readonly ip: string;
 }
 
-export interface SourceProbeEvents {
-  presence(): Presence;
+export interface StaleDnsProbeEvents {
+  presence(): PeerInfo;
   /** Returns the source to probe, or undefined if there is none or no need. */
   candidate(): Source | undefined;
   confirmed(source: Source): void;
@@ -31,14 +31,14 @@ export interface SourceProbeEvents {
  * failure has no effect. It sends a `survey` frame, because a `hello` would displace the regular
  * link.
  */
-export class SourceProbe {
+export class StaleDnsProbe {
   readonly #network: PeerNetwork;
-  readonly #events: SourceProbeEvents;
+  readonly #events: StaleDnsProbeEvents;
   #ip: string | undefined;
   #link: PeerLink | undefined;
   #dialInTicks = headStartTicks;
 
-  constructor(network: PeerNetwork, events: SourceProbeEvents) {
+  constructor(network: PeerNetwork, events: StaleDnsProbeEvents) {
     this.#network = network;
     this.#events = events;
   }
@@ -63,7 +63,7 @@ export class SourceProbe {
   #dial(source: Source): void {
     this.#restartIn(answerTicksMax);
     const self = this.#events.presence();
-    const finish = (other?: Presence): void => {
+    const finish = (other?: PeerInfo): void => {
       if (link !== this.#link) return;
       this.#restartIn(retryTicks);
       const isPeer = other?.clusterId === self.clusterId && other.name === source.name;
@@ -73,7 +73,7 @@ export class SourceProbe {
       source.address,
       {
         opened: () => link.send(encodeFrame({ type: 'survey', self })),
-        frame: (bytes) => finish(presenceIn(bytes)),
+        frame: (bytes) => finish(peerInfoIn(bytes)),
         drained: () => {},
         closed: () => finish(),
       },
@@ -83,7 +83,7 @@ export class SourceProbe {
   }
 }
 
-function presenceIn(bytes: Uint8Array): Presence | undefined {
+function peerInfoIn(bytes: Uint8Array): PeerInfo | undefined {
   try {
     const frame = decodeFrame(bytes);
     return frame.type === 'surveyReply' ? frame.self : undefined;

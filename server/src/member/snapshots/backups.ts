@@ -1,6 +1,6 @@
 import { TableError } from '@lockstep/client/protocol';
 import { MachineImage, type MachineTables } from '../../core/machine-image.ts';
-import { EtcdWriter } from '../../etcd/file/etcd-writer.ts';
+import { EtcdSnapshotWriter } from '../../etcd/file/etcd-writer.ts';
 import { SnapshotEncoder } from '../../storage/snapshots/snapshot-encoder.ts';
 import { backupPadding } from '../../storage/snapshots/snapshot-format.ts';
 import type { SnapshotStream, Stamp } from '../../store.ts';
@@ -10,7 +10,7 @@ import type { Member } from '../member.ts';
  * The limit on concurrent backups. Each keeps in memory the data overwritten and compacted since it
  * started.
  */
-const openMax = 8;
+const openBackupsMax = 8;
 
 export class Backups {
   readonly #member: Member;
@@ -22,8 +22,8 @@ export class Backups {
 
   /** Starts a backup of the current state. @throws TableError `too_many_requests` if too many backups are open. */
   begin(stamp: Stamp, format?: 'etcd'): SnapshotStream {
-    if (this.#open.size >= openMax) {
-      const message = `this member is already streaming ${openMax} snapshots; try again when one has finished`;
+    if (this.#open.size >= openBackupsMax) {
+      const message = `this member is already streaming ${openBackupsMax} snapshots; try again when one has finished`;
       throw new TableError('too_many_requests', message);
     }
     const backup = new Backup(this.#member, stamp, format, () => this.#open.delete(backup));
@@ -36,7 +36,7 @@ class Backup implements SnapshotStream {
   readonly stamp: Stamp;
   readonly #member: Member;
   readonly #tables: MachineTables;
-  readonly #etcdWriter: EtcdWriter | undefined;
+  readonly #etcdWriter: EtcdSnapshotWriter | undefined;
   readonly #parts: Iterator<Uint8Array | undefined, void, undefined>;
   readonly #closed: () => void;
   #isClosed = false;
@@ -49,7 +49,7 @@ class Backup implements SnapshotStream {
     this.#tables = tables;
     const { options } = member;
     const position = member.position();
-    if (format === 'etcd') this.#etcdWriter = new EtcdWriter({ tables, position, ...options });
+    if (format === 'etcd') this.#etcdWriter = new EtcdSnapshotWriter({ tables, position, ...options });
     this.#parts =
       this.#etcdWriter?.parts() ??
       partsOf(new MachineImage(tables), new SnapshotEncoder(options, position));
@@ -89,13 +89,13 @@ class Backup implements SnapshotStream {
 /** Returns the frames of a snapshot, then padding with zeros. */
 function* partsOf(image: MachineImage, frames: SnapshotEncoder): Generator<Uint8Array> {
   let bytes = 0;
-  const counted = (part: Uint8Array): Uint8Array => {
+  const countBytes = (part: Uint8Array): Uint8Array => {
     bytes += part.length;
     return part;
   };
-  yield counted(frames.header());
-  for (const chunk of image.chunks()) yield counted(frames.chunk(chunk));
-  yield counted(frames.trailer());
+  yield countBytes(frames.header());
+  for (const chunk of image.chunks()) yield countBytes(frames.chunk(chunk));
+  yield countBytes(frames.trailer());
   const padding = backupPadding(bytes);
   if (padding > 0) yield new Uint8Array(padding);
 }

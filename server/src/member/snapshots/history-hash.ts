@@ -22,7 +22,7 @@ export async function hashHistory(
   let hash = 0;
   const writer = new Writer(4096);
   let pairs = 0;
-  const take = (): void => {
+  const hashBuffered = (): void => {
     const bytes = writer.written();
     hash = crc32c(bytes, 0, bytes.length, hash);
     writer.reset();
@@ -32,11 +32,11 @@ export async function hashHistory(
     for (const kv of versionsUpTo(view, revision)) {
       writeMessage(writer, keyValueMessage, kv, hashedVersion);
       if (++pairs < pairsPerSlice && writer.length < bytesPerSlice) continue;
-      take();
+      hashBuffered();
       await new Promise<void>((resolve) => member.pause(resolve));
       if (!member.running) throw new TableError('server_stopped');
     }
-    take();
+    hashBuffered();
     return hash;
   } finally {
     view.release();

@@ -76,7 +76,7 @@ interface ActiveSave {
   isWriting: boolean;
 }
 
-const restoredChunk = new Uint8Array(0);
+const freedChunk = new Uint8Array(0);
 
 interface IncomingSnapshot {
   readonly link: IncomingLink;
@@ -296,7 +296,7 @@ export class Snapshots {
       if (chunk === undefined) this.#end(receiving);
       else receiving.restorer.push(chunk);
       // Free the restored chunk right away, since both the old and the new state are in memory too.
-      if (chunk !== undefined) receiving.chunks[receiving.restored] = restoredChunk;
+      if (chunk !== undefined) receiving.chunks[receiving.restored] = freedChunk;
       receiving.restored++;
       return chunk !== undefined;
     } catch (error) {

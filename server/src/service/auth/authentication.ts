@@ -11,22 +11,22 @@ import type {
   UserSecrets,
 } from './authenticator.ts';
 import { PasswordChecks } from './password-checks.ts';
-import { refuseLong } from './password-hash.ts';
+import { checkPasswordLength } from './password-hash.ts';
 
-export interface AuthenticationOptions {
+export interface MemberAuthenticatorOptions {
   readonly store: Store;
   readonly credentials: Credentials | undefined;
   readonly wallMs: () => number;
 }
 
 /** Identifies callers by the users in the store. */
-export class Authentication implements Authenticator, UserSecrets {
+export class MemberAuthenticator implements Authenticator, UserSecrets {
   readonly #store: Store;
   readonly #credentials: Credentials | undefined;
   readonly #wallMs: () => number;
   readonly #passwords: PasswordChecks | undefined;
 
-  constructor({ store, credentials, wallMs }: AuthenticationOptions) {
+  constructor({ store, credentials, wallMs }: MemberAuthenticatorOptions) {
     this.#store = store;
     this.#credentials = credentials;
     this.#wallMs = wallMs;
@@ -63,14 +63,14 @@ export class Authentication implements Authenticator, UserSecrets {
   }
 
   async login(name: string, password: string): Promise<Login> {
-    const revision = await this.#checkPassword(this.#enforcedView(), name, password);
+    const revision = await this.#checkPassword(this.#requireAuthView(), name, password);
     return { name, ...this.#issue(name, revision) };
   }
 
   ticketOf({ identity }: Caller, purpose: string): Ticket {
-    const view = this.#enforcedView();
+    const view = this.#requireAuthView();
     if (identity === undefined) throw new TableError('user_name_empty');
-    if (this.#credentials === undefined) throw withoutCredentials();
+    if (this.#credentials === undefined) throw noCredentialsError();
     const { tickets } = this.#credentials;
     const { user, revision = view.revision } = identity;
     const { expiresAtMs = this.#wallMs() + tickets.ttlMs } = identity;
@@ -78,7 +78,7 @@ export class Authentication implements Authenticator, UserSecrets {
       { user, revision, expiresAtMs, salt: saltOf(view, user) },
       ticketSecret(view, purpose),
     );
-    if (ticket === undefined) throw withoutCredentials();
+    if (ticket === undefined) throw noCredentialsError();
     return { ticket, expiresInMs: Math.max(0, expiresAtMs - this.#wallMs()) };
   }
 
@@ -86,13 +86,13 @@ export class Authentication implements Authenticator, UserSecrets {
     const view = this.#store.auth();
     if (!view.enabled) return anyone;
     const secret = ticketSecret(view, purpose);
-    const identity = this.#currentClaims(this.#credentials?.tickets.read(ticket, secret), view);
+    const identity = this.#validateClaims(this.#credentials?.tickets.read(ticket, secret), view);
     this.#refuseExpired(identity);
     return { name: identity.user, identity, permits: undefined };
   }
 
   loginOf(token: string): Login {
-    const claims = this.#signedClaims(token, this.#enforcedView());
+    const claims = this.#signedClaims(token, this.#requireAuthView());
     this.#refuseExpired(claims);
     const expiresInMs = Math.max(0, claims.expiresAtMs - this.#wallMs());
     return { name: claims.user, token, expiresInMs };
@@ -103,10 +103,10 @@ export class Authentication implements Authenticator, UserSecrets {
   }
 
   requireEnabled(): void {
-    this.#enforcedView();
+    this.#requireAuthView();
   }
 
-  #enforcedView(): AuthView {
+  #requireAuthView(): AuthView {
     const view = this.#store.auth();
     if (view.enabled) return view;
     if (this.#store.status().isAwaitingData) throw unavailableError('no_data');
@@ -119,10 +119,10 @@ export class Authentication implements Authenticator, UserSecrets {
    * change.
    */
   #signedClaims(token: string, view: AuthView): TokenClaims {
-    return this.#currentClaims(this.#credentials?.tokens.read(token, view.secret), view);
+    return this.#validateClaims(this.#credentials?.tokens.read(token, view.secret), view);
   }
 
-  #currentClaims(claims: TokenClaims | undefined, view: AuthView): TokenClaims {
+  #validateClaims(claims: TokenClaims | undefined, view: AuthView): TokenClaims {
     const user = claims && view.user(claims.user);
     if (claims === undefined || user === undefined || user.passwordRevision > claims.revision) {
       throw new TableError('invalid_auth_token');
@@ -151,14 +151,14 @@ export class Authentication implements Authenticator, UserSecrets {
   }
 
   async hash(password: string): Promise<string> {
-    refuseLong(password);
-    if (this.#passwords === undefined) throw withoutCredentials();
+    checkPasswordLength(password);
+    if (this.#passwords === undefined) throw noCredentialsError();
     return this.#passwords.hash(password);
   }
 
   #issue(user: string, revision: number): { readonly token: string; readonly expiresInMs: number } {
     const { tokens } = this.#credentials ?? {};
-    if (tokens === undefined) throw withoutCredentials();
+    if (tokens === undefined) throw noCredentialsError();
     const view = this.#store.auth();
     const expiresAtMs = this.#wallMs() + tokens.ttlMs;
     const token = tokens.issue(
@@ -175,7 +175,7 @@ export class Authentication implements Authenticator, UserSecrets {
   }
 
   generateSecret(): string {
-    if (this.#credentials === undefined) throw withoutCredentials();
+    if (this.#credentials === undefined) throw noCredentialsError();
     return this.#credentials.generateSecret();
   }
 }
@@ -193,7 +193,7 @@ function ticketSecret({ secret }: AuthView, purpose: string): string {
   return `${secret} ${purpose}`;
 }
 
-function withoutCredentials(): TableError {
+function noCredentialsError(): TableError {
   return new TableError(
     'invalid_auth_management',
     'etcdserver: invalid auth management; this member was started without the credentials needed to verify passwords and tokens',

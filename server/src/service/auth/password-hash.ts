@@ -8,7 +8,7 @@ const costMin = 10;
 const costMax = 14;
 
 /** Rejects a password that bcrypt would silently truncate. @throws TableError `invalid_params`. */
-export function refuseLong(password: string): void {
+export function checkPasswordLength(password: string): void {
   const bytes = new TextEncoder().encode(password).length;
   if (bytes <= limits.passwordBytesMax) return;
   throw new TableError(
@@ -18,7 +18,7 @@ export function refuseLong(password: string): void {
 }
 
 /** Validates a bcrypt hash that was made by another system. @throws TableError `invalid_params`. */
-export function checkedHash(hash: string): string {
+export function validateHash(hash: string): string {
   const [, digits] = /^\$2[aby]\$(\d\d)\$[./A-Za-z0-9]{53}$/.exec(hash) ?? [];
   if (digits === undefined) {
     throw new TableError(

@@ -3,7 +3,7 @@ import { limits, TableError } from '@lockstep/client/protocol';
 import type { NewPassword, RequestOf } from '../../store.ts';
 import { checkRange } from '../request-validation.ts';
 import type { UserSecrets } from './authenticator.ts';
-import { checkedHash } from './password-hash.ts';
+import { validateHash } from './password-hash.ts';
 
 /** @throws TableError `invalid_auth_management`. */
 export function withSecret(_request: object, secrets: UserSecrets): RequestOf<'auth.enable'> {
@@ -11,7 +11,7 @@ export function withSecret(_request: object, secrets: UserSecrets): RequestOf<'a
 }
 
 /** @throws TableError (rejects) `user_name_empty`, `invalid_params`, `too_many_requests`. */
-export async function checkedUser(
+export async function prepareNewUser(
   { name, password }: RequestOf<'auth.userAdd'>,
   secrets: UserSecrets,
 ): Promise<RequestOf<'auth.userAdd'>> {
@@ -28,18 +28,18 @@ export async function withHash(
 }
 
 async function hashPassword(password: NewPassword, secrets: UserSecrets): Promise<NewPassword> {
-  if ('passwordHash' in password) return { passwordHash: checkedHash(password.passwordHash) };
+  if ('passwordHash' in password) return { passwordHash: validateHash(password.passwordHash) };
   return { passwordHash: await secrets.hash(password.password) };
 }
 
 /** @throws TableError `role_name_empty`, `invalid_params`. */
-export function checkedRole(request: RequestOf<'auth.roleAdd'>): RequestOf<'auth.roleAdd'> {
+export function validateRole(request: RequestOf<'auth.roleAdd'>): RequestOf<'auth.roleAdd'> {
   checkName(request.role, 'role_name_empty');
   return request;
 }
 
 /** @throws TableError `empty_key`. */
-export function checkedPermission(
+export function validatePermission(
   request: RequestOf<'auth.roleGrantPermission'>,
 ): RequestOf<'auth.roleGrantPermission'> {
   checkRange(request.permission);
@@ -47,7 +47,7 @@ export function checkedPermission(
 }
 
 /** @throws TableError `empty_key`. */
-export function checkedRevocation(
+export function validateRevocation(
   request: RequestOf<'auth.roleRevokePermission'>,
 ): RequestOf<'auth.roleRevokePermission'> {
   checkRange(request.range);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CpuBudget, type Processor } from './cpu-budget.ts';
+import { CpuBudget, type TimedRunner } from './cpu-budget.ts';
 
 /** Returns a budget of two seconds on a machine that gives each attempt the next of these shares of a CPU. */
 function budgetAt(...shares: number[]) {
   let cpuMs = 0;
-  const processor: Processor = {
+  const processor: TimedRunner = {
     cpuMs: () => cpuMs,
     attempt: (work, wallMsMax) => {
       const result = work();

@@ -14,7 +14,7 @@ export type Outcome<Result> =
    */
   | { readonly kind: 'usedUp' | 'busy' };
 
-export interface Processor {
+export interface TimedRunner {
   cpuMs(): number;
   attempt<Result>(work: () => Result, wallMsMax: number): Attempt<Result>;
 }
@@ -27,12 +27,12 @@ const slownessMax = 5;
 
 /** The CPU time that several functions share. */
 export class CpuBudget {
-  readonly #processor: Processor;
+  readonly #runner: TimedRunner;
   readonly #wallMsMax: number;
   #leftMs: number;
 
-  constructor(processor: Processor, cpuMsMax: number) {
-    this.#processor = processor;
+  constructor(runner: TimedRunner, cpuMsMax: number) {
+    this.#runner = runner;
     this.#wallMsMax = slownessMax * cpuMsMax;
     this.#leftMs = cpuMsMax;
   }
@@ -44,9 +44,9 @@ export class CpuBudget {
   run<Result>(work: () => Result, firstWallMs: number): Outcome<Result> {
     let wallMs = firstWallMs;
     for (let count = 0; count < attemptsMax && this.#leftMs > 0; count++) {
-      const since = this.#processor.cpuMs();
-      const attempt = this.#processor.attempt(work, Math.ceil(wallMs));
-      const spentMs = this.#processor.cpuMs() - since;
+      const since = this.#runner.cpuMs();
+      const attempt = this.#runner.attempt(work, Math.ceil(wallMs));
+      const spentMs = this.#runner.cpuMs() - since;
       if (attempt.kind === 'done' || spentMs >= this.#leftMs) this.#leftMs -= spentMs;
       if (attempt.kind === 'done') return attempt;
       if (wallMs >= this.#wallMsMax) break;
@@ -58,7 +58,7 @@ export class CpuBudget {
 
 const callWork = new Script('work()');
 
-export class ThisThread implements Processor {
+export class InThreadRunner implements TimedRunner {
   readonly #context = createContext({});
 
   /** Returns the CPU time of this thread where the system tells it, and else that of the process. */

@@ -20,7 +20,7 @@ export interface SchemaJob {
   readonly written: ReadonlyMap<ByteString, ByteString | undefined>;
 }
 
-export type Verdict =
+export type ValidationResult =
   | {
       readonly problems: readonly { readonly subject: string; readonly sentence: string }[];
       readonly remarks: readonly string[];
@@ -29,7 +29,7 @@ export type Verdict =
   | { readonly busy: string };
 
 export interface AsyncSchemaValidator {
-  verdict(job: SchemaJob): Verdict | Promise<Verdict>;
+  verdict(job: SchemaJob): ValidationResult | Promise<ValidationResult>;
 }
 
 export function valuesAfter({ values, written }: SchemaJob): Map<ByteString, ByteString> {
@@ -55,12 +55,12 @@ export function tooLarge(prefix: string): TableError {
  * @throws TableError (rejects) `schema_violation`; `too_many_requests` on a busy machine.
  */
 export async function checkJob(
-  judge: AsyncSchemaValidator,
+  validator: AsyncSchemaValidator,
   job: SchemaJob,
   mayKnow: (subject: string) => boolean = () => true,
 ): Promise<readonly string[]> {
   if (isTooLarge(job)) throw tooLarge(job.prefix);
-  const verdict = await judge.verdict(job);
+  const verdict = await validator.verdict(job);
   if ('busy' in verdict) throw new TableError('too_many_requests', verdict.busy);
   if ('refusal' in verdict) throw new TableError('schema_violation', verdict.refusal);
   const { problems, remarks } = verdict;

@@ -6,14 +6,14 @@ import { parentPort, Worker } from 'node:worker_threads';
 import { limits } from '@lockstep/client/protocol';
 import { printableText } from '@lockstep/editing/printable';
 import { embeddedFile } from '../../io/embedded-files.ts';
-import type { AsyncSchemaValidator, SchemaJob, Verdict } from './schema-job.ts';
+import type { AsyncSchemaValidator, SchemaJob, ValidationResult } from './schema-job.ts';
 
 /** A folder counts as slow once a check takes this long, and until one finishes faster. */
 const slowMs = 500;
 
 interface WaitingJob {
   readonly job: SchemaJob;
-  readonly resolve: (verdict: Promise<Verdict>) => void;
+  readonly resolve: (verdict: Promise<ValidationResult>) => void;
 }
 
 /**
@@ -26,7 +26,7 @@ export class SchemaThread implements AsyncSchemaValidator {
   readonly #waiting = new Set<WaitingJob>();
   readonly #slowPrefixes = new Set<string>();
 
-  verdict(job: SchemaJob): Promise<Verdict> {
+  verdict(job: SchemaJob): Promise<ValidationResult> {
     return new Promise((resolve) => {
       this.#waiting.add({ job, resolve });
       this.#startJobs();
@@ -48,7 +48,7 @@ export class SchemaThread implements AsyncSchemaValidator {
     }
   }
 
-  async #run(thread: ValidatorThread, job: SchemaJob): Promise<Verdict> {
+  async #run(thread: ValidatorThread, job: SchemaJob): Promise<ValidationResult> {
     this.#running.set(thread, job);
     let isQuick = true;
     const timer = setTimeout(() => {
@@ -78,7 +78,7 @@ class ValidatorThread {
     await this.#worker?.terminate();
   }
 
-  async run(job: SchemaJob): Promise<Verdict> {
+  async run(job: SchemaJob): Promise<ValidationResult> {
     const stopping = { busy: 'the member is shutting down' };
     if (this.#isClosed) return stopping;
     const isUsed = this.#worker !== undefined;
@@ -89,7 +89,7 @@ class ValidatorThread {
       worker.ref();
       worker.postMessage(job);
       return await Promise.race([
-        once(worker, 'message', over).then(([verdict]) => verdict as Verdict),
+        once(worker, 'message', over).then(([verdict]) => verdict as ValidationResult),
         once(worker, 'exit', over).then(() => stopping),
       ]);
     } catch (error) {

@@ -5,12 +5,12 @@ import {
   mayHaveSlashNames,
   type Problem,
   problemsMax,
-  type Reading,
+  type NestingMode,
   Schema,
   SchemaError,
 } from '@lockstep/editing/schema';
-import { CpuBudget, type Outcome, ThisThread } from './cpu-budget.ts';
-import { type SchemaJob, type Verdict, valuesAfter } from './schema-job.ts';
+import { CpuBudget, type Outcome, InThreadRunner } from './cpu-budget.ts';
+import { type SchemaJob, type ValidationResult, valuesAfter } from './schema-job.ts';
 
 /** Limits the total length of cached compiled schemas, counting an extra 1 KiB for each. */
 const compiledBytesMax = 4 * 1024 * 1024;
@@ -22,9 +22,9 @@ class BusyError extends Error {}
 export class SchemaValidator {
   readonly #compiled = new Map<string, Schema>();
   #compiledBytes = 0;
-  readonly #thread = new ThisThread();
+  readonly #thread = new InThreadRunner();
 
-  verdict(job: SchemaJob): Verdict {
+  verdict(job: SchemaJob): ValidationResult {
     const name = printableText(job.prefix);
     try {
       const schema = this.#compiled.get(job.schema) ?? this.#compile(job, name);
@@ -79,7 +79,7 @@ function resultOf<Result>(outcome: Outcome<Result>, cpuMsMax: number, what: stri
   );
 }
 
-type Check = (values: SchemaJob['values'], reading?: Reading) => Problem[];
+type Check = (values: SchemaJob['values'], reading?: NestingMode) => Problem[];
 
 /**
  * Returns the schema violations that should reject the write. A folder that matches its stored

@@ -30,7 +30,7 @@ const writeTypes: { readonly [Name in StoreMethod]?: TxnOperation['type'] } = {
   'kv.txn': 'txn',
 };
 
-export function needsCheck(error: unknown): boolean {
+export function needsSchemaCheck(error: unknown): boolean {
   return error instanceof TableError && error.code === 'schema_check_old';
 }
 
@@ -46,7 +46,7 @@ export class ValidatedWrites {
    * The last write to each outermost folder. Writes run serially, because each would make the
    * others' validation stale.
    */
-  readonly #last = new Map<string, Promise<unknown>>();
+  readonly #lastWrites = new Map<string, Promise<unknown>>();
   /** The latest folder lookup. Lookups are chained, so that writes stay in order. */
   #lastLookup: Promise<unknown> = Promise.resolve();
   #waiting = 0;
@@ -82,10 +82,10 @@ export class ValidatedWrites {
     const lookup = this.#lastLookup.then(() => outermostFolder(this.#store, write));
     this.#lastLookup = lookup.catch(() => {});
     const folder = await lookup;
-    const capacity = waitingMax + (this.#last.has(folder) ? 0 : limits.schemasMax);
+    const capacity = waitingMax + (this.#lastWrites.has(folder) ? 0 : limits.schemasMax);
     if (this.#waiting >= capacity) throw new TableError('too_many_requests');
     this.#waiting++;
-    const done = (this.#last.get(folder) ?? Promise.resolve()).then(() => {
+    const done = (this.#lastWrites.get(folder) ?? Promise.resolve()).then(() => {
       refuseAfter(waitMsMax);
       return this.#runNow(write, caller, (revision) => {
         refuseAfter(checkedMsMax);
@@ -94,10 +94,10 @@ export class ValidatedWrites {
     });
     const over = (): void => {
       this.#waiting--;
-      if (this.#last.get(folder) === last) this.#last.delete(folder);
+      if (this.#lastWrites.get(folder) === last) this.#lastWrites.delete(folder);
     };
     const last = done.then(over, over);
-    this.#last.set(folder, last);
+    this.#lastWrites.set(folder, last);
     return done;
   }
 
@@ -113,7 +113,7 @@ export class ValidatedWrites {
       try {
         return await propose(revision);
       } catch (error) {
-        if (!needsCheck(error) || triesLeft <= 1) throw error;
+        if (!needsSchemaCheck(error) || triesLeft <= 1) throw error;
       }
     }
   }
@@ -126,9 +126,9 @@ export class ValidatedWrites {
 async function outermostFolder(store: Store, write: TxnOperation): Promise<string> {
   const request = rangeMessage.of({ ...schemaKeys, keysOnly: true });
   const { kvs } = await store.run('kv.range', request, { serializable: true });
-  const described = kvs.map(({ key }) => schemaPrefixOf(key) ?? '').filter(canHaveSchema);
+  const schemaPrefixes = kvs.map(({ key }) => schemaPrefixOf(key) ?? '').filter(canHaveSchema);
   const operations = write.type === 'txn' ? [...allOperations(write.request)] : [write];
-  return [...prefixesToCheck(operations, described)].sort()[0] ?? '';
+  return [...prefixesToCheck(operations, schemaPrefixes)].sort()[0] ?? '';
 }
 
 /** Errors may mention only keys that the caller may read or is writing. */

@@ -5,7 +5,7 @@ import { mergeSpans, spanAt, spanOf } from '../../core/key-spans.ts';
 import { rangeMessage } from '../../core/messages/requests.ts';
 import {
   canHaveSchema,
-  checkedRanges,
+  validationRanges,
   prefixesToCheck,
   schemaKeyStart,
   schemaKeys,
@@ -31,9 +31,9 @@ const local = { serializable: true } as const;
 export async function previewWrite(store: Store, write: TxnOperation): Promise<WritePreview> {
   const { kvs, stamp } = await store.run('kv.range', rangeMessage.of(schemaKeys), local);
   const schemas = new Map(kvs.map(({ key, value }) => [key, value]));
-  const described = kvs.map(({ key }) => schemaPrefixOf(key) ?? '').filter(canHaveSchema);
+  const schemaPrefixes = kvs.map(({ key }) => schemaPrefixOf(key) ?? '').filter(canHaveSchema);
   const request: TxnRequest = { compares: [], success: [write], failure: [] };
-  const writes = takenWrites(request, await store.run('kv.txn', onlyConditions(request), local));
+  const writes = operationsToRun(request, await store.run('kv.txn', onlyConditions(request), local));
   const stored = new Map(schemas);
   for (const [key, value] of writtenIn(schemas, [schemaKeys], writes)) {
     if (value === undefined) schemas.delete(key);
@@ -47,7 +47,7 @@ export async function previewWrite(store: Store, write: TxnOperation): Promise<W
   }
   const texts = new Set(stored.values());
   async function* folders(): AsyncGenerator<SchemaJob> {
-    for (const start of prefixesToCheck(writes, described) as Set<ByteString>) {
+    for (const start of prefixesToCheck(writes, schemaPrefixes) as Set<ByteString>) {
       const key = (schemaKeyStart + start) as ByteString;
       const schema = schemas.get(key);
       if (schema === undefined) continue;
@@ -58,7 +58,7 @@ export async function previewWrite(store: Store, write: TxnOperation): Promise<W
           `a schema key must be ${schemaKeyStart} followed by a prefix that ends with "/" and is at most 1,024 bytes long`,
         );
       }
-      const ranges = checkedRanges(start);
+      const ranges = validationRanges(start);
       const values = await readValues(store, ranges);
       if (values === undefined) throw tooLarge(prefix);
       const written = writtenIn(values, ranges, writes);
@@ -107,11 +107,11 @@ function onlyConditions({ compares, success, failure }: TxnRequest): TxnRequest 
  * Returns the operations in the branches that the transaction would take.
  * @param reply the result of running {@link onlyConditions} of the request.
  */
-function takenWrites(request: TxnRequest, reply: TxnReply): TxnOperation[] {
+function operationsToRun(request: TxnRequest, reply: TxnReply): TxnOperation[] {
   let nested = 0;
   return (reply.succeeded ? request.success : request.failure).flatMap((operation) =>
     operation.type === 'txn'
-      ? takenWrites(operation.request, reply.results[nested++]?.reply as TxnReply)
+      ? operationsToRun(operation.request, reply.results[nested++]?.reply as TxnReply)
       : [operation],
   );
 }
@@ -129,11 +129,11 @@ function writtenIn(
   const spans = mergeSpans(deleted.filter(({ start, end }) => end === undefined || start < end));
   for (const key of values.keys())
     if (spanAt(spans, key) !== undefined) written.set(key, undefined);
-  const own = mergeSpans(ranges.map(spanOf));
+  const checkedSpans = mergeSpans(ranges.map(spanOf));
   // The order of puts and deletes doesn't matter, since a transaction can't do both to one key.
   for (const { type, request } of writes) {
     if (type !== 'put' || request.ignoreValue) continue;
-    if (spanAt(own, request.key) !== undefined) written.set(request.key, request.value);
+    if (spanAt(checkedSpans, request.key) !== undefined) written.set(request.key, request.value);
   }
   return written;
 }

@@ -6,7 +6,7 @@ import { type StorageIdentity, storageFormat } from '../identity.ts';
 import {
   backupDigestBytes,
   backupPadding,
-  chainBytes,
+  frameCrcBytes,
   chunkBytesMax,
   headerBytesMax,
   snapshotKind,
@@ -39,7 +39,7 @@ export class BackupDecoder {
   #leftBytes = 0;
   #count = 0;
   #chunkBytes = 0;
-  #chain = 0;
+  #chainedCrc = 0;
   #hash = 0;
 
   constructor(file: string, onChunk: (chunk: Uint8Array) => void = () => {}) {
@@ -65,8 +65,8 @@ export class BackupDecoder {
   push(bytes: Uint8Array): void {
     let at = 0;
     while (at < bytes.length) {
-      if (this.#state === 'frames') at = this.#take(bytes, at);
-      else at = this.#takeEnd(bytes, at);
+      if (this.#state === 'frames') at = this.#readFrameBytes(bytes, at);
+      else at = this.#readTail(bytes, at);
     }
   }
 
@@ -91,7 +91,7 @@ export class BackupDecoder {
   }
 
   /** Collects the bytes of a frame. @returns the position of the next byte to read. */
-  #take(bytes: Uint8Array, at: number): number {
+  #readFrameBytes(bytes: Uint8Array, at: number): number {
     const end = Math.min(bytes.length, at + this.#wantedBytes - this.#bufferedBytes);
     this.#pieces.push(bytes.subarray(at, end));
     this.#bufferedBytes += end - at;
@@ -124,8 +124,8 @@ export class BackupDecoder {
     if (typeof frame === 'string') {
       throw this.#fault(this.#offset, this.#withFormatHint('a checksum does not match'));
     }
-    const chain = this.#chain;
-    this.#chain = crc32c(bytes, 0, chainBytes, chain);
+    const chain = this.#chainedCrc;
+    this.#chainedCrc = crc32c(bytes, 0, frameCrcBytes, chain);
     if (this.#header === undefined) return this.#readHeader(frame);
     if (frame.index !== this.#count) {
       throw this.#fault(this.#offset, `chunk ${this.#count} is missing`);
@@ -181,7 +181,7 @@ export class BackupDecoder {
     this.#leftBytes = backupDigestBytes;
   }
 
-  #takeEnd(bytes: Uint8Array, at: number): number {
+  #readTail(bytes: Uint8Array, at: number): number {
     if (this.#leftBytes === 0)
       throw this.#fault(this.#offset, 'there is unexpected data after the last record');
     const end = Math.min(bytes.length, at + this.#leftBytes);

@@ -3,7 +3,7 @@ import { crc32c } from '../../core/base/crc32c.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { frameBytes, viewOf, writeFrame } from '../frame.ts';
 import { type StorageIdentity, storageFormat } from '../identity.ts';
-import { chainBytes, chunkBytesMax, snapshotKind } from './snapshot-format.ts';
+import { frameCrcBytes, chunkBytesMax, snapshotKind } from './snapshot-format.ts';
 
 const encoder = new TextEncoder();
 
@@ -16,7 +16,7 @@ export class SnapshotEncoder {
   readonly #allocate: Allocate;
   #count = 0;
   #chunkBytes = 0;
-  #chain = 0;
+  #chainedCrc = 0;
 
   constructor(
     identity: StorageIdentity,
@@ -51,14 +51,14 @@ export class SnapshotEncoder {
     const view = viewOf(totals);
     view.setBigUint64(0, BigInt(this.#count), true);
     view.setBigUint64(8, BigInt(this.#chunkBytes), true);
-    view.setUint32(16, this.#chain, true);
+    view.setUint32(16, this.#chainedCrc, true);
     return this.#encode(snapshotKind.trailer, this.#count, totals);
   }
 
   #encode(kind: number, index: number, payload: Uint8Array): Uint8Array {
     const bytes = this.#allocate(frameBytes(payload.length));
     writeFrame({ bytes, view: viewOf(bytes) }, 0, { kind, index, term: 0, payload }, 0);
-    this.#chain = crc32c(bytes, 0, chainBytes, this.#chain);
+    this.#chainedCrc = crc32c(bytes, 0, frameCrcBytes, this.#chainedCrc);
     return bytes;
   }
 }

@@ -36,7 +36,7 @@ export class SnapshotFiles {
   constructor(
     disk: Disk,
     identity: StorageIdentity,
-    read: (snapshot: SnapshotReader) => void = readThrough,
+    read: (snapshot: SnapshotReader) => void = verifyChunks,
   ) {
     this.#disk = disk;
     this.#identity = identity;
@@ -105,6 +105,6 @@ function indexOf(name = ''): number {
   return parseSnapshotName(name)?.index ?? 0;
 }
 
-function readThrough(snapshot: SnapshotReader): void {
+function verifyChunks(snapshot: SnapshotReader): void {
   for (const _chunk of snapshot.chunks());
 }

@@ -18,7 +18,7 @@ export const headerBytesMax = 1024 * 1024;
  * The size of the checksum at the start of each frame. The trailer's chained checksum covers only
  * these bytes.
  */
-export const chainBytes = 4;
+export const frameCrcBytes = 4;
 
 const namePattern = /^snapshot-([0-9a-f]{16})-([0-9a-f]{16})\.snap$/;
 

@@ -3,9 +3,9 @@ import type { SnapshotMeta } from '../../core/raft/types.ts';
 import type { Disk, DiskFile } from '../../ports.ts';
 import { CorruptionError, DataDirectoryError } from '../errors.ts';
 import { type Frame, frameBytes, frameHeaderBytes, readFrame, viewOf } from '../frame.ts';
-import { differenceOf, type StorageIdentity, storageFormat } from '../identity.ts';
+import { describeMismatch, type StorageIdentity, storageFormat } from '../identity.ts';
 import {
-  chainBytes,
+  frameCrcBytes,
   chunkBytesMax,
   headerBytesMax,
   parseSnapshotName,
@@ -62,17 +62,17 @@ function metaOf(
   const header: StorageIdentity & { format: number; meta: SnapshotMeta } = JSON.parse(
     decoder.decode(frame.payload),
   );
-  const place = `${disk.location}/${name}`;
+  const filePath = `${disk.location}/${name}`;
   if (header.format > storageFormat) {
     throw new DataDirectoryError(
-      `${place} was written by a newer version of Lockstep (format ${header.format}; this ` +
+      `${filePath} was written by a newer version of Lockstep (format ${header.format}; this ` +
         `build supports up to ${storageFormat}). Start the member with that version or later.`,
     );
   }
-  const difference = differenceOf(header, identity);
+  const difference = describeMismatch(header, identity);
   if (difference !== undefined) {
     throw new DataDirectoryError(
-      `${place} does not match this data directory: ${difference}. Restore the files that belong to this member, or ` +
+      `${filePath} does not match this data directory: ${difference}. Restore the files that belong to this member, or ` +
         'start with an empty directory.',
     );
   }
@@ -161,7 +161,7 @@ class FrameReader {
     if (kind === undefined ? !known : frame.kind !== kind) {
       throw this.damage(this.offset, `unexpected record of kind ${frame.kind}`);
     }
-    this.chain = crc32c(bytes, 0, chainBytes, this.chain);
+    this.chain = crc32c(bytes, 0, frameCrcBytes, this.chain);
     this.offset += bytes.length;
     return frame;
   }

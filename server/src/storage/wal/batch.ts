@@ -2,7 +2,7 @@ import type { Entry, HardState } from '../../core/raft/types.ts';
 import { type FrameTarget, frameBytes, viewOf } from '../frame.ts';
 import {
   batchRecordBytes,
-  hardStateBytesOf,
+  encodeVote,
   type Position,
   writeBatchRecord,
   writeEntry,
@@ -64,7 +64,7 @@ export class Batch implements FrameTarget {
   }
 
   addHardState(state: HardState, seed: number): void {
-    this.#reserve(frameBytes(hardStateBytesOf(state).length));
+    this.#reserve(frameBytes(encodeVote(state).length));
     this.#end = writeHardState(this, this.#end, state, seed);
     this.hardState = state;
   }

@@ -5,7 +5,7 @@ import type { StorageIdentity } from '../identity.ts';
 import type { LogPoint } from './batch.ts';
 import { type Recovery, recoverLog } from './recovery.ts';
 import { segmentName, sequenceOf } from './segment.ts';
-import { SegmentFiller } from './segment-filler.ts';
+import { SegmentPreallocator } from './segment-filler.ts';
 import { segmentBytesDefault, Wal, type WalOptions } from './wal.ts';
 
 export interface RecoveredLog {
@@ -23,7 +23,7 @@ export interface RecoveredLog {
   readonly discarded: boolean;
 }
 
-const noState: HardState = { term: 0, vote: '', commit: 0 };
+const emptyHardState: HardState = { term: 0, vote: '', commit: 0 };
 
 /** Creates an empty WAL. @throws DataDirectoryError if the directory already contains one. */
 export function createWal(
@@ -37,7 +37,7 @@ export function createWal(
       `${disk.location} already contains a log. Choose an empty directory.`,
     );
   }
-  const filler = new SegmentFiller(disk, options.segmentBytes ?? segmentBytesDefault, () => {
+  const filler = new SegmentPreallocator(disk, options.segmentBytes ?? segmentBytesDefault, () => {
     const first = filler.take();
     if (first === undefined) {
       ready(filler.failure ?? new Error('log creation was interrupted'));
@@ -48,10 +48,10 @@ export function createWal(
       active: { sequence, indexMin: Infinity, indexMax: 0, file, size: file.size(), end: 0 },
       older: [],
       nextPrepared: false,
-      hardState: noState,
+      hardState: emptyHardState,
       last: { index: 0, term: 0 },
     });
-    wal.appendOrClose({ entries: [], hardState: noState }, (error) =>
+    wal.appendOrClose({ entries: [], hardState: emptyHardState }, (error) =>
       error === undefined ? ready(undefined, wal) : ready(error),
     );
   });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { viewOf } from '../frame.ts';
-import { batchAt, batchRecordBytes, checksumSeed, isBefore, writeBatchRecord } from './record.ts';
+import { durablePositionAt, batchRecordBytes, checksumSeed, isBefore, writeBatchRecord } from './record.ts';
 
 const seed = checksumSeed({ clusterId: '1', memberId: '2', directoryId: 'one' });
 const durable = { sequence: 3, offset: 2 ** 33 };
@@ -15,17 +15,17 @@ function written(at: number) {
 }
 
 test('a batch record is only valid at its own position', () => {
-  assert.deepEqual(batchAt(written(64), { sequence: 4, offset: 64 }, seed), durable);
+  assert.deepEqual(durablePositionAt(written(64), { sequence: 4, offset: 64 }, seed), durable);
   const moved = new Uint8Array(128);
   moved.set(written(64).bytes.subarray(64), 72);
   const target = { bytes: moved, view: viewOf(moved) };
-  assert.equal(batchAt(target, { sequence: 4, offset: 72 }, seed), undefined);
-  assert.equal(batchAt(written(64), { sequence: 5, offset: 64 }, seed), undefined);
+  assert.equal(durablePositionAt(target, { sequence: 4, offset: 72 }, seed), undefined);
+  assert.equal(durablePositionAt(written(64), { sequence: 5, offset: 64 }, seed), undefined);
 });
 
 test('a batch record of another data directory is not valid', () => {
   const other = checksumSeed({ clusterId: '1', memberId: '2', directoryId: 'other' });
-  assert.equal(batchAt(written(64), { sequence: 4, offset: 64 }, other), undefined);
+  assert.equal(durablePositionAt(written(64), { sequence: 4, offset: 64 }, other), undefined);
 });
 
 test('log positions are ordered by segment, then by offset', () => {

@@ -68,7 +68,7 @@ export function writeBatchRecord(
  * Returns how far the log was durable according to a batch record; undefined if the frame isn't a
  * batch record written at `position`.
  */
-function durableOf(frame: Frame, position: Position): Position | undefined {
+function durablePositionOf(frame: Frame, position: Position): Position | undefined {
   if (frame.kind !== recordKind.batch || frame.payload.length !== batchPayloadBytes) {
     return undefined;
   }
@@ -107,7 +107,7 @@ export function entryOf(frame: Frame): Entry | undefined {
  */
 let lastVote = { vote: '', bytes: noBytes };
 
-export function hardStateBytesOf({ vote }: HardState): Uint8Array {
+export function encodeVote({ vote }: HardState): Uint8Array {
   if (vote !== lastVote.vote) lastVote = { vote, bytes: encoder.encode(vote) };
   return lastVote.bytes;
 }
@@ -118,7 +118,7 @@ export function writeHardState(
   state: HardState,
   seed: number,
 ): number {
-  const payload = hardStateBytesOf(state);
+  const payload = encodeVote(state);
   const frame = { kind: recordKind.hardState, index: state.commit, term: state.term, payload };
   return writeFrame(target, at, frame, seed);
 }
@@ -138,11 +138,11 @@ export function writeReset(
 }
 
 /** Returns the durable position if there is a valid batch record at `position`. Finds records after corrupt data. */
-export function batchAt(
+export function durablePositionAt(
   target: FrameTarget,
   position: Position,
   seed: number,
 ): Position | undefined {
   const frame = readFrame(target, position.offset, seed);
-  return typeof frame === 'string' ? undefined : durableOf(frame, position);
+  return typeof frame === 'string' ? undefined : durablePositionOf(frame, position);
 }

@@ -2,7 +2,7 @@ import type { Entry, HardState } from '../../core/raft/types.ts';
 import type { Disk } from '../../ports.ts';
 import { CorruptionError, DataDirectoryError, IncompleteDataError } from '../errors.ts';
 import { endOfContent, type Frame } from '../frame.ts';
-import { differenceOf, type StorageIdentity } from '../identity.ts';
+import { describeMismatch, type StorageIdentity } from '../identity.ts';
 import type { LogPoint } from './batch.ts';
 import {
   checksumSeed,
@@ -60,7 +60,7 @@ export function recoverLog(
   const names = disk.list();
   const leftovers = names.filter((name) => name.startsWith('wal-') && name.endsWith('.tmp'));
   const sequences = names.map(sequenceOf).filter((sequence) => sequence !== undefined);
-  const run = lastRun(sequences.sort((left, right) => left - right));
+  const run = segmentsAfterLastGap(sequences.sort((left, right) => left - right));
   for (const sequence of sequences) {
     if (!run.includes(sequence)) leftovers.push(segmentName(sequence));
   }
@@ -76,7 +76,7 @@ export function recoverLog(
  * Returns the segments after the last gap in the numbers. Segments before a gap were already released: some file
  * systems do not preserve the order of removals.
  */
-function lastRun(sequences: readonly number[]): number[] {
+function segmentsAfterLastGap(sequences: readonly number[]): number[] {
   let start = 0;
   sequences.forEach((sequence, at) => {
     if (at > 0 && sequence !== (sequences[at - 1] ?? 0) + 1) start = at;
@@ -165,7 +165,7 @@ class LogReader {
   #headerOf(bytes: Uint8Array, sequence: number): SegmentHeader | undefined {
     const header = readSegmentHeader(bytes);
     if (typeof header === 'string') return undefined;
-    const difference = differenceOf(header.identity, this.#identity);
+    const difference = describeMismatch(header.identity, this.#identity);
     if (difference !== undefined) {
       throw new DataDirectoryError(
         `${this.#disk.location}/${segmentName(sequence)} does not match this data directory: ${difference}. ` +
@@ -283,13 +283,13 @@ class LogReader {
   }
 
   #lostDataError(at: Position, durable: Position): CorruptionError {
-    const place =
+    const syncedUpTo =
       durable.sequence === at.sequence
         ? `offset ${durable.offset}`
         : `offset ${durable.offset} of ${segmentName(durable.sequence)}`;
     return this.#corruptionError(
       at,
-      `no valid record was found, although the log had been synced up to ${place}`,
+      `no valid record was found, although the log had been synced up to ${syncedUpTo}`,
     );
   }
 

@@ -5,7 +5,7 @@ import { segmentName } from './segment.ts';
 
 const sliceBytes = 1024 * 1024;
 const slicesPerSync = 8;
-const fillerSuffix = '.tmp';
+const temporarySuffix = '.tmp';
 const zeros = new Uint8Array(sliceBytes);
 
 interface PreparedSegment {
@@ -17,7 +17,7 @@ interface PreparedSegment {
  * Fills the next segment with zeros, in slices, while the current one is in use. Its disk space is then reserved, and
  * switching to it takes no time. A full disk is detected one segment ahead.
  */
-export class SegmentFiller {
+export class SegmentPreallocator {
   readonly #disk: Disk;
   readonly #segmentBytesMax: number;
   #segmentBytes: number;
@@ -71,7 +71,7 @@ export class SegmentFiller {
     this.#filling = true;
     this.#segmentBytes = measureDisk(this.#disk, this.#segmentBytesMax).segmentBytes;
     this.#failure = undefined;
-    const temporary = segmentName(sequence) + fillerSuffix;
+    const temporary = segmentName(sequence) + temporarySuffix;
     const create = (error?: Error): void => {
       if (error !== undefined) return this.#finish(error);
       this.#disk.create(temporary, (createError, file) => {
@@ -117,7 +117,7 @@ export class SegmentFiller {
       return;
     }
     const name = segmentName(sequence);
-    this.#disk.publish(name + fillerSuffix, name, (publishError) => {
+    this.#disk.publish(name + temporarySuffix, name, (publishError) => {
       if (publishError !== undefined || this.#closed) return this.#finish(publishError);
       this.adopt(sequence);
       this.#finish(this.#failure);

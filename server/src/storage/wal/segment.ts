@@ -12,7 +12,7 @@ import {
   writeFrame,
 } from '../frame.ts';
 import { type StorageIdentity, storageFormat } from '../identity.ts';
-import { batchAt, isBefore, type Position, recordKind } from './record.ts';
+import { durablePositionAt, isBefore, type Position, recordKind } from './record.ts';
 
 /**
  * A segment file:
@@ -105,7 +105,7 @@ export function scanSegment(
     const frame = readFrame(target, at, seed);
     if (typeof frame === 'string') return { end: at, clean: frame === 'end' };
     if (frame.kind !== recordKind.batch) visit(frame, at);
-    else if (batchAt(target, { sequence, offset: at }, seed) === undefined) {
+    else if (durablePositionAt(target, { sequence, offset: at }, seed) === undefined) {
       return { end: at, clean: false };
     }
     at = frame.end;
@@ -123,7 +123,7 @@ export function highestDurable(
   let highest: Position | undefined;
   for (let offset = from + ((8 - (from % 8)) % 8); offset <= last; offset += 8) {
     if (bytes[offset + frameKindAt] !== recordKind.batch) continue;
-    const durable = batchAt(target, { sequence, offset }, seed);
+    const durable = durablePositionAt(target, { sequence, offset }, seed);
     if (durable !== undefined && (highest === undefined || isBefore(highest, durable))) {
       highest = durable;
     }

@@ -9,7 +9,7 @@ import { Batch, type LogPoint } from './batch.ts';
 import { checksumSeed, type Position } from './record.ts';
 import type { SegmentInfo } from './recovery.ts';
 import { segmentHeaderBytes, segmentName } from './segment.ts';
-import { SegmentFiller } from './segment-filler.ts';
+import { SegmentPreallocator } from './segment-filler.ts';
 
 export interface WalOptions {
   /** Size of a segment file if the disk is large enough; default 64 MiB. */
@@ -70,7 +70,7 @@ export class Wal {
   readonly #segmentBytes: number;
   readonly #batchBytesMax: number;
   #onFailure: (error: Error) => void;
-  readonly #filler: SegmentFiller;
+  readonly #preallocator: SegmentPreallocator;
   readonly #monotonicMs: (() => number) | undefined;
   readonly #writeSeconds = new Histogram(writeSeconds);
   #writingSinceMs = 0;
@@ -82,11 +82,11 @@ export class Wal {
   #bufferPool: Uint8Array[] = [];
   #durable: Position;
   /** The last entry of the write in progress or the last write. */
-  #written: LogPoint;
+  #lastWritten: LogPoint;
   #last: LogPoint;
   #hardState: HardState;
   #appendedBytes: number;
-  #preparedTwice = false;
+  #hasRetriedPrepare = false;
   #failure: Error | undefined;
   #diskBusy = false;
   /** Number of calls of {@link release} whose files are not removed yet. */
@@ -101,7 +101,7 @@ export class Wal {
 
   /** The free space of the disk that would be left after one more segment. */
   get spareBytes(): number {
-    return (this.#disk.freeBytes?.() ?? Infinity) - this.#filler.segmentBytes;
+    return (this.#disk.freeBytes?.() ?? Infinity) - this.#preallocator.segmentBytes;
   }
 
   measureDisk(): DiskCapacity {
@@ -134,12 +134,12 @@ export class Wal {
     this.#olderSegments = [...start.older];
     this.#hardState = start.hardState;
     this.#last = start.last;
-    this.#written = start.last;
+    this.#lastWritten = start.last;
     this.#durable = { sequence: active.sequence, offset: active.end };
     this.#appendedBytes = start.older.length * segmentBytes + active.end;
-    this.#filler = new SegmentFiller(disk, segmentBytes, () => this.#fillerChanged());
-    if (start.nextPrepared) this.#filler.adopt(active.sequence + 1);
-    else this.#filler.prepare(active.sequence + 1);
+    this.#preallocator = new SegmentPreallocator(disk, segmentBytes, () => this.#onPreallocatorChange());
+    if (start.nextPrepared) this.#preallocator.adopt(active.sequence + 1);
+    else this.#preallocator.prepare(active.sequence + 1);
   }
 
   /** The index of the last appended entry, which may not be durable yet. */
@@ -191,7 +191,7 @@ export class Wal {
 
   /** Set if the next segment could not be prepared. The log still works until the current segment is full. */
   get warning(): string | undefined {
-    return this.#filler.failure === undefined ? undefined : this.#fullError().message;
+    return this.#preallocator.failure === undefined ? undefined : this.#fullError().message;
   }
 
   /**
@@ -314,7 +314,7 @@ export class Wal {
 
   #openBatch(bytes: number): Batch {
     const open = this.#queue.at(-1);
-    const bytesMax = Math.min(this.#batchBytesMax, this.#filler.segmentBytes - segmentHeaderBytes);
+    const bytesMax = Math.min(this.#batchBytesMax, this.#preallocator.segmentBytes - segmentHeaderBytes);
     if (open !== undefined && (open.isEmpty || open.length + bytes <= bytesMax)) {
       return open;
     }
@@ -344,7 +344,7 @@ export class Wal {
         header: {
           identity: this.#identity,
           sequence,
-          base: this.#written,
+          base: this.#lastWritten,
           // No batch is in progress when a segment starts, so the previous segment ends here.
           previousEnd: this.#durable.offset,
           hardState: this.#hardState,
@@ -354,7 +354,7 @@ export class Wal {
     );
     const offset = active.end;
     this.#appendedBytes += bytes.length;
-    this.#written = batch.last;
+    this.#lastWritten = batch.last;
     this.#hardState = batch.hardState ?? this.#hardState;
     active.indexMin = Math.min(active.indexMin, batch.indexMin);
     active.indexMax = Math.max(active.indexMax, batch.indexMax);
@@ -376,7 +376,7 @@ export class Wal {
   }
 
   #finish(batch: Batch): void {
-    this.#measure();
+    this.#recordWriteTime();
     if (this.#failure !== undefined) {
       this.#closeIfIdle();
       return;
@@ -393,7 +393,7 @@ export class Wal {
     this.#closeIfIdle();
   }
 
-  #measure(): void {
+  #recordWriteTime(): void {
     if (this.#monotonicMs === undefined) return;
     const tookMs = this.#monotonicMs() - this.#writingSinceMs;
     this.#writeSeconds.observe(tookMs / 1000);
@@ -406,40 +406,40 @@ export class Wal {
    */
   #startSegment(): boolean {
     if (this.#closing === undefined && this.waitsForSpace()) return false;
-    const prepared = this.#filler.take();
+    const prepared = this.#preallocator.take();
     const next = this.#active.sequence + 1;
     if (prepared === undefined) {
-      if (this.#filler.failure !== undefined) {
+      if (this.#preallocator.failure !== undefined) {
         // Retry once, because disk space may have been freed.
-        if (this.#preparedTwice) {
+        if (this.#hasRetriedPrepare) {
           this.#fail(this.#fullError());
           return false;
         }
-        this.#preparedTwice = true;
+        this.#hasRetriedPrepare = true;
       }
-      this.#filler.prepare(next);
+      this.#preallocator.prepare(next);
       return false;
     }
-    this.#preparedTwice = false;
+    this.#hasRetriedPrepare = false;
     const { file, sequence } = prepared;
     this.#active.file.close();
     const { sequence: full, indexMin, indexMax } = this.#active;
     this.#olderSegments.push({ sequence: full, indexMin, indexMax });
     // Entries past the end of the log were overwritten, so no snapshot needs to cover them.
     for (const one of this.#olderSegments)
-      one.indexMax = Math.min(one.indexMax, this.#written.index);
+      one.indexMax = Math.min(one.indexMax, this.#lastWritten.index);
     this.#active = { sequence, indexMin: Infinity, indexMax: 0, file, size: file.size(), end: 0 };
-    this.#filler.prepare(next + 1);
+    this.#preallocator.prepare(next + 1);
     return true;
   }
 
-  #fillerChanged(): void {
+  #onPreallocatorChange(): void {
     this.#startNext();
     this.#closeIfIdle();
   }
 
   #fullError(): Error {
-    const cause = this.#filler.failure;
+    const cause = this.#preallocator.failure;
     return new Error(
       `cannot allocate the next log segment in ${this.#disk.location} (${cause?.message}). ` +
         'No acknowledged writes were lost. Free up disk space, then restart the member',
@@ -475,8 +475,8 @@ export class Wal {
     const done = this.#closing;
     if (done === undefined || this.#isClosed || this.#diskBusy || this.#queue.length > 0) return;
     if (this.#releasing > 0) return;
-    this.#filler.close();
-    if (this.#filler.busy) return;
+    this.#preallocator.close();
+    if (this.#preallocator.busy) return;
     this.#isClosed = true;
     this.#active.file.close();
     done();

@@ -8,7 +8,7 @@ import { Member } from '../../../src/member/member.ts';
 import {
   decodeFrame,
   encodeFrame,
-  type Introduction,
+  type HandshakeInfo,
   peerProtocolVersion,
 } from '../../../src/member/peers/frame.ts';
 import type { PeerLink, PeerNetwork } from '../../../src/ports.ts';
@@ -155,7 +155,7 @@ export class FuzzedCluster {
     return Math.max(...this.hosts.map(({ member }) => member?.raft.term ?? 0));
   }
 
-  introduction(memberId: string): Introduction {
+  introduction(memberId: string): HandshakeInfo {
     const record = this.hosts.find((host) => host.record.memberId === memberId)?.record;
     const name = record?.name ?? 'x';
     return {

@@ -14,7 +14,7 @@ import {
   type RangeRequest,
   type TxnRequest,
 } from '../../../src/core/model.ts';
-import { type HubStream, WatchHub } from '../../../src/core/watch/watch-hub.ts';
+import { type ConnectionWatches, WatchDispatcher } from '../../../src/core/watch/watch-hub.ts';
 import { range } from '../store-requests.ts';
 import { describePairs, describeReply } from './describe-replies.ts';
 import { permissionsOf } from './permissions.ts';
@@ -34,8 +34,8 @@ export class MachineScript {
     })),
   );
   #clock = new LeaseClock({ ticksPerSecond });
-  readonly #hub = new WatchHub(this.#machine.store);
-  readonly #stream: HubStream;
+  readonly #hub = new WatchDispatcher(this.#machine.store);
+  readonly #stream: ConnectionWatches;
   readonly #lines: string[] = [];
   #index = 0;
 

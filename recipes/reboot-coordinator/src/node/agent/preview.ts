@@ -6,7 +6,7 @@ import { shownPolicy } from '../../policy/records/settings.ts';
 import type { HostStatus } from '../../policy/status.ts';
 import type { HostFacts } from '../../policy/steps/registration.ts';
 import { servedAddress } from '../balancer/served-address.ts';
-import { disabledService } from '../host/agent-unit.ts';
+import { disabledUnitWarning } from '../host/agent-unit.ts';
 import { findConflictingUpdaters } from '../host/conflicting-updaters.ts';
 import { systemReboot } from '../host/hooks.ts';
 import { agentCheckOf, type LinuxHostOptions } from '../host/host-options.ts';
@@ -33,7 +33,7 @@ export interface Finding {
   readonly lines: readonly string[];
 }
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 const sourceMsMax = 120_000;
 
 /**
@@ -69,26 +69,26 @@ export async function* previewAgent(
     );
   }
   const { env = process.env, root = '/' } = options.host;
-  const context = { root, env, signal: never };
-  const service = await disabledService(context, Number(runningPid) || undefined);
+  const context = { root, env, signal: neverAborted };
+  const service = await disabledUnitWarning(context, Number(runningPid) || undefined);
   if (service !== undefined) yield finding('service', service, service);
   yield finding('boot', { bootId, version }, `${bootId}, version ${version}`);
   const needs = sources.map(({ source, need }) => ({ name: source.name, ...need }));
   yield finding('sources', needs, ...sources.map(({ line }) => line));
-  const need = await host.needsReboot(never);
+  const need = await host.needsReboot(neverAborted);
   const target = need.needed === 'yes' ? need.target : undefined;
   const then = target === undefined ? '' : `, and would boot into ${target}`;
   const outdated = need.needed === 'no' && need.outdated ? [`not patched: ${need.outdated}`] : [];
   yield finding('needed', need, `${need.needed}${then}`, ...outdated);
-  const [next, obstacle] = [await host.nextVersion(never), await host.obstacle(never)];
+  const [next, obstacle] = [await host.nextVersion(neverAborted), await host.obstacle(neverAborted)];
   yield* machineFindings(next, obstacle);
-  const isLast = await host.isLast(never);
+  const isLast = await host.isLast(neverAborted);
   if (options.host.lastCommand !== undefined) {
     yield finding('last', isLast, isLast ? 'it reboots after the rest of its group' : 'no');
   }
   if (member !== undefined) yield finding('member', member, `it runs cluster member ${member}`);
   if ((options.host.readyChecks ?? options.host.serves) !== undefined) {
-    const ready = await host.isReady(never);
+    const ready = await host.isReady(neverAborted);
     yield finding('ready', ready, ready.isGreen ? 'passing' : `failing: ${ready.why}`);
   }
   yield* hookFindings(options.host);
@@ -140,7 +140,7 @@ function finding(name: string, value: unknown, ...lines: readonly string[]): Fin
 }
 
 async function cachedSources({ sources, env = process.env, root = '/' }: LinuxHostOptions) {
-  const context = { root, env, signal: never, timeoutMs: sourceMsMax };
+  const context = { root, env, signal: neverAborted, timeoutMs: sourceMsMax };
   const used: readonly Source[] = sources ?? (await autoSources(context));
   return Promise.all(
     used.map(async (source) => {
@@ -170,13 +170,13 @@ async function* hookFindings(host: LinuxHostOptions): AsyncGenerator<Finding, vo
     yield finding(
       name,
       line ?? null,
-      line === undefined ? 'nothing to run' : await runText(line, host),
+      line === undefined ? 'nothing to run' : await describeCommand(line, host),
     );
   }
 }
 
 /** Describes a command and, if it starts with a plain word, checks that the program exists. */
-async function runText(line: string, { env }: LinuxHostOptions): Promise<string> {
+async function describeCommand(line: string, { env }: LinuxHostOptions): Promise<string> {
   const [, program] = /^\s*([\w./-]+)(\s|$)/.exec(line) ?? [];
   if (program === undefined) return `would run ${line}`;
   const script = 'case $0 in */*) test -x "$0" ;; *) command -v "$0" ;; esac';
@@ -205,10 +205,10 @@ async function* policyFindings(
   );
   if (policy?.balancers?.length) yield await balancerFinding(options, policy.balancers, name);
   const extra = (policy?.checks ?? []).map((check) => check.replaceAll('{id}', id));
-  const checks = await host.check(extra, never);
+  const checks = await host.check(extra, neverAborted);
   const hasChecks =
     extra.length + (options.checks ?? []).length > 0 || options.serves !== undefined;
-  const services = await host.services(never);
+  const services = await host.services(neverAborted);
   const ofChecks = checks.isGreen ? (hasChecks ? ['passing'] : []) : [`failing: ${checks.why}`];
   const lines = [...ofChecks, ...servicesLines(services)];
   const none =
@@ -226,7 +226,7 @@ async function balancerFinding(
   // health checks.
   const host = new LinuxHost({ serves });
   host.setBalancers(pages, name);
-  const found = await host.inRotation(never);
+  const found = await host.inRotation(neverAborted);
   return finding(
     'balancer',
     found,

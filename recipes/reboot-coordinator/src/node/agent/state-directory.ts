@@ -16,12 +16,12 @@ export class StateDirectory {
   readonly path: string;
   /** SHA-256 of the secret, in hexadecimal. */
   readonly credential: string;
-  readonly #claim: Server | undefined;
+  readonly #lock: Server | undefined;
 
-  private constructor(path: string, credential: string, claim: Server | undefined) {
+  private constructor(path: string, credential: string, lock: Server | undefined) {
     this.path = path;
     this.credential = credential;
-    this.#claim = claim;
+    this.#lock = lock;
   }
 
   /**
@@ -36,16 +36,16 @@ export class StateDirectory {
         `cannot use state directory ${directory} (${(error as Error).message}); run as root, or choose another directory with --state-dir`,
       );
     }
-    const claim = await lockDirectory(directory);
+    const lock = await lockDirectory(directory);
     try {
       await writeFile(join(directory, pidFile), `${process.pid}\n`, { mode: 0o600 });
       return new StateDirectory(
         directory,
         credentialOf(await readOrCreateSecret(directory)),
-        claim,
+        lock,
       );
     } catch (error) {
-      claim?.close();
+      lock?.close();
       throw error;
     }
   }
@@ -63,21 +63,21 @@ export class StateDirectory {
     const secret = await readSecret(directory);
     const credential = secret === undefined ? undefined : credentialOf(secret);
     try {
-      const claim = await lockDirectory(directory);
-      claim?.close();
+      const lock = await lockDirectory(directory);
+      lock?.close();
       return { credential, runningPid: undefined };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') {
         return { credential, runningPid: undefined };
       }
-      return { credential, runningPid: await pidIn(directory) };
+      return { credential, runningPid: await readPid(directory) };
     }
   }
 
   async close(): Promise<void> {
     await rm(join(this.path, pidFile), { force: true });
-    const claim = this.#claim;
-    if (claim !== undefined) await new Promise<void>((done) => claim.close(() => done()));
+    const lock = this.#lock;
+    if (lock !== undefined) await new Promise<void>((done) => lock.close(() => done()));
   }
 }
 
@@ -96,14 +96,14 @@ async function lockDirectory(directory: string): Promise<Server | undefined> {
   }).catch(async (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EADDRINUSE') throw error;
     throw new Error(
-      `another agent is already running on this host with state directory ${directory} (PID ${await pidIn(directory)}); stop it first`,
+      `another agent is already running on this host with state directory ${directory} (PID ${await readPid(directory)}); stop it first`,
     );
   });
   server.unref();
   return server;
 }
 
-async function pidIn(directory: string): Promise<string> {
+async function readPid(directory: string): Promise<string> {
   const text = await readFile(join(directory, pidFile), 'utf8').catch(() => '');
   return text.trim() || 'unknown';
 }
@@ -113,8 +113,8 @@ function credentialOf(secret: string): string {
 }
 
 async function readOrCreateSecret(directory: string): Promise<string> {
-  const there = await readSecret(directory);
-  if (there !== undefined) return there;
+  const existing = await readSecret(directory);
+  if (existing !== undefined) return existing;
   const secret = randomBytes(32).toString('hex');
   // Write the secret durably. If it were lost, this host would be rejected as a different machine.
   await writeSmallFile(join(directory, secretFile), `${secret}\n`);

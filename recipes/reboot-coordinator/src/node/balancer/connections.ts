@@ -52,7 +52,7 @@ export async function containerConnections(
   const containers = remote.length === 0 ? [] : await otherNamespaces(proc);
   // Ignore read errors, because a process may exit at any time.
   const lists = await Promise.all(containers.map((one) => socketsOf(one).catch(() => [])));
-  return openConnections(lists.flatMap(acceptedIn).filter(({ from }) => remote.includes(from)));
+  return openConnections(lists.flatMap(inboundSockets).filter(({ from }) => remote.includes(from)));
 }
 
 export function isLoopback(address: string): boolean {
@@ -74,7 +74,7 @@ function openConnections(sockets: readonly TcpSocket[]): Connection[] {
  * Keeps only inbound connections, because a container may also be a client of the load balancer's
  * host.
  */
-function acceptedIn(sockets: readonly TcpSocket[]): TcpSocket[] {
+function inboundSockets(sockets: readonly TcpSocket[]): TcpSocket[] {
   const ports = new Set(sockets.filter(({ state }) => state === listening).map(({ port }) => port));
   return sockets.filter(({ port }) => ports.has(port));
 }
@@ -101,7 +101,7 @@ async function socketsOf(folder: string): Promise<TcpSocket[]> {
     port: Number.parseInt(port, 16),
     state,
     get from() {
-      return addressOf(remote);
+      return decodeAddress(remote);
     },
   }));
 }
@@ -110,7 +110,7 @@ async function socketsOf(folder: string): Promise<TcpSocket[]> {
  * Decodes an IP address from `/proc/net/tcp` or `tcp6`, which print it as 32-bit words in host byte
  * order.
  */
-function addressOf(hex: string): string {
+function decodeAddress(hex: string): string {
   const bytes = Buffer.from(hex, 'hex');
   if (endianness() === 'LE') bytes.swap32();
   if (bytes.length === 4) return bytes.join('.');

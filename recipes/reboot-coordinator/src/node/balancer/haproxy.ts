@@ -61,8 +61,8 @@ interface OwnRow extends ServerRow {
  * How long a stats page is cached, per row. Every host reads the whole page, so larger pages are
  * cached for longer: with 1,000 hosts, HAProxy serves at most 20 pages a second.
  */
-const freshMsPerRow = 50;
-const freshMsMax = 50_000;
+const cacheMsPerRow = 50;
+const cacheMsMax = 50_000;
 /**
  * How long to wait for HAProxy to notice a drain. It probes the agent every two seconds, unless
  * `agent-inter` says otherwise.
@@ -94,7 +94,7 @@ export class Haproxy implements Balancer {
   }
 
   async rotation(signal: AbortSignal, isDecisive: boolean): Promise<Rotation> {
-    const view = await (isDecisive ? this.#read(signal) : this.#recent(signal));
+    const view = await (isDecisive ? this.#read(signal) : this.#readCached(signal));
     if (view.kind !== 'seen') return { isGreen: false, why: view.why };
     const shared = view.rows.filter((row) => row.shared.length > 0);
     const rows = withoutStandbys(shared.length > 0 ? shared : view.rows);
@@ -111,13 +111,13 @@ export class Haproxy implements Balancer {
    * nothing about an update, or if the host is drained, which may work by failing the health check.
    */
   async check({ signal }: CheckContext, isDrained: boolean): Promise<CheckResult> {
-    const view = isDrained ? undefined : await this.#recent(signal);
+    const view = isDrained ? undefined : await this.#readCached(signal);
     const rows = view?.kind === 'seen' ? view.rows : [];
     return failIfAny(rows.filter((row) => stateOfRow(row) === 'down'));
   }
 
   async whyUndrainable(signal: AbortSignal): Promise<string | undefined> {
-    return this.#whyUndrainable(await this.#recent(signal));
+    return this.#whyUndrainable(await this.#readCached(signal));
   }
 
   #whyUndrainable(view: StatsView): string | undefined {
@@ -206,7 +206,7 @@ export class Haproxy implements Balancer {
     const ofRows = view.rows.flatMap((row): OpenRequest[] => {
       const key = `${row.at} ${rowName(row)}`;
       const open = numberRequests(
-        this.#generationOf(key, row),
+        this.#requestIdPrefix(key, row),
         row.requests,
         `requests to ${rowName(row)}`,
       );
@@ -231,7 +231,7 @@ export class Haproxy implements Balancer {
    * Returns the ID prefix for a row's requests. It changes while sticky sessions bring new
    * requests, so that they aren't mistaken for long-lived ones.
    */
-  #generationOf(key: string, { total }: ServerRow): string {
+  #requestIdPrefix(key: string, { total }: ServerRow): string {
     const now = this.#options.time.now();
     const was = this.#totals.get(key) ?? { total, grewAt: Number.NEGATIVE_INFINITY };
     const grewAt = total > was.total ? now : was.grewAt;
@@ -246,7 +246,7 @@ export class Haproxy implements Balancer {
     return [...new Set(ports.flatMap((port) => port || []))];
   }
 
-  #recent(signal: AbortSignal): Promise<StatsView> | StatsView {
+  #readCached(signal: AbortSignal): Promise<StatsView> | StatsView {
     const last = this.#last;
     return last && this.#options.time.now() < last.freshUntil ? last.view : this.#read(signal);
   }
@@ -271,7 +271,7 @@ export class Haproxy implements Balancer {
     if (signal.aborted) return view;
     const rowsMax = Math.max(...readings.map((one) => (one.kind === 'read' ? one.rows.length : 0)));
     const was = this.#last?.view;
-    this.#last = { view, freshUntil: time.now() + Math.min(rowsMax * freshMsPerRow, freshMsMax) };
+    this.#last = { view, freshUntil: time.now() + Math.min(rowsMax * cacheMsPerRow, cacheMsMax) };
     if (was !== undefined && this.#summaryOf(was) !== this.#summaryOf(view)) onChange();
     return view;
   }
@@ -315,11 +315,11 @@ function viewOf(
     // Name each backend by both hostname and IP address: two groups may have different URLs for one
     // HAProxy, and one URL may lead to several addresses.
     const address = formatAddress({ host: reading.from, port: portOfPage(reading.page) });
-    const places = [...new Set([at, address])];
+    const aliases = [...new Set([at, address])];
     for (const row of found) {
       const sharing = capacityOf(row.backend, reading.rows, found);
       const shared = sharing
-        ? places.map((place) => ({ name: `${row.backend} at ${place}`, ...sharing }))
+        ? aliases.map((alias) => ({ name: `${row.backend} at ${alias}`, ...sharing }))
         : [];
       rows.push({ ...row, at, shared });
     }

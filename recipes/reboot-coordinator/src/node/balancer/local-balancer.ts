@@ -97,9 +97,9 @@ export async function whyOnlyBalancer(
 ): Promise<string | undefined> {
   for (const pages of groups) {
     const valid = pages.filter((page) => URL.canParse(page));
-    const places = await Promise.allSettled(valid.map((page) => runsHere(page, network)));
-    if (places.some((place) => place.status === 'fulfilled' && !place.value)) continue;
-    const unresolved = places.find((place) => place.status === 'rejected');
+    const results = await Promise.allSettled(valid.map((page) => runsHere(page, network)));
+    if (results.some((place) => place.status === 'fulfilled' && !place.value)) continue;
+    const unresolved = results.find((place) => place.status === 'rejected');
     if (unresolved !== undefined)
       return `it needs a reboot, but cannot determine whether it runs the only HAProxy: ${(unresolved.reason as Error).message}; ${advice}`;
     for (const page of valid) {

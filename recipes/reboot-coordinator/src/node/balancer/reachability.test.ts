@@ -5,14 +5,14 @@ import { test } from 'node:test';
 import { onLinux } from '../../../../../test/support/on-linux.ts';
 import { freePorts } from '../../../../../test/support/ports.ts';
 import { virtualTime } from '../../../test/support/virtual-time.ts';
-import { Service } from './service.ts';
+import { BalancedService } from './service.ts';
 
 const { signal } = new AbortController();
 const context = { env: {}, timeoutMs: 1_000, signal };
 const onWait = async () => {};
 
 function serviceWith(notes: Set<string>, options) {
-  return new Service({
+  return new BalancedService({
     served: { host: '127.0.0.1', port: 8080 },
     healthPort: { port: 8081, delayMs: 1_000, checkService: async () => ({ isGreen: true }) },
     ...{ drainMs: 1_000, log: () => {}, onChange: () => {} },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { virtualTime } from '../../../test/support/virtual-time.ts';
-import { Service } from './service.ts';
+import { BalancedService } from './service.ts';
 
 const { signal } = new AbortController();
 const minuteMs = 60_000;
@@ -36,7 +36,7 @@ function hostWith(options = {}) {
     total: world.requests.filter(([from]) => from <= time.ms).length,
     ...world.row,
   });
-  const service = new Service({
+  const service = new BalancedService({
     served: { host: '127.0.0.1', port: 8080 },
     agentCheck: { port: 2382 },
     ...{ hasDrainCommand: false, drainMs: 10 * minuteMs, isDrained: false },

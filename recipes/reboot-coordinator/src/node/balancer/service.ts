@@ -40,7 +40,7 @@ export interface ServiceOptions {
   readonly isDrained: boolean;
   readonly notes: PersistentFlags;
   readonly log: (line: string) => void;
-  /** Called when the result of {@link Service.obstacle} may have changed. */
+  /** Called when the result of {@link BalancedService.obstacle} may have changed. */
   readonly onChange: () => void;
   /** Lets tests replace the clock, the kernel and the stats pages. */
   readonly dependencies?: Dependencies | undefined;
@@ -53,7 +53,7 @@ export interface Dependencies
   readonly containerConnections: (from: readonly string[]) => Promise<readonly Connection[]>;
 }
 
-type State =
+type DrainState =
   | { readonly kind: 'serving' | 'draining' }
   /** `longLived`: the IDs of the requests that outlasted the drain timeout. */
   | { readonly kind: 'drained'; readonly longLived: ReadonlySet<string> };
@@ -73,7 +73,7 @@ const realDependencies: Dependencies = {
 };
 const done: HookResult = { isDone: true };
 
-export class Service {
+export class BalancedService {
   readonly agentCheck: AgentCheck | undefined;
   readonly healthPort: HealthPort | undefined;
   readonly #options: ServiceOptions;
@@ -82,7 +82,7 @@ export class Service {
   readonly #reachability: Reachability | undefined;
   #pages: { readonly urls: readonly string[]; readonly haproxy: Haproxy } | undefined;
   #name = '';
-  #state: State;
+  #state: DrainState;
 
   constructor(options: ServiceOptions) {
     const { agentCheck, healthPort, served, notes, isDrained, onChange } = options;
@@ -220,12 +220,12 @@ export class Service {
    */
   async backends(pages: readonly string[], signal: AbortSignal): Promise<Backends> {
     const serves = this.#options.served !== undefined || this.askedBy !== 'nobody';
-    const ofOthers = [...new Set(serves ? pages : [])].filter(
+    const otherPages = [...new Set(serves ? pages : [])].filter(
       (page) => URL.canParse(page) && !this.#pages?.urls.includes(page),
     );
     const all = await Promise.all([
       this.#pages?.haproxy.backends(signal, true) ?? [],
-      ...ofOthers.map(async (page) =>
+      ...otherPages.map(async (page) =>
         this.#newHaproxy([page]).backends(signal, await this.#isProbedFrom(page)),
       ),
     ]);
@@ -296,7 +296,7 @@ export class Service {
     return why === undefined ? done : { isDone: false, why };
   }
 
-  #enter(state: State): void {
+  #enter(state: DrainState): void {
     this.#state = state;
     this.agentCheck?.setDrained(!this.isServing);
   }

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
-import { pageUrl, readPage, serversIn } from './stats-page.ts';
+import { pageUrl, readPage, parseServers } from './stats-page.ts';
 
 const head = '# pxname,svname,qcur,scur,status,weight,type,last_chk,check_status,addr,\n';
 const csv = `${head}web,FRONTEND,,9,OPEN,,0,,,,\nweb,a,1,2,DOWN,1,2,"no ""ok"", but 500",* L7STS,[fd00::1]:80,\n`;
 
 test('the servers are read by the names of the columns, also behind a quoted comma', () => {
   const address = { host: 'fd00::1', port: 80 };
-  assert.deepEqual(serversIn(csv), [
+  assert.deepEqual(parseServers(csv), [
     {
       ...{ backend: 'web', name: 'a', address, status: 'DOWN', weight: 1, isBackup: false },
       ...{ requests: 3, total: 0, connections: 2, check: 'L7STS', agent: '' },
@@ -18,8 +18,8 @@ test('the servers are read by the names of the columns, also behind a quoted com
 });
 
 test('an unrelated page or a partial stats page is rejected', () => {
-  assert.throws(() => serversIn('<html>'), /not an HAProxy stats page/);
-  assert.throws(() => serversIn(csv.slice(0, -9)), /truncated/);
+  assert.throws(() => parseServers('<html>'), /not an HAProxy stats page/);
+  assert.throws(() => parseServers(csv.slice(0, -9)), /truncated/);
 });
 
 test('a password is sent as HAProxy expects it, and stands in no message', async (t) => {

@@ -72,7 +72,7 @@ export async function readPage(page: string, signal: AbortSignal): Promise<PageR
     const response = await httpRequest(csvUrl(url), { headers, signal: limited.signal });
     if (!isSuccess(response)) throw new Error(statusText(response.statusCode));
     const from = plainAddress(response.socket.remoteAddress ?? '');
-    return { kind: 'read', from, rows: serversIn(await textOf(response, mebibytesMax)) };
+    return { kind: 'read', from, rows: parseServers(await textOf(response, mebibytesMax)) };
   } catch (error) {
     const why = limited.signal.aborted
       ? `no response within ${answerMsMax / 1_000} s`
@@ -109,7 +109,7 @@ function csvUrl({ origin, pathname, search }: URL): URL {
  * Parses the server rows of a CSV stats page.
  * @throws Error if the text is truncated or isn't a stats page.
  */
-export function serversIn(csv: string): ServerRow[] {
+export function parseServers(csv: string): ServerRow[] {
   if (!csv.startsWith('# pxname,svname,')) throw new Error('not an HAProxy stats page');
   if (!csv.endsWith('\n')) throw new Error('the page is truncated');
   const [head = '', ...lines] = csv.slice(2).trimEnd().split('\n');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
-import { disabledService } from './agent-unit.ts';
+import { disabledUnitWarning } from './agent-unit.ts';
 
 const signal = new AbortController().signal;
 const enabled = 'MainPID=7\nUnitFileState=enabled\nWantedBy=multi-user.target\nTriggeredBy=';
@@ -11,7 +11,7 @@ test('disabledService warns if systemd runs the agent but does not start it afte
   const root = new FakeRoot(t);
   const warning = (properties: string, pid: number | undefined = 7) => {
     root.program('systemctl', `echo '${properties}'`);
-    return disabledService({ root: root.path, env: root.env, signal }, pid);
+    return disabledUnitWarning({ root: root.path, env: root.env, signal }, pid);
   };
   assert.equal(await warning(disabled), undefined, 'there is no process 7');
   root.write('proc/7/cgroup', '0::/system.slice/agent.service\n');
@@ -37,7 +37,7 @@ test('disabledService finds the service of the agent in all kinds of control gro
   root.program('systemctl', `echo '${disabled}'`);
   const isFound = async (groups: string) => {
     root.write('proc/7/cgroup', groups);
-    return (await disabledService({ root: root.path, env: root.env, signal }, 7)) !== undefined;
+    return (await disabledUnitWarning({ root: root.path, env: root.env, signal }, 7)) !== undefined;
   };
   assert.ok(await isFound('4:memory:/x\n1:name=systemd:/system.slice/agent.service\n0::/\n'));
   assert.ok(!(await isFound('0::/user.slice/user-0.slice/session-3.scope\n')));
@@ -47,6 +47,6 @@ test('disabledService finds the service of the agent in all kinds of control gro
 test('disabledService examines the service of the packages if no agent runs', async (t) => {
   const root = new FakeRoot(t);
   root.program('systemctl', `echo '${disabled}'`);
-  const warning = await disabledService({ root: root.path, env: root.env, signal }, undefined);
+  const warning = await disabledUnitWarning({ root: root.path, env: root.env, signal }, undefined);
   assert.match(warning ?? '', /systemctl enable lockstep-reboot-agent\.service/);
 });

@@ -16,7 +16,7 @@ const notEnabledStates = ['disabled', 'enabled-runtime', 'linked', 'linked-runti
  * @param pid the agent's process ID. If omitted, the packaged unit is checked, provided that it is
  * installed.
  */
-export async function disabledService(
+export async function disabledUnitWarning(
   context: UpdaterContext,
   pid: number | undefined,
 ): Promise<string | undefined> {

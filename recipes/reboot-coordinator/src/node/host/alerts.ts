@@ -3,9 +3,9 @@ import { PolicyError } from '../../policy/policy-error.ts';
 import { httpRequest, isSuccess, textOf } from '../http-request.ts';
 import { namesText } from './format-text.ts';
 import {
-  answerIn,
+  parseResponse,
   answerMebibytesMax,
-  hasWarnings,
+  warningsMessage,
   type ListedAlert,
   type Rule,
   readRules,
@@ -43,8 +43,8 @@ export function parseAlertFilter(text: string, url: URL): AlertFilter {
   const base = `${url.origin}${url.pathname.replace(/\/+$/, '')}`;
   return {
     url: `${base}/api/v1/alerts`,
-    only: namesIn(text, url, 'only'),
-    ignore: namesIn(text, url, 'ignore'),
+    only: parseNameMatcher(text, url, 'only'),
+    ignore: parseNameMatcher(text, url, 'ignore'),
   };
 }
 
@@ -52,7 +52,7 @@ export function parseAlertFilter(text: string, url: URL): AlertFilter {
  * Returns a matcher for a parameter's patterns. In a URL, `+` is a space and `#` ends the query,
  * whereas in a regular expression both are part of the pattern, so either reading is accepted.
  */
-function namesIn(text: string, url: URL, parameter: string): NameMatcher | undefined {
+function parseNameMatcher(text: string, url: URL, parameter: string): NameMatcher | undefined {
   const values = url.searchParams.getAll(parameter);
   if (values.length === 0) return undefined;
   if (parameter === 'only' && values.every((value) => value === '')) {
@@ -85,25 +85,25 @@ export async function alertsCheck(
   { url, only, ignore }: AlertFilter,
   signal: AbortSignal,
 ): Promise<CheckResult> {
-  const counts = (name: string): boolean =>
+  const matches = (name: string): boolean =>
     only?.test(name) !== false && ignore?.test(name) !== true;
-  const listed = await resultOfList(url, counts, signal);
+  const listed = await checkFiringAlerts(url, matches, signal);
   if (!listed.isGreen) return listed;
   const all = await readRules(url, signal);
   if (all.length === 0) {
     return cannotTell('the server has no alerting rule; use the server that evaluates your rules');
   }
-  const rules = all.filter(({ name }) => counts(name));
+  const rules = all.filter(({ name }) => matches(name));
   if (rules.length === 0) {
     return cannotTell('the filter leaves no alerting rule of the server; correct only= or ignore=');
   }
   // Read the start time last, to detect a restart between the requests.
-  return resultOfRules(rules, await readStart(url, signal));
+  return checkRules(rules, await readStart(url, signal));
 }
 
-async function resultOfList(
+async function checkFiringAlerts(
   url: string,
-  counts: (name: string) => boolean,
+  matches: (name: string) => boolean,
   signal: AbortSignal,
 ): Promise<CheckResult> {
   const response = await httpRequest(new URL(url), { signal });
@@ -112,7 +112,7 @@ async function resultOfList(
     return failed(`answers ${response.statusCode}`);
   }
   const text = await textOf(response, answerMebibytesMax);
-  const { data, warnings } = answerIn<{ alerts?: readonly ListedAlert[] }>(text);
+  const { data, warnings } = parseResponse<{ alerts?: readonly ListedAlert[] }>(text);
   if (!Array.isArray(data?.alerts)) {
     return Array.isArray(data)
       ? failed('this looks like Alertmanager; use the Prometheus address instead')
@@ -121,12 +121,12 @@ async function resultOfList(
   const firing = data.alerts
     .filter(({ state }: ListedAlert) => state === 'firing')
     .map(({ labels }: ListedAlert) => String(labels?.alertname ?? 'an alert without a name'))
-    .filter(counts);
+    .filter(matches);
   if (firing.length > 0) return failed(`firing: ${listOf(firing)}`);
-  return warnings?.length ? cannotTell(hasWarnings) : passed;
+  return warnings?.length ? cannotTell(warningsMessage) : passed;
 }
 
-function resultOfRules(rules: readonly Rule[], start: ServerStart | undefined): CheckResult {
+function checkRules(rules: readonly Rule[], start: ServerStart | undefined): CheckResult {
   const named = (test: (rule: Rule) => boolean): string | undefined => {
     const names = rules.filter(test).map(({ name }) => name);
     return names.length === 0 ? undefined : listOf(names);

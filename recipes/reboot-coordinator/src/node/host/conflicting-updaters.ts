@@ -1,4 +1,4 @@
-import { namesIn, textOf } from './host-files.ts';
+import { listFolder, textOf } from './host-files.ts';
 import { runProgram } from './shell-command.ts';
 import type { SystemContext } from './systemd.ts';
 
@@ -77,7 +77,7 @@ async function dnfTimer(context: UpdaterContext): Promise<string | undefined> {
 async function aptSetting(root: string, name: string): Promise<{ path?: string; value?: string }> {
   const folder = 'etc/apt/apt.conf.d';
   // apt ignores files with other names, such as backup copies.
-  const parts = (await namesIn(root, folder)).filter((part) =>
+  const parts = (await listFolder(root, folder)).filter((part) =>
     /^[\w-]+$|^[\w-][\w.-]*\.conf$/.test(part),
   );
   const pattern = new RegExp(`(?:^|[\\s{;:])${name}(?:\\s+|(?<=\\{))"?(\\w+)"?\\s*[;}]`, 'gi');
@@ -159,7 +159,7 @@ async function zincati(context: UpdaterContext): Promise<string | undefined> {
  */
 async function kured({ root }: UpdaterContext): Promise<string | undefined> {
   const folders = ['var/log/pods', 'var/log/containers'];
-  const names = (await Promise.all(folders.map((folder) => namesIn(root, folder)))).flat();
+  const names = (await Promise.all(folders.map((folder) => listFolder(root, folder)))).flat();
   const isFound = names.some((name) => /(^|_)kured-/.test(name));
   return isFound
     ? 'kured appears to be running here (its pod logs are present) and may reboot this host; delete its DaemonSet or exclude this node from it'
@@ -183,8 +183,8 @@ async function isEnabled(unit: string, context: UpdaterContext): Promise<boolean
 
 async function isLinked(unit: string, root: string): Promise<boolean> {
   for (const folder of ['etc/systemd/system', 'usr/lib/systemd/system']) {
-    const wants = (await namesIn(root, folder)).filter((name) => name.endsWith('.wants'));
-    const names = await Promise.all(wants.map((name) => namesIn(root, `${folder}/${name}`)));
+    const wants = (await listFolder(root, folder)).filter((name) => name.endsWith('.wants'));
+    const names = await Promise.all(wants.map((name) => listFolder(root, `${folder}/${name}`)));
     if (names.flat().includes(unit)) return true;
   }
   return false;
@@ -192,6 +192,6 @@ async function isLinked(unit: string, root: string): Promise<boolean> {
 
 /** Returns the texts of the files with this extension, sorted by their names. */
 async function textsIn(root: string, folder: string, extension: string): Promise<string[]> {
-  const names = (await namesIn(root, folder)).filter((name) => name.endsWith(extension));
+  const names = (await listFolder(root, folder)).filter((name) => name.endsWith(extension));
   return Promise.all(names.map((name) => textOf(root, `${folder}/${name}`)));
 }

@@ -1,6 +1,6 @@
 /** Finds the kernel that GRUB will start, from the files that `grub-mkconfig` and `grub-set-default` write. */
-import { variablesIn } from '../trial-boot/grub-environment.ts';
-import { hasPath, namesIn, textOf } from './host-files.ts';
+import { parseVariables } from '../trial-boot/grub-environment.ts';
+import { hasPath, listFolder, textOf } from './host-files.ts';
 import { compareKernels } from './kernel-versions.ts';
 
 interface MenuItem {
@@ -22,12 +22,12 @@ export async function grubKernel(root: string): Promise<string | undefined> {
   const config = await readConfig(root);
   const environment =
     (await textOf(root, '/boot/grub/grubenv')) || (await textOf(root, '/boot/grub2/grubenv'));
-  const variables = variablesIn(environment);
-  const configured = defaultIn(config).replace(
+  const variables = parseVariables(environment);
+  const configured = defaultEntryOf(config).replace(
     /\$\{?(\w+)\}?/g,
     (_, name) => variables[name] ?? '',
   );
-  let items = menuIn(config, await readBootEntries(root));
+  let items = parseMenu(config, await readBootEntries(root));
   let item: MenuItem | undefined;
   for (const name of (variables.next_entry || configured).split('>')) {
     // GRUB starts the first entry if the default does not exist.
@@ -40,7 +40,7 @@ export async function grubKernel(root: string): Promise<string | undefined> {
 
 /** Returns the kernel that an entry such as `1>2` starts; undefined if the menu lacks the entry. */
 export function kernelOfEntry(config: string, entry: string): string | undefined {
-  let item: MenuItem | undefined = { names: [], items: menuIn(config, []) };
+  let item: MenuItem | undefined = { names: [], items: parseMenu(config, []) };
   for (const name of entry.split('>')) item = itemNamed(item?.items ?? [], name);
   return item?.kernel;
 }
@@ -59,7 +59,7 @@ export function entryOf(config: string, kernel: string): string | undefined {
       if (item.items.length > 0) return pathsIn(item.items).map((inner) => `${name}>${inner}`);
       return item.kernel === kernel && name.includes(kernel) ? [name] : [];
     });
-  return pathsIn(menuIn(config, []))[0];
+  return pathsIn(parseMenu(config, []))[0];
 }
 
 export async function readConfig(root: string): Promise<string> {
@@ -77,7 +77,7 @@ export async function readConfig(root: string): Promise<string> {
  * is a `next_entry`. Later assignments override it, except conditional ones, which handle failed
  * boots.
  */
-export function defaultIn(config: string): string {
+export function defaultEntryOf(config: string): string {
   let value: string | undefined;
   let depth = 0;
   for (const line of config.split('\n')) {
@@ -91,7 +91,7 @@ export function defaultIn(config: string): string {
   return value ?? '0';
 }
 
-function menuIn(config: string, bootEntries: readonly MenuItem[]): MenuItem[] {
+function parseMenu(config: string, bootEntries: readonly MenuItem[]): MenuItem[] {
   const menu: MenuItem = { names: [], items: [] };
   // The stack of open `{ }` blocks, including function bodies, with the innermost last.
   const open = [menu];
@@ -106,7 +106,7 @@ function menuIn(config: string, bootEntries: readonly MenuItem[]): MenuItem[] {
       open.push(item);
     } else if (command === '}') open.pop();
     else if (command === 'blscfg') inner.items.push(...bootEntries);
-    else if (/^linux(?:16|efi)?$/.test(command)) inner.kernel ??= kernelIn(words[0] ?? '');
+    else if (/^linux(?:16|efi)?$/.test(command)) inner.kernel ??= kernelOfPath(words[0] ?? '');
   }
   return menu.items;
 }
@@ -114,21 +114,21 @@ function menuIn(config: string, bootEntries: readonly MenuItem[]): MenuItem[] {
 /** Returns the entries of the Boot Loader Specification, which RHEL uses, in the order of the menu: the newest first. */
 async function readBootEntries(root: string): Promise<MenuItem[]> {
   const folder = '/boot/loader/entries';
-  const files = (await namesIn(root, folder)).filter((name) => name.endsWith('.conf'));
+  const files = (await listFolder(root, folder)).filter((name) => name.endsWith('.conf'));
   const entries = await Promise.all(
     files.map(async (file) => {
       const text = await textOf(root, `${folder}/${file}`);
       const field = (name: string): string =>
         new RegExp(`^${name}\\s+(.*?)\\s*$`, 'm').exec(text)?.[1] ?? '';
       const names = [file.replace(/\.conf$/, ''), field('title'), field('id')].filter(Boolean);
-      return { names, items: [], kernel: kernelIn(field('linux')) };
+      return { names, items: [], kernel: kernelOfPath(field('linux')) };
     }),
   );
   return entries.sort((a, b) => compareKernels(b.kernel ?? '', a.kernel ?? ''));
 }
 
 /** Returns `6.1.0-57-amd64` for `/boot/vmlinuz-6.1.0-57-amd64`. */
-export function kernelIn(path: string): string | undefined {
+export function kernelOfPath(path: string): string | undefined {
   return /(?:^|\/)vmlinu[xz]-(\d[^/\s]*?)(?:\.efi\.signed)?$/.exec(path)?.[1];
 }
 

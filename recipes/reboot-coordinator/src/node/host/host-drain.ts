@@ -1,6 +1,6 @@
 import { LinkedController, systemClock } from '@lockstep/client/internal';
 import type { CheckResult, HookFacts, HookResult, OnWait } from '../../agent/host.ts';
-import type { Service } from '../balancer/service.ts';
+import type { BalancedService } from '../balancer/service.ts';
 import { done, type Hooks } from './hooks.ts';
 import type { LinuxHostOptions } from './host-options.ts';
 import { whyInhibited } from './inhibitors.ts';
@@ -11,10 +11,10 @@ import { hasSystemd, isStopping, type SystemContext } from './systemd.ts';
  * How long undoing a drain may take when the agent shuts down. systemd gives it 30 seconds in
  * total.
  */
-const leaveMsMax = 15_000;
+const undoDrainMsMax = 15_000;
 
-interface DrainParts {
-  readonly service: Service;
+interface DrainDependencies {
+  readonly service: BalancedService;
   readonly hooks: Hooks;
   readonly files: StateFiles;
   system(signal: AbortSignal): SystemContext;
@@ -26,14 +26,14 @@ interface DrainParts {
 /** Drains and undrains a host, through its load balancers and its drain commands. */
 export class HostDrain {
   readonly #options: LinuxHostOptions;
-  readonly #parts: DrainParts;
-  readonly #service: Service;
+  readonly #parts: DrainDependencies;
+  readonly #service: BalancedService;
   #isAnswering = false;
   /** The cancellation signal of the most recent drain. */
   #canceled: AbortSignal | undefined;
   #isDrained = false;
 
-  constructor(options: LinuxHostOptions, parts: DrainParts) {
+  constructor(options: LinuxHostOptions, parts: DrainDependencies) {
     this.#options = options;
     this.#parts = parts;
     this.#service = parts.service;
@@ -57,7 +57,7 @@ export class HostDrain {
 
   async leaveBalancers(): Promise<void> {
     if (this.#service.agentCheck === undefined || this.#service.isServing) return;
-    const late = new LinkedController().abortAfter(systemClock, leaveMsMax);
+    const late = new LinkedController().abortAfter(systemClock, undoDrainMsMax);
     await late.during((signal) => this.#undoDrain(signal));
   }
 

@@ -9,7 +9,7 @@ export function hasPath(root: string, path: string): Promise<boolean> {
 }
 
 /** Returns the sorted names in a folder. */
-export async function namesIn(root: string, folder: string): Promise<string[]> {
+export async function listFolder(root: string, folder: string): Promise<string[]> {
   const read = (path: string): Promise<string[]> => readdir(path);
   return (
     await resolveInRoot(root, folder)

@@ -22,7 +22,7 @@ export async function whyInhibited(context: SystemContext): Promise<string | und
     if (!(await canHaveInhibitors(context))) return undefined;
     return `cannot check for inhibitor locks (${listed.fault}); start systemd-logind.service or set --reboot-command`;
   }
-  const inhibitors = [...paragraphsIn(listed.value), ...rowsIn(listed.value)];
+  const inhibitors = [...parseLegacyList(listed.value), ...parseTable(listed.value)];
   // Since systemd 257, `block-weak` is the mode that `block` was before.
   const found = inhibitors.find(
     ({ what, mode }) => /\bshutdown\b/.test(what) && /^block/.test(mode),
@@ -44,7 +44,7 @@ async function canHaveInhibitors(context: SystemContext): Promise<boolean> {
  * Parses `systemd-inhibit --list` from systemd 239 and earlier, which prints four lines for each
  * lock.
  */
-function paragraphsIn(list: string): Inhibitor[] {
+function parseLegacyList(list: string): Inhibitor[] {
   const found = list.matchAll(/^ *Who: .*\n *What: (.*)\n[\s\S]*?^ *Mode: (.*)$/gm);
   return [...found].map(([text, what = '', mode = '']) => ({ what, mode, text }));
 }
@@ -53,7 +53,7 @@ function paragraphsIn(list: string): Inhibitor[] {
  * Parses the table that systemd 240 and later print. If a row isn't aligned with the header, the
  * whole row is used as its `what`.
  */
-function rowsIn(list: string): Inhibitor[] {
+function parseTable(list: string): Inhibitor[] {
   const [head = ''] = /^WHO .*$/m.exec(list) ?? [];
   const column = head.indexOf(' WHAT ');
   return [...list.matchAll(/^.* (block|block-weak) *$/gm)].map(([text, mode = '']) => {

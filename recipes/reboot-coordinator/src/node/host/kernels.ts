@@ -1,6 +1,6 @@
 import { release } from 'node:os';
-import { grubKernel, kernelIn } from './grub.ts';
-import { hasPath, namesIn, textOf } from './host-files.ts';
+import { grubKernel, kernelOfPath } from './grub.ts';
+import { hasPath, listFolder, textOf } from './host-files.ts';
 import { compareKernels, flavorOf } from './kernel-versions.ts';
 
 export interface Kernels {
@@ -31,8 +31,8 @@ export async function runningKernel(root: string): Promise<string> {
 export async function readKernels(root: string): Promise<Kernels | undefined> {
   for (const mark of containerMarkers) if (await hasPath(root, mark)) return undefined;
   const running = await runningKernel(root);
-  const installed = (await namesIn(root, '/boot'))
-    .flatMap((name) => (nonKernelSuffix.test(name) ? [] : (kernelIn(name) ?? [])))
+  const installed = (await listFolder(root, '/boot'))
+    .flatMap((name) => (nonKernelSuffix.test(name) ? [] : (kernelOfPath(name) ?? [])))
     .sort(compareKernels);
   const newest = installed.findLast((kernel) => flavorOf(kernel) === flavorOf(running));
   if (newest === undefined) return undefined;

@@ -20,13 +20,13 @@ import {
 } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
 import { servedAddress } from '../balancer/served-address.ts';
-import { Service, type ServiceOptions } from '../balancer/service.ts';
+import { BalancedService, type ServiceOptions } from '../balancer/service.ts';
 import { DetachedJob } from '../install/detached-job.ts';
 import { InstalledVersions } from '../install/installed-versions.ts';
 import { LinuxInstaller, parseSystem } from '../install/linux-installer.ts';
 import { RunInbox } from '../runs/run-inbox.ts';
 import { GrubTrials } from '../trial-boot/grub-trials.ts';
-import { disabledService } from './agent-unit.ts';
+import { disabledUnitWarning } from './agent-unit.ts';
 import {
   type Check,
   type CheckContext,
@@ -50,7 +50,7 @@ import { runningKernel } from './kernels.ts';
 import { readBootId, readHardwareIds, readUptimeMs } from './machine-id.ts';
 import { hasNeedrestart } from './needrestart.ts';
 import { packageFiles, packageObstacle } from './packages.ts';
-import { RebootNeed } from './reboot-need.ts';
+import { RebootNeedDetector } from './reboot-need.ts';
 import { checkServices, runningServices } from './services.ts';
 import {
   failureOf,
@@ -77,8 +77,8 @@ export class LinuxHost implements Host {
   readonly #env: NodeJS.ProcessEnv;
   readonly #log: (line: string) => void;
   readonly #installer: LinuxInstaller | undefined;
-  readonly #need: RebootNeed;
-  readonly #service: Service;
+  readonly #need: RebootNeedDetector;
+  readonly #service: BalancedService;
   readonly #files: StateFiles;
   readonly #hooks: Hooks;
   readonly #drain: HostDrain;
@@ -117,7 +117,7 @@ export class LinuxHost implements Host {
     const { stateDirectory, dryRun } = options;
     this.runs = stateDirectory === undefined || dryRun ? undefined : new RunInbox(stateDirectory);
     this.trialBoot = options.trialBoot === true ? new GrubTrials(this.#root) : undefined;
-    this.#need = new RebootNeed({
+    this.#need = new RebootNeedDetector({
       root: this.#root,
       env: this.#env,
       timeoutMs: this.#times.sourceTimeoutMs,
@@ -149,7 +149,7 @@ export class LinuxHost implements Host {
     return new LinuxInstaller({ system, job, versions, root, env, restartsServices });
   }
 
-  #newService(served: ServiceOptions['served']): Service {
+  #newService(served: ServiceOptions['served']): BalancedService {
     const { serves, drainCommand, healthPort: port } = this.#options;
     if (
       port !== undefined &&
@@ -159,7 +159,7 @@ export class LinuxHost implements Host {
     const checkService = (): Promise<CheckResult> =>
       runChecks(this.#checks.slice(0, 1), this.#checkContext(never));
     const delayMs = this.#times.balancerDelayMs;
-    return new Service({
+    return new BalancedService({
       served,
       agentCheck: agentCheckOf(this.#options),
       healthPort: port === undefined ? undefined : { port, delayMs, checkService },
@@ -424,7 +424,7 @@ export class LinuxHost implements Host {
 
   /** Returns a warning if this agent is not set to start after a reboot. */
   disabledService(signal: AbortSignal = never): Promise<string | undefined> {
-    return disabledService(this.#system(signal), process.pid);
+    return disabledUnitWarning(this.#system(signal), process.pid);
   }
 
   #checkContext(signal: AbortSignal): CheckContext {

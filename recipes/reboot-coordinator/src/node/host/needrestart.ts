@@ -1,7 +1,7 @@
 /** needrestart finds the services that still run a program or a library that an update has replaced. */
 import type { Need } from '../../agent/host.ts';
 import { namesText } from './format-text.ts';
-import { hasPath, namesIn } from './host-files.ts';
+import { hasPath, listFolder } from './host-files.ts';
 import { isSinceBoot, packageObstacle, packagesChangedAt } from './packages.ts';
 import { failureOf, isOnPath, runProgram } from './shell-command.ts';
 import type { Source, SourceContext } from './source.ts';
@@ -76,6 +76,6 @@ async function runNeedrestart(context: SourceContext): Promise<Need> {
 async function userServicesIn(output: string, root: string): Promise<string[]> {
   const users: readonly string[] =
     output.match(/(?<=^NEEDRESTART-SESS: ).+(?= @ user (?:manager|service))/gm) ?? [];
-  const lingering = await namesIn(root, '/var/lib/systemd/linger');
+  const lingering = await listFolder(root, '/var/lib/systemd/linger');
   return lingering.filter((user) => users.includes(user)).map((user) => `${user}'s user services`);
 }

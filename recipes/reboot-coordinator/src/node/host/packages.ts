@@ -6,7 +6,7 @@ import type { BigIntStats } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import type { Obstacle } from '../../agent/host.ts';
 import { namesText, oneLine } from './format-text.ts';
-import { namesIn, textOf } from './host-files.ts';
+import { listFolder, textOf } from './host-files.ts';
 import { readUptimeMs } from './machine-id.ts';
 import { resolveInRoot } from './resolve-in-root.ts';
 
@@ -83,7 +83,7 @@ async function holderOf(
     if (deviceNumber(BigInt(`0x${major}`), BigInt(`0x${minor}`)) === file.dev) return pid;
     // Look through the process's open files too: on Btrfs and overlayfs, `/proc/locks` reports a
     // different device than `stat` does.
-    for (const descriptor of await namesIn(root, `/proc/${pid}/fd`)) {
+    for (const descriptor of await listFolder(root, `/proc/${pid}/fd`)) {
       const folder = await resolveInRoot(root, `/proc/${pid}/fd`);
       const open = await stat(`${folder}/${descriptor}`, { bigint: true }).catch(() => undefined);
       if (open?.dev === file.dev && open.ino === file.ino) return pid;
@@ -106,7 +106,7 @@ function statOf(root: string, path: string): Promise<BigIntStats | undefined> {
 async function whyUnfinished(root: string): Promise<string | undefined> {
   const advice = 'run "dpkg --configure -a"';
   // dpkg journals its steps in these files, and merges them into its database when it ends.
-  const journal = await namesIn(root, '/var/lib/dpkg/updates');
+  const journal = await listFolder(root, '/var/lib/dpkg/updates');
   if (journal.some((name) => /^\d+$/.test(name))) return `dpkg was interrupted; ${advice}`;
   let database: string;
   try {

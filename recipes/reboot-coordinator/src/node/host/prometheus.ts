@@ -50,7 +50,7 @@ interface ListedRule {
 }
 
 export const answerMebibytesMax = 64;
-export const hasWarnings = 'the response has warnings';
+export const warningsMessage = 'the response has warnings';
 /** The longest that Prometheus is expected to take to load its data at startup. */
 const replayMsMax = 3_600_000;
 
@@ -63,8 +63,8 @@ export async function readRules(alertsUrl: string, signal: AbortSignal): Promise
     throw new Error(`${url.pathname} answers ${response.statusCode}`);
   }
   const text = await textOf(response, answerMebibytesMax);
-  const { data, warnings } = answerIn<{ groups?: readonly ListedGroup[] }>(text);
-  if (warnings?.length) throw new Error(hasWarnings);
+  const { data, warnings } = parseResponse<{ groups?: readonly ListedGroup[] }>(text);
+  if (warnings?.length) throw new Error(warningsMessage);
   if (!Array.isArray(data?.groups)) throw new Error(`${url.pathname} lists no rules`);
   return data.groups.flatMap(({ interval = 0, rules }: ListedGroup) =>
     (rules ?? []).filter(({ type }) => type !== 'recording').map((rule) => ruleOf(rule, interval)),
@@ -97,8 +97,8 @@ export async function readStart(
   alertsUrl: string,
   signal: AbortSignal,
 ): Promise<ServerStart | undefined> {
-  const info = await optionalText(new URL('status/runtimeinfo', alertsUrl), signal);
-  const { data } = answerIn<{ startTime?: string; lastConfigTime?: string }>(info);
+  const info = await fetchOptional(new URL('status/runtimeinfo', alertsUrl), signal);
+  const { data } = parseResponse<{ startTime?: string; lastConfigTime?: string }>(info);
   if (data?.startTime !== undefined) {
     const startedAt = Date.parse(data.startTime);
     // Use the time at which the configuration was loaded, which happens after the data is read,
@@ -108,7 +108,7 @@ export async function readStart(
     return { startedAt, readyAt: isOfStart ? loadedAt : startedAt };
   }
   // vmalert exposes its start time only as a metric.
-  const metrics = await optionalText(new URL('../../metrics', alertsUrl), signal);
+  const metrics = await fetchOptional(new URL('../../metrics', alertsUrl), signal);
   const [, seconds] = /^process_start_time_seconds (\S+)/m.exec(metrics) ?? [];
   if (seconds === undefined) return undefined;
   const startedAt = Number(seconds) * 1_000;
@@ -119,7 +119,7 @@ export async function readStart(
  * Fetches an optional endpoint. Returns an empty string if the server lacks it or a proxy hides it.
  * @throws Error if the endpoint fails.
  */
-async function optionalText(url: URL, signal: AbortSignal): Promise<string> {
+async function fetchOptional(url: URL, signal: AbortSignal): Promise<string> {
   const response = await httpRequest(url, { signal });
   if (isSuccess(response)) return textOf(response, answerMebibytesMax);
   response.destroy();
@@ -129,7 +129,7 @@ async function optionalText(url: URL, signal: AbortSignal): Promise<string> {
   return '';
 }
 
-export function answerIn<Data>(text: string): ApiResponse<Data> {
+export function parseResponse<Data>(text: string): ApiResponse<Data> {
   try {
     return JSON.parse(text) ?? {};
   } catch {

@@ -22,7 +22,7 @@ export interface NeedOptions extends Omit<SourceContext, 'signal'> {
 
 const mutedSource: Source = { name: debianSource.name, ask: async () => ({ needed: 'no' }) };
 
-export class RebootNeed {
+export class RebootNeedDetector {
   readonly #options: NeedOptions;
   /** One needrestart source for all polls, because it caches its last result. */
   readonly #needrestart: Source = needrestartSource();

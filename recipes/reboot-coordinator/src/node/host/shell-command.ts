@@ -84,7 +84,7 @@ export async function runProgram(
     const end =
       typeof first === 'string'
         ? ({ kind: 'stopped', code: undefined, how: first } as const)
-        : endOf(words[0] ?? '', first);
+        : describeExit(words[0] ?? '', first);
     const outputTail = errors.tail.trim() === '' ? output.tail : errors.tail;
     return { ...end, output: output.head, errors: errors.tail, outputTail };
   } finally {
@@ -122,7 +122,7 @@ export async function isOnPath(program: string, env: NodeJS.ProcessEnv): Promise
   return found.some(({ status }) => status === 'fulfilled');
 }
 
-function endOf(file: string, exit: Exit): Pick<CommandResult, 'kind' | 'code' | 'how'> {
+function describeExit(file: string, exit: Exit): Pick<CommandResult, 'kind' | 'code' | 'how'> {
   const code = exit.code ?? undefined;
   if (exit.error?.code === 'ENOENT')
     return { kind: 'missing', code, how: `program "${file}" not found` };

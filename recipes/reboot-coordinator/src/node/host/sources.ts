@@ -75,7 +75,7 @@ export const needsRestartingSource: Source = {
     // The SUSE and yum versions don't support -q, and exit with 2 for an unknown option.
     if (end.code === 2) end = await runProgram([name, '-r'], { ...context, env });
     if (end.code === 1 && end.output.trim() === '') return unknown(`${name}: ${failureOf(end)}`);
-    return answerOf(end, { name, yes: 1, reason: 'needs-restarting -r' });
+    return needFromExit(end, { name, yes: 1, reason: 'needs-restarting -r' });
   },
 };
 
@@ -85,7 +85,7 @@ export const rpmOstreeSource: Source = {
   async ask(context) {
     const end = await runProgram(['rpm-ostree', 'status', '--pending-exit-77'], context);
     const reason = 'rpm-ostree: a deployment is pending';
-    return answerOf(end, { name: 'rpm-ostree', yes: 77, reason });
+    return needFromExit(end, { name: 'rpm-ostree', yes: 77, reason });
   },
 };
 
@@ -180,7 +180,7 @@ export async function askAll(sources: readonly Source[], context: SourceContext)
   return unknowns.length > 0 ? unknown(unknowns.join('; ')) : no;
 }
 
-function answerOf(
+function needFromExit(
   end: CommandResult,
   { name, yes, reason }: { readonly name: string; readonly yes: number; readonly reason: string },
 ): Need {

@@ -41,17 +41,17 @@ export function readDryRun(end: CommandResult): DryRun {
   const [, listed] = /^Packages that will be upgraded: ?(.*)$/m.exec(output) ?? [];
   if (listed === undefined && !/^No packages found that can be upgraded/m.test(output))
     throw new Error(`unattended-upgrade --dry-run: ${failureOf(end)}`);
-  const { upgrades, additions } = unpackedIn(output);
+  const { upgrades, additions } = parseUnpacked(output);
   const names = upgrades.map(packageName);
   const unknown = listed?.match(/\S+/g)?.filter((name) => !names.includes(name)) ?? [];
   if (unknown.length > 0) {
     const what = `unattended-upgrade --dry-run reported no version for ${namesText(unknown)}`;
     throw new Error(`${what}: ${failureOf(end)}`);
   }
-  return { upgrades, additions, kept: keptIn(output).filter((name) => !names.includes(name)) };
+  return { upgrades, additions, kept: parseKeptBack(output).filter((name) => !names.includes(name)) };
 }
 
-function unpackedIn(output: string): Omit<DryRun, 'kept'> {
+function parseUnpacked(output: string): Omit<DryRun, 'kept'> {
   const [, native] = /^APT::Architecture=(\S+)$/m.exec(output) ?? [];
   const [upgrades, additions]: [string[], string[]] = [[], []];
   for (const [, name, installed, version, architecture] of output.matchAll(unpackLine)) {
@@ -61,11 +61,11 @@ function unpackedIn(output: string): Omit<DryRun, 'kept'> {
   return { upgrades, additions };
 }
 
-export function promptsIn(output: string): string[] {
+export function parseConffilePrompts(output: string): string[] {
   return output.match(/(?<=^Package )\S+(?= has conffile prompt)/gm) ?? [];
 }
 
-function keptIn(output: string): string[] {
+function parseKeptBack(output: string): string[] {
   // Only the debug output of a dry run tells which updates cannot be installed.
   const rejected = output
     .split(/^Checking: /m)

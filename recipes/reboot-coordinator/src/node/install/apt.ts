@@ -6,9 +6,9 @@ import type { PendingUpdates } from '../../agent/host.ts';
 import { namesText } from '../host/format-text.ts';
 import { type CommandResult, failureOf, runProgram } from '../host/shell-command.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
-import { type DryRun, dryRunSettings, promptsIn, readDryRun } from './apt-dry-run.ts';
+import { type DryRun, dryRunSettings, parseConffilePrompts, readDryRun } from './apt-dry-run.ts';
 import {
-  endText,
+  jobExitText,
   listBytesMax,
   listMsMax,
   type PackageSystem,
@@ -46,8 +46,8 @@ const skippedFile = 'skipped';
  * Returns the package system for `--install apt`.
  * @param folder stores the extra apt settings, and the packages skipped in the last listing.
  */
-export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
-  const env = { ...given, ...nonInteractiveEnv };
+export function apt(baseEnv: NodeJS.ProcessEnv, folder: string): PackageSystem {
+  const env = { ...baseEnv, ...nonInteractiveEnv };
   const run = (
     line: string,
     signal: AbortSignal,
@@ -68,13 +68,13 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
   };
 
   const dryRun = async (skipped: readonly string[], signal: AbortSignal): Promise<Plan> => {
-    const settings = settingsFor(skipped, given.APT_CONFIG) + dryRunSettings;
+    const settings = settingsFor(skipped, baseEnv.APT_CONFIG) + dryRunSettings;
     const more = { APT_CONFIG: await save('dry-run.conf', settings) };
     const line = 'unattended-upgrade --dry-run --debug --no-minimal-upgrade-steps';
     const end = await run(line, signal, more);
     // Repeat the dry run without any packages that have a conffile prompt. Without minimal steps,
     // unattended-upgrade crashes on them instead of skipping them.
-    const prompting = promptsIn(end.output).filter((name) => !skipped.includes(name));
+    const prompting = parseConffilePrompts(end.output).filter((name) => !skipped.includes(name));
     if (prompting.length === 0) return { ...readDryRun(end), prompting };
     const rest = await dryRun([...skipped, ...prompting], signal);
     const kept = [...new Set([...prompting, ...rest.kept])];
@@ -124,7 +124,7 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
         ...packages.filter((one) => blocked.includes(one)),
       ];
       const more = skipped.length > 0 && {
-        APT_CONFIG: await save('apt.conf', settingsFor(skipped, given.APT_CONFIG)),
+        APT_CONFIG: await save('apt.conf', settingsFor(skipped, baseEnv.APT_CONFIG)),
       };
       return { words: ['sh', '-c', installScript], env: { ...nonInteractiveEnv, ...more } };
     },
@@ -143,7 +143,7 @@ export function apt(given: NodeJS.ProcessEnv, folder: string): PackageSystem {
           return { isDone: true };
       }
       const what = end.code === 0 && left?.length ? ` did not install ${namesText(left)}` : '';
-      return { isDone: false, hasBegun, why: `unattended-upgrade${what}: ${endText(end)}` };
+      return { isDone: false, hasBegun, why: `unattended-upgrade${what}: ${jobExitText(end)}` };
     },
   };
 }

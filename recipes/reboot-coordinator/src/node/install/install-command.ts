@@ -4,7 +4,7 @@
  */
 import { oneLine } from '../host/format-text.ts';
 import { failureOf, runShell } from '../host/shell-command.ts';
-import { endText, listBytesMax, listMsMax, type PackageSystem } from './package-system.ts';
+import { jobExitText, listBytesMax, listMsMax, type PackageSystem } from './package-system.ts';
 
 export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSystem {
   return {
@@ -35,6 +35,6 @@ export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSys
       env: { LOCKSTEP_PHASE: 'install', LOCKSTEP_INSTALL: line },
     }),
     resultOf: async (end) =>
-      end.code === 0 ? { isDone: true } : { isDone: false, hasBegun: true, why: endText(end) },
+      end.code === 0 ? { isDone: true } : { isDone: false, hasBegun: true, why: jobExitText(end) },
   };
 }

@@ -14,14 +14,14 @@ import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
 import { compareLikeDpkg, compareLikeRpm } from '../host/version-order.ts';
 import { listBytesMax, packageName } from './package-system.ts';
 
-interface Database {
+interface PackageDatabase {
   readonly folder: string;
   /** Returns the program that prints a line `NAME ARCHITECTURE VERSION [STATE ERROR]` for each package. */
   readonly query: (folder: string) => readonly string[];
   readonly compare: (a: string, b: string) => number;
 }
 
-const databases: readonly Database[] = [
+const databases: readonly PackageDatabase[] = [
   {
     folder: '/var/lib/dpkg',
     query: (folder) => [
@@ -50,7 +50,7 @@ const queryMsMax = 30_000;
 
 interface InstalledPackage {
   readonly version: string;
-  readonly database: Database;
+  readonly database: PackageDatabase;
   /** False if the package is only unpacked, or its scripts or triggers have not succeeded. */
   readonly isComplete: boolean;
 }
@@ -85,14 +85,14 @@ export class InstalledVersions {
    * @throws Error if the file cannot be written.
    */
   async note(packages: readonly string[], signal: AbortSignal): Promise<void> {
-    const installed = await this.#installed(signal);
-    const notes = packages.flatMap((listed): VersionRecord[] => {
+    const installed = await this.#queryInstalled(signal);
+    const records = packages.flatMap((listed): VersionRecord[] => {
       const found = installed?.get(packageName(listed));
       return found ? [{ listed, version: found.version, at: Date.now(), state: 'present' }] : [];
     });
-    if (notes.length === 0) return;
+    if (records.length === 0) return;
     const earlier = (await this.#read()).filter(({ listed }) => !packages.includes(listed));
-    await this.#write([...earlier, ...notes]);
+    await this.#write([...earlier, ...records]);
   }
 
   /** See `Installer.installedAmong`. A name or version that the database doesn't use never matches. */
@@ -112,11 +112,11 @@ export class InstalledVersions {
     report: (found: Rollbacks) => Promise<boolean>,
     signal: AbortSignal,
   ): Promise<void> {
-    const notes = await this.#read();
-    const installed = notes.length === 0 ? undefined : await this.#installed(signal);
+    const records = await this.#read();
+    const installed = records.length === 0 ? undefined : await this.#queryInstalled(signal);
     if (installed === undefined) return;
     const [downgraded, removed, kept]: [string[], string[], VersionRecord[]] = [[], [], []];
-    for (const note of notes) {
+    for (const note of records) {
       const now = installed.get(packageName(note.listed));
       if (now !== undefined && isOlder(now, note.version)) downgraded.push(note.listed);
       else if (note.state === 'gone' || now?.version === note.version) kept.push(note);
@@ -136,7 +136,7 @@ export class InstalledVersions {
     matches: (found: InstalledPackage, version: string) => boolean,
     signal: AbortSignal,
   ): Promise<string[] | undefined> {
-    const installed = await this.#installed(signal);
+    const installed = await this.#queryInstalled(signal);
     if (installed === undefined) return undefined;
     return packages.filter((one) => {
       const found = installed.get(packageName(one));
@@ -158,9 +158,9 @@ export class InstalledVersions {
       .filter(({ at }) => Date.now() <= at + policyDefaults.failureAgeMs);
   }
 
-  async #write(notes: readonly VersionRecord[]): Promise<void> {
+  async #write(records: readonly VersionRecord[]): Promise<void> {
     const { path } = this.#options;
-    const lines = notes.map(
+    const lines = records.map(
       ({ listed, version, at, state }) => `${listed} ${version} ${at} ${state}\n`,
     );
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
@@ -171,7 +171,7 @@ export class InstalledVersions {
    * Returns the newest version of each package, under its name with and without the architecture;
    * undefined if no database answers.
    */
-  async #installed(signal: AbortSignal): Promise<Map<string, InstalledPackage> | undefined> {
+  async #queryInstalled(signal: AbortSignal): Promise<Map<string, InstalledPackage> | undefined> {
     const { root, env } = this.#options;
     const installed = new Map<string, InstalledPackage>();
     for (const database of databases) {

@@ -33,6 +33,6 @@ export function packageName(one: string): string {
   return one.replace(/=.*/s, '');
 }
 
-export function endText({ code, outputTail }: JobResult): string {
+export function jobExitText({ code, outputTail }: JobResult): string {
   return `${code === undefined ? 'it was killed' : `exit code ${code}`}: ${outputTail}`;
 }

@@ -18,7 +18,7 @@ import {
   reader,
   record,
   text,
-  word,
+  openEnum,
 } from '../../policy/records/fields.ts';
 import { readBootId } from '../host/machine-id.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
@@ -42,7 +42,7 @@ export interface RunFile {
 const processId: FieldsOf<ProcessId> = { pid: count, startedAt: count, bootId: text };
 const readProcessId: Reader<ProcessId> = reader('process', processId);
 const readReply: Reader<RunReply> = reader('reply', {
-  kind: word<RunReply['kind']>(),
+  kind: openEnum<RunReply['kind']>(),
   why: optional(anyText),
 });
 const readRun: Reader<RunFile> = reader('run', {

@@ -6,9 +6,9 @@ import type { FleetLock, FleetLockAnswer } from '../../fleetlock/fleet-lock.ts';
 import type { GroupPolicy } from '../../policy/records/settings.ts';
 import {
   bodyBytesMax,
-  endpointIn,
+  parseEndpoint,
   type FleetLockEndpoint,
-  paramsIn,
+  parseParams,
   readBody,
 } from './fleetlock-request.ts';
 
@@ -59,7 +59,7 @@ export function fleetLockHandler(
   const { requestsMax = 5_000, onAnswer, onTrouble, basePath = '' } = options;
   let inProgress = 0;
   return (request, response) => {
-    const endpoint = endpointIn(request.url ?? '', basePath);
+    const endpoint = parseEndpoint(request.url ?? '', basePath);
     const gone = new AbortController();
     response.once('close', () => gone.abort());
     const end = (answer: FleetLockAnswer): void => {
@@ -129,7 +129,7 @@ async function respond(fleetLock: FleetLock, context: CallContext): Promise<Flee
   }
   const body = await readBody(request, options.bodyWithinMs ?? 10_000);
   if ('refusal' in body) return body.refusal;
-  const params = paramsIn(body.value);
+  const params = parseParams(body.value);
   if ('refusal' in params) return params.refusal;
   const { id, group } = params.value;
   const answer = await fleetLock[endpoint === 'pre-reboot' ? 'preReboot' : 'steadyState']({

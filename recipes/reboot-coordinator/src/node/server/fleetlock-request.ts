@@ -30,7 +30,7 @@ function refuse(status: number, kind: string, value: string): { refusal: FleetLo
  * Parses the path of a request. Repeated slashes are treated as one, because clients append `/v1/...` to a URL that may
  * end with a slash.
  */
-export function endpointIn(url: string, basePath: string): FleetLockEndpoint | undefined {
+export function parseEndpoint(url: string, basePath: string): FleetLockEndpoint | undefined {
   // Proxies may send an absolute URL.
   const path = (url.replace(/^https?:\/\/[^/?]*/i, '').split('?')[0] ?? '').replace(/\/{2,}/g, '/');
   const base = `/${basePath}/`.replace(/\/{2,}/g, '/');
@@ -54,25 +54,25 @@ export function readBody(request: IncomingMessage, withinMs: number): Promise<Pa
     let bytes = 0;
     const end = (read: ParseResult<Buffer>): void => {
       clearTimeout(timer);
-      request.off('data', take).off('end', whole).off('close', cut);
+      request.off('data', onData).off('end', onEnd).off('close', onClose);
       resolve(read);
     };
-    const take = (chunk: Buffer): void => {
+    const onData = (chunk: Buffer): void => {
       bytes += chunk.length;
       if (bytes > bodyBytesMax) end(tooLarge);
       else chunks.push(chunk);
     };
-    const whole = (): void => end({ value: Buffer.concat(chunks) });
-    const cut = (): void =>
+    const onEnd = (): void => end({ value: Buffer.concat(chunks) });
+    const onClose = (): void =>
       end(refuse(400, 'body_cut', 'the connection closed before the end of the body'));
-    const late = (): void =>
+    const onTimeout = (): void =>
       end(refuse(408, 'body_timeout', `the body did not arrive within ${withinMs / 1000} s`));
-    const timer = setTimeout(late, withinMs);
-    request.on('data', take).once('end', whole).once('close', cut);
+    const timer = setTimeout(onTimeout, withinMs);
+    request.on('data', onData).once('end', onEnd).once('close', onClose);
   });
 }
 
-export function paramsIn(body: Buffer): ParseResult<FleetLockParams> {
+export function parseParams(body: Buffer): ParseResult<FleetLockParams> {
   let document: unknown;
   try {
     document = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));

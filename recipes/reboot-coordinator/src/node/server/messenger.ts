@@ -109,10 +109,10 @@ export class Messenger {
       const full = await storeFullWarning(client, { signal });
       if (full !== undefined) return full;
       const candidates = await new Election(client, this.#keys.coordinator).candidates({ signal });
-      const place = candidates.findIndex(({ identity }) => identity === this.#options.identity);
+      const position = candidates.findIndex(({ identity }) => identity === this.#options.identity);
       this.#contact = {
         at: client.clock.now(),
-        rank: Math.max(0, place - 1),
+        rank: Math.max(0, position - 1),
         term: String(candidates[0]?.token ?? 0),
       };
       return undefined;

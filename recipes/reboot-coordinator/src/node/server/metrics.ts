@@ -54,7 +54,7 @@ type Sample = readonly [labels: string, value: number];
 export function fleetMetrics(readings: FleetReadings): string {
   const { fleet, now, memberFault, lacksCoordinator, contactAgeMs, answers, notifications } =
     readings;
-  const page = new Page();
+  const page = new MetricsPage();
   page.gauge('up', "Whether the fleet's records have been loaded.", [
     ['', fleet === undefined ? 0 : 1],
   ]);
@@ -105,13 +105,13 @@ function hostsWith(
 }
 
 function addFleetMetrics(
-  page: Page,
+  page: MetricsPage,
   fleet: Fleet,
   found: readonly GroupDiagnosis[],
   now: number,
 ): void {
   const groups = found.map(({ group }) => group);
-  const ofEach = (value: (group: (typeof groups)[number]) => number): Sample[] =>
+  const perGroup = (value: (group: (typeof groups)[number]) => number): Sample[] =>
     groups.map((group) => [metricLabels({ group: group.name }), value(group)]);
   const counts = groups.map((group) => {
     const states = new Map<string, number>();
@@ -150,12 +150,12 @@ function addFleetMetrics(
   page.gauge(
     'slots',
     'How many hosts in the group may be down at the same time.',
-    ofEach(({ slots }) => slots),
+    perGroup(({ slots }) => slots),
   );
   page.gauge(
     'slots_taken',
     'Slots in use by rebooting hosts and hosts that are down.',
-    ofEach(({ policy, usage }) => usage.taken(policy?.writeOff ?? policyDefaults.writeOff)),
+    perGroup(({ policy, usage }) => usage.taken(policy?.writeOff ?? policyDefaults.writeOff)),
   );
   page.gauge(
     'waiting',
@@ -170,12 +170,12 @@ function addFleetMetrics(
   page.gauge(
     'breaker_open',
     "Whether failures have halted the group's rollout.",
-    ofEach(({ isBreakerOpen }) => Number(isBreakerOpen)),
+    perGroup(({ isBreakerOpen }) => Number(isBreakerOpen)),
   );
   page.gauge(
     'paused',
     'Whether the group is paused.',
-    ofEach(({ paused }) => Number(paused !== undefined)),
+    perGroup(({ paused }) => Number(paused !== undefined)),
   );
   page.gauge('fleet_paused', 'Whether the fleet is paused.', [
     ['', Number(fleet.paused !== undefined)],
@@ -190,7 +190,7 @@ function addFleetMetrics(
 }
 
 /** Adds the metrics of hosts that stay unpatched although nothing has failed. */
-function addUnpatchedMetrics(page: Page, found: readonly GroupDiagnosis[]): void {
+function addUnpatchedMetrics(page: MetricsPage, found: readonly GroupDiagnosis[]): void {
   page.gauge(
     'hosts_cannot_tell',
     'Hosts that cannot tell whether they need a reboot, or that run an outdated kernel without requesting one.',
@@ -206,7 +206,7 @@ function addUnpatchedMetrics(page: Page, found: readonly GroupDiagnosis[]): void
   );
 }
 
-function addIncidents(page: Page, incidents: readonly Incident[]): void {
+function addIncidents(page: MetricsPage, incidents: readonly Incident[]): void {
   // Start with one zero sample, so that the metric exists even in a healthy fleet.
   const counts = new Map([['kind="version-stopped"', 0]]);
   for (const { kind, group } of incidents) {
@@ -218,7 +218,7 @@ function addIncidents(page: Page, incidents: readonly Incident[]): void {
   page.gauge('incidents', help, [...counts]);
 }
 
-class Page {
+class MetricsPage {
   text = '';
 
   gauge(name: string, help: string, samples: readonly Sample[]): void {

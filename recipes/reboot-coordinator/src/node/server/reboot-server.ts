@@ -90,7 +90,7 @@ export class RebootServer {
    * @throws InvalidError when an option is invalid; Error when the address cannot be used.
    */
   static async start(client: Client, options: RebootServerOptions): Promise<RebootServer> {
-    const address = addressIn(options.listen);
+    const address = parseListenAddress(options.listen);
     const server = serverOf(options.tls);
     const made = new RebootServer(client, server, options);
     try {
@@ -132,7 +132,7 @@ export class RebootServer {
       onAnswer: (answer) => this.#counts.count(answer),
     });
     server.on('request', (request: IncomingMessage, response: ServerResponse) => {
-      if (!this.#handleOwnPath(request, response)) handle(request, response);
+      if (!this.#serveMonitoring(request, response)) handle(request, response);
     });
     server.on('clientError', refuseSocket);
     const { signal } = this.#over;
@@ -203,7 +203,7 @@ export class RebootServer {
   }
 
   /** Serves `/metrics` and `/healthz`. @returns false for any other path. */
-  #handleOwnPath({ method = '', url = '' }: IncomingMessage, response: ServerResponse): boolean {
+  #serveMonitoring({ method = '', url = '' }: IncomingMessage, response: ServerResponse): boolean {
     const path = url.split('?')[0];
     if (path !== '/metrics' && path !== '/healthz') return false;
     if (method !== 'GET' && method !== 'HEAD') {
@@ -232,9 +232,9 @@ function serverOf(tls: RebootServerTls | undefined): Server {
     if (clientCertGroups && clientCa === undefined) {
       throw invalid('clientCertGroups requires a client CA');
     }
-    const asks = clientCa === undefined ? {} : { ca: clientCa, requestCert: true };
+    const clientAuth = clientCa === undefined ? {} : { ca: clientCa, requestCert: true };
     try {
-      server = createSecureServer({ ...options, cert, key, ...asks });
+      server = createSecureServer({ ...options, cert, key, ...clientAuth });
     } catch (error) {
       throw invalidTlsError(error);
     }
@@ -269,7 +269,7 @@ function refuseSocket(error: NodeJS.ErrnoException, socket: Duplex): void {
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`, () => socket.destroy());
 }
 
-function addressIn(text: string): Address {
+function parseListenAddress(text: string): Address {
   const address = parseAddress(text);
   if (address !== undefined) return address;
   throw invalid(

@@ -29,7 +29,7 @@ export const httpPost: Post = async (url, message, signal) => {
     // Don't retry redirects or most 4xx errors. We never follow a redirect, because the operator
     // has not configured its target.
     const isPermanent = status < 500 && ![408, 425, 429].includes(status);
-    const retryAfterMs = retryAfterIn(response.headers['retry-after']);
+    const retryAfterMs = parseRetryAfter(response.headers['retry-after']);
     return { why: `status ${status}`, isPermanent, retryAfterMs };
   } catch (error) {
     return { why: reasonOf(error), isPermanent: false };
@@ -43,7 +43,7 @@ export interface PostFailure {
 }
 
 /** Parses seconds or a date, capped at a minute so that a bad header can't hold up messages. */
-function retryAfterIn(header: string | undefined): number | undefined {
+function parseRetryAfter(header: string | undefined): number | undefined {
   if (header === undefined) return undefined;
   const seconds = Number(header);
   const ms = Number.isNaN(seconds) ? Date.parse(header) - Date.now() : seconds * 1_000;

@@ -6,7 +6,7 @@ import type { FleetKeys } from '../../policy/records/keys.ts';
 import type { HistoryKind } from '../../policy/records/records.ts';
 import { FleetClock } from '../../store/fleet-clock.ts';
 import { recordText } from '../../store/fleet-feed.ts';
-import { entryIn, revisionIn } from '../../store/history.ts';
+import { parseEntry, parseCursor } from '../../store/history.ts';
 import { webhookUrl } from '../../store/webhooks.ts';
 import { Deduplicator } from './deduplicator.ts';
 import { DeliveryRecord, hashOf } from './delivery-record.ts';
@@ -43,7 +43,7 @@ const pageRows = 200;
 const batchDelayMs = 100;
 const retryMs = 1_000;
 /** Failures shorter than this aren't recorded, because the message will probably still arrive. */
-const lateMs = 30_000;
+const failureGraceMs = 30_000;
 /** A process that cannot reach the receiver for this time lets another one try. */
 const resignAfterMs = 2 * 60_000;
 
@@ -141,7 +141,7 @@ export class Webhook {
       update.catch(() => {});
       // The watch reports only new rows. Earlier rows are read by `#catchUp`.
       await watch.ready();
-      let cursor = await this.#cursor(signal);
+      let cursor = await this.#loadCursor(signal);
       for (;;) {
         cursor = await this.#catchUp(cursor, signal);
         await this.#resolveUntil(update, cursor, signal);
@@ -177,10 +177,10 @@ export class Webhook {
   }
 
   /** Returns the cursor, and stores one for a new URL. */
-  async #cursor(signal: AbortSignal): Promise<number> {
+  async #loadCursor(signal: AbortSignal): Promise<number> {
     const reply = await this.#client.range(this.#keys.notified(this.#hash), { signal });
     const [kv] = reply.kvs;
-    const revision = kv === undefined ? undefined : revisionIn(kv);
+    const revision = kv === undefined ? undefined : parseCursor(kv);
     if (kv !== undefined) this.incidents.restore(recordText(kv));
     if (revision !== undefined) return revision;
     const first =
@@ -207,7 +207,7 @@ export class Webhook {
         },
       );
       for (const kv of kvs) {
-        if ((entryIn(kv)?.at ?? 0) < startedAt) return revision;
+        if ((parseEntry(kv)?.at ?? 0) < startedAt) return revision;
         revision = kv.modRevision - 1;
       }
       if (!more) return revision;
@@ -258,12 +258,12 @@ export class Webhook {
   }
 
   #isSelected(kv: KeyValue): boolean {
-    const entry = entryIn(kv);
+    const entry = parseEntry(kv);
     return entry !== undefined && this.#settings.kinds.includes(entry.kind);
   }
 
   async #send(kv: KeyValue, signal: AbortSignal): Promise<void> {
-    const entry = entryIn(kv);
+    const entry = parseEntry(kv);
     if (entry === undefined || this.#deduplicator.isRepeated(entry)) return;
     if (
       !this.#settings.kinds.includes(entry.kind) ||
@@ -304,7 +304,7 @@ export class Webhook {
       this.#failed++;
       // Record a permanent or prolonged failure. Ignore store errors, which would otherwise cause a
       // duplicate message.
-      if (fault.isPermanent || clock.now() >= startedAt + lateMs)
+      if (fault.isPermanent || clock.now() >= startedAt + failureGraceMs)
         await this.#record.failed(fault, this.#identity, { signal }).catch(() => {});
       const where = `"${message.kind}" notification to ${this.#url.origin}`;
       if (fault.isPermanent) {

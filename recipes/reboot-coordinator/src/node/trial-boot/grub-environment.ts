@@ -12,10 +12,10 @@ export async function readEnvironment(path: string): Promise<GrubVariables> {
   const text = await readFile(path, 'latin1');
   if (!text.startsWith(header))
     throw new Error(`${path} is corrupt; run "grub-editenv ${path} create"`);
-  return variablesIn(text);
+  return parseVariables(text);
 }
 
-export function variablesIn(text: string): GrubVariables {
+export function parseVariables(text: string): GrubVariables {
   return Object.fromEntries(
     Array.from(text.matchAll(/^(\w+)=(.*)$/gm), ([, name, value]) => [name, value]),
   );

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { configBytesMax, defaultIn, entryOf } from '../host/grub.ts';
+import { configBytesMax, defaultEntryOf, entryOf } from '../host/grub.ts';
 import { hasPath, textOf } from '../host/host-files.ts';
 import { runningKernel } from '../host/kernels.ts';
 import { failureOf, runProgram } from '../host/shell-command.ts';
@@ -31,7 +31,7 @@ esac
  * The file systems on which GRUB can write its environment block. It only overwrites plain blocks,
  * which rules out those with checksums.
  */
-const writableSystems = ['ext2', 'xfs', 'fat'];
+const writableFileSystems = ['ext2', 'xfs', 'fat'];
 const programMsMax = 10 * 60_000;
 
 /** Returns why this host cannot boot a kernel on trial; undefined if it can. */
@@ -47,10 +47,10 @@ export async function whyNoTrials(context: SystemContext): Promise<string | unde
     const layers = await run(['grub-probe', '--target=abstraction', path], context);
     const system = (await run(['grub-probe', '--target=fs', path], context)).trim();
     const obstacle =
-      layers.trim().replace(/\s+/g, ', ') || (writableSystems.includes(system) ? '' : system);
+      layers.trim().replace(/\s+/g, ', ') || (writableFileSystems.includes(system) ? '' : system);
     if (obstacle !== '')
       return `GRUB cannot write ${environmentPath} on ${obstacle}, so it would keep booting a bad kernel`;
-    const chosen = defaultIn(await textOf(root, configPath, configBytesMax));
+    const chosen = defaultEntryOf(await textOf(root, configPath, configBytesMax));
     if (!isOwn && chosen !== '0' && !(await isPinnedByUs(root, chosen)))
       return `GRUB_DEFAULT selects a specific kernel (${chosen}), which trial boots would override; set it to 0 and run update-grub`;
     return undefined;
@@ -63,11 +63,11 @@ export async function areTrialsOn(root: string): Promise<boolean> {
   const variables = await readEnvironment(join(root, environmentPath)).catch(() => undefined);
   if (variables?.lockstep_newest === undefined || !existsSync(join(root, settingsPath)))
     return false;
-  return isSaved(await textOf(root, configPath, configBytesMax));
+  return usesSavedEntry(await textOf(root, configPath, configBytesMax));
 }
 
-function isSaved(config: string): boolean {
-  return defaultIn(config).includes('saved_entry');
+function usesSavedEntry(config: string): boolean {
+  return defaultEntryOf(config).includes('saved_entry');
 }
 
 /**
@@ -89,7 +89,7 @@ export async function switchTrialsOn(context: SystemContext): Promise<boolean> {
     await mkdir(dirname(path), { recursive: true });
     await writeSmallFile(path, settings, 0o644);
     const config = await newConfig(context);
-    if (!isSaved(config))
+    if (!usesSavedEntry(config))
       throw new Error(`a file that is read after ${settingsPath} overrides GRUB_DEFAULT`);
     const entry = entryOf(config, running);
     if (entry === undefined)

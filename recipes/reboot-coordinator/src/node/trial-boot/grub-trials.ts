@@ -9,8 +9,8 @@
  */
 import { join } from 'node:path';
 import type { HookResult, Obstacle, TrialBoot } from '../../agent/host.ts';
-import { entryOf, kernelIn, kernelOfEntry, readConfig } from '../host/grub.ts';
-import { namesIn } from '../host/host-files.ts';
+import { entryOf, kernelOfPath, kernelOfEntry, readConfig } from '../host/grub.ts';
+import { listFolder } from '../host/host-files.ts';
 import { compareKernels } from '../host/kernel-versions.ts';
 import { readKernels, runningKernel } from '../host/kernels.ts';
 import { failedTrialKernel } from './failed-kernel.ts';
@@ -159,7 +159,7 @@ export class GrubTrials implements TrialBoot {
   }
 
   async #isInstalled(kernel: string): Promise<boolean> {
-    return (await namesIn(this.#root, '/boot')).some((name) => kernelIn(name) === kernel);
+    return (await listFolder(this.#root, '/boot')).some((name) => kernelOfPath(name) === kernel);
   }
 
   #variables(): Promise<GrubVariables> {

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Days, dayOf, nextOf } from './days.ts';
+import { type Days, dayOf, nextMatchingDay } from './days.ts';
 
 const day = (date: string): number => dayOf(Date.parse(date));
 
 /** Returns the matching days between two dates. */
 function allOf(days: Days, from: string, to: string): string[] {
   const found: string[] = [];
-  let next = nextOf(days, day(from), day(to));
+  let next = nextMatchingDay(days, day(from), day(to));
   while (next !== undefined) {
     found.push(new Date(next * 86_400_000).toISOString().slice(0, 10));
-    next = nextOf(days, next + 1, day(to));
+    next = nextMatchingDay(days, next + 1, day(to));
   }
   return found;
 }

@@ -35,16 +35,16 @@ export function dayOf(time: WallTime): Day {
 }
 
 /** Returns the first matching day from `from` to `last`, inclusive. */
-export function nextOf(days: Days, from: Day, last: Day): Day | undefined {
+export function nextMatchingDay(days: Days, from: Day, last: Day): Day | undefined {
   if ('first' in days) {
     const day = Math.max(from, days.first);
     return day <= Math.min(last, days.last) ? day : undefined;
   }
-  for (let day = from; day <= last; day++) if (has(days, day)) return day;
+  for (let day = from; day <= last; day++) if (includesDay(days, day)) return day;
   return undefined;
 }
 
-function has(days: Exclude<Days, { readonly first: Day }>, day: Day): boolean {
+function includesDay(days: Exclude<Days, { readonly first: Day }>, day: Day): boolean {
   if ('weekdays' in days && !days.weekdays.includes(weekdayOf(day))) return false;
   if (days.every === 'week') return true;
   const { date, length } = inMonth(day);

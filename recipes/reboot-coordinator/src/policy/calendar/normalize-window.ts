@@ -20,19 +20,19 @@ export function storedCalendar<Of extends Calendar>(calendar: Of): Of {
   const { windows, blackouts } = calendar;
   return {
     ...calendar,
-    windows: windows?.flatMap((text) => storedWindows(text, 'window')),
-    blackouts: blackouts?.flatMap((text) => storedWindows(text, 'blackout')),
+    windows: windows?.flatMap((text) => normalizeWindow(text, 'window')),
+    blackouts: blackouts?.flatMap((text) => normalizeWindow(text, 'blackout')),
   };
 }
 
-function storedWindows(text: string, noun: string): readonly string[] {
+function normalizeWindow(text: string, noun: string): readonly string[] {
   try {
     readWindow(text, noun);
     return [text];
   } catch (error) {
     if (!(error instanceof PolicyError) || typeof text !== 'string') throw error;
   }
-  const typed = withClockTimes(text.trim().replace(/\s*[-–—]\s*/g, '-'), `${noun} "${text}"`)
+  const typed = to24HourTimes(text.trim().replace(/\s*[-–—]\s*/g, '-'), `${noun} "${text}"`)
     .replace(/\s*,\s*/g, ',')
     .replace(/(\d{4}-\d\d-\d\d|:\d\d)-(?=\d{4}-)/g, '$1..');
   const words = typed.split(/\s+/);
@@ -42,13 +42,13 @@ function storedWindows(text: string, noun: string): readonly string[] {
     .join(' ')
     .replace(/^every ?day$/i, 'daily');
   const rest = words.slice(Math.max(0, hoursAt)).join(' ');
-  const stored = spanOverDays(days, rest) ?? [`${days.replace(/[^\s,]+/g, dayItem)} ${rest}`];
+  const stored = spanOverDays(days, rest) ?? [`${days.replace(/[^\s,]+/g, normalizeDays)} ${rest}`];
   for (const one of stored) readWindow(one.trim(), noun);
   return stored;
 }
 
 /** Converts `2am` and `4:30 pm` to `02:00` and `16:30`. */
-function withClockTimes(text: string, what: string): string {
+function to24HourTimes(text: string, what: string): string {
   const twelveHours = /\b(\d{1,2})(?::(\d\d))? ?([ap])m\b/gi;
   const others = text.replace(twelveHours, '');
   if (others === text) return text;
@@ -96,7 +96,7 @@ function minutesOf(time = ''): number {
 }
 
 /** Converts one item of a list of days, such as `mo-fr`, `weekends` or `1-7`. Returns other words unchanged. */
-function dayItem(item: string): string {
+function normalizeDays(item: string): string {
   if (/^(week|work)days?$/i.test(item)) return 'Mon..Fri';
   if (/^weekends?$/i.test(item)) return 'Sat,Sun';
   if (/^\d{1,2}-\d{1,2}$/.test(item)) return item.replace('-', '..');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { Calendar } from '../records/settings.ts';
-import { composed, Schedule } from './schedule.ts';
+import { composeSchedules, Schedule } from './schedule.ts';
 
 /**
  * Tests schedules against a simple model that compares the wall clock with the windows in each minute of a few weeks.
@@ -242,7 +242,7 @@ test('a composed schedule is open in the minutes in which both schedules are ope
       }));
       const [first, second] = [group, fleet].map((each) => Schedule.of(calendarOf(each, clock)));
       assert.ok(first !== undefined && second !== undefined);
-      compare(composed(first, second), minutes, clock);
+      compare(composeSchedules(first, second), minutes, clock);
     }),
     { numRuns: 30 },
   );

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PolicyError } from '../policy-error.ts';
 import type { Calendar } from '../records/settings.ts';
-import { composed, type Opening, Schedule } from './schedule.ts';
+import { composeSchedules, type Opening, Schedule } from './schedule.ts';
 
 /** 2026-03-29 is a Sunday. Times without a zone are UTC. */
 const ms = (time: string): number => Date.parse(`${time}Z`);
@@ -212,20 +212,20 @@ test('a composed schedule closes when either schedule closes, and opens when bot
     windows: ['Wed,Sat 00:00-03:00'],
     blackouts: ['2026-07-01 00:00-24:00'],
   });
-  const both = composed(group, fleet);
+  const both = composeSchedules(group, fleet);
   assert.deepEqual(answers(both, '2026-06-24T01:00', '2026-06-24T03:30', '2026-07-01T01:00'), [
     'open until 2026-06-24T03:00',
     'window until 2026-07-08T00:00',
     'blackout until 2026-07-08T00:00',
   ]);
-  assert.deepEqual(answers(composed(group), '2026-06-24T01:00'), ['open until 2026-06-24T04:00']);
-  assert.deepEqual(answers(composed(), '2026-06-24T01:00'), ['open until never']);
+  assert.deepEqual(answers(composeSchedules(group), '2026-06-24T01:00'), ['open until 2026-06-24T04:00']);
+  assert.deepEqual(answers(composeSchedules(), '2026-06-24T01:00'), ['open until never']);
 });
 
 test('the text of a composed schedule has the windows of the closed schedules', () => {
   const group = Schedule.of({ windows: ['Mon 02:00-04:00'] });
   const fleet = Schedule.of({ windows: ['Mon 03:00-06:00', 'Tue 03:00-06:00'] });
-  const both = composed(group, fleet);
+  const both = composeSchedules(group, fleet);
   const texts = ['00:00', '02:30', '03:00', '05:00'].map((time) => {
     const opening = both.at(ms(`2026-03-30T${time}`));
     return opening.isOpen ? 'open' : opening.text;
@@ -237,7 +237,7 @@ test('the text of a composed schedule has the windows of the closed schedules', 
 test('a composed schedule never opens when the windows never overlap', () => {
   const odd = Schedule.of({ windows: ['Mon 02:00-04:00'] });
   const even = Schedule.of({ windows: ['Tue 02:00-04:00'] });
-  assert.ok(composed(odd, even).neverOpens(ms('2026-03-29T00:00')));
+  assert.ok(composeSchedules(odd, even).neverOpens(ms('2026-03-29T00:00')));
 });
 
 test('Schedule.of throws with the invalid entry when a calendar is invalid', () => {

@@ -21,7 +21,7 @@ export type Opening =
     };
 
 const yearMs = 365 * dayMs;
-const aheadMs = 3_653 * dayMs;
+const lookaheadMs = 3_653 * dayMs;
 const timeMsMax = Date.UTC(9_000, 0);
 
 /** A cached search result. Valid from `from` until `opening` ends. */
@@ -50,7 +50,7 @@ export class Schedule {
   readonly #windows: readonly WindowSet[];
   readonly #blackouts: WindowSet;
   #cachedOpening: CachedOpening | undefined;
-  #closure: ClosedReason | undefined;
+  #closedReason: ClosedReason | undefined;
 
   /** @throws {PolicyError} when a window, a blackout or the time zone is invalid. */
   static of({ windows = [], blackouts = [], timeZone = 'UTC' }: Calendar): Schedule {
@@ -84,11 +84,11 @@ export class Schedule {
       );
     }
     const opening = this.#openingAfter(now);
-    const ahead = (at: number): number | undefined => (at < now + aheadMs ? at : undefined);
+    const ahead = (at: number): number | undefined => (at < now + lookaheadMs ? at : undefined);
     if (opening !== undefined && opening.from <= now) {
       return { isOpen: true, until: ahead(opening.to) };
     }
-    const { because, text } = this.#closureAt(now);
+    const { because, text } = this.#closedReasonAt(now);
     return { isOpen: false, because, text, opensAt: opening && ahead(opening.from) };
   }
 
@@ -135,11 +135,11 @@ export class Schedule {
     return undefined;
   }
 
-  #closureAt(now: number): ClosedReason {
-    const known = this.#closure;
+  #closedReasonAt(now: number): ClosedReason {
+    const known = this.#closedReason;
     if (known !== undefined && known.span.from <= now && now < known.span.to) return known;
     const closure = this.#explain(now, limitFrom(now));
-    this.#closure = closure;
+    this.#closedReason = closure;
     return closure;
   }
 
@@ -172,11 +172,11 @@ export class Schedule {
  * Returns a schedule that is open while all given schedules are open, such as those of a group and its fleet. The
  * result has its own cache, so reuse it as well.
  */
-export function composed(...schedules: readonly Schedule[]): Schedule {
+export function composeSchedules(...schedules: readonly Schedule[]): Schedule {
   return Schedule.composed(schedules);
 }
 
 /** Returns a time ten to eleven years ahead. Rounded up to whole years, so that cached results stay valid. */
 function limitFrom(now: number): number {
-  return Math.ceil((now + aheadMs) / yearMs) * yearMs;
+  return Math.ceil((now + lookaheadMs) / yearMs) * yearMs;
 }

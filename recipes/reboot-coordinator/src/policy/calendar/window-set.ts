@@ -1,4 +1,4 @@
-import { dayOf, nextOf } from './days.ts';
+import { dayOf, nextMatchingDay } from './days.ts';
 import type { Window } from './window.ts';
 import { dayMs, Zone } from './zone-time.ts';
 
@@ -26,11 +26,11 @@ export class Recurrence {
     // A window may begin on the day before `at`; one more day allows for changes of the UTC offset.
     const from = dayOf(this.#zone.wallTimeAt(at)) - 2;
     const last = dayOf(this.#zone.wallTimeAt(limit)) + 1;
-    let day = nextOf(when.days, from, last);
+    let day = nextMatchingDay(when.days, from, last);
     while (day !== undefined) {
       const span = this.#spanIf(at, day * dayMs + when.from, day * dayMs + when.to);
       if (span !== undefined) return span;
-      day = nextOf(when.days, day + 1, last);
+      day = nextMatchingDay(when.days, day + 1, last);
     }
     return undefined;
   }

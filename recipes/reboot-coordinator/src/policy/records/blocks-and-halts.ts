@@ -11,7 +11,7 @@ import type { FailureRecord, Order, Stop, VersionPauseRecord } from './records.t
 import { readStop } from './stored-records.ts';
 import { decodeUpdate } from './update.ts';
 
-const evidenceMax = 10;
+const storedFailuresMax = 10;
 const namedMax = 3;
 
 /** Returns whether these failures reach the `breakAfter` threshold, where 0 means never. */
@@ -28,7 +28,7 @@ export function summarizeFailures(all: Iterable<FailureRecord>, at: number): Sto
   const failures = [...all].sort((a, b) => a.at - b.at);
   const named = failures.slice(0, namedMax).map(({ host, reason }) => `${host}: ${reason}`);
   const count = failures.length === 1 ? '1 failure' : `${failures.length} failures`;
-  const evidence = failures.slice(0, evidenceMax);
+  const evidence = failures.slice(0, storedFailuresMax);
   return { at, reason: `${count} (${named.join('; ')})`, failures: evidence };
 }
 
@@ -75,7 +75,7 @@ export function widenBlock(stop: Stop, later: Iterable<FailureRecord>): Stop {
  * Parses the record of a halted rollout. The key's existence halts it, even if the value is
  * invalid.
  */
-export function breakerIn(text: string): Stop {
+export function parseHalt(text: string): Stop {
   return ifValid(() => readStop(text)) ?? { at: 0, reason: 'unknown failures' };
 }
 

@@ -24,12 +24,12 @@ export function optional<Value>(is: Field<Value>): Field<Value | undefined> {
 }
 
 /** A string enum to which later versions may add values. */
-export function word<Word extends string>(): Field<Word> {
+export function openEnum<Word extends string>(): Field<Word> {
   return text as Field<Word>;
 }
 
 export function oneOf<const Word extends string>(words: readonly Word[]): Field<Word> {
-  return (value): value is Word => words.some((word) => word === value);
+  return (value): value is Word => words.some((openEnum) => openEnum === value);
 }
 
 export function listOf<Value>(is: Field<Value>): Field<readonly Value[]> {

@@ -11,13 +11,13 @@ export function parseLimit(text: string | number): Limit {
   const [, digits, unit] = /^\s*(-?\d+)\s*(%?)\s*$/.exec(String(text)) ?? [];
   const value = Number(digits);
   if (!Number.isSafeInteger(value)) {
-    throw faultOf(text, 'use a whole number of hosts, such as 2, or a percentage, such as 20%');
+    throw limitError(text, 'use a whole number of hosts, such as 2, or a percentage, such as 20%');
   }
   if (value === 0)
-    throw faultOf(text, 'the minimum is 1; to stop all reboots in a group, pause it instead');
-  if (value < 0) throw faultOf(text, 'the minimum is 1');
+    throw limitError(text, 'the minimum is 1; to stop all reboots in a group, pause it instead');
+  if (value < 0) throw limitError(text, 'the minimum is 1');
   if (unit !== '%') return { count: value };
-  if (value > 100) throw faultOf(text, 'the maximum is 100%');
+  if (value > 100) throw limitError(text, 'the maximum is 100%');
   return { percent: value };
 }
 
@@ -32,6 +32,6 @@ export function showLimit(limit: Limit): string {
   return 'count' in limit ? `${limit.count}` : `${limit.percent}%`;
 }
 
-function faultOf(text: string | number, hint: string): PolicyError {
+function limitError(text: string | number, hint: string): PolicyError {
   return new PolicyError(`invalid limit ${JSON.stringify(text)}: ${hint}`);
 }

@@ -21,7 +21,7 @@ import {
   text,
   texts,
   time,
-  word,
+  openEnum,
 } from './fields.ts';
 import type { Labels } from './labels.ts';
 import type { LastRun, RunRequest } from './records.ts';
@@ -67,7 +67,7 @@ const failure: FieldsOf<Failure> = {
 const runRequest: FieldsOf<RunRequest> = {
   id: text,
   session: text,
-  hotfix: optional(word()),
+  hotfix: optional(openEnum()),
   waitingSince: optional(time),
   deferred: optional((value): value is RebootRequest => record(rebootRequest)(value)),
   failure: optional(record({ ...failure, version: optional(anyText) })),
@@ -150,7 +150,7 @@ const host: FieldsOf<HostRecord> = {
   member: optional(text),
   request: optional(record(rebootRequest)),
   grant: optional(record(grant)),
-  overdueIn: optional(word()),
+  overdueIn: optional(openEnum()),
   isDrained: optional(flag),
   refusedAt: optional(time),
   refused: optional(listOf(record(refusedMachine))),
@@ -160,14 +160,14 @@ const host: FieldsOf<HostRecord> = {
   lostAt: optional(time),
   unfit: optional(text),
   unfitSince: optional(time),
-  unfitCause: optional(word()),
+  unfitCause: optional(openEnum()),
   provenIn: optional(text),
   askedIn: optional(text),
   unknownNeed: optional(
     record({
       since: time,
       why: text,
-      cause: optional(word<PatchIssueCause>()),
+      cause: optional(openEnum<PatchIssueCause>()),
       skipped: optional(texts),
     }),
   ),
@@ -211,7 +211,7 @@ const alive: FieldsOf<AliveRecord> = {
   hasChecks: optional(flag),
   refusesCommands: optional(flag),
   knowsNewKernel: optional(flag),
-  askedBy: optional(word()),
+  askedBy: optional(openEnum()),
 };
 export const readAlive: Reader<AliveRecord> = reader('agent session record', alive);
 
@@ -281,7 +281,7 @@ const undelivered: FieldsOf<DeliveryFailure> = {
 export const readUndelivered: Reader<DeliveryFailure> = reader('webhook state', undelivered);
 
 const entry: FieldsOf<HistoryEntry> = {
-  kind: word(),
+  kind: openEnum(),
   at: time,
   by: anyText,
   host: optional(anyText),

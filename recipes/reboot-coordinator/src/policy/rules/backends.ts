@@ -55,13 +55,13 @@ function mayLeave(
   own: DrainCandidate,
 ): boolean {
   if (!holdsSlot(phase)) return false;
-  const isNamed = phase.slot.backends?.includes(backend.name);
+  const isInBackend = phase.slot.backends?.includes(backend.name);
   // Guess if the slot lists no backends: 1.3 agents report them only when they start to drain, and
   // older ones never do.
-  if (phase.kind === 'granted') return isNamed ?? true;
-  if (phase.kind === 'draining') return isNamed ?? record.group === own.group;
+  if (phase.kind === 'granted') return isInBackend ?? true;
+  if (phase.kind === 'draining') return isInBackend ?? record.group === own.group;
   const hasLeftSince = phase.slot.at >= (own.readAt ?? Infinity) && !('failure' in phase);
-  return isNamed === true && (backend.isOfBalancers === true || hasLeftSince);
+  return isInBackend === true && (backend.isOfBalancers === true || hasLeftSince);
 }
 
 function shortageText(
@@ -88,7 +88,7 @@ export function backendNamesOf(host: FleetHost): string[] | undefined {
   return reportOf(host)?.shared.map(({ name }) => name);
 }
 
-export function lastServer(what: HostContext): Block | undefined {
+export function lastServerReason(what: HostContext): Block | undefined {
   const { fleet, host, now } = what;
   const report = reportOf(host);
   if (report === undefined) return undefined;

@@ -39,7 +39,7 @@ export function canaryWaitReason(given: HostContext): Block | undefined {
     const result = cached('packages', () => packageResult(what));
     if (packages.every((one) => result.packages?.has(one))) return undefined;
     if (result.block !== undefined || canary !== group.name)
-      return result.block ?? headStart(what, at);
+      return result.block ?? headStartReason(what, at);
     const find = (): CanaryResult => ({ block: firstCanaryWaitReason(what, update, forMs) });
     return cached(`kernels ${kernelsAmong(packages)}`, find).block;
   }
@@ -50,14 +50,14 @@ export function canaryWaitReason(given: HostContext): Block | undefined {
   const { coversUntil = Number.NEGATIVE_INFINITY, block } = cached('unnamed', () =>
     unnamedResult(what),
   );
-  return at <= coversUntil ? undefined : (block ?? headStart(what, at));
+  return at <= coversUntil ? undefined : (block ?? headStartReason(what, at));
 }
 
 /**
  * Holds a host back for a limited time, so that the canary group can get the update first. Some
  * updates never reach that group, so the host then tests it itself.
  */
-function headStart(what: CanaryContext, requestedAt: number): Block | undefined {
+function headStartReason(what: CanaryContext, requestedAt: number): Block | undefined {
   const { group, canary, forMs, now } = what;
   const until = requestedAt + Math.min(forMs, policyDefaults.headStartMsMax);
   if (canary === group.name || now >= until) return undefined;
@@ -141,7 +141,7 @@ function packageResult(what: CanaryContext): CanaryResult {
  * one has passed.
  */
 function downCanary(what: CanaryContext): CanaryResult | undefined {
-  const down = separateCanaries(what).find(
+  const down = canaryGroupHosts(what).find(
     (host) => host.record.trying !== undefined && availabilityOf(host) === 'lost',
   );
   return down && { block: canaryDownReason(down) };
@@ -156,8 +156,8 @@ function testInProgress(
   testedSince: (record: HostRecord) => number | undefined,
 ): Block | undefined {
   const { group, forMs, now } = what;
-  const early = separateCanaries(what);
-  const hosts = [...early, ...othersIn(what, group.name)];
+  const canaries = canaryGroupHosts(what);
+  const hosts = [...canaries, ...othersIn(what, group.name)];
   let first: { readonly host: FleetHost; readonly healthyMs: number } | undefined;
   for (const host of hosts) {
     const since = holdsSlot(host.phase) ? undefined : testedSince(host.record);
@@ -172,13 +172,13 @@ function testInProgress(
   }
   const next =
     hosts.find(({ phase }) => holdsSlot(phase)) ??
-    early.find(
+    canaries.find(
       (host) => host.phase.kind === 'waiting' && isConnected(host) && host.paused === undefined,
     );
   return waitForCanary(next, 'the update');
 }
 
-function separateCanaries(what: CanaryContext): FleetHost[] {
+function canaryGroupHosts(what: CanaryContext): FleetHost[] {
   return what.canary === what.group.name ? [] : othersIn(what, what.canary);
 }
 

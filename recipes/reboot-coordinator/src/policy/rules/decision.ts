@@ -89,7 +89,7 @@ interface GrantSearch {
   readonly wake: (at: number | undefined) => void;
 }
 
-interface Candidate {
+interface GrantCandidate {
   readonly group: FleetGroup;
   readonly host: FleetHost;
   readonly one: QueueEntry;
@@ -100,7 +100,7 @@ function* eligibleRuns(
   fleet: Fleet,
   what: Circumstances,
   wake: GrantSearch['wake'],
-): Generator<Omit<Candidate, 'one'>> {
+): Generator<Omit<GrantCandidate, 'one'>> {
   const runs = [...fleet.groups.values()].flatMap((group) => [...group.runs.values()]);
   for (const host of runs.sort((a, b) => a.phase.since - b.phase.since)) {
     // A host that was asked to rerun its checks for an older run must not overtake that run.
@@ -123,8 +123,8 @@ function* eligibleRuns(
 function nextCandidate(
   fleet: Fleet,
   { waiting, closed, what, wake }: GrantSearch,
-): Candidate | undefined {
-  let best: Candidate | undefined;
+): GrantCandidate | undefined {
+  let best: GrantCandidate | undefined;
   for (const group of waiting) {
     if (closed.has(group)) continue;
     const blocks = groupWaitReasons({ ...what, fleet, group, ignored: busyOnly }).filter((reason) =>
@@ -146,11 +146,11 @@ function firstEligible(
   fleet: Fleet,
   group: FleetGroup,
   what: Circumstances & Pick<GrantSearch, 'wake'> & { readonly blocks: readonly Block[] },
-): Candidate | undefined {
+): GrantCandidate | undefined {
   const canaryResults = new Map();
   const isClosed = what.blocks.length > 0;
   if (!what.blocks.every(isWindowReason)) return undefined;
-  let best: Candidate | undefined;
+  let best: GrantCandidate | undefined;
   for (const [zone, queue] of group.queues) {
     if (queue.length === 0) continue;
     const ofZone = zoneWaitReasons({ ...what, fleet, zone: zone || undefined, ignored: busyOnly });
@@ -190,8 +190,8 @@ function hasFreeSlot(fleet: Fleet, host: FleetHost): boolean {
   return !isFull && budgetAtRisk(budgets, ignored) === undefined;
 }
 
-function goesBefore(a: Candidate, b: Candidate): boolean {
-  const of = ({ group }: Candidate): number => group.policy?.priority ?? 0;
+function goesBefore(a: GrantCandidate, b: GrantCandidate): boolean {
+  const of = ({ group }: GrantCandidate): number => group.policy?.priority ?? 0;
   if (a.one.isOrdered !== b.one.isOrdered) return a.one.isOrdered;
   return of(a) === of(b) ? compareEntries(a.one, b.one) < 0 : of(a) > of(b);
 }
@@ -206,7 +206,7 @@ function stillApplies({ kind, until = Infinity }: Block, { now }: Circumstances)
 
 function slotDeadlines(
   fleet: Fleet,
-  { group, host }: Pick<Candidate, 'group' | 'host'>,
+  { group, host }: Pick<GrantCandidate, 'group' | 'host'>,
   now: number,
 ): Omit<Granting, 'host'> {
   const { startWithinMs = policyDefaults.startWithinMs } = group.policy ?? {};
@@ -225,7 +225,7 @@ function simulateGrant(
     host,
     one,
     now,
-  }: Omit<Candidate, 'one'> & { readonly one?: QueueEntry; readonly now: number },
+  }: Omit<GrantCandidate, 'one'> & { readonly one?: QueueEntry; readonly now: number },
 ): () => void {
   const { zone } = host.record;
   const usages = [fleet.usage, group.usage, ...(zone === undefined ? [] : [fleet.zones.get(zone)])];
@@ -274,7 +274,7 @@ export interface WaitReasons {
  * Returns lookups for the wait reasons and queue positions of a group's hosts. The reasons that
  * they share are computed only once.
  */
-export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances): WaitReasons {
+export function explainWaits(fleet: Fleet, group: FleetGroup, what: Circumstances): WaitReasons {
   const shared = sharedWaitReasons({ ...what, fleet, group });
   const queue = [...group.queues.values()].flatMap((one) => [...one]).sort(compareEntries);
   const positions = new Map(queue.map(({ host }, at) => [host, at + 1]));
@@ -312,5 +312,5 @@ export function reasonsIn(fleet: Fleet, group: FleetGroup, what: Circumstances):
 export function whyNot(fleet: Fleet, id: string, what: Circumstances): readonly Block[] {
   const host = fleet.hosts.get(id);
   if (host === undefined) return [];
-  return reasonsIn(fleet, fleet.group(host.record.group), what).whyNot(host);
+  return explainWaits(fleet, fleet.group(host.record.group), what).whyNot(host);
 }

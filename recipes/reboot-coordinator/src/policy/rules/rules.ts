@@ -5,7 +5,7 @@
 
 import { ignoresWindows } from '../fleet-host.ts';
 import { isRun } from '../records/phases.ts';
-import { lastServer } from './backends.ts';
+import { lastServerReason } from './backends.ts';
 import { balancerTurn } from './balancer-turns.ts';
 import { canaryWaitReason } from './canary.ts';
 import * as group from './group-rules.ts';
@@ -79,7 +79,7 @@ const rules: {
   ],
   neighbors: [
     { stages: both, find: host.storeMember },
-    { stages: both, find: lastServer },
+    { stages: both, find: lastServerReason },
     { stages: both, find: canaryWaitReason },
     { stages: grant, find: host.lastOfGroup },
     { stages: grant, find: balancerTurn },
@@ -107,7 +107,7 @@ const runRules: readonly Rule<HostContext & ZoneContext>[] = [
   { stages: grant, find: limits.raisedFleetLimit },
   { stages: grant, find: runs.otherHotfix },
   { stages: both, find: host.storeMember },
-  { stages: both, find: lastServer },
+  { stages: both, find: lastServerReason },
   { stages: grant, find: balancerTurn },
   { stages: both, find: group.unreadableRecords },
   { stages: both, find: runs.pausedAfterRestore },

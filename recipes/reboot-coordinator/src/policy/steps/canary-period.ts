@@ -84,7 +84,7 @@ export function withUntested(
  * Puts a recent update back under test after someone has rebooted the host by hand, so that it is
  * blamed only if the host doesn't come back healthy.
  */
-export function withProbation(host: RegisteredHost, at: number): RegisteredHost {
+export function withUpdateRetest(host: RegisteredHost, at: number): RegisteredHost {
   const { trying } = host;
   if (trying?.redSince !== undefined)
     return { ...host, trying: { ...trying, redSince: undefined, isSuspect: true } };

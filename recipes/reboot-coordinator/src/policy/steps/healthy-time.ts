@@ -4,7 +4,7 @@
  */
 import type { RegisteredHost } from '../records/phases.ts';
 
-const earlierMax = 10;
+const earlierVersionsMax = 10;
 
 export function withClockRestarted(host: RegisteredHost, since: number): RegisteredHost {
   const { version } = host;
@@ -59,7 +59,7 @@ export function withVersion(
   if (was === undefined || was === version) return withClockRestarted({ ...host, version }, at);
   // A version keeps its place, so that the list stays in the order of first boots.
   const isListed = earlier.some((one) => one.version === was);
-  const all = isListed ? earlier : [{ version: was, ms: 0 }, ...earlier].slice(0, earlierMax);
+  const all = isListed ? earlier : [{ version: was, ms: 0 }, ...earlier].slice(0, earlierVersionsMax);
   return withClockRestarted({ ...host, version, earlier: all, trying: undefined }, at);
 }
 

@@ -5,7 +5,7 @@ import type { Labels } from '../records/labels.ts';
 import { holdsSlot, type RegisteredHost, slotOf } from '../records/phases.ts';
 import type { HostRecord, RefusedMachine } from '../records/records.ts';
 import { blame, type EventContext, type StartEvent } from './blame.ts';
-import { withProbation } from './canary-period.ts';
+import { withUpdateRetest } from './canary-period.ts';
 import {
   withClockPaused,
   withClockRestarted,
@@ -111,7 +111,7 @@ export function registerHost(
   const failure = blame(host, event, { at, isPaused });
   if (!hasRebooted || isPlanned) return { host: withVersion(next, version, at), failure };
   const hasNoSlot = !holdsSlot(host.phase);
-  const back = isGraceful && hasNoSlot ? withProbation(next, at) : withHealthyTimeReset(next, at);
+  const back = isGraceful && hasNoSlot ? withUpdateRetest(next, at) : withHealthyTimeReset(next, at);
   return {
     host: withVersion(back, version, at),
     kind: 'unplanned reboot',

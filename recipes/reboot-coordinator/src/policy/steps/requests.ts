@@ -37,7 +37,7 @@ export function requestReboot(
     targetFault: wanted.targetFault || undefined,
     packages: wanted.packages,
     isLast: wanted.isLast || undefined,
-    backends: latestReport(requestOf(phase)?.backends, wanted.backends),
+    backends: reportToStore(requestOf(phase)?.backends, wanted.backends),
   };
   const loop = rebootLoopOf(host, request);
   if (phase.kind !== 'waiting') {
@@ -64,7 +64,7 @@ export function requestReboot(
  * Keeps the stored report while its counts are within a quarter of the new ones. Otherwise every
  * reboot in a large backend would rewrite the record of every waiting host.
  */
-export function latestReport(
+export function reportToStore(
   stored: BackendReport | undefined,
   fresh: BackendReport | undefined,
 ): BackendReport | undefined {
@@ -99,7 +99,7 @@ export function withRequest(host: RegisteredHost, change: Partial<Request>): Reg
  * Keeps the host's place in the queue. Without `place`, the queue is sorted by the revision of the record, which this
  * write changes.
  */
-export function withPlace(was: Phase | undefined, revision: number, step: Step): Step {
+export function withQueuePlace(was: Phase | undefined, revision: number, step: Step): Step {
   if (was?.kind !== 'waiting') return step;
   return { ...step, host: withRequest(step.host, { place: was.request.place ?? revision }) };
 }

@@ -13,7 +13,7 @@ import {
 import type { BackendReport, LastRun, RunRequest } from '../records/records.ts';
 import { encodeRequest, runReasonPrefix, withoutRun } from '../records/stored-host.ts';
 import { withClockResumed } from './healthy-time.ts';
-import { latestReport } from './requests.ts';
+import { reportToStore } from './requests.ts';
 import { nextPhase, requireApproval, requireSlot } from './slots.ts';
 import type { Step } from './step.ts';
 
@@ -34,7 +34,7 @@ export function requestRun(host: RegisteredHost, wanted: WantedRun): Step | unde
   if (holdsSlot(host.phase)) return undefined;
   const { id, label, hotfix, since, session } = wanted;
   const was = requestOf(host.phase)?.run?.id === id ? requestOf(host.phase) : undefined;
-  const backends = latestReport(was?.backends, wanted.backends);
+  const backends = reportToStore(was?.backends, wanted.backends);
   if (was?.run?.session === session && was.run.hotfix === hotfix && was.backends === backends)
     return undefined;
   const before = withoutRun(host.phase);

@@ -1,8 +1,8 @@
 /** Simulated machines that run the real `Service` behind models of HAProxy. */
 import { pause } from '@lockstep/client';
 import type { Version } from '../../../../../test/support/versions.ts';
-import { type Dependencies, Service } from '../../../src/node/balancer/service.ts';
-import { serversIn } from '../../../src/node/balancer/stats-page.ts';
+import { type Dependencies, BalancedService } from '../../../src/node/balancer/service.ts';
+import { parseServers } from '../../../src/node/balancer/stats-page.ts';
 import type { Machine, TestFleet } from '../fleet.ts';
 import { HaproxyModel, type ServerLine } from './haproxy-model.ts';
 import type { Topology } from './topologies.ts';
@@ -15,7 +15,7 @@ export class SiteHost {
   readonly address: string;
   /** Both are undefined outside the fleet. */
   machine: Machine | undefined;
-  service: Service | undefined;
+  service: BalancedService | undefined;
   /** Whether its application or its HAProxy has crashed. */
   isBroken = false;
   /** How long its requests last after a drain begins. */
@@ -80,8 +80,8 @@ export class Site {
     const serves = this.topology.unaware?.includes(group) !== true;
     let isDrained = false;
     let onChange = (): void => {};
-    const start = (): Service =>
-      new Service({
+    const start = (): BalancedService =>
+      new BalancedService({
         served: serves ? { host: '127.0.0.1', port: 8080 } : undefined,
         agentCheck: serves ? { port: 2382 } : undefined,
         healthPort: undefined,
@@ -164,7 +164,7 @@ export class Site {
         const from = new URL(page).hostname;
         for (const [balancer, model] of this.balancers) {
           if (balancer.address === from && this.works(balancer))
-            return { kind: 'read', from, rows: serversIn(model.csv()) };
+            return { kind: 'read', from, rows: parseServers(model.csv()) };
         }
         return { kind: 'unreadable', why: `cannot read ${page}: connection refused` };
       },

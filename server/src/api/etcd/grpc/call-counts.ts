@@ -6,7 +6,7 @@ import type { Method } from './method.ts';
 /** Bucket bounds in seconds: the Prometheus defaults, which gRPC dashboards expect. */
 const seconds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-const types = {
+const grpcTypeLabels = {
   unary: 'unary',
   streaming: 'server_stream',
   duplex: 'bidi_stream',
@@ -21,13 +21,13 @@ class MethodCounts {
   readonly seconds = new Histogram(seconds);
 
   constructor({ kind, service, name }: Method) {
-    this.type = types[kind];
+    this.type = grpcTypeLabels[kind];
     this.service = service;
     this.method = name;
   }
 }
 
-export interface CallTally {
+export interface CallRecorder {
   /** Records the call's gRPC status code and duration. Must be called exactly once. */
   ended(code: number): void;
 }
@@ -46,10 +46,10 @@ export class CallCounts {
     this.#methods = new Map(methods.map((method) => [method, new MethodCounts(method)]));
   }
 
-  start(method: Method): CallTally {
+  start(method: Method): CallRecorder {
     const counts = this.#methods.get(method) as MethodCounts;
     counts.started++;
-    return new Tally(counts);
+    return new MethodCallRecorder(counts);
   }
 
   readings(): GrpcReadings {
@@ -61,7 +61,7 @@ export class CallCounts {
   }
 }
 
-class Tally implements CallTally {
+class MethodCallRecorder implements CallRecorder {
   readonly #counts: MethodCounts;
   readonly #since = performance.now();
 

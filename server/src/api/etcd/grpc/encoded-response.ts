@@ -14,7 +14,7 @@ export interface IncrementalEncoder {
 
 /** A response that is encoded when sent, so that a queued response holds no copy of its data. */
 export class EncodedResponse {
-  readonly #write: () => Uint8Array;
+  readonly #encode: () => Uint8Array;
   readonly incremental: IncrementalEncoder | undefined;
   /** The estimated size of the encoded response, in bytes. */
   readonly size: number;
@@ -31,11 +31,11 @@ export class EncodedResponse {
   constructor(write: () => Uint8Array, size = 0, incremental?: IncrementalEncoder) {
     this.size = size;
     this.incremental = incremental;
-    this.#write = write;
+    this.#encode = write;
   }
 
   get bytes(): Uint8Array {
-    return this.#write();
+    return this.#encode();
   }
 
   /** Encodes the {@link frame} of a large response. */
@@ -45,7 +45,7 @@ export class EncodedResponse {
 
   /** The length-prefixed message, encoded once for all calls that send the response. */
   get frame(): Buffer {
-    this.#frame ??= frameOf(this.#write());
+    this.#frame ??= frameOf(this.#encode());
     return this.#frame;
   }
 }
@@ -62,14 +62,14 @@ export function frameOf(bytes: Uint8Array): Buffer {
   return frame;
 }
 
-let last: { readonly frames: readonly Buffer[]; readonly joined: Buffer } | undefined;
+let lastJoin: { readonly frames: readonly Buffer[]; readonly joined: Buffer } | undefined;
 
 /** Concatenates frames. Caches the last result, since watchers of the same keys receive the same frames. */
 export function joinFrames(frames: readonly Buffer[]): Buffer {
   const [only] = frames;
   if (frames.length === 1 && only !== undefined) return only;
   const isSame =
-    last?.frames.length === frames.length && last.frames.every((frame, at) => frame === frames[at]);
-  if (last === undefined || !isSame) last = { frames, joined: Buffer.concat(frames) };
-  return last.joined;
+    lastJoin?.frames.length === frames.length && lastJoin.frames.every((frame, at) => frame === frames[at]);
+  if (lastJoin === undefined || !isSame) lastJoin = { frames, joined: Buffer.concat(frames) };
+  return lastJoin.joined;
 }

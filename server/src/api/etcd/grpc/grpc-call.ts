@@ -4,7 +4,7 @@ import { MessageReader } from '../../../etcd/messages/message-reader.ts';
 import { encodeMessage, GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import { headerValue } from '../../http-headers.ts';
-import type { CallCounts, CallTally } from './call-counts.ts';
+import type { CallCounts, CallRecorder } from './call-counts.ts';
 import { decodeRequest } from './codec.ts';
 import { timeoutMsOf } from './deadline.ts';
 import type { Call, Method } from './method.ts';
@@ -27,7 +27,7 @@ export interface GrpcCallSetup {
   readonly waitingReplies?: { bytes: number } | undefined;
 }
 
-export interface CallHost {
+export interface CallConnection {
   readonly setup: GrpcCallSetup;
   readonly sendQuota: SendQuota;
   /** A separate quota for small responses, so that they can overtake large ones. */
@@ -54,21 +54,21 @@ interface SingleRequest {
 export abstract class GrpcCall implements Call, Indexed, StreamReader {
   index = 0;
   protected readonly stream: Http2Stream;
-  protected readonly host: CallHost;
+  protected readonly host: CallConnection;
   protected isOver = false;
   #abort: AbortController | undefined;
   #deadline: NodeJS.Timeout | undefined;
-  #tally: CallTally | undefined;
+  #recorder: CallRecorder | undefined;
   #caller: Caller | undefined;
   /** Received bytes of an incomplete request. */
-  #unfinished = 0;
+  #incompleteBytes = 0;
   /** Whether the call's single request is incomplete. */
-  #isAwaited = false;
-  #single: SingleRequest | undefined;
+  #isAwaitingRequest = false;
+  #singleRequest: SingleRequest | undefined;
   /** When {@link sweep} first found the request incomplete. */
   #awaitedSince: number | undefined;
 
-  constructor(stream: Http2Stream, host: CallHost) {
+  constructor(stream: Http2Stream, host: CallConnection) {
     this.stream = stream;
     this.host = host;
     host.calls.add(this);
@@ -92,7 +92,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
 
   /** Runs the method. Never throws: errors become the call's status. */
   run(method: Method): void {
-    this.#tally = this.host.setup.counts.start(method);
+    this.#recorder = this.host.setup.counts.start(method);
     try {
       const ms = timeoutMsOf(this.metadata('grpc-timeout'));
       if (ms !== undefined) this.#deadline = setTimeout(() => this.#onDeadline(), ms);
@@ -108,7 +108,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
    * @param now the current `performance.now()`.
    */
   sweep(now: number, requestMs: number): void {
-    if (!this.#isAwaited) return;
+    if (!this.#isAwaitingRequest) return;
     this.#awaitedSince ??= now;
     if (now - this.#awaitedSince < requestMs) return;
     this.fail(
@@ -133,10 +133,10 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   }
 
   ended(): void {
-    this.#isAwaited = false;
-    if (this.isOver || this.#single === undefined) return;
-    const { method, reader, request, run } = this.#single;
-    this.#single = undefined;
+    this.#isAwaitingRequest = false;
+    if (this.isOver || this.#singleRequest === undefined) return;
+    const { method, reader, request, run } = this.#singleRequest;
+    this.#singleRequest = undefined;
     try {
       if (request === undefined || reader.held > 0) throw missingRequestError(method);
       this.hold(0);
@@ -164,7 +164,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   protected over(code: number): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.#tally?.ended(code);
+    this.#recorder?.ended(code);
     clearTimeout(this.#deadline);
     this.#abort?.abort();
   }
@@ -174,21 +174,21 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
    * @throws TableError `too_many_requests`
    */
   protected hold(unfinished: number): void {
-    const more = unfinished - this.#unfinished;
+    const more = unfinished - this.#incompleteBytes;
     if (more > 0) this.host.receiveQuota.hold(more);
     else if (more < 0) this.host.receiveQuota.release(-more);
-    this.#unfinished = unfinished;
+    this.#incompleteBytes = unfinished;
   }
 
   /** Receives the call's single request. Calls `run` when the client has half-closed the stream. */
   protected takeOne(method: Method, run: (request: never) => void): void {
     const reader = new MessageReader(this.host.setup.requestBytesMax);
-    this.#single = { method, reader, request: undefined, run };
-    this.#isAwaited = true;
+    this.#singleRequest = { method, reader, request: undefined, run };
+    this.#isAwaitingRequest = true;
   }
 
   #receiveChunk(bytes: Buffer): void {
-    const only = this.#single;
+    const only = this.#singleRequest;
     if (only === undefined) return;
     try {
       for (const message of only.reader.push(bytes)) {

@@ -5,8 +5,8 @@ import { Http2Connection } from '../../../etcd/http2/http2-connection.ts';
 import type { Http2Stream } from '../../../etcd/http2/http2-stream.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { ByteBudget } from '../../byte-budget.ts';
-import type { UnreadBytes } from '../../unread-bytes.ts';
-import type { CallHost, GrpcCall, GrpcCallSetup } from './grpc-call.ts';
+import type { SendBudget } from '../../unread-bytes.ts';
+import type { CallConnection, GrpcCall, GrpcCallSetup } from './grpc-call.ts';
 import type { Method } from './method.ts';
 import { OpenCalls } from './open-calls.ts';
 import { ReceiveQuota } from './receive-quota.ts';
@@ -28,7 +28,7 @@ export interface GrpcServerOptions {
    * The budget for unread response bytes, shared by all connections and APIs. Range calls are
    * rejected while it is exhausted.
    */
-  readonly unsent: UnreadBytes;
+  readonly unsent: SendBudget;
   readonly requestMs: number;
   /** Bytes of incomplete requests per connection; above this limit, requests are refused. */
   readonly requestBytesMax: number;
@@ -41,7 +41,7 @@ export interface GrpcServerOptions {
   other(stream: Http2Stream, socket: Socket): void;
 }
 
-interface Connection extends CallHost {
+interface Connection extends CallConnection {
   readonly socket: Socket;
   readonly http2: Http2Connection;
   readonly first: FirstRequestTimer;
@@ -72,11 +72,11 @@ export class GrpcServer {
     const { requestBytesMax, unfinished } = this.#options;
     const http2 = new Http2Connection(socket, {
       streamsMax,
-      request: (stream) => this.#request(stream, connection),
+      request: (stream) => this.#handleStream(stream, connection),
       pinged: () => connection.keepalive.pinged(),
       closed: () => {
         this.#connections.delete(connection);
-        this.#settle();
+        this.#resolveIfEmpty();
       },
     });
     const connection: Connection = {
@@ -114,7 +114,7 @@ export class GrpcServer {
       this.#whenEmpty = resolve;
     });
     for (const { http2 } of this.#connections) http2.close();
-    this.#settle();
+    this.#resolveIfEmpty();
     return empty;
   }
 
@@ -126,11 +126,11 @@ export class GrpcServer {
     for (const { http2 } of this.#connections) http2.cut();
   }
 
-  #settle(): void {
+  #resolveIfEmpty(): void {
     if (this.#connections.size === 0) this.#whenEmpty?.();
   }
 
-  #request(stream: Http2Stream, connection: Connection): void {
+  #handleStream(stream: Http2Stream, connection: Connection): void {
     connection.first.received();
     const type = stream.headers['content-type'];
     if (type === undefined || !/^application\/grpc(?:$|[+;])/.test(type)) {
@@ -212,10 +212,10 @@ class Keepalive {
     // Forgive frequent pings while we are sending data, since clients use them to measure
     // bandwidth.
     const written = this.#socket.bytesWritten;
-    const isAnswered = written - this.#written > pingAnswerBytes;
+    const hasSentData = written - this.#written > pingAnswerBytes;
     this.#written = written;
-    if (isAnswered) this.#strikes = 0;
-    if (!isEarly || isAnswered) return;
+    if (hasSentData) this.#strikes = 0;
+    if (!isEarly || hasSentData) return;
     this.#strikes++;
     if (this.#strikes > strikesMax) {
       this.#connection.endWithError(errorCodes.enhanceYourCalm, 'too_many_pings');

@@ -5,7 +5,7 @@ import type {
   MessageInitShape,
   MessageShape,
 } from '@bufbuild/protobuf';
-import type { PlainEtcdName } from '../../../plain-methods.ts';
+import type { DerivedEtcdName } from '../../../plain-methods.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { EncodedResponse } from './encoded-response.ts';
 
@@ -80,7 +80,7 @@ export type Handlers<Service extends DescService> = {
 };
 
 /** The handlers that are not derived from the table in `plain-methods.ts`. */
-export type CustomHandlers<Service extends DescService> = Omit<Handlers<Service>, PlainEtcdName>;
+export type CustomHandlers<Service extends DescService> = Omit<Handlers<Service>, DerivedEtcdName>;
 
 const kinds = {
   unary: 'unary',

@@ -1,4 +1,4 @@
-import type { UnreadBytes } from '../../unread-bytes.ts';
+import type { SendBudget } from '../../unread-bytes.ts';
 
 export interface SendQuotaOptions {
   /**
@@ -6,7 +6,7 @@ export interface SendQuotaOptions {
    */
   readonly bytesMax: number;
   /** The budget shared by all connections. At its limit, range responses are refused. */
-  readonly all: UnreadBytes;
+  readonly all: SendBudget;
 }
 
 /** Limits the response bytes of one connection that its client has not read yet. */
@@ -14,7 +14,7 @@ export class SendQuota {
   readonly #options: SendQuotaOptions;
   /** Waiting writes in order, at most one per stream. */
   readonly #waiting = new Set<() => void>();
-  #heldBytes = 0;
+  #unreadBytes = 0;
   #progressAt = 0;
 
   constructor(options: SendQuotaOptions) {
@@ -27,13 +27,13 @@ export class SendQuota {
   }
 
   /** The unread bytes of all connections. */
-  get all(): UnreadBytes {
+  get all(): SendBudget {
     return this.#options.all;
   }
 
   /** False if a response must wait until the client has read earlier responses. */
   get isFree(): boolean {
-    return this.#heldBytes < this.#options.bytesMax && this.#waiting.size === 0;
+    return this.#unreadBytes < this.#options.bytesMax && this.#waiting.size === 0;
   }
 
   /**
@@ -53,17 +53,17 @@ export class SendQuota {
    * @param now the current `performance.now()`.
    */
   hold(bytes: number, now: number): void {
-    if (this.#heldBytes === 0) this.#progressAt = now;
-    this.#heldBytes += bytes;
+    if (this.#unreadBytes === 0) this.#progressAt = now;
+    this.#unreadBytes += bytes;
     this.#options.all.add(bytes);
   }
 
   release(bytes: number, now: number): void {
     this.#progressAt = now;
-    this.#heldBytes -= bytes;
+    this.#unreadBytes -= bytes;
     this.#options.all.release(bytes);
     for (const write of this.#waiting) {
-      if (this.#heldBytes >= this.#options.bytesMax) return;
+      if (this.#unreadBytes >= this.#options.bytesMax) return;
       this.#waiting.delete(write);
       write();
     }
@@ -71,6 +71,6 @@ export class SendQuota {
 
   /** Returns how long the client has read none of its pending responses; 0 if no response is pending. */
   stalledMs(now: number): number {
-    return this.#heldBytes === 0 ? 0 : now - this.#progressAt;
+    return this.#unreadBytes === 0 ? 0 : now - this.#progressAt;
   }
 }

@@ -7,14 +7,14 @@ import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
 import type { Method, RequestHandler, ResponseSink } from './method.ts';
 
 /** Unread response bytes above which a call pauses. */
-const heldBytesMax = 64 * 1024;
+const unreadBytesMax = 64 * 1024;
 
 /** A server-streaming or bidirectional call. */
 export class StreamedCall extends GrpcCall {
   /** Responses to send at the end of this event loop iteration. */
   #unsent: Buffer[] = [];
   /** Response bytes that the client has not read yet. */
-  #heldBytes = 0;
+  #unreadBytes = 0;
   readonly #onWritable = new Set<() => void>();
   /** The incoming requests of a bidirectional call; undefined for a server-streaming call. */
   #requests: RequestStream | undefined;
@@ -144,12 +144,12 @@ export class StreamedCall extends GrpcCall {
   #add(bytes: Buffer): void {
     if (this.#unsent.length === 0) queueMicrotask(() => this.flush());
     this.#unsent.push(bytes);
-    this.#heldBytes += bytes.length;
+    this.#unreadBytes += bytes.length;
     this.host.sendQuota.hold(bytes.length, performance.now());
   }
 
   get #canSend(): boolean {
-    return this.#heldBytes < (this.host.sendQuota.isOpen ? heldBytesMax : 1);
+    return this.#unreadBytes < (this.host.sendQuota.isOpen ? unreadBytesMax : 1);
   }
 
   /** Sends all queued responses in one HTTP/2 frame: a frame costs as much as a hundred small responses. */
@@ -161,7 +161,7 @@ export class StreamedCall extends GrpcCall {
     const all = joinFrames(frames);
     this.host.setup.counts.sentBytes += all.length;
     this.stream.write(all, () => {
-      this.#heldBytes -= all.length;
+      this.#unreadBytes -= all.length;
       this.host.sendQuota.release(all.length, performance.now());
       if (this.#canSend) for (const go of this.#onWritable) go();
     });

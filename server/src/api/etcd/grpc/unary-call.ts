@@ -10,14 +10,14 @@ import type { Method } from './method.ts';
  * Responses are written in chunks of this size. Each completed write shows that the client is
  * reading.
  */
-const pieceBytes = 256 * 1024;
+const chunkBytes = 256 * 1024;
 
 export class UnaryCall extends GrpcCall {
   /** The deferred write of the response, while it is waiting for send quota. */
-  #waiting: (() => void) | undefined;
+  #deferredWrite: (() => void) | undefined;
   #quota = this.host.smallQuota;
   /** The bytes that this call has added to `waitingReplies`. */
-  #keptBytes = 0;
+  #waitingBytes = 0;
 
   protected override begin(method: Method & { kind: 'unary' }): void {
     this.takeOne(method, (request) => {
@@ -34,15 +34,15 @@ export class UnaryCall extends GrpcCall {
   protected override flush(): void {}
 
   protected override release(): void {
-    if (this.#waiting !== undefined) this.#quota.forget(this.#waiting);
-    this.#waiting = undefined;
-    this.#keep(0);
+    if (this.#deferredWrite !== undefined) this.#quota.forget(this.#deferredWrite);
+    this.#deferredWrite = undefined;
+    this.#setWaitingBytes(0);
   }
 
-  #keep(bytes: number): void {
+  #setWaitingBytes(bytes: number): void {
     const { waitingReplies } = this.host.setup;
-    if (waitingReplies !== undefined) waitingReplies.bytes += bytes - this.#keptBytes;
-    this.#keptBytes = bytes;
+    if (waitingReplies !== undefined) waitingReplies.bytes += bytes - this.#waitingBytes;
+    this.#waitingBytes = bytes;
   }
 
   #answer(method: Method, answer: unknown): void {
@@ -61,7 +61,7 @@ export class UnaryCall extends GrpcCall {
     }
     if (bytes >= largeBytes) {
       this.#quota = sendQuota;
-      this.#keep(bytes);
+      this.#setWaitingBytes(bytes);
     }
     if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
       this.#sendLarge(method, answer).catch((error: unknown) => this.fail(error));
@@ -79,12 +79,12 @@ export class UnaryCall extends GrpcCall {
       this.#write(method, answer);
       return;
     }
-    this.#waiting = () => this.#write(method, answer);
-    sendQuota.whenFree(this.#waiting);
+    this.#deferredWrite = () => this.#write(method, answer);
+    sendQuota.whenFree(this.#deferredWrite);
   }
 
   #write(method: Method, answer: unknown): void {
-    this.#waiting = undefined;
+    this.#deferredWrite = undefined;
     // Check the stream too: when a connection closes, the first stream to close releases quota and
     // wakes calls that don't know yet.
     if (this.isOver || this.stream.isOver) return;
@@ -117,11 +117,11 @@ export class UnaryCall extends GrpcCall {
     }
     this.over(grpcCodes.ok);
     this.host.setup.counts.sentBytes += frame.length;
-    this.#keep(0);
+    this.#setWaitingBytes(0);
     const sendQuota = this.#quota;
     sendQuota.hold(frame.length, performance.now());
     this.stream.respond(responseHead);
-    this.stream.writePieces(frame, pieceBytes, (taken) =>
+    this.stream.writePieces(frame, chunkBytes, (taken) =>
       sendQuota.release(taken, performance.now()),
     );
     this.stream.end(okTrailers);

@@ -2,8 +2,8 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { TableError } from '@lockstep/client/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
-import { largeBytes, type UnreadBytes } from '../../unread-bytes.ts';
-import type { CallCounts, CallTally } from '../grpc/call-counts.ts';
+import { largeBytes, type SendBudget } from '../../unread-bytes.ts';
+import type { CallCounts, CallRecorder } from '../grpc/call-counts.ts';
 import { timeoutMsOf } from '../grpc/deadline.ts';
 import { EncodedResponse, sizeOf } from '../grpc/encoded-response.ts';
 import type { Call, Method, RequestHandler, ResponseSink } from '../grpc/method.ts';
@@ -20,9 +20,9 @@ export interface CallSink {
   fail(error: GrpcError): void;
 }
 
-export interface GatewayCallSetup {
+export interface JsonCallSetup {
   /** The unread bytes of all clients. */
-  readonly unread: UnreadBytes;
+  readonly unread: SendBudget;
   /** Identifies the caller. @throws TableError for an invalid token. */
   callerOf(call: Call): Caller;
   readonly metadata: (name: string) => string | undefined;
@@ -34,12 +34,12 @@ export interface GatewayCallSetup {
  * Runs one gRPC method with JSON messages, over HTTP or a WebSocket. Never throws; errors go to
  * {@link CallSink.fail}.
  */
-export class GatewayCall implements Call {
+export class JsonCall implements Call {
   readonly metadata: (name: string) => string | undefined;
   readonly #method: Method;
-  readonly #setup: GatewayCallSetup;
+  readonly #setup: JsonCallSetup;
   readonly #sink: CallSink;
-  readonly #tally: CallTally;
+  readonly #recorder: CallRecorder;
   #requests: RequestHandler<never> | undefined;
   #answers: ResponseSink<unknown> | undefined;
   #abort: AbortController | undefined;
@@ -49,12 +49,12 @@ export class GatewayCall implements Call {
   #isOver = false;
   #caller: Caller | undefined;
 
-  constructor(method: Method, setup: GatewayCallSetup, outlet: CallSink) {
+  constructor(method: Method, setup: JsonCallSetup, sink: CallSink) {
     this.#method = method;
     this.#setup = setup;
-    this.#sink = outlet;
+    this.#sink = sink;
     this.metadata = setup.metadata;
-    this.#tally = setup.counts.start(method);
+    this.#recorder = setup.counts.start(method);
   }
 
   get caller(): Caller {
@@ -130,7 +130,7 @@ export class GatewayCall implements Call {
   #finish(code: number): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#tally.ended(code);
+    this.#recorder.ended(code);
     clearTimeout(this.#deadline);
     this.#abort?.abort();
     this.#requests?.closed();
@@ -151,7 +151,7 @@ export class GatewayCall implements Call {
     this.#sink.answer(json);
   }
 
-  #result(json: string): void {
+  #sendResult(json: string): void {
     if (this.#isOver) return;
     this.#setup.counts.sentBytes += json.length;
     this.#sink.result(json);
@@ -168,17 +168,17 @@ export class GatewayCall implements Call {
       await this.#setup.unread.capacity(sizeOf(answer));
       // Returning from the loop also closes the generator.
       if (this.#isOver) return;
-      this.#result(encodeJson(method.output, answer));
+      this.#sendResult(encodeJson(method.output, answer));
       if (!this.#sink.canSend) await this.#waitForDrain();
     }
     this.#end();
   }
 
   #runDuplex(method: Method & { kind: 'duplex' }): void {
-    const outlet = this.#sink;
+    const sink = this.#sink;
     const send = (encode: () => string): void => {
       try {
-        if (!this.#isOver) this.#result(encode());
+        if (!this.#isOver) this.#sendResult(encode());
       } catch (error) {
         this.fail(error);
       }
@@ -188,7 +188,7 @@ export class GatewayCall implements Call {
       if (!this.#isOver) answers.onWritable();
     };
     const answers: ResponseSink<unknown> = {
-      canSend: () => outlet.canSend && unread.canSend(resume),
+      canSend: () => sink.canSend && unread.canSend(resume),
       onWritable: () => {},
       send: (answer) => send(() => encodeJson(method.output, answer)),
       sendEncoded: (...parts) => send(() => jsonOfBytes(method.output, Buffer.concat(parts))),

@@ -2,9 +2,9 @@ import type { Duplex } from 'node:stream';
 import { limits } from '@lockstep/client/protocol';
 import type { WebSocket } from 'ws';
 import type { GrpcError } from '../../../etcd/messages/status.ts';
-import { UnreadShare } from '../../unread-bytes.ts';
+import { SendBudgetShare } from '../../unread-bytes.ts';
 import type { Method } from '../grpc/method.ts';
-import { type CallSink, GatewayCall, type GatewayCallSetup } from './gateway-call.ts';
+import { type CallSink, JsonCall, type JsonCallSetup } from './gateway-call.ts';
 import { errorBody, errorLine } from './http-status.ts';
 import { type JsonLimits, JsonReader } from './json-reader.ts';
 
@@ -21,32 +21,32 @@ export interface SocketTimeouts {
 }
 
 /** One call over a WebSocket. As in etcd's JSON gateway, each frame contains one message. */
-export class SocketCall implements CallSink {
+export class WebSocketCall implements CallSink {
   readonly #webSocket: WebSocket;
   readonly #socket: Duplex;
-  readonly #call: GatewayCall;
+  readonly #call: JsonCall;
   readonly #reader: JsonReader;
-  readonly #unread: UnreadShare;
+  readonly #unread: SendBudgetShare;
   #frames = Promise.resolve();
   #pending = 0;
   #hasAnswered = false;
   #isFull = false;
-  #read = 0;
+  #readBytes = 0;
   #receivedAt = performance.now();
   #isPinged = false;
-  #written = 0;
-  #takenAt = performance.now();
+  #writtenBytes = 0;
+  #progressAt = performance.now();
 
   constructor(
     { webSocket, socket }: { readonly webSocket: WebSocket; readonly socket: Duplex },
     method: Method,
-    setup: GatewayCallSetup & JsonLimits,
+    setup: JsonCallSetup & JsonLimits,
   ) {
     this.#webSocket = webSocket;
     this.#socket = socket;
     this.#reader = new JsonReader(setup);
-    this.#unread = new UnreadShare(setup.unread);
-    this.#call = new GatewayCall(method, setup, this);
+    this.#unread = new SendBudgetShare(setup.unread);
+    this.#call = new JsonCall(method, setup, this);
     webSocket.on('message', (data) => this.#take(data as Buffer));
     webSocket.on('close', () => {
       this.#reader.close();
@@ -97,14 +97,14 @@ export class SocketCall implements CallSink {
 
   sweep({ stallMs, silenceMs }: SocketTimeouts): void {
     const now = performance.now();
-    const { read, written } = bytesOf(this.#socket);
-    if (this.#webSocket.bufferedAmount === 0 || written !== this.#written) this.#takenAt = now;
-    else if (now - this.#takenAt > stallMs) this.terminate();
-    this.#written = written;
+    const { read, written } = byteCountsOf(this.#socket);
+    if (this.#webSocket.bufferedAmount === 0 || written !== this.#writtenBytes) this.#progressAt = now;
+    else if (now - this.#progressAt > stallMs) this.terminate();
+    this.#writtenBytes = written;
     // Reset the idle time if data arrived, or if reading is paused, which makes any client look
     // silent.
-    if (read !== this.#read || this.#webSocket.isPaused) {
-      this.#read = read;
+    if (read !== this.#readBytes || this.#webSocket.isPaused) {
+      this.#readBytes = read;
       this.#receivedAt = now;
       this.#isPinged = false;
     } else if (now - this.#receivedAt >= 2 * silenceMs) this.terminate();
@@ -149,7 +149,7 @@ export class SocketCall implements CallSink {
 /**
  * Returns the bytes read and written so far. Only a net.Socket, which production uses, counts them.
  */
-function bytesOf(socket: Duplex): { readonly read: number; readonly written: number } {
+function byteCountsOf(socket: Duplex): { readonly read: number; readonly written: number } {
   const { bytesRead: read = 0, bytesWritten: written = 0 } = socket as Partial<
     Record<'bytesRead' | 'bytesWritten', number>
   >;

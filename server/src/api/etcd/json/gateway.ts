@@ -9,20 +9,20 @@ import {
   type IncompleteMessageLimits,
   limitIncompleteMessages,
 } from '../../incomplete-messages.ts';
-import type { UnreadBytes } from '../../unread-bytes.ts';
+import type { SendBudget } from '../../unread-bytes.ts';
 import type { CallCounts } from '../grpc/call-counts.ts';
 import type { Method } from '../grpc/method.ts';
-import type { GatewayCallSetup } from './gateway-call.ts';
-import { SocketCall, type SocketTimeouts } from './gateway-socket.ts';
+import type { JsonCallSetup } from './gateway-call.ts';
+import { WebSocketCall, type SocketTimeouts } from './gateway-socket.ts';
 import { HttpCall, sendBody, sendFailure } from './http-call.ts';
 import { errorBody } from './http-status.ts';
 import type { JsonLimits } from './json-reader.ts';
-import { gatewayPath, gatewayPaths } from './paths.ts';
+import { routePathOf, routes } from './paths.ts';
 import { metadataOf, subprotocolToken } from './request-metadata.ts';
 
-export interface EtcdGatewayOptions extends IncompleteMessageLimits {
+export interface EtcdJsonApiOptions extends IncompleteMessageLimits {
   readonly silenceMs: SocketTimeouts['silenceMs'];
-  readonly unsent: UnreadBytes;
+  readonly unsent: SendBudget;
   readonly service: Service;
   readonly methods: readonly Method[];
   readonly counts: CallCounts;
@@ -34,17 +34,17 @@ const closeTimeoutMs = 1_000;
  * Serves etcd's gRPC methods as JSON, over HTTP POST and WebSockets. etcd calls this its gRPC
  * gateway; it is unrelated to a Lockstep gateway.
  */
-export class EtcdGateway {
-  readonly #options: EtcdGatewayOptions;
+export class EtcdJsonApi {
+  readonly #options: EtcdJsonApiOptions;
   readonly #methods = new Map<string, Method>();
   readonly #webSockets: WebSocketServer;
   readonly #calls = new Set<HttpCall>();
-  readonly #sockets = new Set<SocketCall>();
-  readonly #failure: GatewayCallSetup['failure'];
+  readonly #sockets = new Set<WebSocketCall>();
+  readonly #failure: JsonCallSetup['failure'];
   #isStopping = false;
   #onEmpty: (() => void) | undefined;
 
-  constructor(options: EtcdGatewayOptions) {
+  constructor(options: EtcdJsonApiOptions) {
     const { service, methods } = options;
     this.#options = options;
     for (const method of methods) this.#methods.set(`${method.service}/${method.name}`, method);
@@ -66,7 +66,7 @@ export class EtcdGateway {
   }
 
   serves(url: string | undefined): boolean {
-    return gatewayPath(url) !== undefined;
+    return routePathOf(url) !== undefined;
   }
 
   handle(request: IncomingMessage, response: ServerResponse): void {
@@ -78,7 +78,7 @@ export class EtcdGateway {
         sendBody(response, 405, errorBody(methodNotAllowed(request)));
         return;
       }
-      const call = new HttpCall({ request, response }, method, this.#setup(request));
+      const call = new HttpCall({ request, response }, method, this.#callSetupFor(request));
       this.#calls.add(call);
       response.on('close', () => this.#calls.delete(call));
     } catch (error) {
@@ -105,8 +105,8 @@ export class EtcdGateway {
     }
     this.#webSockets.handleUpgrade(request, socket, head, (webSocket) => {
       limitIncompleteMessages(webSocket, socket, this.#options);
-      const setup = this.#setup(request, subprotocolToken(request.headers));
-      const call = new SocketCall({ webSocket, socket }, method, setup);
+      const setup = this.#callSetupFor(request, subprotocolToken(request.headers));
+      const call = new WebSocketCall({ webSocket, socket }, method, setup);
       this.#sockets.add(call);
       webSocket.on('close', () => {
         this.#sockets.delete(call);
@@ -143,7 +143,7 @@ export class EtcdGateway {
     for (const call of this.#sockets) call.terminate();
   }
 
-  #setup(request: IncomingMessage, token?: string): GatewayCallSetup & JsonLimits {
+  #callSetupFor(request: IncomingMessage, token?: string): JsonCallSetup & JsonLimits {
     const { service } = this.#options;
     return {
       callerOf: (call) => service.authentication.identifyByToken({ token: call.metadata('token') }),
@@ -159,12 +159,12 @@ export class EtcdGateway {
 
   /** @throws GrpcError `notFound` for an unknown path, `unimplemented` for a method without a handler. */
   #methodAt(url: string | undefined): Method {
-    const path = gatewayPath(url) ?? '';
-    const found = gatewayPaths.get(path);
+    const path = routePathOf(url) ?? '';
+    const found = routes.get(path);
     if (found === undefined) {
       throw new GrpcError(
         grpcCodes.notFound,
-        `Not Found: valid paths under /v3/ are ${[...gatewayPaths.keys()].join(', ')}`,
+        `Not Found: valid paths under /v3/ are ${[...routes.keys()].join(', ')}`,
       );
     }
     const method = this.#methods.get(`${found.service}/${found.name}`);

@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { closeAfterwards, droppedBytesMax, streamHeaders } from '../../http-headers.ts';
-import { UnreadShare } from '../../unread-bytes.ts';
+import { SendBudgetShare } from '../../unread-bytes.ts';
 import type { Method } from '../grpc/method.ts';
-import { type CallSink, GatewayCall, type GatewayCallSetup } from './gateway-call.ts';
+import { type CallSink, JsonCall, type JsonCallSetup } from './gateway-call.ts';
 import { errorBody, errorLine, httpStatusOf } from './http-status.ts';
 import { type JsonLimits, JsonReader } from './json-reader.ts';
 
@@ -35,24 +35,24 @@ export function sendFailure(response: ServerResponse, error: GrpcError): void {
 export class HttpCall implements CallSink {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
-  readonly #call: GatewayCall;
+  readonly #call: JsonCall;
   readonly #reader: JsonReader;
-  readonly #waits: boolean;
-  readonly #unread: UnreadShare;
+  readonly #isLongRunning: boolean;
+  readonly #unread: SendBudgetShare;
   #isFull = false;
-  #closes = false;
-  #takenAt = performance.now();
+  #closesConnection = false;
+  #progressAt = performance.now();
   #writtenBytes = 0;
 
   constructor(
     { request, response }: { readonly request: IncomingMessage; readonly response: ServerResponse },
     method: Method,
-    setup: GatewayCallSetup & JsonLimits,
+    setup: JsonCallSetup & JsonLimits,
   ) {
     this.#request = request;
     this.#response = response;
-    this.#waits = method.kind !== 'unary' || waitingMethods.has(method.name);
-    if (this.#waits) {
+    this.#isLongRunning = method.kind !== 'unary' || waitingMethods.has(method.name);
+    if (this.#isLongRunning) {
       // Disable the idle timeout, since the call may wait for hours. Node restores it for the next
       // request.
       request.setTimeout(0);
@@ -60,8 +60,8 @@ export class HttpCall implements CallSink {
       if (request.httpVersionMajor === 1) request.socket.setKeepAlive(true, keepAliveMs);
     }
     this.#reader = new JsonReader(setup);
-    this.#unread = new UnreadShare(setup.unread);
-    this.#call = new GatewayCall(method, setup, this);
+    this.#unread = new SendBudgetShare(setup.unread);
+    this.#call = new JsonCall(method, setup, this);
     response.on('drain', () => {
       this.#isFull = false;
       this.#call.drained();
@@ -72,7 +72,7 @@ export class HttpCall implements CallSink {
       this.#unread.close();
     });
     this.#call.begin();
-    const reading = method.kind === 'duplex' ? this.#pump() : this.#collect();
+    const reading = method.kind === 'duplex' ? this.#pump() : this.#readSingleRequest();
     reading.catch((error: unknown) => {
       if (error instanceof GrpcError) this.#call.fail(error);
       // Any other error means that the client aborted the request.
@@ -90,13 +90,13 @@ export class HttpCall implements CallSink {
   }
 
   result(json: string): void {
-    this.#open();
+    this.#sendHeaders();
     const line = `{"result":${json}}\n`;
     this.#isFull = !this.#response.write(line, this.#unread.add(line.length));
   }
 
   end(): void {
-    this.#open();
+    this.#sendHeaders();
     this.#end('');
   }
 
@@ -105,25 +105,25 @@ export class HttpCall implements CallSink {
     if (this.#response.headersSent) this.#end(`${errorLine(error)}\n`);
     else {
       sendFailure(this.#response, error);
-      this.#ended();
+      this.#discardBody();
     }
   }
 
   /** Ends the call with an error status, then closes the connection. */
   stop(error: GrpcError): void {
-    this.#closes = true;
+    this.#closesConnection = true;
     this.#response.shouldKeepAlive = false;
     this.#call.fail(error);
   }
 
   closeAfterwards(): void {
-    this.#closes = true;
+    this.#closesConnection = true;
     closeAfterwards(this.#response);
   }
 
   /** Whether the call may run indefinitely: it waits for a lock or leadership, or streams responses. */
   get waits(): boolean {
-    return this.#waits || this.#response.headersSent;
+    return this.#isLongRunning || this.#response.headersSent;
   }
 
   /** Disconnects a client that has read none of its pending responses for `stallMs`. */
@@ -133,30 +133,30 @@ export class HttpCall implements CallSink {
     const written = socket?.bytesWritten ?? 0;
     if (!this.#isFull || written !== this.#writtenBytes) {
       this.#writtenBytes = written;
-      this.#takenAt = now;
-    } else if (now - this.#takenAt > stallMs) this.#response.destroy();
+      this.#progressAt = now;
+    } else if (now - this.#progressAt > stallMs) this.#response.destroy();
   }
 
   #sendBody(status: number, body: string): void {
     if (this.#response.destroyed) return;
     sendBody(this.#response, status, body);
-    this.#ended();
+    this.#discardBody();
   }
 
-  #open(): void {
+  #sendHeaders(): void {
     if (this.#response.headersSent) return;
     this.#response.writeHead(200, { ...responseHeaders, ...streamHeaders });
   }
 
   #end(last: string): void {
     this.#response.end(last);
-    this.#ended();
+    this.#discardBody();
   }
 
   /** Discards the rest of the request body, so that the connection can be used for the next request. */
-  #ended(): void {
+  #discardBody(): void {
     const request = this.#request;
-    if (this.#closes && request.httpVersionMajor === 1) {
+    if (this.#closesConnection && request.httpVersionMajor === 1) {
       this.#response.once('finish', () => request.socket.end());
     }
     if (request.readableEnded) return;
@@ -171,21 +171,21 @@ export class HttpCall implements CallSink {
    * Runs a single-request call with the first JSON value in the body. The rest is ignored, as in
    * etcd.
    */
-  async #collect(): Promise<void> {
+  async #readSingleRequest(): Promise<void> {
     let value: string | undefined;
-    let wrong: unknown;
+    let parseError: unknown;
     let dropped = 0;
     for await (const chunk of this.#chunks()) {
-      if (value === undefined && wrong === undefined) {
+      if (value === undefined && parseError === undefined) {
         try {
           [value] = this.#reader.push(chunk);
         } catch (error) {
-          wrong = error;
+          parseError = error;
         }
       } else dropped += chunk.length;
       if (dropped > droppedBytesMax) break;
     }
-    if (wrong !== undefined) throw wrong;
+    if (parseError !== undefined) throw parseError;
     if (value !== undefined) return this.#call.take(value);
     if (this.#reader.isInside) throw truncatedBodyError();
     return this.#call.ended();

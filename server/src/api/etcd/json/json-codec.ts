@@ -46,7 +46,7 @@ export function decodeJson(input: DescMessage, text: string): never {
   try {
     // Cast to `never` so that any handler accepts the message. The caller passes it only to the
     // method whose request type is `input`.
-    return fromJson(input, knownFields(input, json), { recursionLimit }) as never;
+    return fromJson(input, dropUnknownFields(input, json), { recursionLimit }) as never;
   } catch (error) {
     throw invalidRequest(messageOf(error));
   }
@@ -92,7 +92,7 @@ function jsonOfValue(field: DescField, value: unknown): JsonValue {
 }
 
 /** Drops unknown fields. The library's `ignoreUnknownFields` would also ignore unknown enum names. */
-function knownFields(message: DescMessage, json: JsonObject): JsonObject {
+function dropUnknownFields(message: DescMessage, json: JsonObject): JsonObject {
   const known: JsonObject = {};
   for (const field of message.fields) {
     for (const name of new Set([field.name, field.jsonName])) {
@@ -100,15 +100,15 @@ function knownFields(message: DescMessage, json: JsonObject): JsonObject {
       const value = json[name] ?? null;
       const inner = field.message;
       if (inner === undefined) known[name] = value;
-      else if (Array.isArray(value)) known[name] = value.map((item) => knownValue(inner, item));
-      else known[name] = knownValue(inner, value);
+      else if (Array.isArray(value)) known[name] = value.map((item) => dropUnknownIn(inner, item));
+      else known[name] = dropUnknownIn(inner, value);
     }
   }
   return known;
 }
 
-function knownValue(message: DescMessage, value: JsonValue): JsonValue {
-  return isObject(value) ? knownFields(message, value) : value;
+function dropUnknownIn(message: DescMessage, value: JsonValue): JsonValue {
+  return isObject(value) ? dropUnknownFields(message, value) : value;
 }
 
 /** Integers with 16 or more digits, which may exceed the precision of a JavaScript number. */

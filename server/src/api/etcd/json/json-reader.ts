@@ -47,17 +47,17 @@ export class JsonReader {
         if (openers.has(byte)) this.#depth = 1;
         else if (spaces.has(byte)) from = at + 1;
         else throw notAnObject(chunk.subarray(at, at + 20));
-      } else if (this.#step(byte)) {
-        const value = this.#whole(chunk.subarray(from, at + 1));
+      } else if (this.#scanByte(byte)) {
+        const value = this.#finishValue(chunk.subarray(from, at + 1));
         from = at + 1;
         yield value;
       }
     }
-    if (from < chunk.length) this.#keep(chunk.subarray(from));
+    if (from < chunk.length) this.#append(chunk.subarray(from));
   }
 
   /** Tracks nesting and strings for one byte. Returns true if the byte ends the top-level value. */
-  #step(byte: number): boolean {
+  #scanByte(byte: number): boolean {
     if (this.#isInString) {
       if (this.#isEscaped) this.#isEscaped = false;
       else if (byte === backslash) this.#isEscaped = true;
@@ -80,8 +80,8 @@ export class JsonReader {
     return this.#partial.take();
   }
 
-  #whole(last: Buffer): string {
-    this.#keep(last);
+  #finishValue(last: Buffer): string {
+    this.#append(last);
     const bytes = this.#take();
     try {
       return decoder.decode(bytes);
@@ -93,7 +93,7 @@ export class JsonReader {
     }
   }
 
-  #keep(part: Buffer): void {
+  #append(part: Buffer): void {
     if (this.#partial.length + part.length > this.#bytesMax) {
       throw new GrpcError(
         grpcCodes.resourceExhausted,

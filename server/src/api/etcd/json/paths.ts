@@ -1,5 +1,5 @@
 /** For each gRPC service, maps URL paths (without `/v3/`) to method names. */
-const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+const routesByService: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'etcdserverpb.KV': {
     'kv/range': 'Range',
     'kv/put': 'Put',
@@ -65,23 +65,23 @@ const table: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 /** Path prefixes; older clients use the second. */
-export const gatewayPrefixes = ['/v3/', '/v3beta/'] as const;
+export const routePrefixes = ['/v3/', '/v3beta/'] as const;
 
-export interface GatewayPath {
+export interface Route {
   readonly service: string;
   readonly name: string;
 }
 
 /** Methods by path, without the prefix. */
-export const gatewayPaths: ReadonlyMap<string, GatewayPath> = new Map(
-  Object.entries(table).flatMap(([service, names]) =>
+export const routes: ReadonlyMap<string, Route> = new Map(
+  Object.entries(routesByService).flatMap(([service, names]) =>
     Object.entries(names).map(([path, name]) => [path, { service, name }] as const),
   ),
 );
 
 /** Returns the path without prefix and query, or undefined if no prefix matches. */
-export function gatewayPath(url: string | undefined): string | undefined {
+export function routePathOf(url: string | undefined): string | undefined {
   const path = url?.split('?', 1)[0] ?? '';
-  const prefix = gatewayPrefixes.find((each) => path.startsWith(each));
+  const prefix = routePrefixes.find((each) => path.startsWith(each));
   return prefix === undefined ? undefined : path.slice(prefix.length);
 }

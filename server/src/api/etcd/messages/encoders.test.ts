@@ -30,7 +30,7 @@ import type { KeyValue, TxnOperationReply, TxnReply, WatchEvent } from '../../..
 import { headerField, headerOf } from './header.ts';
 import { encodeRangeInChunks } from './long-lists.ts';
 import { encodeRange, encodeReply } from './replies.ts';
-import { batchResponse, eventsOf, fragmentsOf } from './watch-encoder.ts';
+import { batchResponse, encodeEvents, encodeFragments } from './watch-encoder.ts';
 
 const count = fc.oneof(fc.constant(0), fc.nat(300), fc.maxSafeNat());
 const id = fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }).map(String);
@@ -151,8 +151,8 @@ test('fragments consist of whole events and are as large as permitted', () => {
     return { kv: { ...kv, key: 'k' as ByteString, value: 'x'.repeat(bytes) as ByteString } };
   }) as unknown as WatchEvent[];
   const batch = { revision: 7, events, more: false };
-  const parts = fragmentsOf(batch, 1_200);
-  assert.deepEqual(Buffer.concat(parts), eventsOf(batch));
+  const parts = encodeFragments(batch, 1_200);
+  assert.deepEqual(Buffer.concat(parts), encodeEvents(batch));
   const counts = parts.map((part) => fromBinary(WatchResponseSchema, part).events.length);
   assert.deepEqual(counts, [2, 1, 2, 2, 1]);
 });

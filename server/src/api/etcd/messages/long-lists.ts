@@ -14,7 +14,7 @@ import { writeHeader } from './header.ts';
 /** Bytes to encode before yielding to the event loop: about a millisecond of work. */
 const sliceBytes = 256 * 1024;
 /** Size of an item without its key and value. */
-const itemBytesMax = 64;
+const itemOverheadBytes = 64;
 
 interface LongList<Item> {
   readonly items: readonly Item[];
@@ -35,7 +35,7 @@ export function encodeRangeInChunks(
   { kvs, more, count }: RangeReply,
   header: Header,
 ): IncrementalEncoder {
-  return incremental(header, {
+  return createEncoder(header, {
     items: kvs,
     size: ({ key, value }) => key.length + value.length,
     writeItem: (writer, kv) => writeNested(writer, 2, keyValueMessage, kv),
@@ -44,14 +44,14 @@ export function encodeRangeInChunks(
       writer.number(4, count);
     },
     jsonStart: '"kvs":[',
-    jsonItem: pairJson,
+    jsonItem: keyValueJson,
     jsonEnd: `]${more ? ',"more":true' : ''},"count":"${count}"`,
   });
 }
 
 /** Encodes the response of Lease.LeaseLeases. */
 export function encodeLeasesInChunks(ids: readonly LeaseId[], header: Header): IncrementalEncoder {
-  return incremental(header, {
+  return createEncoder(header, {
     items: ids,
     size: () => 0,
     writeItem: (writer, id) => {
@@ -72,7 +72,7 @@ export function encodeLeaseKeysInChunks(
   header: Header,
 ): IncrementalEncoder {
   const ttlJson = ttl === 0 ? '' : `"TTL":"${ttl}",`;
-  return incremental<ByteString>(header, {
+  return createEncoder<ByteString>(header, {
     items: keys,
     size: (key) => key.length,
     writeStart: (writer) => {
@@ -87,15 +87,15 @@ export function encodeLeaseKeysInChunks(
   });
 }
 
-function incremental<Item>(header: Header, list: LongList<Item>): IncrementalEncoder {
+function createEncoder<Item>(header: Header, list: LongList<Item>): IncrementalEncoder {
   const { items } = list;
-  let size = items.length * itemBytesMax;
+  let size = items.length * itemOverheadBytes;
   for (const item of items) size += list.size(item);
   const inSlices = async (write: (item: Item) => void): Promise<void> => {
     let left = sliceBytes;
     for (const item of items) {
       write(item);
-      left -= list.size(item) + itemBytesMax;
+      left -= list.size(item) + itemOverheadBytes;
       if (left > 0) continue;
       await new Promise((resolve) => setImmediate(resolve));
       left = sliceBytes;
@@ -122,16 +122,16 @@ function incremental<Item>(header: Header, list: LongList<Item>): IncrementalEnc
   return { size, frame, json };
 }
 
-const pairNames = keyValueMessage.byNumber.map(({ name, kind, empty }) => ({
+const keyValueFields = keyValueMessage.byNumber.map(({ name, kind, empty }) => ({
   name: name as keyof KeyValue,
   jsonName: name.replace(/[A-Z]/, (letter) => `_${letter.toLowerCase()}`),
   isBytes: kind === 'bytes',
   empty,
 }));
 
-function pairJson(kv: KeyValue): string {
+function keyValueJson(kv: KeyValue): string {
   let json = '';
-  for (const { name, jsonName, isBytes, empty } of pairNames) {
+  for (const { name, jsonName, isBytes, empty } of keyValueFields) {
     const value = kv[name];
     if (value === empty) continue;
     json += `${json === '' ? '' : ','}"${jsonName}":"${isBytes ? btoa(`${value}`) : value}"`;

@@ -44,8 +44,8 @@ export function rangeRequestOf(message: RangeMessage): RangeRequest {
   const request = messageOf(rangeMessage, message);
   // A negative maximum revision must match no keys. Clamping it to 0 would mean "no maximum", so
   // set an unreachable minimum instead.
-  const isNone = message.maxModRevision < 0n || message.maxCreateRevision < 0n;
-  return isNone ? { ...request, minModRevision: Number.MAX_SAFE_INTEGER } : request;
+  const matchesNothing = message.maxModRevision < 0n || message.maxCreateRevision < 0n;
+  return matchesNothing ? { ...request, minModRevision: Number.MAX_SAFE_INTEGER } : request;
 }
 
 export function putRequestOf(message: PutMessage): PutRequest {
@@ -131,7 +131,7 @@ function compareOf(message: CompareMessage): Compare {
     return { operator, target, operand, ...range };
   }
   const operand = union.case === numberFields[target] ? (union.value as bigint) : 0n;
-  return { target, ...range, ...comparison(operator, operand) };
+  return { target, ...range, ...toNonNegative(operator, operand) };
 }
 
 const numberFields = {
@@ -144,7 +144,7 @@ const numberFields = {
  * Rewrites a comparison with a negative operand, which the store doesn't support, as an equivalent
  * one. Stored numbers are never negative.
  */
-function comparison(
+function toNonNegative(
   operator: (typeof operators)[number],
   operand: bigint,
 ): { operator: (typeof operators)[number]; operand: number } {

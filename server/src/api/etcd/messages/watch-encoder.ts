@@ -15,7 +15,7 @@ export interface WatchAnswer {
 }
 
 /** Encodes a response without its header and events. */
-export function answerFields(answer: WatchAnswer): Buffer {
+export function encodeWatchFields(answer: WatchAnswer): Buffer {
   const writer = new ProtoWriter(32);
   writer.signed(2, answer.watchId);
   writer.flag(3, answer.created === true);
@@ -29,10 +29,10 @@ export function answerFields(answer: WatchAnswer): Buffer {
 const encodedEvents = new WeakMap<WatchBatch, Buffer>();
 
 /** Encodes the events of a revision, once for all connections. */
-export function eventsOf(batch: WatchBatch): Buffer {
+export function encodeEvents(batch: WatchBatch): Buffer {
   let events = encodedEvents.get(batch);
   if (events === undefined) {
-    [events = Buffer.alloc(0)] = fragmentsOf(batch, Number.POSITIVE_INFINITY);
+    [events = Buffer.alloc(0)] = encodeFragments(batch, Number.POSITIVE_INFINITY);
     encodedEvents.set(batch, events);
   }
   return events;
@@ -42,7 +42,7 @@ export function eventsOf(batch: WatchBatch): Buffer {
  * Encodes a revision's events in fragments of at most `bytesMax`. A larger event gets its own
  * fragment.
  */
-export function fragmentsOf({ events }: WatchBatch, bytesMax: number): Buffer[] {
+export function encodeFragments({ events }: WatchBatch, bytesMax: number): Buffer[] {
   const first = events[0]?.kv ?? keyValueMessage.empty;
   const writer = new ProtoWriter(64 + first.key.length + first.value.length);
   const parts: Buffer[] = [];
@@ -64,7 +64,7 @@ export function fragmentsOf({ events }: WatchBatch, bytesMax: number): Buffer[] 
   return parts;
 }
 
-let last:
+let lastResponse:
   | { readonly batch: WatchBatch; readonly watchId: number; readonly answer: EncodedResponse }
   | undefined;
 
@@ -77,9 +77,9 @@ export function batchResponse(
   watchId: number,
   header: () => Buffer,
 ): EncodedResponse {
-  if (last?.batch !== batch || last.watchId !== watchId) {
-    const parts = [header(), answerFields({ watchId }), eventsOf(batch)];
-    last = { batch, watchId, answer: new EncodedResponse(() => Buffer.concat(parts)) };
+  if (lastResponse?.batch !== batch || lastResponse.watchId !== watchId) {
+    const parts = [header(), encodeWatchFields({ watchId }), encodeEvents(batch)];
+    lastResponse = { batch, watchId, answer: new EncodedResponse(() => Buffer.concat(parts)) };
   }
-  return last.answer;
+  return lastResponse.answer;
 }

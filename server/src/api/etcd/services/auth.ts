@@ -39,21 +39,21 @@ export function authHandlers(service: Service): CustomHandlers<typeof Auth> {
       return { ...changed(reply), perm: reply.permissions.map(permissionOf) };
     },
     roleGrantPermission: async ({ name, perm }, { caller }) => {
-      const kind = perm && kinds[perm.permType];
+      const kind = perm && permissionKinds[perm.permType];
       if (perm === undefined || kind === undefined) throw new TableError('permission_not_given');
-      const request = { role: name, permission: { kind, ...rangeFromFirst(perm) } };
+      const request = { role: name, permission: { kind, ...permissionRangeOf(perm) } };
       return changed(await service.run('auth.roleGrantPermission', caller, request));
     },
     roleRevokePermission: async (message, { caller }) => {
-      const request = { role: message.role, range: rangeFromFirst(message) };
+      const request = { role: message.role, range: permissionRangeOf(message) };
       return changed(await service.run('auth.roleRevokePermission', caller, request));
     },
   };
 }
 
 /** Permission kinds, indexed by etcd's Permission.Type enum. */
-const kinds = ['read', 'write', 'readwrite'] as const;
-const firstKey = '\0' as ByteString;
+const permissionKinds = ['read', 'write', 'readwrite'] as const;
+const lowestKey = '\0' as ByteString;
 
 /**
  * Returns the plaintext password if there is one, or else the base64-decoded hash (etcd,
@@ -74,9 +74,9 @@ function passwordOf(password: string, hashedPassword: string): NewPassword {
 }
 
 /** Returns a permission's key range. An empty key stands for the lowest possible key. */
-function rangeFromFirst(message: Parameters<typeof rangeOf>[0]): KeyRange {
+function permissionRangeOf(message: Parameters<typeof rangeOf>[0]): KeyRange {
   const { key, rangeEnd } = rangeOf(message);
-  return { key: key || firstKey, rangeEnd };
+  return { key: key || lowestKey, rangeEnd };
 }
 
 function permissionOf({
@@ -84,7 +84,7 @@ function permissionOf({
   key,
   rangeEnd,
 }: AuthPermission): MessageInitShape<typeof PermissionSchema> {
-  return { permType: types[kind], key: arrayOf(key), rangeEnd: arrayOf(rangeEnd) };
+  return { permType: etcdTypes[kind], key: arrayOf(key), rangeEnd: arrayOf(rangeEnd) };
 }
 
-const types = { read: Kind.READ, write: Kind.WRITE, readwrite: Kind.READWRITE } as const;
+const etcdTypes = { read: Kind.READ, write: Kind.WRITE, readwrite: Kind.READWRITE } as const;

@@ -1,14 +1,14 @@
 import type { Auth, Cluster, Maintenance } from '../../../etcd/gen/rpc_pb.ts';
 import {
-  etcdAdministration,
+  etcdAdminMethods,
   fieldsForEtcd,
   fieldsFromEtcd,
 } from '../../../etcd/messages/plain-fields.ts';
 import {
   type EtcdCall,
-  type PlainEtcdName,
-  type PlainMethod,
-  plainMethods,
+  type DerivedEtcdName,
+  type PassthroughMethod,
+  passthroughMethods,
 } from '../../../plain-methods.ts';
 import type { Service } from '../../../service/service.ts';
 import type { Call, Handlers } from '../grpc/method.ts';
@@ -20,17 +20,17 @@ type AllHandlers = Handlers<typeof Cluster> & Handlers<typeof Maintenance> & Han
 export function deriveHandlers(
   service: Service,
   urls: MemberUrls,
-): Pick<AllHandlers, PlainEtcdName> {
+): Pick<AllHandlers, DerivedEtcdName> {
   const memberOf = memberConverter(urls);
-  const handlerOf = (name: PlainMethod, { method, request = {}, response = {} }: EtcdCall) => {
-    const { input, output } = etcdAdministration[method];
+  const handlerOf = (name: PassthroughMethod, { method, request = {}, response = {} }: EtcdCall) => {
+    const { input, output } = etcdAdminMethods[method];
     return async (message: object, { caller }: Call) => {
       const reply = await service.run(name, caller, fieldsFromEtcd(message, request, input));
       const header = headerOf(service.header(reply.stamp));
       return { header, ...fieldsForEtcd(reply, response, output, memberOf) };
     };
   };
-  const handlers = plainMethods.flatMap(({ name, etcd }) =>
+  const handlers = passthroughMethods.flatMap(({ name, etcd }) =>
     typeof etcd === 'object' ? [[etcd.method, handlerOf(name, etcd)]] : [],
   );
   return Object.fromEntries(handlers);

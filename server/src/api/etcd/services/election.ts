@@ -16,8 +16,8 @@ export function electionHandlers(service: Service): Handlers<typeof Election> {
         const queue = new WaitQueue(service, call, bytesOf(name));
         const proposal = bytesOf(value);
         const entry = await queue.enter(lease, proposal);
-        const isOther = entry.found !== undefined && entry.found.value !== proposal;
-        if (isOther) await proclaim(queue, entry, proposal);
+        const hasOtherValue = entry.found !== undefined && entry.found.value !== proposal;
+        if (hasOtherValue) await proclaim(queue, entry, proposal);
         await queue.wait(entry, 'election: session expired');
         const leader = {
           name,
@@ -42,7 +42,7 @@ export function electionHandlers(service: Service): Handlers<typeof Election> {
         if (kv === undefined) throw new GrpcError(grpcCodes.unknown, 'election: no leader');
         return encodeLeader(kv, service.header(stamp));
       }),
-    observe: (request, call) => leaders(service, request, call),
+    observe: (request, call) => observeLeader(service, request, call),
     resign: ({ leader }, call) =>
       withoutErrorCodes(async () => {
         const { queue, entry } = entryOf(service, call, leader);
@@ -56,7 +56,7 @@ export function electionHandlers(service: Service): Handlers<typeof Election> {
  * Yields the current leader's key, and again whenever the leader or its value changes. A slow
  * client may miss intermediate changes, but not the latest.
  */
-async function* leaders(service: Service, { name }: LeaderRequest, call: Call) {
+async function* observeLeader(service: Service, { name }: LeaderRequest, call: Call) {
   const queue = new WaitQueue(service, call, bytesOf(name));
   let lastSent = 0;
   while (!call.signal.aborted) {

@@ -3,7 +3,7 @@ import { GrpcError, grpcCodes, grpcErrorOf } from '../../../etcd/messages/status
 import type { WatchEnd } from '../../../store.ts';
 
 /** Returns the error status of a call whose watch was ended by the member. */
-export function endError({ reason, needsLogin }: WatchEnd): TableError {
+export function watchEndError({ reason, needsLogin }: WatchEnd): TableError {
   if (needsLogin === true) return new TableError('invalid_auth_token');
   return new TableError(reason === 'slow_consumer' ? 'too_many_requests' : reason);
 }

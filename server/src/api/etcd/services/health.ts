@@ -7,7 +7,7 @@ import type { Service } from '../../../service/service.ts';
 import type { Call, Handlers } from '../grpc/method.ts';
 
 /** Interval at which a health watch checks the status; milliseconds. */
-const checkMs = 1_000;
+const pollIntervalMs = 1_000;
 
 /** gRPC's health protocol: a member is `SERVING` while it is healthy and has a leader. @param services valid service names. */
 export function healthHandlers(
@@ -27,11 +27,11 @@ export function healthHandlers(
       }
       return { status };
     },
-    watch: ({ service }, call) => statuses(() => statusOf(service), call),
+    watch: ({ service }, call) => watchStatus(() => statusOf(service), call),
   };
 }
 
-async function* statuses(readStatus: () => Status, { signal }: Call) {
+async function* watchStatus(readStatus: () => Status, { signal }: Call) {
   let lastSent: Status | undefined;
   while (!signal.aborted) {
     const status = readStatus();
@@ -43,7 +43,7 @@ async function* statuses(readStatus: () => Status, { signal }: Call) {
         signal.removeEventListener('abort', go);
         resolve();
       };
-      const timer = setTimeout(go, checkMs);
+      const timer = setTimeout(go, pollIntervalMs);
       signal.addEventListener('abort', go, { once: true });
     });
   }

@@ -28,7 +28,7 @@ export function leaseHandlers(service: Service): Handlers<typeof Lease> {
       const { stamp } = await service.run('lease.revoke', caller, { id: ID });
       return { header: headerOf(service.header(stamp)) };
     },
-    leaseKeepAlive: ({ caller }, answers) => renewals(service, caller, answers),
+    leaseKeepAlive: ({ caller }, answers) => keepAliveHandler(service, caller, answers),
     leaseTimeToLive: async ({ ID, keys: withKeys }, { caller }) => {
       const reply = await service.run('lease.timeToLive', caller, { id: ID, keys: withKeys });
       const { ttl, grantedTtl, keys, stamp } = reply;
@@ -58,7 +58,7 @@ export function leaseHandlers(service: Service): Handlers<typeof Lease> {
  * Accepts expired tokens: etcd requires no token here, so its clients reopen the stream with an old token, and would
  * otherwise lose their leases.
  */
-function renewals(
+function keepAliveHandler(
   service: Service,
   caller: Caller,
   answers: ResponseSink<MessageInitShape<typeof LeaseKeepAliveResponseSchema>>,

@@ -33,7 +33,7 @@ export function maintenanceHandlers(
   };
   return {
     alarm: async ({ action, memberID, alarm }, { caller }) => {
-      const kind = kinds.get(alarm);
+      const kind = alarmKinds.get(alarm);
       const memberId = memberID === '0' ? undefined : memberID;
       if (action === Action.ACTIVATE) {
         if (kind === undefined || memberId === undefined) return { header: now() };
@@ -68,13 +68,13 @@ export function maintenanceHandlers(
       const { hash, stamp } = await service.run('maintenance.hash', caller, {});
       return { header: headerOf(service.header(stamp)), hash };
     },
-    snapshot: (_request, { caller }) => backup(service, caller),
+    snapshot: (_request, { caller }) => streamSnapshot(service, caller),
     downgrade: refuse,
   };
 }
 
 /** Streams an etcd database file, followed by the checksum that etcd's tools expect. */
-async function* backup(service: Service, caller: Caller) {
+async function* streamSnapshot(service: Service, caller: Caller) {
   const stream = await service.snapshot(caller, { serializable: false }, 'etcd');
   const checksum = createHash('sha256');
   try {
@@ -102,7 +102,7 @@ function alarmOf({ memberId, alarm }: Alarm) {
   };
 }
 
-const kinds: ReadonlyMap<number, AlarmKind> = new Map([
+const alarmKinds: ReadonlyMap<number, AlarmKind> = new Map([
   [AlarmType.NOSPACE, 'nospace'],
   [AlarmType.CORRUPT, 'corrupt'],
 ]);

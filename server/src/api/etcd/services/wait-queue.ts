@@ -9,7 +9,7 @@ import {
 import type { Place } from '../../../core/queue-position.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
-import { WaitingEntries, type WakeCallback } from '../../../service/lock-turns.ts';
+import { LockWaiters, type WakeCallback } from '../../../service/lock-turns.ts';
 import type { Service } from '../../../service/service.ts';
 import type {
   Compare,
@@ -23,11 +23,11 @@ import type {
   TxnRequest,
 } from '../../../store.ts';
 import type { Call } from '../grpc/method.ts';
-import { endError } from './errors.ts';
+import { watchEndError } from './errors.ts';
 
 /** TTL in seconds of the lease that is granted if a request has no lease (etcd, concurrency.NewSession). */
 const defaultLeaseTtl = 60;
-const noEnd = '' as ByteString;
+const noRangeEnd = '' as ByteString;
 
 /** An entry in the queue: a key under the common prefix. */
 export interface QueueEntry {
@@ -76,7 +76,7 @@ export class WaitQueue {
     const key = (this.#prefix + hex) as ByteString;
     const isMissing: Compare = {
       key,
-      rangeEnd: noEnd,
+      rangeEnd: noRangeEnd,
       operator: '=',
       target: 'create',
       operand: 0,
@@ -100,7 +100,7 @@ export class WaitQueue {
   async wait(entry: QueueEntry, expired: string): Promise<Stamp> {
     // If an existing entry is already first, an earlier call holds the lock, and this call must not delete the entry.
     let isHeld = entry.found !== undefined;
-    const turns = new WaitingEntries(this.#service, { staysWithoutLeader: true });
+    const turns = new LockWaiters(this.#service, { staysWithoutLeader: true });
     const { signal } = this.#call;
     let onWake: WakeCallback = () => {};
     const aborted = (): void => onWake(undefined);
@@ -122,7 +122,7 @@ export class WaitQueue {
         isHeld &&= ahead === undefined;
         const revision = ahead === undefined || signal.aborted ? stamp.revision : await later;
         // Give up if the client has disconnected, since it would never release the lock.
-        if (signal.aborted) throw canceled();
+        if (signal.aborted) throw canceledError();
         if (revision !== undefined) return { revision, term: stamp.term };
       }
     } catch (error) {
@@ -141,19 +141,19 @@ export class WaitQueue {
       type: 'deleteRange',
       request: deleteRangeMessage.of({ key }),
     };
-    return this.#asOwner(key, revision, remove);
+    return this.#runIfEntryExists(key, revision, remove);
   }
 
   /** Writes to an entry if it still exists. */
   async write(entry: Omit<QueueEntry, 'found' | 'stamp'>, value: ByteString): Promise<EntryChange> {
     const { key, lease } = entry;
     const request = putMessage.of({ key, value, lease });
-    return this.#asOwner(key, entry.revision, { type: 'put', request });
+    return this.#runIfEntryExists(key, entry.revision, { type: 'put', request });
   }
 
-  async #asOwner(key: ByteString, operand: number, operation: TxnOperation) {
+  async #runIfEntryExists(key: ByteString, operand: number, operation: TxnOperation) {
     const compares: Compare[] = [
-      { key, rangeEnd: noEnd, operator: '=', target: 'create', operand },
+      { key, rangeEnd: noRangeEnd, operator: '=', target: 'create', operand },
     ];
     const request = { compares, success: [operation], failure: [] };
     const { succeeded, stamp } = await this.#txn(request);
@@ -190,7 +190,7 @@ export class WaitQueue {
         watches.close();
         then();
       };
-      const aborted = (): void => settle(() => reject(canceled()));
+      const aborted = (): void => settle(() => reject(canceledError()));
       const watches = this.#service.openWatches({
         staysWithoutLeader: true,
         ready: () => true,
@@ -199,7 +199,7 @@ export class WaitQueue {
         progress: () => {},
         ended: (_id, end) =>
           queueMicrotask(() =>
-            settle(() => (end.reason === 'compacted' ? resolve() : reject(endError(end)))),
+            settle(() => (end.reason === 'compacted' ? resolve() : reject(watchEndError(end)))),
           ),
       });
       if (signal.aborted) return aborted();
@@ -218,6 +218,6 @@ export class WaitQueue {
   }
 }
 
-function canceled(): GrpcError {
+function canceledError(): GrpcError {
   return new GrpcError(grpcCodes.canceled, 'context canceled');
 }

@@ -14,25 +14,25 @@ import { codeNames } from '../../../etcd/messages/status.ts';
 import type { Service } from '../../../service/service.ts';
 import type { Watches } from '../../../service/watches.ts';
 import type { KeyRange, WatchBatch, WatchEnd, WatchSink } from '../../../store.ts';
-import { RevisionParts } from '../../revision-parts.ts';
+import { RevisionAssembler } from '../../revision-parts.ts';
 import { messageBytesMax } from '../grpc/codec.ts';
 import type { Call, Handlers, ResponseSink } from '../grpc/method.ts';
 import { headerField } from '../messages/header.ts';
 import { rangeOf } from '../messages/requests.ts';
 import {
-  answerFields,
+  encodeWatchFields,
   batchResponse,
-  eventsOf,
-  fragmentsOf,
+  encodeEvents,
+  encodeFragments,
   type WatchAnswer,
 } from '../messages/watch-encoder.ts';
-import { endError } from './errors.ts';
+import { watchEndError } from './errors.ts';
 
 /** Watch id in responses that belong to no single watch: a failed create, or the progress of all watches. */
-const noWatch = -1;
+const noWatchId = -1;
 /** Limit on remembered ids of compacted watches, which most clients never cancel. */
 const compactedMax = 1_000;
-const firstKey = '\0' as KeyRange['key'];
+const lowestKey = '\0' as KeyRange['key'];
 
 export function watchHandlers(service: Service): Handlers<typeof Watch> {
   return {
@@ -58,10 +58,10 @@ class CallWatches implements WatchSink {
   #watches: Watches | undefined;
   /** The encoded fields that all responses of a watch share, by watch id. */
   readonly #fields = new Map<number, Buffer>();
-  readonly #fragmented = new Set<number>();
-  readonly #parts = new RevisionParts<Buffer>();
+  readonly #fragmentingIds = new Set<number>();
+  readonly #parts = new RevisionAssembler<Buffer>();
   /** Ids of watches that ended by compaction. As in etcd, the ids are not reused until the client cancels the watches. */
-  readonly #compacted = new Set<number>();
+  readonly #compactedIds = new Set<number>();
   #nextId = 0;
   #isProgressRequested = false;
   #isOver = false;
@@ -142,8 +142,8 @@ class CallWatches implements WatchSink {
     const create = (): void =>
       watches.create(watchId, request, caller, () => {
         if (message.watchId === 0n) this.#nextId++;
-        this.#fields.set(watchId, answerFields({ watchId }));
-        if (message.fragment) this.#fragmented.add(watchId);
+        this.#fields.set(watchId, encodeWatchFields({ watchId }));
+        if (message.fragment) this.#fragmentingIds.add(watchId);
         this.#send({ watchId, created: true });
       });
     this.#service.count('watch.create', () => {
@@ -157,12 +157,12 @@ class CallWatches implements WatchSink {
         .catch((error: unknown) => {
           if (!this.#isOver) this.#refuse(this.#service.failure(error), message);
         })
-        .finally(() => this.#takeWaiting());
+        .finally(() => this.#handleQueued());
       return started;
     });
   }
 
-  #takeWaiting(): void {
+  #handleQueued(): void {
     const waiting = this.#waiting ?? [];
     this.#waiting = undefined;
     for (const message of waiting) if (!this.#isOver) this.take(message);
@@ -185,7 +185,7 @@ class CallWatches implements WatchSink {
   }
 
   #isTaken(watchId: number): boolean {
-    return this.#fields.has(watchId) || this.#compacted.has(watchId);
+    return this.#fields.has(watchId) || this.#compactedIds.has(watchId);
   }
 
   /**
@@ -199,20 +199,20 @@ class CallWatches implements WatchSink {
       this.#sendCompacted(watchId, error.compactRevision ?? 0);
       return;
     }
-    const cancelReason = reasonOf(error);
-    this.#send({ watchId: noWatch, created: true, canceled: true, cancelReason });
+    const cancelReason = cancelReasonOf(error);
+    this.#send({ watchId: noWatchId, created: true, canceled: true, cancelReason });
   }
 
   #sendCompacted(watchId: number, compactRevision: number): void {
-    this.#compacted.add(watchId);
-    const [oldest] = this.#compacted;
-    if (this.#compacted.size > compactedMax && oldest !== undefined) this.#compacted.delete(oldest);
+    this.#compactedIds.add(watchId);
+    const [oldest] = this.#compactedIds;
+    if (this.#compactedIds.size > compactedMax && oldest !== undefined) this.#compactedIds.delete(oldest);
     this.#send({ watchId, canceled: true, compactRevision }, 0);
   }
 
   #cancel(watchId: number): void {
     if (this.#forget(watchId)) this.#watches?.cancel(watchId);
-    else if (!this.#compacted.delete(watchId)) return;
+    else if (!this.#compactedIds.delete(watchId)) return;
     this.#send({ watchId, canceled: true });
   }
 
@@ -223,17 +223,17 @@ class CallWatches implements WatchSink {
    */
   #requestProgress(): void {
     const watches = this.#watches;
-    if (watches === undefined) return this.#send({ watchId: noWatch });
+    if (watches === undefined) return this.#send({ watchId: noWatchId });
     if (this.#isProgressRequested) return;
     this.#isProgressRequested = true;
     watches.whenSynced((revision) => {
       this.#isProgressRequested = false;
-      if (!watches.startsLater(revision)) this.#send({ watchId: noWatch }, revision);
+      if (!watches.startsLater(revision)) this.#send({ watchId: noWatchId }, revision);
     });
   }
 
   #forget(watchId: number): boolean {
-    this.#fragmented.delete(watchId);
+    this.#fragmentingIds.delete(watchId);
     this.#parts.forget(watchId);
     return this.#fields.delete(watchId);
   }
@@ -243,8 +243,8 @@ class CallWatches implements WatchSink {
   }
 
   events(watchIds: readonly number[], batch: WatchBatch): void {
-    const events = eventsOf(batch);
-    const [only = noWatch] = watchIds;
+    const events = encodeEvents(batch);
+    const [only = noWatchId] = watchIds;
     const isWhole = !batch.more && !this.#parts.has(watchIds);
     if (
       isWhole &&
@@ -259,16 +259,16 @@ class CallWatches implements WatchSink {
     for (const watchId of watchIds) {
       const fields = this.#fields.get(watchId);
       if (fields === undefined) continue;
-      if (!this.#fragmented.has(watchId)) {
+      if (!this.#fragmentingIds.has(watchId)) {
         const parts = this.#parts.add(watchId, events, batch.more);
         if (parts !== undefined) this.#answers.sendEncoded(header, fields, ...parts);
         continue;
       }
       const parts =
-        events.length < messageBytesMax ? [events] : fragmentsOf(batch, messageBytesMax);
+        events.length < messageBytesMax ? [events] : encodeFragments(batch, messageBytesMax);
       parts.forEach((part, at) => {
         const fragment = batch.more || at < parts.length - 1;
-        this.#answers.sendEncoded(header, answerFields({ watchId, fragment }), part);
+        this.#answers.sendEncoded(header, encodeWatchFields({ watchId, fragment }), part);
       });
     }
   }
@@ -286,11 +286,11 @@ class CallWatches implements WatchSink {
     // token, whereas they treat a canceled watch as final.
     if (end.needsLogin === true) return this.#answers.end(new TableError('server_stopped'));
     if (end.reason === 'permission_denied') {
-      this.#send({ watchId, canceled: true, cancelReason: refusalOf(end.reason) });
+      this.#send({ watchId, canceled: true, cancelReason: formatRpcError(end.reason) });
       return;
     }
     // The remaining reasons affect every watch, so end the whole call.
-    this.#answers.end(endError(end));
+    this.#answers.end(watchEndError(end));
   }
 
   /**
@@ -298,7 +298,7 @@ class CallWatches implements WatchSink {
    * @param revision for the header; defaults to the latest applied revision.
    */
   #send(answer: WatchAnswer, revision?: number): void {
-    this.#answers.sendEncoded(this.#header(revision), answerFields(answer));
+    this.#answers.sendEncoded(this.#header(revision), encodeWatchFields(answer));
   }
 
   #header(revision?: number): Buffer {
@@ -313,27 +313,27 @@ class CallWatches implements WatchSink {
  */
 function rangeToWatch(message: WatchCreateRequest): KeyRange {
   const range = rangeOf(message);
-  return range.key === '' ? { ...range, key: firstKey } : range;
+  return range.key === '' ? { ...range, key: lowestKey } : range;
 }
 
 /** @throws TableError for an empty range. */
 function checkRange({ key, rangeEnd }: KeyRange): void {
-  if (rangeEnd === '' || rangeEnd === firstKey || key < rangeEnd) return;
+  if (rangeEnd === '' || rangeEnd === lowestKey || key < rangeEnd) return;
   throw new TableError('invalid_params', 'mvcc: watcher range is empty');
 }
 
-const refusals: ReadonlySet<ErrorCode> = new Set([
+const authErrorCodes: ReadonlySet<ErrorCode> = new Set([
   'permission_denied',
   'invalid_auth_token',
   'user_name_empty',
 ]);
 
-function reasonOf({ code, message }: TableError): string {
-  return refusals.has(code) ? refusalOf(code) : message;
+function cancelReasonOf({ code, message }: TableError): string {
+  return authErrorCodes.has(code) ? formatRpcError(code) : message;
 }
 
 /** Formats an error like grpc-go: etcd's clients match this text to log in again when a token has expired. */
-function refusalOf(code: ErrorCode): string {
+function formatRpcError(code: ErrorCode): string {
   const { grpc, text } = errorTable[code];
   return `rpc error: code = ${codeNames[grpc]} desc = ${text}`;
 }

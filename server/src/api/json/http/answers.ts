@@ -34,14 +34,14 @@ export function sendText(
   response.end(body);
 }
 
-export interface FixedAnswer {
+export interface StaticResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   /** Undefined for responses without a body, such as 304. */
   readonly body?: Uint8Array | undefined;
 }
 
-export function sendFixed(response: ServerResponse, { status, headers, body }: FixedAnswer): void {
+export function sendStatic(response: ServerResponse, { status, headers, body }: StaticResponse): void {
   const length = body === undefined ? {} : { 'content-length': body.byteLength };
   response.writeHead(status, { ...headers, ...length });
   response.end(body);

@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import type { IncomingMessage } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
-import { ReceivedBytes } from '../../received-bytes.ts';
+import { ReceiveBudget } from '../../received-bytes.ts';
 import { readBody } from './body.ts';
 
 /** A request whose body the test writes. */
 const request = () => Object.assign(new PassThrough(), { headers: {} });
-const read = (from: PassThrough, unfinished: ReceivedBytes) =>
+const read = (from: PassThrough, unfinished: ReceiveBudget) =>
   readBody(from as unknown as IncomingMessage, 100, unfinished);
 
 test('incomplete bodies count towards the limit of all connections until they end', async () => {
-  const unfinished = new ReceivedBytes(10);
+  const unfinished = new ReceiveBudget(10);
   const [whole, refused, aborted] = [request(), request(), request()];
   const bodies = [whole, refused, aborted].map((one) => read(one, unfinished));
   const outcomes = Promise.allSettled(bodies);

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { TableError } from '@lockstep/client/protocol';
 import { GrowableBuffer } from '../../../io/growable-buffer.ts';
 import { droppedBytesMax } from '../../http-headers.ts';
-import type { ReceivedBytes } from '../../received-bytes.ts';
+import type { ReceiveBudget } from '../../received-bytes.ts';
 
 /** A strict UTF-8 decoder, which also strips a byte order mark. */
 const decoder = new TextDecoder('utf-8', { fatal: true });
@@ -16,7 +16,7 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 export function readBody(
   request: IncomingMessage,
   bytesMax: number,
-  unfinished: ReceivedBytes,
+  unfinished: ReceiveBudget,
 ): Promise<Buffer> {
   const announced = Number(request.headers['content-length'] ?? 0);
   if (announced > droppedBytesMax) return Promise.reject(tooLarge(bytesMax));

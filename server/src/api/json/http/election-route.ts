@@ -36,7 +36,7 @@ export async function readLeader(
   { path, query }: RequestTarget,
   context: CallContext,
 ): Promise<ElectionLeader> {
-  const name = nameIn(path);
+  const name = parseElectionName(path);
   if (query !== '')
     throw new TableError('invalid_params', `${electionPath}NAME does not accept query parameters`);
   const { first, record } = await readFirstCandidate(api, name, context);
@@ -104,7 +104,7 @@ async function readFirstCandidate(
  */
 const foreignRecord: Readonly<Record<string, unknown>> = { inOffice: true };
 
-function nameIn(path: string): string {
+function parseElectionName(path: string): string {
   const name = wireFromBytes(decodePercent(path.slice(electionPath.length)));
   if (typeof name === 'string' && name !== '') return name;
   throw new TableError(

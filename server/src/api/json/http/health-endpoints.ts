@@ -13,19 +13,19 @@ export interface HealthAnswer {
 /** @throws Error with the reason if the check fails. */
 type Check = (service: Service) => Promise<void> | void;
 
-const readsLocally: Check = async (service) => {
-  await reads(service, true);
+const checkLocalRead: Check = async (service) => {
+  await checkRead(service, true);
 };
 
 const checks: Readonly<Record<'/livez' | '/readyz', Readonly<Record<string, Check>>>> = {
-  '/livez': { serializable_read: readsLocally },
+  '/livez': { serializable_read: checkLocalRead },
   '/readyz': {
     data_corruption: (service) => {
       if (service.status().isCorrupt) throw new Error('alarm activated: CORRUPT');
     },
-    serializable_read: readsLocally,
+    serializable_read: checkLocalRead,
     linearizable_read: async (service) => {
-      await reads(service, false);
+      await checkRead(service, false);
     },
     non_learner: (service) => {
       if (service.status().isLearner) throw new Error('not ready: the member is a learner');
@@ -38,7 +38,7 @@ const checks: Readonly<Record<'/livez' | '/readyz', Readonly<Record<string, Chec
   },
 };
 
-const text = 'text/plain; charset=utf-8';
+const plainTextType = 'text/plain; charset=utf-8';
 
 /** Protocol [W-54]: etcd's health endpoints. */
 export class HealthEndpoints {
@@ -92,7 +92,7 @@ export class HealthEndpoints {
         : unhealthy === 'disk_full' && excluded.includes('NOSPACE');
     if (!isSerializable && unhealthy !== undefined && !isExcluded)
       return describeUnhealthy(unhealthy);
-    const fault = await readFault(this.#service, isSerializable);
+    const fault = await probeRead(this.#service, isSerializable);
     return fault === undefined ? '' : `RANGE ERROR:${fault}`;
   }
 
@@ -114,19 +114,19 @@ export class HealthEndpoints {
     }
     const isListed = !isHealthy || options.has('verbose');
     const body = `${[...(isListed ? lines : []), isHealthy ? 'ok' : 'not ok'].join('\n')}\n`;
-    return { status: isHealthy ? 200 : 503, contentType: text, body };
+    return { status: isHealthy ? 200 : 503, contentType: plainTextType, body };
   }
 }
 
-async function reads(service: Service, isSerializable: boolean): Promise<void> {
-  const fault = await readFault(service, isSerializable);
+async function checkRead(service: Service, isSerializable: boolean): Promise<void> {
+  const fault = await probeRead(service, isSerializable);
   if (fault !== undefined) throw new Error(fault);
 }
 
 /**
  * Returns the reason the member cannot serve a read, if any. A serializable read needs no quorum.
  */
-async function readFault(service: Service, isSerializable: boolean): Promise<string | undefined> {
+async function probeRead(service: Service, isSerializable: boolean): Promise<string | undefined> {
   if (isSerializable) return undefined;
   const { unhealthy } = service.status();
   if (unhealthy === 'no_leader') return errorTable.no_leader.text;

@@ -16,14 +16,14 @@ import type { Service } from '../../../service/service.ts';
 import type { SnapshotStream } from '../../../store.ts';
 import { Heartbeats } from '../../heartbeats.ts';
 import { closeAfterwards } from '../../http-headers.ts';
-import type { ReceivedBytes } from '../../received-bytes.ts';
+import type { ReceiveBudget } from '../../received-bytes.ts';
 import type { JsonApi } from '../json-api.ts';
 import { longResultJson } from '../long-lists.ts';
 import {
-  type FixedAnswer,
+  type StaticResponse,
   pathsHint,
   sendError,
-  sendFixed,
+  sendStatic,
   sendJson,
   sendText,
 } from './answers.ts';
@@ -39,14 +39,14 @@ import { WatchStreamResponse } from './watch-stream.ts';
 export interface HttpApiOptions {
   readonly api: JsonApi;
   /** The budget for partially received request bodies, shared by all connections. */
-  readonly unfinished: ReceivedBytes;
+  readonly unfinished: ReceiveBudget;
   /** The interval of the heartbeats of event streams. */
   readonly heartbeatMs: number;
   /** Returns the common name of the client's verified certificate, if any. */
   readonly commonNameOf?: ((socket: Duplex) => string | undefined) | undefined;
   metrics(): { readonly contentType: string; readonly body: string };
   /** Returns a file of the console page, or undefined if no file has this path. */
-  console(path: string, request: IncomingMessage): FixedAnswer | undefined;
+  console(path: string, request: IncomingMessage): StaticResponse | undefined;
   /** The etcd versions that `GET /version` reports. */
   readonly etcd: Readonly<Record<'etcdserver' | 'etcdcluster' | 'storage', string>>;
 }
@@ -54,12 +54,12 @@ export interface HttpApiOptions {
 /** The JSON API over HTTP: all methods of the protocol, and short forms for curl and browsers. */
 export class HttpApi {
   readonly #api: JsonApi;
-  readonly #unfinished: ReceivedBytes;
+  readonly #unfinished: ReceiveBudget;
   readonly #service: Service;
   readonly #commonNameOf: HttpApiOptions['commonNameOf'];
   readonly #metrics: HttpApiOptions['metrics'];
   readonly #console: HttpApiOptions['console'];
-  readonly #etcd: HttpApiOptions['etcd'];
+  readonly #etcdVersions: HttpApiOptions['etcd'];
   readonly #health: HealthEndpoints;
   readonly #keys: KeyRoutes;
   readonly #streams = new Set<WatchStreamResponse>();
@@ -75,7 +75,7 @@ export class HttpApi {
     this.#commonNameOf = options.commonNameOf;
     this.#metrics = options.metrics;
     this.#console = options.console;
-    this.#etcd = options.etcd;
+    this.#etcdVersions = options.etcd;
     this.#health = new HealthEndpoints(api.service);
     this.#keys = new KeyRoutes(api, options.unfinished);
     this.#heartbeats = new Heartbeats(options.heartbeatMs, (streams) => {
@@ -127,7 +127,7 @@ export class HttpApi {
     if (path === '/v1/watch-ticket') {
       requirePost(request, response, `${path} requires POST`);
       const caller = await this.#callerOf(request);
-      sendJson(response, 200, await watchTicket(this.#api, target.query, caller));
+      sendJson(response, 200, await issueWatchTicket(this.#api, target.query, caller));
       return;
     }
     if (path === '/v1/snapshot') return this.#snapshot(request, response, target);
@@ -138,7 +138,7 @@ export class HttpApi {
       );
     }
     if (path.startsWith('/v1/')) return this.#call(request, response, target);
-    return this.#page(request, response, target);
+    return this.#servePage(request, response, target);
   }
 
   /** Protocol [W-50]: `POST /v1/<method>` with the params as its body. */
@@ -206,14 +206,14 @@ export class HttpApi {
     target: RequestTarget,
   ): Promise<void> {
     requireGet(request, response);
-    const query = snapshotQuery(target.query);
+    const query = parseSnapshotQuery(target.query);
     const headOnly = request.method === 'HEAD';
     const caller = await this.#callerOf(request);
     const options = { query, headOnly, caller };
     await sendSnapshot(this.#service, response, options);
   }
 
-  async #page(
+  async #servePage(
     request: IncomingMessage,
     response: ServerResponse,
     target: RequestTarget,
@@ -234,7 +234,7 @@ export class HttpApi {
       case '/version':
         requireGet(request, response);
         sendJson(response, 200, {
-          ...this.#etcd,
+          ...this.#etcdVersions,
           lockstep: this.#service.version,
           protocol: subprotocol,
         });
@@ -243,7 +243,7 @@ export class HttpApi {
         const answer = this.#console(target.path, request);
         if (answer !== undefined) {
           requireGet(request, response);
-          sendFixed(response, answer);
+          sendStatic(response, answer);
           return;
         }
         throw new TableError('not_found', `unknown path; ${pathsHint}`);
@@ -266,7 +266,7 @@ function requirePost(request: IncomingMessage, response: ServerResponse, sentenc
 
 type SnapshotQuery = Record<'serializable' | 'confirms', boolean>;
 
-function snapshotQuery(query: string): SnapshotQuery {
+function parseSnapshotQuery(query: string): SnapshotQuery {
   const options = { serializable: false, confirms: false };
   for (const pair of query === '' ? [] : query.split('&')) {
     const name = pair.replace(/=(true|false)$/, '');
@@ -343,9 +343,9 @@ interface WatchTicket extends Ticket {
  * @throws TableError (rejects) if the caller may not read them, so that a web page learns the
  * reason.
  */
-async function watchTicket(api: JsonApi, query: string, caller: Caller): Promise<WatchTicket> {
+async function issueWatchTicket(api: JsonApi, query: string, caller: Caller): Promise<WatchTicket> {
   const { params } = parseWatchQuery(query);
-  const issued = api.service.authentication.ticketOf(caller, purposeOf(params));
+  const issued = api.service.authentication.ticketOf(caller, ticketPurposeOf(params));
   for (const selector of selectorsOf(params)) {
     const oneKey = { ...selector, limit: 1, keysOnly: true, serializable: true };
     await api.call('kv.scan', oneKey, { caller });
@@ -362,9 +362,9 @@ function callerOfTicket(
   ticket: string,
   params: WatchCreateParams,
 ): Caller {
-  return authentication.identifyByTicket(ticket, purposeOf(params));
+  return authentication.identifyByTicket(ticket, ticketPurposeOf(params));
 }
 
-function purposeOf(params: WatchCreateParams): string {
+function ticketPurposeOf(params: WatchCreateParams): string {
   return `watch ${JSON.stringify(selectorsOf(params))}`;
 }

@@ -3,11 +3,11 @@ import { EventEmitter } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import test from 'node:test';
 import { anyone } from '../../../service/caller.ts';
-import { UnreadBytes } from '../../unread-bytes.ts';
+import { SendBudget } from '../../unread-bytes.ts';
 import { HttpCall } from './http-call.ts';
 
 test('when the response budget is exhausted, large reads are refused, but completed writes are answered', async () => {
-  const unread = new UnreadBytes(100_000);
+  const unread = new SendBudget(100_000);
   const response = Object.assign(new EventEmitter(), { destroyed: false });
   const call = new HttpCall(anyone, response as unknown as ServerResponse, unread);
   assert.equal(call.reserveAnswer(100_000, false), undefined);

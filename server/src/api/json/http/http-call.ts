@@ -1,16 +1,16 @@
 import type { ServerResponse } from 'node:http';
 import { TableError } from '@lockstep/client/protocol';
 import type { Caller } from '../../../service/caller.ts';
-import { largeBytes, type UnreadBytes, UnreadShare } from '../../unread-bytes.ts';
+import { largeBytes, type SendBudget, SendBudgetShare } from '../../unread-bytes.ts';
 import type { CallContext } from '../methods/method.ts';
 
 /** A call over HTTP, whose answer is buffered until the client has read it. */
 export class HttpCall implements CallContext {
   readonly caller: Caller;
   readonly #response: ServerResponse;
-  readonly #unread: UnreadBytes;
+  readonly #unread: SendBudget;
 
-  constructor(caller: Caller, response: ServerResponse, unread: UnreadBytes) {
+  constructor(caller: Caller, response: ServerResponse, unread: SendBudget) {
     this.caller = caller;
     this.#response = response;
     this.#unread = unread;
@@ -35,7 +35,7 @@ export class HttpCall implements CallContext {
   }
 
   #hold(bytes: number): void {
-    const share = new UnreadShare(this.#unread);
+    const share = new SendBudgetShare(this.#unread);
     share.add(bytes);
     this.#response.once('close', () => share.close());
   }

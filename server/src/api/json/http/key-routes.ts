@@ -15,11 +15,11 @@ import {
   type WireKeyValue,
   wireFromBytes,
 } from '@lockstep/client/protocol';
-import { matchesTag } from '../../http-headers.ts';
-import type { ReceivedBytes } from '../../received-bytes.ts';
+import { matchesEtag } from '../../http-headers.ts';
+import type { ReceiveBudget } from '../../received-bytes.ts';
 import type { JsonApi } from '../json-api.ts';
 import type { CallContext } from '../methods/method.ts';
-import { sendFixed, sendJson, sendText } from './answers.ts';
+import { sendStatic, sendJson, sendText } from './answers.ts';
 import { readBody } from './body.ts';
 import { extractLongPoll, LongPolls } from './long-polls.ts';
 import { decodePercent, queryNames, queryParams, type RequestTarget } from './url.ts';
@@ -27,9 +27,9 @@ import { selectorsOf } from './watch-query.ts';
 
 export const keyPath = '/v1/kv/';
 
-const rangeNames = [...queryNames('kv.range', 'key'), 'changedSince', 'waitSeconds'];
-const putNames = queryNames('kv.put', 'key', 'value', 'once');
-const deleteNames = queryNames('kv.deleteRange', 'key', 'once');
+const rangeParamNames = [...queryNames('kv.range', 'key'), 'changedSince', 'waitSeconds'];
+const putParamNames = queryNames('kv.put', 'key', 'value', 'once');
+const deleteParamNames = queryNames('kv.deleteRange', 'key', 'once');
 
 interface KeyCall {
   readonly request: IncomingMessage;
@@ -42,18 +42,18 @@ interface KeyCall {
 /** Protocol [W-51]: `/v1/kv/<key>` for curl. The key is the rest of the path, slashes included. */
 export class KeyRoutes {
   readonly #api: JsonApi;
-  readonly #unfinished: ReceivedBytes;
-  readonly #waits: LongPolls;
+  readonly #unfinished: ReceiveBudget;
+  readonly #longPolls: LongPolls;
 
-  constructor(api: JsonApi, unfinished: ReceivedBytes) {
+  constructor(api: JsonApi, unfinished: ReceiveBudget) {
     this.#api = api;
     this.#unfinished = unfinished;
-    this.#waits = new LongPolls(api);
+    this.#longPolls = new LongPolls(api);
   }
 
   /** Ends all pending long polls. */
   stop(): void {
-    this.#waits.stop();
+    this.#longPolls.stop();
   }
 
   async handle(
@@ -82,7 +82,7 @@ export class KeyRoutes {
   }
 
   async #put({ request, response, key, query, context }: KeyCall): Promise<void> {
-    const options = queryParams(query, 'kv.put', putNames);
+    const options = queryParams(query, 'kv.put', putParamNames);
     const value = bytesFromArray(
       await readBody(request, this.#api.service.limits.bytesMax, this.#unfinished),
     );
@@ -96,7 +96,7 @@ export class KeyRoutes {
   }
 
   async #delete({ request, response, key, query, context }: KeyCall): Promise<void> {
-    const options = queryParams(query, 'kv.deleteRange', deleteNames);
+    const options = queryParams(query, 'kv.deleteRange', deleteParamNames);
     const deleteRange = parseParams('kv.deleteRange', withSelector(options, key));
     if (!isConditional(request.headers)) {
       sendJson(response, 200, await this.#api.call('kv.deleteRange', deleteRange, context));
@@ -110,12 +110,12 @@ export class KeyRoutes {
   }
 
   async #get({ request, response, key, query, context }: KeyCall): Promise<void> {
-    const { others, wait } = extractLongPoll(queryParams(query, 'kv.range', rangeNames));
+    const { others, wait } = extractLongPoll(queryParams(query, 'kv.range', rangeParamNames));
     const params = parseParams('kv.range', withSelector(others, key));
     if (wait !== undefined) {
       const { serializable = false } = params;
       const [selector = {}] = selectorsOf(params);
-      await this.#waits.changed(request, response, { ...wait, selector, serializable }, context);
+      await this.#longPolls.changed(request, response, { ...wait, selector, serializable }, context);
       if (response.destroyed) return;
     }
     const result = await this.#api.call('kv.range', params, context);
@@ -145,16 +145,16 @@ function sendValue(
 ): void {
   const [kv] = kvs;
   const etag = kv === undefined ? undefined : etagOf(kv);
-  if (ifMatch !== undefined && (etag === undefined || !matchesTag(ifMatch, etag))) {
+  if (ifMatch !== undefined && (etag === undefined || !matchesEtag(ifMatch, etag))) {
     throw new TableError('precondition_failed');
   }
   if (kv === undefined || etag === undefined) {
     throw new TableError('not_found', 'the key does not exist');
   }
-  setPairHeaders(response, kv);
+  setMetadataHeaders(response, kv);
   response.setHeader('etag', etag);
-  if (matchesTag(ifNoneMatch, etag)) {
-    sendFixed(response, { status: 304, headers: { 'cache-control': 'no-store' } });
+  if (matchesEtag(ifNoneMatch, etag)) {
+    sendStatic(response, { status: 304, headers: { 'cache-control': 'no-store' } });
     return;
   }
   if (typeof kv.value === 'string') {
@@ -165,7 +165,7 @@ function sendValue(
   sendText(response, 200, 'application/octet-stream', bytes);
 }
 
-function setPairHeaders(response: ServerResponse, kv: WireKeyValue): void {
+function setMetadataHeaders(response: ServerResponse, kv: WireKeyValue): void {
   response.setHeader('lockstep-create-revision', kv.createRevision);
   response.setHeader('lockstep-mod-revision', kv.modRevision);
   response.setHeader('lockstep-version', kv.version);
@@ -210,7 +210,7 @@ async function writeIf(
   { key, operation }: { readonly key: WireBytes; readonly operation: TxnOperation },
   context: CallContext,
 ): Promise<PutResult | DeleteRangeResult> {
-  const compare = await conditions(api, headers, key, context);
+  const compare = await preconditionsOf(api, headers, key, context);
   const { header, succeeded, results } = await api.call(
     'kv.txn',
     { compare, success: [operation] },
@@ -222,7 +222,7 @@ async function writeIf(
   return { header, ...result };
 }
 
-async function conditions(
+async function preconditionsOf(
   api: JsonApi,
   { 'if-match': ifMatch, 'if-none-match': ifNoneMatch }: IncomingHttpHeaders,
   key: WireBytes,
@@ -238,7 +238,7 @@ async function conditions(
   if (ifMatch?.trim() === '*') return [versionIs('>', key)];
   const { kvs } = await api.call('kv.range', { key }, context);
   const [kv] = kvs;
-  if (kv === undefined || !matchesTag(ifMatch, etagOf(kv))) {
+  if (kv === undefined || !matchesEtag(ifMatch, etagOf(kv))) {
     throw new TableError('precondition_failed');
   }
   return [{ key, target: 'mod', operator: '=', operand: kv.modRevision }];

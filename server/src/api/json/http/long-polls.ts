@@ -8,7 +8,7 @@ import type { ConnectionWatches } from '../watches.ts';
 const waitSecondsDefault = 30;
 const waitSecondsMax = 600;
 /** Maximum number of concurrent long polls per member. */
-const waitsMax = 10_000;
+const longPollsMax = 10_000;
 
 export interface LongPoll {
   readonly selector: KeySelector;
@@ -63,8 +63,8 @@ export class LongPolls {
   /** @throws TableError `server_stopped`, `too_many_requests`. */
   #admit(watches: ConnectionWatches): void {
     if (this.#isStopped) throw new TableError('server_stopped');
-    if (this.#open.size >= waitsMax) {
-      const sentence = `${waitsMax} requests are already waiting for changes on this member`;
+    if (this.#open.size >= longPollsMax) {
+      const sentence = `${longPollsMax} requests are already waiting for changes on this member`;
       throw new TableError('too_many_requests', sentence);
     }
     this.#open.add(watches);
@@ -121,8 +121,8 @@ export function extractLongPoll(query: Record<string, unknown>): {
     throw new TableError('invalid_params', 'changedSince and revision are mutually exclusive');
   }
   const wait = {
-    changedSince: wholeNumber('changedSince', changedSince, 0, Number.MAX_SAFE_INTEGER),
-    waitSeconds: wholeNumber(
+    changedSince: parseWholeNumber('changedSince', changedSince, 0, Number.MAX_SAFE_INTEGER),
+    waitSeconds: parseWholeNumber(
       'waitSeconds',
       waitSeconds ?? `${waitSecondsDefault}`,
       1,
@@ -132,7 +132,7 @@ export function extractLongPoll(query: Record<string, unknown>): {
   return { others, wait };
 }
 
-function wholeNumber(name: string, text: unknown, min: number, max: number): number {
+function parseWholeNumber(name: string, text: unknown, min: number, max: number): number {
   const value = typeof text === 'string' && /^\d+$/.test(text) ? Number(text) : Number.NaN;
   if (value >= min && value <= max) return value;
   throw new TableError(

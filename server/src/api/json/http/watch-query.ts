@@ -13,7 +13,7 @@ const method = 'watch.create';
  * watch IDs or flow control credits.
  */
 const webSocketOnly = ['ranges', 'watchId', 'progressNotify', 'fragment', 'credits'];
-const names = [...queryNames(method, ...webSocketOnly), 'initial', 'ticket'];
+const allowedParams = [...queryNames(method, ...webSocketOnly), 'initial', 'ticket'];
 
 export interface WatchQuery {
   readonly params: WatchCreateParams;
@@ -52,11 +52,11 @@ function watchParams(pairs: readonly string[]): WatchCreateParams {
   const selectors: Record<string, unknown>[] = [];
   const others: string[] = [];
   for (const pair of pairs) {
-    const param = queryParams(pair, method, names);
+    const param = queryParams(pair, method, allowedParams);
     if ('key' in param || 'prefix' in param) selectors.push(param);
     else others.push(pair);
   }
-  const params = queryParams(others.join('&'), method, names);
+  const params = queryParams(others.join('&'), method, allowedParams);
   if (selectors.length < 2) return parseParams(method, { ...selectors[0], ...params });
   if (params.rangeEnd === undefined) return parseParams(method, { ...params, ranges: selectors });
   throw new TableError(

@@ -11,7 +11,7 @@ import {
 } from '@lockstep/client/protocol';
 import { anyone, type Caller, withoutExpiry } from '../../../service/caller.ts';
 import { streamHeaders } from '../../http-headers.ts';
-import { largeBytes, UnreadShare } from '../../unread-bytes.ts';
+import { largeBytes, SendBudgetShare } from '../../unread-bytes.ts';
 import type { JsonApi } from '../json-api.ts';
 import type { ConnectionWatches, NotificationSink } from '../watches.ts';
 import { selectorsOf, type WatchQuery } from './watch-query.ts';
@@ -33,7 +33,7 @@ export class WatchStreamResponse {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #watches: ConnectionWatches;
-  readonly #unread: UnreadShare;
+  readonly #unread: SendBudgetShare;
   #params: WatchCreateParams = {};
   #caller: Caller = anyone;
   #initial = false;
@@ -42,26 +42,26 @@ export class WatchStreamResponse {
    * store on reconnect.
    */
   #idSuffix = '';
-  #starved = false;
+  #isBackpressured = false;
   #onWritable: (() => void) | undefined;
 
   constructor(api: JsonApi, request: IncomingMessage, response: ServerResponse) {
     this.#api = api;
     this.#request = request;
     this.#response = response;
-    this.#unread = new UnreadShare(api.unread);
+    this.#unread = new SendBudgetShare(api.unread);
     this.#watches = api.openWatches({
       ready: () => this.#ready() && api.unread.canSend(this.#resume),
-      events: (_ids, revision, body) => this.#write(`${this.#id(revision)}data: {`, body, '}\n\n'),
+      events: (_ids, revision, body) => this.#write(`${this.#idLine(revision)}data: {`, body, '}\n\n'),
       // Report progress with a bare ID, which advances the client's Last-Event-ID without firing an
       // event.
-      progress: (_ids, revision) => this.#write(`: progress\n${this.#id(revision)}\n`),
+      progress: (_ids, revision) => this.#write(`: progress\n${this.#idLine(revision)}\n`),
       ended: (_id, end) => this.#ended(end),
     });
     response.on('drain', () => {
       this.#onWritable?.();
-      if (!this.#starved) return;
-      this.#starved = false;
+      if (!this.#isBackpressured) return;
+      this.#isBackpressured = false;
       this.#watches.resume();
     });
     response.on('close', () => {
@@ -80,15 +80,15 @@ export class WatchStreamResponse {
       this.#caller = withoutExpiry(caller);
       this.#initial = initial;
       const last = parseEventId(this.#request.headers['last-event-id']);
-      if (initial && last === undefined) return await this.#startOver('initial');
-      if (last !== undefined && (await this.#isReplaced(last))) {
-        return await this.#startOver('replaced');
+      if (initial && last === undefined) return await this.#resync('initial');
+      if (last !== undefined && (await this.#isStoreReplaced(last))) {
+        return await this.#resync('replaced');
       }
       const resumed =
         last === undefined ? this.#params : { ...this.#params, startRevision: last.revision + 1 };
       await this.#watch(resumed, caller).catch((error: unknown) => {
         if (!isCompacted(error) || !this.#isEventSource) throw error;
-        return this.#startOver('compacted');
+        return this.#resync('compacted');
       });
     } catch (error) {
       this.#watches.close();
@@ -107,7 +107,7 @@ export class WatchStreamResponse {
   }
 
   /** Returns whether the store has lost its data, or was restored, since the client received its last event. */
-  async #isReplaced(last: EventId): Promise<boolean> {
+  async #isStoreReplaced(last: EventId): Promise<boolean> {
     // The client has received no event yet.
     if (last.revision < (this.#params.startRevision ?? 0)) return false;
     const known = this.#api.heartbeat();
@@ -135,7 +135,7 @@ export class WatchStreamResponse {
       // never use that option.
       this.#idSuffix = this.#initial ? `-${clusterId}-${historyId}` : '';
       // The id lets a client resume here if the connection breaks before the first event.
-      this.#write(`: watching from ${startRevision}\n${this.#id(startRevision - 1)}\n`);
+      this.#write(`: watching from ${startRevision}\n${this.#idLine(startRevision - 1)}\n`);
     });
     if (!isWatching && !this.#isOver) throw new TableError('server_stopped');
   }
@@ -145,7 +145,7 @@ export class WatchStreamResponse {
    * from their revision. The last event id stays the same until then, so a client that is
    * disconnected midway starts over.
    */
-  async #startOver(reason: ResetReason): Promise<void> {
+  async #resync(reason: ResetReason): Promise<void> {
     // Authorize all ranges first: once values are sent, it is too late for an error response.
     if (!this.#response.headersSent) await this.#watches.authorize(this.#params, this.#caller);
     while (!this.#isOver) {
@@ -237,11 +237,11 @@ export class WatchStreamResponse {
 
   #ready(): boolean {
     if (this.#response.writableLength < limits.unsentBytesMax) return true;
-    this.#starved = true;
+    this.#isBackpressured = true;
     return false;
   }
 
-  #id(revision: number): string {
+  #idLine(revision: number): string {
     return `id: ${revision}${this.#idSuffix}\n`;
   }
 
@@ -266,7 +266,7 @@ export class WatchStreamResponse {
 
   #ended({ reason, resumeRevision: next, compactRevision }: StreamEnd): void {
     if (reason === 'compacted' && this.#isEventSource) {
-      this.#startOver(reason).catch((error: unknown) => {
+      this.#resync(reason).catch((error: unknown) => {
         this.#api.service.failure(error);
         // Just end the stream: the browser reconnects, and then receives the error as an HTTP
         // response.
@@ -276,7 +276,7 @@ export class WatchStreamResponse {
     }
     const data = JSON.stringify({ reason, resumeRevision: next, compactRevision });
     // Send no ID after a compaction, so that a resuming client doesn't skip the missing revisions.
-    const id = reason === 'compacted' ? '' : this.#id(next - 1);
+    const id = reason === 'compacted' ? '' : this.#idLine(next - 1);
     this.#write(`${id}event: end\ndata: ${data}\n\n`);
     this.#response.end();
   }

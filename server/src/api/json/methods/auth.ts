@@ -7,7 +7,7 @@ import {
 } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { AuthPermission, NewPassword, Stamped } from '../../../store.ts';
-import { requestRange } from '../keys.ts';
+import { decodeRange } from '../keys.ts';
 import type { MethodGroup } from './method.ts';
 
 export function authMethods(service: Service): MethodGroup<'auth.'> {
@@ -38,21 +38,21 @@ export function authMethods(service: Service): MethodGroup<'auth.'> {
       const { name, noPassword = false } = params;
       const password = noPassword
         ? undefined
-        : newPassword(params, 'provide a password or set noPassword');
+        : parseNewPassword(params, 'provide a password or set noPassword');
       return changed(await store.run('auth.userAdd', { name, password }));
     },
     'auth.userChangePassword': async (params, store) => {
-      const password = newPassword(params, 'provide the new password');
+      const password = parseNewPassword(params, 'provide the new password');
       const request = { name: params.name, password };
       return changed(await store.run('auth.userChangePassword', request));
     },
     'auth.roleGrantPermission': async (params, store) => {
-      const permission = { kind: params.permission, ...requestRange(params) };
+      const permission = { kind: params.permission, ...decodeRange(params) };
       const request = { role: params.role, permission };
       return changed(await store.run('auth.roleGrantPermission', request));
     },
     'auth.roleRevokePermission': async (params, store) => {
-      const request = { role: params.role, range: requestRange(params) };
+      const request = { role: params.role, range: decodeRange(params) };
       return changed(await store.run('auth.roleRevokePermission', request));
     },
     'auth.roleGet': async (params, store) => {
@@ -63,7 +63,7 @@ export function authMethods(service: Service): MethodGroup<'auth.'> {
 }
 
 /** @throws TableError `invalid_params` unless exactly one of password and passwordHash is set. */
-function newPassword(
+function parseNewPassword(
   { password, passwordHash }: Omit<PasswordParams, 'name'>,
   advice: string,
 ): NewPassword {

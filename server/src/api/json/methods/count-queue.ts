@@ -7,7 +7,7 @@ import {
 import { scanAll } from '../../../service/scan-all.ts';
 import type { CallerStore } from '../../../service/service.ts';
 import type { KeyValue, Stamped } from '../../../store.ts';
-import { requestKey } from '../keys.ts';
+import { decodeKey } from '../keys.ts';
 
 interface EntryCount extends QueueCount {
   /** The rule that the entry was counted with, as JSON. */
@@ -28,7 +28,7 @@ export async function countQueue(
   store: CallerStore,
   { turn, createRevision }: CountQueueParams,
 ): Promise<Stamped<QueueCount>> {
-  const queues = turn.queues.map((prefix) => requestKey(prefix, 'queues', 'params.turn'));
+  const queues = turn.queues.map((prefix) => decodeKey(prefix, 'queues', 'params.turn'));
   const rule = { queues, kind: turn.kind, clearedBy: turn.clearedBy };
   const json = JSON.stringify(rule);
   const before = createRevision || Number.POSITIVE_INFINITY;

@@ -1,15 +1,15 @@
-import { type PlainMethod, type PlainRow, plainMethods } from '../../../plain-methods.ts';
+import { type PassthroughMethod, type PassthroughRow, passthroughMethods } from '../../../plain-methods.ts';
 import type { CallerStore, Service } from '../../../service/service.ts';
 import type { Methods } from './method.ts';
 
 type Fields = Record<string, unknown>;
 
-export function deriveMethods(service: Service): Pick<Methods, PlainMethod> {
-  const methods = plainMethods.map((row) => [row.name, methodOf(service, row)]);
+export function deriveMethods(service: Service): Pick<Methods, PassthroughMethod> {
+  const methods = passthroughMethods.map((row) => [row.name, methodOf(service, row)]);
   return Object.fromEntries(methods);
 }
 
-function methodOf(service: Service, { name, defaults = {}, result: fields = {} }: PlainRow) {
+function methodOf(service: Service, { name, defaults = {}, result: fields = {} }: PassthroughRow) {
   return async (params: Fields, store: CallerStore): Promise<Fields> => {
     const request = { ...params };
     for (const [field, value] of Object.entries(defaults)) request[field] ??= value;

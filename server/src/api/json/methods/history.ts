@@ -1,6 +1,6 @@
 import { limits, TableError, wireFromBytes } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
-import { answerBytes, requestAfter, requestRange, wireEvent, wirePair } from '../keys.ts';
+import { estimateBytes, decodeAfter, decodeRange, wireEvent, wirePair } from '../keys.ts';
 import { buildWhenWritable } from '../result-builder.ts';
 import type { MethodGroup } from './method.ts';
 
@@ -16,16 +16,16 @@ export function historyMethods(service: Service): MethodGroup<'kv.history' | 'kv
     'kv.history': (params, store, context) => {
       const changes = store.run('kv.history', {
         revision: params.revision ?? 0,
-        after: requestAfter(params),
+        after: decodeAfter(params),
         limit: Math.min(params.limit || changesMax, changesMax),
         bytesMax: changesBytesMax,
         keysOnly: params.keysOnly === true,
-        ...requestRange(params),
+        ...decodeRange(params),
       });
       return buildWhenWritable(changes, context, {
         isWrite: false,
         bytes: ({ events }) =>
-          answerBytes(events.flatMap(({ kv, prevKv }) => (prevKv ? [kv, prevKv] : [kv]))),
+          estimateBytes(events.flatMap(({ kv, prevKv }) => (prevKv ? [kv, prevKv] : [kv]))),
         result: ({ events, more, completeRevision, stamp }) => ({
           header: service.header(stamp),
           events: events.map(wireEvent),
@@ -42,13 +42,13 @@ export function historyMethods(service: Service): MethodGroup<'kv.history' | 'kv
       const recalled = store.run('kv.recall', {
         revision,
         time,
-        after: requestAfter(params),
+        after: decodeAfter(params),
         bytesMax: limits.scanChunkBytesMax,
-        ...requestRange(params),
+        ...decodeRange(params),
       });
       return buildWhenWritable(recalled, context, {
         isWrite: false,
-        bytes: ({ kvs, unknown }) => answerBytes(kvs) + answerBytes(unknown),
+        bytes: ({ kvs, unknown }) => estimateBytes(kvs) + estimateBytes(unknown),
         result: ({ kvs, unknown, after, complete, stamp }) => ({
           header: service.header(stamp),
           kvs: kvs.map(wirePair),

@@ -1,9 +1,9 @@
 import { limits, type ScanResult } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { ScanReply, Stamped } from '../../../store.ts';
-import { answerBytes, pairOverheadBytes, requestAfter, requestRange, wirePairs } from '../keys.ts';
+import { estimateBytes, pairOverheadBytes, decodeAfter, decodeRange, wirePairs } from '../keys.ts';
 import {
-  checkedOnce,
+  validateOnce,
   deleteRangeRequest,
   putRequest,
   rangeRequest,
@@ -28,7 +28,7 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
   const deleteAnswer = resultBuilder(service, 'deleteRange', true);
   const scanAnswer: ResultBuilder<Stamped<ScanReply>, ScanResult> = {
     isWrite: false,
-    bytes: ({ kvs }) => answerBytes(kvs),
+    bytes: ({ kvs }) => estimateBytes(kvs),
     result: ({ revision, kvs, more, stamp }, values) => ({
       header: service.header(stamp),
       revision,
@@ -39,7 +39,7 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
   return {
     'kv.put': (params, store, context) => {
       const request = putRequest(params);
-      const put = store.run('kv.put', request, { once: checkedOnce(params.once) });
+      const put = store.run('kv.put', request, { once: validateOnce(params.once) });
       return request.prevKv
         ? buildWhenWritable(put, context, putAnswer)
         : put.then(putAnswer.result);
@@ -50,12 +50,12 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
     },
     'kv.scan': (params, store, context) => {
       const request = {
-        after: requestAfter(params),
+        after: decodeAfter(params),
         revision: params.revision ?? 0,
         limit: Math.min(params.limit || chunkPairsMax, chunkPairsMax),
         bytesMax: limits.scanChunkBytesMax,
         keysOnly: params.keysOnly === true,
-        ...requestRange(params),
+        ...decodeRange(params),
       };
       const scan = params.queueOnly
         ? scanQueue(store, { ...request, limit: params.limit ?? 0 }, readOptions(params))
@@ -69,7 +69,7 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
     'kv.deleteRange': (params, store, context) => {
       const request = deleteRangeRequest(params);
       const deleted = store.run('kv.deleteRange', request, {
-        once: checkedOnce(params.once),
+        once: validateOnce(params.once),
       });
       return buildWhenWritable(deleted, context, {
         ...deleteAnswer,
@@ -91,7 +91,7 @@ export function kvMethods(service: Service): MethodGroup<'kv.'> {
       const { revision, physical = false, advance = false } = params;
       const request = { revision, physical, advance };
       const { stamp } = await store.run('kv.compact', request, {
-        once: checkedOnce(params.once),
+        once: validateOnce(params.once),
       });
       return { header: service.header(stamp) };
     },

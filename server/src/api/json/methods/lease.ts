@@ -1,7 +1,7 @@
 import { noLease, wireFromBytes } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import { mapInSlices } from '../long-lists.ts';
-import { checkedOnce } from '../requests.ts';
+import { validateOnce } from '../requests.ts';
 import type { MethodGroup } from './method.ts';
 
 export function leaseMethods(service: Service): MethodGroup<'lease.'> {
@@ -9,13 +9,13 @@ export function leaseMethods(service: Service): MethodGroup<'lease.'> {
     'lease.grant': async (params, store) => {
       const request = { id: params.id ?? noLease, ttl: params.ttl };
       const { id, ttl, stamp } = await store.run('lease.grant', request, {
-        once: checkedOnce(params.once),
+        once: validateOnce(params.once),
       });
       return { header: service.header(stamp), id, ttl };
     },
     'lease.revoke': async (params, store) => {
       const { id, once } = params;
-      const { stamp } = await store.run('lease.revoke', { id }, { once: checkedOnce(once) });
+      const { stamp } = await store.run('lease.revoke', { id }, { once: validateOnce(once) });
       return { header: service.header(stamp) };
     },
     'lease.keepAlive': async ({ id }, store) => {

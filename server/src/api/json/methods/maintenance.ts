@@ -1,6 +1,6 @@
 import { type StatusResult, TableError } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
-import { requestRange } from '../keys.ts';
+import { decodeRange } from '../keys.ts';
 import type { MethodGroup } from './method.ts';
 
 export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'> {
@@ -35,7 +35,7 @@ export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'
       return { header: service.header(stamp) };
     },
     'maintenance.erase': async (params, store) => {
-      const { index, stamp } = await store.run('maintenance.erase', requestRange(params));
+      const { index, stamp } = await store.run('maintenance.erase', decodeRange(params));
       return { header: service.header(stamp), index };
     },
   };

@@ -1,5 +1,5 @@
 import type { ByteString, ParamsOf, ResultOf, UnaryMethodName } from '@lockstep/client/protocol';
-import type { PlainMethod } from '../../../plain-methods.ts';
+import type { PassthroughMethod } from '../../../plain-methods.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { CallerStore, ResponseBudget } from '../../../service/service.ts';
 import type { ConnectionTurns } from '../lock-turns.ts';
@@ -28,5 +28,5 @@ export type Methods = { readonly [Name in UnaryMethodName]: Method<Name> };
 /** The hand-written methods whose names start with a prefix, such as `kv.`. */
 export type MethodGroup<Prefix extends string> = Pick<
   Methods,
-  Extract<Exclude<UnaryMethodName, PlainMethod>, `${Prefix}${string}`>
+  Extract<Exclude<UnaryMethodName, PassthroughMethod>, `${Prefix}${string}`>
 >;

@@ -1,7 +1,7 @@
 import type { TxnParams } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import { isReadOnly } from '../../../store.ts';
-import { checkedOnce } from '../requests.ts';
+import { validateOnce } from '../requests.ts';
 import { buildWhenWritable, resultBuilder } from '../result-builder.ts';
 import { txnRequest } from '../txn-request.ts';
 import type { Method } from './method.ts';
@@ -11,7 +11,7 @@ export function txnMethod(service: Service): Method<'kv.txn'> {
     const request = params.large
       ? { ...txnRequest(params), isLarge: true as const }
       : txnRequest(params);
-    const options = { serializable: isSerializable(params), once: checkedOnce(params.once) };
+    const options = { serializable: isSerializable(params), once: validateOnce(params.once) };
     const answer = resultBuilder(service, 'txn', !isReadOnly(request));
     return buildWhenWritable(store.run('kv.txn', request, options), context, answer);
   };

@@ -11,9 +11,9 @@ interface Receiver {
  * Sends an early heartbeat when the member becomes unhealthy, so that clients with pending calls
  * can fail over before they time out.
  */
-export class HealthNotices {
+export class UnhealthyNotifier {
   readonly #api: JsonApi;
-  #announced: string | undefined;
+  #announcedReason: string | undefined;
 
   constructor(api: JsonApi) {
     this.#api = api;
@@ -26,8 +26,8 @@ export class HealthNotices {
   sweep(connections: Iterable<Receiver>): void {
     const busy = [...connections].filter(({ isBusy }) => isBusy);
     const heartbeat = busy.length === 0 ? undefined : this.#api.heartbeat();
-    if (heartbeat?.unhealthy === this.#announced) return;
-    this.#announced = heartbeat?.unhealthy;
+    if (heartbeat?.unhealthy === this.#announcedReason) return;
+    this.#announcedReason = heartbeat?.unhealthy;
     if (heartbeat?.unhealthy === undefined) return;
     const frame = formatNotification('heartbeat', heartbeat);
     for (const connection of busy) connection.heartbeat(frame);

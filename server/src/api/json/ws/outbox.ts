@@ -100,7 +100,7 @@ export class Outbox {
     if (this.#closed) return;
     const message = messageOf(text, values);
     this.#messages.push(message);
-    this.#count(message.size);
+    this.#addUnsentBytes(message.size);
     const { budget, unsentBytesMax, turn } = this.#options;
     if (this.#unsentBytes >= unsentBytesMax || budget.bytes >= budget.bytesMax) this.#full = true;
     if (this.#scheduled || this.#writingBytes > 0) return;
@@ -119,7 +119,7 @@ export class Outbox {
     this.#messages = [];
     this.#head = 0;
     this.#fragmented = undefined;
-    this.#count(-this.#unsentBytes);
+    this.#addUnsentBytes(-this.#unsentBytes);
   }
 
   flush(): void {
@@ -129,14 +129,14 @@ export class Outbox {
       this.close();
       return;
     }
-    const chunk = this.#fragmented === undefined ? this.#frames() : this.#fragment();
+    const chunk = this.#fragmented === undefined ? this.#nextFrames() : this.#nextFragment();
     if (chunk !== undefined) this.#options.sink.write(chunk, this.#written);
   }
 
   readonly #written = (): void => {
     if (this.#closed) return;
     this.writesDone++;
-    this.#count(-this.#writingBytes);
+    this.#addUnsentBytes(-this.#writingBytes);
     this.#writingBytes = 0;
     this.flush();
     if (this.#full && this.#canSend()) {
@@ -155,14 +155,14 @@ export class Outbox {
     return this.#unsentBytes < unsentBytesMax / 2 && budget.bytes < budget.bytesMax;
   }
 
-  #count(bytes: number): void {
+  #addUnsentBytes(bytes: number): void {
     this.#unsentBytes += bytes;
     if (bytes > 0) this.#options.budget.add(bytes);
     else this.#options.budget.release(-bytes);
   }
 
   /** Frames as many whole messages as fit into one write. Returns undefined if no message is pending. */
-  #frames(): Uint8Array | undefined {
+  #nextFrames(): Uint8Array | undefined {
     const messages = this.#messages;
     const first = messages[this.#head];
     if (first === undefined) return undefined;
@@ -183,13 +183,13 @@ export class Outbox {
       at = writeHeader(target, at, message.opcode | finalBit, message.size);
       at = writePayload(target, at, message);
     }
-    this.#take(end);
+    this.#dequeue(end);
     this.#writingBytes = payload;
     return target;
   }
 
   /** Removes the messages before `end`; frees their memory in batches. */
-  #take(end: number): void {
+  #dequeue(end: number): void {
     this.#head = end;
     if (end < this.#messages.length && end < sentMessagesMax) return;
     this.#messages = this.#messages.slice(end);
@@ -200,11 +200,11 @@ export class Outbox {
     const bytes = Buffer.allocUnsafe(message.size);
     writePayload(bytes, 0, message);
     this.#fragmented = { opcode: message.opcode, bytes, at: 0 };
-    this.#take(this.#head + 1);
-    return this.#fragment();
+    this.#dequeue(this.#head + 1);
+    return this.#nextFragment();
   }
 
-  #fragment(): Uint8Array | undefined {
+  #nextFragment(): Uint8Array | undefined {
     const long = this.#fragmented;
     if (long === undefined) return undefined;
     const part = long.bytes.subarray(long.at, long.at + writeBytesMax);

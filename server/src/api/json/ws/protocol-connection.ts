@@ -28,7 +28,7 @@ import { longResultJson } from '../long-lists.ts';
 import type { CallContext } from '../methods/method.ts';
 import type { ConnectionWatches } from '../watches.ts';
 
-export interface ProtocolOutlet {
+export interface ProtocolTransport {
   /** Whether the client takes large values as bytes [W-15]. */
   readonly takesBytes?: boolean | undefined;
   /**
@@ -48,7 +48,7 @@ export interface ProtocolOutlet {
 
 export interface ProtocolConnectionOptions {
   readonly api: JsonApi;
-  readonly outlet: ProtocolOutlet;
+  readonly outlet: ProtocolTransport;
   readonly caller: Caller;
 }
 
@@ -61,7 +61,7 @@ export interface ProtocolConnectionOptions {
  */
 export class ProtocolConnection {
   readonly #api: JsonApi;
-  readonly #outlet: ProtocolOutlet;
+  readonly #outlet: ProtocolTransport;
   #caller: Caller;
   /** Whether a login is in progress. Later calls wait, since the login changes their caller. */
   #loggingIn = false;
@@ -69,7 +69,7 @@ export class ProtocolConnection {
   /** Responses that are not built yet because the outlet is full. */
   readonly #reservations: Reservation[] = [];
   /** Bytes of responses that are being built. */
-  #grantedBytes = 0;
+  #reservedBytes = 0;
   #watches: ConnectionWatches | undefined;
   readonly #turns: ConnectionTurns;
   #sentEpochs: readonly Epoch[] | undefined;
@@ -107,7 +107,7 @@ export class ProtocolConnection {
       if (Array.isArray(frame)) for (const call of frame) this.#admit(call);
       else this.#admit(frame);
     } catch (error) {
-      this.#sendError(idOfRefused(text), error);
+      this.#sendError(idOfUnparsedRequest(text), error);
     }
     this.#updateReading();
   }
@@ -192,13 +192,13 @@ export class ProtocolConnection {
     const scope = new CallScope(this.#caller, this.#turns, this.#reserve, this.#outlet.takesBytes);
     this.#api.call(method, params, scope).then(
       (result) => {
-        this.#grantedBytes -= scope.grantedBytes;
+        this.#reservedBytes -= scope.grantedBytes;
         const long = longResultJson(result);
         if (long === undefined) this.#answerJson(call, JSON.stringify(result), scope.values);
         else void long.then((json) => this.#answerJson(call, json));
       },
       (error) => {
-        this.#grantedBytes -= scope.grantedBytes;
+        this.#reservedBytes -= scope.grantedBytes;
         this.#refuse(call, error);
       },
     );
@@ -330,7 +330,7 @@ export class ProtocolConnection {
   /** Continues waiting responses, then starts waiting calls, then resumes reading. */
   #proceed(): void {
     while (this.#reservations.length > 0 && this.#mayBuild())
-      this.#grant(this.#reservations.shift());
+      this.#fulfill(this.#reservations.shift());
     this.#startWaiting();
     this.#updateReading();
     if (!this.#stopping || this.#finished || this.#running > 0) return;
@@ -362,7 +362,7 @@ export class ProtocolConnection {
   readonly #reserve = (scope: CallScope, bytes: number): Promise<void> | undefined => {
     const next = () => this.#api.unread.capacity(bytes, () => this.#closed);
     if (this.#reservations.length === 0 && this.#mayBuild()) {
-      this.#grant({ scope, bytes, resolve: undefined });
+      this.#fulfill({ scope, bytes, resolve: undefined });
       return next();
     }
     return new Promise<void>((resolve) => {
@@ -375,13 +375,13 @@ export class ProtocolConnection {
    * event loop iteration are built before the first is sent.
    */
   #mayBuild(): boolean {
-    return this.#grantedBytes < limits.unsentBytesMax && this.#outlet.isWritable();
+    return this.#reservedBytes < limits.unsentBytesMax && this.#outlet.isWritable();
   }
 
-  #grant(reservation: Reservation | undefined): void {
+  #fulfill(reservation: Reservation | undefined): void {
     if (reservation === undefined) return;
     reservation.scope.grantedBytes = reservation.bytes;
-    this.#grantedBytes += reservation.bytes;
+    this.#reservedBytes += reservation.bytes;
     reservation.resolve?.();
   }
 }
@@ -420,7 +420,7 @@ class CallScope implements CallContext {
  * Extracts the ID of a request that is too large or too deeply nested to parse; null for other
  * errors.
  */
-function idOfRefused(text: string): number | null {
+function idOfUnparsedRequest(text: string): number | null {
   const [, id] = /^\{"jsonrpc":"2\.0","id":(\d{1,15}),/.exec(text) ?? [];
   return id === undefined || jsonRefusal(text) === undefined ? null : Number(id);
 }

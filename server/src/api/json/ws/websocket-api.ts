@@ -17,7 +17,7 @@ import {
   limitIncompleteMessages,
 } from '../../incomplete-messages.ts';
 import type { JsonApi } from '../json-api.ts';
-import { HealthNotices } from './health-notices.ts';
+import { UnhealthyNotifier } from './health-notices.ts';
 import { FlushScheduler, Outbox } from './outbox.ts';
 import { ProtocolConnection } from './protocol-connection.ts';
 
@@ -39,7 +39,7 @@ export class WebSocketApi {
   readonly #connections = new Set<Connection>();
   readonly #flusher = new FlushScheduler();
   readonly #heartbeats: Heartbeats<Connection>;
-  readonly #notices: HealthNotices;
+  readonly #notices: UnhealthyNotifier;
   #isStopping = false;
   #onEmpty: (() => void) | undefined;
 
@@ -56,7 +56,7 @@ export class WebSocketApi {
       handleProtocols: (offered: Set<string>) =>
         offered.has(bytesSubprotocol) ? bytesSubprotocol : subprotocol,
     };
-    this.#notices = new HealthNotices(options.api);
+    this.#notices = new UnhealthyNotifier(options.api);
     this.#server = new WebSocketServer(settings);
     this.#heartbeats = new Heartbeats(options.heartbeatMs, (connections) => {
       const frame = this.#heartbeat();
