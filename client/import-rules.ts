@@ -9,7 +9,7 @@ interface Layer extends Pick<ModuleRule, 'node' | 'libraries'> {
 
 /** The layers above `base`, lowest first. Each may import only from those before it. */
 const layers: readonly Layer[] = [
-  { folder: 'errors', nodeFiles: ['instanceof-node.ts'] },
+  { folder: 'errors', nodeFiles: ['cross-copy-instanceof-node.ts'] },
   {
     folder: 'runtime',
     nodeFiles: 'all',
@@ -39,7 +39,7 @@ const layers: readonly Layer[] = [
   { folder: 'cache' },
   {
     folder: 'session',
-    nodeFiles: ['keep-alive-thread.ts', 'preloads-node.ts', 'renewal-thread-node.ts'],
+    nodeFiles: ['keep-alive-thread.ts', 'strip-preloads-node.ts', 'renewal-thread-node.ts'],
     node: ['events', 'worker_threads'],
   },
   {

@@ -14,7 +14,7 @@ import {
 } from './framework/index.ts';
 import { validCommands } from './help/command-lists.ts';
 import { commandNameIn, type Program, programWith } from './root-command.ts';
-import { normalizeLongFlags } from './serve/go-flags.ts';
+import { normalizeLongFlags } from './serve/single-dash-flags.ts';
 
 /** Runs a command line. @returns the exit code; see `exitCodes`. */
 export async function run(args: readonly string[], io: Io): Promise<number> {
@@ -54,9 +54,17 @@ async function loadProgram(args: readonly string[], io: Io): Promise<Program> {
     case 'get':
     case 'put':
     case 'del':
-      return programWith({ commands: (await import('./keys/keys.ts')).keyCommands }, io, args);
+      return programWith(
+        { commands: (await import('./keys/key-commands.ts')).keyCommands },
+        io,
+        args,
+      );
     case 'lock':
-      return programWith({ commands: (await import('./locks/locks.ts')).lockCommands }, io, args);
+      return programWith(
+        { commands: (await import('./locks/lock-commands.ts')).lockCommands },
+        io,
+        args,
+      );
     default:
       return (await import('./program.ts')).buildProgram(io, args);
   }
@@ -87,7 +95,10 @@ export async function runProcess(): Promise<void> {
   const [, command = '', ...args] = process.argv;
   if (args[0] === guardianArgument)
     return (await import('@lockstep/client/internal/node')).actAfterDeath();
-  process.exitCode = await run(isInvokedAsEtcd(command, args) ? ['serve', ...args] : args, processIo);
+  process.exitCode = await run(
+    isInvokedAsEtcd(command, args) ? ['serve', ...args] : args,
+    processIo,
+  );
 }
 
 /** Node's own format recommends `lockstep --trace-warnings`, which is not a valid command. */

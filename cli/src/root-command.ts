@@ -17,7 +17,7 @@ import {
   withExamples,
 } from './framework/index.ts';
 import { helpLayout } from './help/layout.ts';
-import type { LocalAccess } from './reboots/setup/local-access.ts';
+import type { LocalAccess } from './reboots/setup/local-credentials.ts';
 
 export const version = '1.4.0';
 const defaultEndpoint = '127.0.0.1:2379';

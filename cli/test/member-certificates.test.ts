@@ -13,8 +13,8 @@ import {
   createAuthority,
   type IssuedCertificate,
 } from '../src/certificates/certificate.ts';
-import { planCertificate } from '../src/cluster/setup/offered-certificate.ts';
-import { checkOutbound } from '../src/cluster/setup/peer-check.ts';
+import { planCertificate } from '../src/cluster/setup/invitation-certificate.ts';
+import { checkOutbound } from '../src/cluster/setup/peer-connectivity.ts';
 import { parseMemberAddress } from '../src/setup/member-address.ts';
 import {
   extendedCertificate,

@@ -47,7 +47,7 @@ test('declaring all commands loads neither the client, the server nor the recipe
 });
 
 test('get and lock load no declarations of other command groups', () => {
-  for (const declarations of ['cli/src/keys/keys.ts', 'cli/src/locks/locks.ts']) {
+  for (const declarations of ['cli/src/keys/key-commands.ts', 'cli/src/locks/lock-commands.ts']) {
     const sources = loadedWith(declarations);
     assert.ok(sources.includes(declarations));
     const others = /^(cli\/src\/(reboots|cluster|serve\/serve|configuration)|recipes)\b/;

@@ -8,7 +8,7 @@ import {
   formatResult,
   formatWatchEvents,
 } from './frame.ts';
-import { parseClientFrame } from './parse.ts';
+import { parseClientFrame } from './parse-request.ts';
 
 const header = { clusterId: '1', memberId: '2', revision: 3, term: 4 };
 

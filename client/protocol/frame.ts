@@ -1,6 +1,6 @@
 import type { WireError } from './errors.ts';
+import type { TurnNotice } from './lock-queue-model.ts';
 import type { MethodName, ParamsOf, ResultOf } from './methods.ts';
-import type { TurnNotice } from './turn-model.ts';
 import type {
   HeartbeatParams,
   WatchEndParams,

@@ -15,7 +15,20 @@ import type {
   UserParams,
   UserRoleParams,
 } from './auth-model.ts';
-import type { HistoryParams, HistoryResult, RecallParams, RecallResult } from './history-model.ts';
+import type {
+  HistoryParams,
+  HistoryResult,
+  RecallParams,
+  RecallResult,
+} from './key-history-model.ts';
+import type {
+  CountQueueParams,
+  CountQueueResult,
+  PutTurn,
+  TurnOption,
+  WatchTurnParams,
+  WatchTurnResult,
+} from './lock-queue-model.ts';
 import type {
   AlarmArmParams,
   AlarmArmResult,
@@ -64,17 +77,9 @@ import type {
   TxnParams,
   TxnResult,
 } from './model.ts';
-import type { RequestRatesResult } from './rate-model.ts';
 import type { LimitsResult } from './request-limits.ts';
+import type { RequestRatesResult } from './request-rate-model.ts';
 import type { ShapeParams, ShapeResult } from './shape-model.ts';
-import type {
-  CountQueueParams,
-  CountQueueResult,
-  PutTurn,
-  TurnOption,
-  WatchTurnParams,
-  WatchTurnResult,
-} from './turn-model.ts';
 import type {
   WatchCancelParams,
   WatchCancelResult,

@@ -1,5 +1,7 @@
 import { clip, describe, didYouMean, isRecord } from './error-text.ts';
 import { TableError } from './errors.ts';
+import { limits } from './limits.ts';
+import type { MethodName, ParamsOf } from './methods.ts';
 import {
   choices,
   type FieldTable,
@@ -7,9 +9,7 @@ import {
   kinds,
   methodTables,
   nestedTables,
-} from './fields.ts';
-import { limits } from './limits.ts';
-import type { MethodName, ParamsOf } from './methods.ts';
+} from './param-types.ts';
 
 export const methodNames = [...methodTables.keys()] as readonly MethodName[];
 

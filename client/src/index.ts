@@ -36,7 +36,7 @@ export type { Snapshot, SnapshotOptions } from './admin/snapshot.ts';
 export { type Clock, pause } from './base/clock.ts';
 export { type CacheChange, type CacheOptions, LiveCache } from './cache/cache.ts';
 export type { CallOptions } from './calls/call.ts';
-export type { ConnectionSettings } from './connection/connection.ts';
+export type { ConnectionSettings } from './connection/connection-machine.ts';
 export type { ConnectionStatus } from './connection/connection-status.ts';
 export type { ClientAuth } from './connection/login.ts';
 export { Client } from './core/client.ts';
@@ -113,11 +113,11 @@ export {
 export { type CloseOnSignalsOptions, closeOnSignals } from './shutdown/close-on-signals.ts';
 export type { Codec, StandardSchema } from './space/codec.ts';
 export * as codecs from './space/codec.ts';
-export { Space } from './space/space.ts';
 export { type DecodeOptions, Entry, type SpaceEvent, type SpaceRange } from './space/space-keys.ts';
-export type { Isolation, Transaction } from './stm/attempt.ts';
+export { Space } from './space/typed-keyspace.ts';
 export { Counter } from './stm/counter.ts';
 export { type StmOptions, stm } from './stm/stm.ts';
+export type { Isolation, Transaction } from './stm/transaction-attempt.ts';
 export type {
   TraceChannel,
   TracedCall,

@@ -1,6 +1,6 @@
 /** Internals that require Node. The `internal/node` entry point may change in any version. */
 
-export { actAfterDeath } from './guardian/after-death-node.ts';
+export { actAfterDeath } from './guardian/crash-cleanup-node.ts';
 export { Guardian } from './guardian/guardian-node.ts';
 export * from './runtime/process-group-node.ts';
 export {

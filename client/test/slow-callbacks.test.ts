@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { createTestCluster } from '@lockstep/server/testing';
 import { turn } from '../../test/support/turn.ts';
 import { pause } from '../src/base/clock.ts';
-import { resolveOption } from '../src/options/option-value.ts';
+import { resolveOption } from '../src/options/callback-options.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 /** A callback whose calls take the given times, and return their number. */

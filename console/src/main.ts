@@ -1,14 +1,14 @@
 import { render } from 'lit-html';
-import { Console, connect, fleetBoard } from './console.ts';
+import { Console, connect, fleetBoard } from './console-state.ts';
 import { recipes } from './locks/lock-state.ts';
-import { saveCredentials, takeSavedCredentials } from './login/handover.ts';
 import type { User } from './login/login-form.ts';
 import { focusLogin } from './login/login-view.ts';
-import { addressOf } from './page/address.ts';
+import { saveCredentials, takeSavedCredentials } from './login/saved-credentials.ts';
 import { handleKeys } from './page/keyboard.ts';
+import { clusterLabel, isUnderSubpath, pageBase } from './page/page-origin.ts';
 import { afterDrawing, fleetView, page, titleOf } from './page/page-view.ts';
-import { setRenderer, redraw } from './page/rendering.ts';
-import { clusterLabel, isUnderSubpath, pageBase } from './page/site.ts';
+import { redraw, setRenderer } from './page/rendering.ts';
+import { addressOf } from './page/url-fragment.ts';
 import { transferDialogs } from './transfer/open-dialogs.ts';
 
 const root = document.getElementById('console');
@@ -74,7 +74,8 @@ addEventListener('beforeunload', (event) => {
   if (console_.isBusy) event.preventDefault();
 });
 addEventListener('pagehide', () => {
-  if (console_.user !== undefined && !console_.currentUser.mustLogIn) saveCredentials(console_.user);
+  if (console_.user !== undefined && !console_.currentUser.mustLogIn)
+    saveCredentials(console_.user);
 });
 // Delete the saved credentials, because a page restored from the back/forward cache still has them
 // in memory.

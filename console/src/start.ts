@@ -16,7 +16,9 @@ addEventListener(
   'error',
   async ({ target }) => {
     if (!(target instanceof HTMLScriptElement)) return;
-    const text = await diagnoseLoadFailure().catch(() => 'The member is not responding. Reload the page.');
+    const text = await diagnoseLoadFailure().catch(
+      () => 'The member is not responding. Reload the page.',
+    );
     document.getElementById('start-reason')?.replaceChildren(text);
     document.getElementById('start')?.classList.add('has-failed');
   },

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { messageOf } from '@lockstep/client/internal/base';
-import { refuseUnfinished, moveToOldDirectory } from './backup/old-files.ts';
+import { moveToOldDirectory, refuseUnfinished } from './backup/replace-member-files.ts';
 import {
   ConfigError,
   type LogLevel,
@@ -13,14 +13,14 @@ import {
 } from './config/config.ts';
 import { stateBytesMax } from './config/member.ts';
 import { chooseLatin1 } from './core/base/latin1.ts';
-import type { SystemCredentials } from './io/credentials.ts';
 import { lockDirectory } from './io/directory-lock.ts';
 import { nodeLatin1 } from './io/node-latin1.ts';
+import type { SystemCredentials } from './io/passwords-and-tokens.ts';
 import { SystemClock } from './io/system-clock.ts';
 import { rethrowWithAdvice, SystemDisk } from './io/system-disk.ts';
 import { TcpPeerNetwork } from './io/tcp-peer-network.ts';
 import { latestMembers } from './member/bootstrap.ts';
-import type { MemberEvent, MemberEvents } from './member/events.ts';
+import type { MemberEvent, MemberEvents } from './member/log-events.ts';
 import { Member } from './member/member.ts';
 import { handOver } from './member/membership/leader-handover.ts';
 import { MemberStore } from './member/store.ts';
@@ -29,8 +29,9 @@ import { SchemaThread } from './service/schemas/schema-thread.ts';
 import { openTls, refusalLogger } from './start/certificates.ts';
 import { type Closers, closeAll, openClientPort, serveClients } from './start/client-port.ts';
 import { enableAuth } from './start/enable-auth.ts';
-import { type Log, type Logger, openLog, openServeLog, wrapLogger } from './start/log.ts';
-import { hasPeers, type ManagedHost } from './start/managed-host.ts';
+import { hasPeers, type ManagedHost } from './start/explicit-bootstrap.ts';
+import { heapBytesMax } from './start/heap-limit.ts';
+import { type Log, type Logger, openLog, openServeLog, wrapLogger } from './start/logger.ts';
 import { memberOptions, requestLimitsOf } from './start/member-options.ts';
 import {
   addressesKnownTo,
@@ -38,8 +39,7 @@ import {
   prepareReplacement,
   SuccessorError,
 } from './start/member-replacement.ts';
-import { heapBytesMax } from './start/memory.ts';
-import type { StartupContext } from './start/open-data.ts';
+import type { StartupContext } from './start/open-data-directory.ts';
 import { listenForPeers, restrictPeerPort } from './start/peer-port.ts';
 import { openCredentials, refuseEtcdDirectory } from './start/preflight.ts';
 import { version } from './version.ts';
@@ -52,7 +52,7 @@ export {
   type Settings,
 } from './config/config.ts';
 export * from './start/deprecated-exports.ts';
-export type { Logger } from './start/log.ts';
+export type { Logger } from './start/logger.ts';
 
 /** The `lockstep serve` settings in camelCase, plus a logger. */
 export interface StartOptions extends Settings {

@@ -37,7 +37,7 @@ import type {
   WatchSink,
 } from './core/model.ts';
 import type { Place, QueuePosition } from './core/queue-position.ts';
-import type { RequestTotals, StoreReadings } from './metrics/readings.ts';
+import type { RequestTotals, StoreReadings } from './metrics/metric-types.ts';
 
 export type {
   AuthChange,

@@ -1,7 +1,7 @@
 import { formatNotification, limits } from '@lockstep/client/protocol';
 import type { JsonApi } from '../src/api/json/json-api.ts';
-import { UnhealthyNotifier } from '../src/api/json/ws/health-notices.ts';
 import { ProtocolConnection } from '../src/api/json/ws/protocol-connection.ts';
+import { UnhealthyNotifier } from '../src/api/json/ws/unhealthy-notifier.ts';
 import { anyone } from '../src/service/caller.ts';
 import {
   type ClientConnection,
@@ -10,7 +10,7 @@ import {
   type ToClient,
   type ToMember,
 } from './client-connection.ts';
-import { type ReplyFilter, ReplyMatcher } from './replies.ts';
+import { type ReplyFilter, ReplyMatcher } from './reply-matcher.ts';
 import type { SimClock } from './sim-time.ts';
 
 const policyViolation = 1008;
@@ -195,7 +195,8 @@ class SimSocket implements MemberEnd {
   }
 
   #countStall(): number {
-    this.#stalledSweeps = this.#didClientRead || this.#unsentBytes === 0 ? 0 : this.#stalledSweeps + 1;
+    this.#stalledSweeps =
+      this.#didClientRead || this.#unsentBytes === 0 ? 0 : this.#stalledSweeps + 1;
     this.#didClientRead = false;
     return this.#stalledSweeps;
   }

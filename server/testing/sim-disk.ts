@@ -1,5 +1,5 @@
 import { Random } from '../src/core/base/random.ts';
-import type { CreateCallback, Disk, DiskFile, Done } from '../src/ports.ts';
+import type { CreateCallback, Disk, DiskFile, Done } from '../src/io-interfaces.ts';
 
 export interface SimDiskOptions {
   readonly seed: number;

@@ -2,7 +2,7 @@ import { JsonApi } from '../src/api/json/json-api.ts';
 import type { MemberConfig } from '../src/config/config.ts';
 import type { Random } from '../src/core/base/random.ts';
 import { openDirectory, type Recovered } from '../src/member/bootstrap.ts';
-import type { MemberEvents } from '../src/member/events.ts';
+import type { MemberEvents } from '../src/member/log-events.ts';
 import { Member } from '../src/member/member.ts';
 import { handOver } from '../src/member/membership/leader-handover.ts';
 import { MemberStore } from '../src/member/store.ts';
@@ -16,7 +16,7 @@ import {
 } from '../src/start/member-options.ts';
 import { version } from '../src/version.ts';
 import type { ClientNetwork } from './client-network.ts';
-import type { ReplyFilter } from './replies.ts';
+import type { ReplyFilter } from './reply-matcher.ts';
 import { SimApi } from './sim-api.ts';
 import { SimDisk } from './sim-disk.ts';
 import type { SimNetwork } from './sim-network.ts';

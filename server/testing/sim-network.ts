@@ -1,5 +1,5 @@
 import type { Random } from '../src/core/base/random.ts';
-import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../src/ports.ts';
+import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../src/io-interfaces.ts';
 import type { SimClock, SimTime } from './sim-time.ts';
 
 export interface NetworkFaults {

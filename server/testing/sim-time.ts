@@ -1,5 +1,5 @@
 import { assert } from '../src/core/base/assert.ts';
-import type { Cancel, Clock } from '../src/ports.ts';
+import type { Cancel, Clock } from '../src/io-interfaces.ts';
 
 interface ScheduledEvent {
   readonly at: number;

@@ -13,13 +13,13 @@ import {
   peerAddressOf,
   type TestClusterOptions,
 } from './cluster-options.ts';
-import { VirtualTimeRunner } from './event-pump.ts';
-import type { Reply, ReplyFilter } from './replies.ts';
+import type { Reply, ReplyFilter } from './reply-matcher.ts';
 import { type ServiceWrapper, SimMember, type SimWorld } from './sim-member.ts';
 import { SimNetwork } from './sim-network.ts';
 import { SimTime } from './sim-time.ts';
-import { skippedMs } from './skipped-time.ts';
+import { skippedMs } from './skip-wall-clock.ts';
 import { TestMember } from './test-member.ts';
+import { VirtualTimeRunner } from './virtual-time-runner.ts';
 
 /** Replies that {@link TestCluster.dropReplies} drops. */
 export interface DroppedReplies {
@@ -212,7 +212,8 @@ export class TestCluster implements AsyncDisposable {
     const all = named.flat();
     for (const name of all) this.#host(name);
     const duplicate = all.find((name, at) => all.indexOf(name) !== at);
-    if (duplicate !== undefined) throw new RangeError(`"${duplicate}" appears in more than one group`);
+    if (duplicate !== undefined)
+      throw new RangeError(`"${duplicate}" appears in more than one group`);
     const rest = [...this.#hosts.keys()].filter((name) => !all.includes(name));
     const sides = rest.length === 0 ? named : [...named, rest];
     this.#peers.heal();

@@ -1,6 +1,6 @@
-import { metricDescriptions } from '../../server/src/api/metrics/page.ts';
-import { memberEventKinds } from '../../server/src/member/events.ts';
-import { processEventKinds } from '../../server/src/start/log.ts';
+import { metricDescriptions } from '../../server/src/api/metrics/render-metrics.ts';
+import { memberEventKinds } from '../../server/src/member/log-events.ts';
+import { processEventKinds } from '../../server/src/start/logger.ts';
 import { code, page, table } from './markdown.ts';
 
 export function metricsPage(): string {

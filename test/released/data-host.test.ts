@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { areTrialsOn, LinuxHost, StateDirectory } from '@lockstep/reboot-coordinator/node';
 import { decodeInvitation } from '../../cli/src/cluster/setup/invitation.ts';
-import { decodeToken } from '../../cli/src/reboots/setup/token.ts';
+import { decodeToken } from '../../cli/src/reboots/setup/join-token.ts';
 import { pastMembership } from '../../cli/src/setup/membership-record.ts';
 import { pathsBelow } from '../../cli/src/setup/paths.ts';
 import { apt } from '../../recipes/reboot-coordinator/src/node/install/apt.ts';

@@ -1,6 +1,6 @@
 import { assert } from '../../server/src/core/base/assert.ts';
 import type { Command } from '../../server/src/core/commands/command.ts';
-import type { ApplyResult, Machine } from '../../server/src/core/machine.ts';
+import type { ApplyResult, Machine } from '../../server/src/core/state-machine.ts';
 import type { Coverage } from './coverage.ts';
 import type { Workload } from './workload.ts';
 

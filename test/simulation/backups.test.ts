@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Machine } from '../../server/src/core/machine.ts';
-import { MachineRestorer } from '../../server/src/core/machine-restorer.ts';
-import { readEtcdSnapshot } from '../../server/src/etcd/file/etcd-snapshot.ts';
+import type { Machine } from '../../server/src/core/state-machine.ts';
+import { MachineRestorer } from '../../server/src/core/state-restorer.ts';
+import { readEtcdSnapshot } from '../../server/src/etcd/file/snapshot-reader.ts';
 import { MemberStore } from '../../server/src/member/store.ts';
 import { BackupDecoder } from '../../server/src/storage/snapshots/backup-decoder.ts';
 import type { PutRequest, SnapshotStream } from '../../server/src/store.ts';

@@ -1,16 +1,16 @@
 import { assert } from '../../server/src/core/base/assert.ts';
 import { crc32c } from '../../server/src/core/base/crc32c.ts';
-import { finish } from '../../server/src/core/base/steps.ts';
+import { finish } from '../../server/src/core/base/pausable-work.ts';
 import type { Command } from '../../server/src/core/commands/command.ts';
 import { decodeCommand } from '../../server/src/core/commands/command-codec.ts';
-import { type ApplyResult, Machine } from '../../server/src/core/machine.ts';
 import type { KeyValue } from '../../server/src/core/model.ts';
-import { YieldBudget } from '../../server/src/core/mvcc/pace.ts';
+import { YieldBudget } from '../../server/src/core/mvcc/yield-budget.ts';
 import { decodeChange } from '../../server/src/core/raft/membership.ts';
 import type { Message, VoteRequest } from '../../server/src/core/raft/message.ts';
 import type { Entry } from '../../server/src/core/raft/types.ts';
+import { type ApplyResult, Machine } from '../../server/src/core/state-machine.ts';
 import { genesisIndex } from '../../server/src/member/bootstrap.ts';
-import type { MemberEvent } from '../../server/src/member/events.ts';
+import type { MemberEvent } from '../../server/src/member/log-events.ts';
 import type { Member } from '../../server/src/member/member.ts';
 import { decodeFrame, encodeFrame } from '../../server/src/member/peers/frame.ts';
 import type { Coverage } from './coverage.ts';
@@ -122,7 +122,8 @@ export class Checks {
     } else if (entry.payload.length > 0) {
       const { command } = decodeCommand(entry.payload);
       // Only the content of a full archive may depend on where a command pauses.
-      const pace = command.type === 'archive' ? new YieldBudget(keysPerStep) : this.reference.pace();
+      const pace =
+        command.type === 'archive' ? new YieldBudget(keysPerStep) : this.reference.pace();
       const applied = finish(this.reference.applySteps(entry.payload, entry.index, pace));
       this.reference.store.publish();
       this.history.push(...applied.events);

@@ -1,4 +1,4 @@
-import type { MemberEventName } from '../../server/src/member/events.ts';
+import type { MemberEventName } from '../../server/src/member/log-events.ts';
 import { type CrashPoint, crashPoints } from './crash-points.ts';
 
 /** Situations that a swarm of seeds must reach; a swarm that misses one has not tested it. */

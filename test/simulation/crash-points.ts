@@ -5,7 +5,7 @@ import type {
   Done,
   PeerLink,
   PeerNetwork,
-} from '../../server/src/ports.ts';
+} from '../../server/src/io-interfaces.ts';
 
 /**
  * Points at which a process can crash: before and after each write, sync and message, and after changes of its state.

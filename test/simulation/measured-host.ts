@@ -1,4 +1,4 @@
-import { type Apis, startApis } from '../../server/src/api/connections/listen.ts';
+import { type Apis, startApis } from '../../server/src/api/connections/start-apis.ts';
 import { assert } from '../../server/src/core/base/assert.ts';
 import { MemberStore } from '../../server/src/member/store.ts';
 import { MemberService } from '../../server/src/service/member-service.ts';

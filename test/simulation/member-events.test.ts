@@ -9,7 +9,7 @@ import {
   type MemberEvent,
   type MemberEventName,
   memberEventKinds,
-} from '../../server/src/member/events.ts';
+} from '../../server/src/member/log-events.ts';
 import type { Member } from '../../server/src/member/member.ts';
 import { MemberStore } from '../../server/src/member/store.ts';
 import { write } from '../../server/test/support/store-requests.ts';

@@ -1,7 +1,7 @@
 import { errorTable, type Once } from '@lockstep/client/protocol';
 import { assert } from '../../server/src/core/base/assert.ts';
+import { finish } from '../../server/src/core/base/pausable-work.ts';
 import type { Random } from '../../server/src/core/base/random.ts';
-import { finish } from '../../server/src/core/base/steps.ts';
 import { runTxn } from '../../server/src/core/mvcc/txn.ts';
 import type { Member } from '../../server/src/member/member.ts';
 import type { Outcome as MemberOutcome } from '../../server/src/member/proposals.ts';

@@ -2,7 +2,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { assert } from '../../server/src/core/base/assert.ts';
 import type { Random } from '../../server/src/core/base/random.ts';
 import type { Command } from '../../server/src/core/commands/command.ts';
-import type { ApplyResult, Machine } from '../../server/src/core/machine.ts';
+import type { ApplyResult, Machine } from '../../server/src/core/state-machine.ts';
 import { keysOf } from '../../server/test/support/store-requests.ts';
 import type { Call } from './call.ts';
 import type { Coverage } from './coverage.ts';

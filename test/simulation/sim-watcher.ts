@@ -1,6 +1,6 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import { isTombstone, type KeyValue, type WatchEvent } from '../../server/src/core/model.ts';
-import type { ConnectionWatches } from '../../server/src/core/watch/watch-hub.ts';
+import type { ConnectionWatches } from '../../server/src/core/watch/watch-dispatcher.ts';
 import type { Member } from '../../server/src/member/member.ts';
 import type {
   History,

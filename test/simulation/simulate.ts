@@ -1,6 +1,6 @@
 import { assert } from '../../server/src/core/base/assert.ts';
-import type { Machine } from '../../server/src/core/machine.ts';
 import { isTombstone } from '../../server/src/core/model.ts';
+import type { Machine } from '../../server/src/core/state-machine.ts';
 import { checkHistory } from '../support/checkers/check-history.ts';
 import { History } from '../support/checkers/history.ts';
 import type { LinearizabilityReport } from '../support/checkers/linearizability.ts';

@@ -9,7 +9,11 @@ import {
   type WireError,
 } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
-import { type Apis, type ApisOptions, startApis } from '../../server/src/api/connections/listen.ts';
+import {
+  type Apis,
+  type ApisOptions,
+  startApis,
+} from '../../server/src/api/connections/start-apis.ts';
 import { MemberService } from '../../server/src/service/member-service.ts';
 import { FakeCredentials } from './fake-credentials.ts';
 import { TestStore } from './test-store.ts';

@@ -1,5 +1,5 @@
 import { SimpleTokens } from '../../server/src/io/simple-tokens.ts';
-import type { Credentials, TokenClaims } from '../../server/src/ports.ts';
+import type { Credentials, TokenClaims } from '../../server/src/io-interfaces.ts';
 
 /** Unencrypted passwords and tokens, with a count of comparisons. */
 export class FakeCredentials implements Credentials {

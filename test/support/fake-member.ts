@@ -16,7 +16,7 @@ import {
 } from '@lockstep/client/protocol';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { JsonApi } from '../../server/src/api/json/json-api.ts';
-import { decodeRange } from '../../server/src/api/json/keys.ts';
+import { decodeRange } from '../../server/src/api/json/key-value-codec.ts';
 import { putRequest, rangeRequest } from '../../server/src/api/json/requests.ts';
 import { ProtocolConnection } from '../../server/src/api/json/ws/protocol-connection.ts';
 import { anyone } from '../../server/src/service/caller.ts';

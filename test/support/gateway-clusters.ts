@@ -1,10 +1,10 @@
 /** Replaces `@lockstep/server/testing`: the clients of each test cluster connect to gateways, one for each member. */
 
 import { UpstreamAuthentication } from '../../server/src/gateway/authentication.ts';
-import { DirectMemberClients } from '../../server/src/gateway/member-connections.ts';
+import { DirectMemberClients } from '../../server/src/gateway/direct-member-clients.ts';
 import { RestoreDetector } from '../../server/src/gateway/restore-detector.ts';
 import { GatewayService } from '../../server/src/gateway/service.ts';
-import { UpstreamStore } from '../../server/src/gateway/store.ts';
+import { UpstreamStore } from '../../server/src/gateway/upstream-store.ts';
 import { UpstreamWatches } from '../../server/src/gateway/watch/upstream-watches.ts';
 import { version } from '../../server/src/version.ts';
 import { checkOptions, type TestClusterOptions } from '../../server/testing/cluster-options.ts';

@@ -9,15 +9,20 @@ import {
 } from '@bufbuild/protobuf';
 import { emptyBytes, TableError } from '@lockstep/client/protocol';
 import { encodeAnswer } from '../../server/src/api/etcd/grpc/codec.ts';
-import type { Call, Duplex, Method, ResponseSink } from '../../server/src/api/etcd/grpc/method.ts';
+import type {
+  Call,
+  Duplex,
+  Method,
+  ResponseSink,
+} from '../../server/src/api/etcd/grpc/method-handlers.ts';
 import { etcdMethods } from '../../server/src/api/etcd/services/all-services.ts';
 import type { EtcdStream } from '../../server/src/etcd/client/etcd-stream.ts';
 import { KV, Maintenance, type StatusResponse, Watch } from '../../server/src/etcd/gen/rpc_pb.ts';
-import { prefixBytes } from '../../server/src/etcd/messages/message-reader.ts';
-import { GrpcError, grpcErrorOf } from '../../server/src/etcd/messages/status.ts';
-import type { Upstream } from '../../server/src/gateway/calls.ts';
+import { prefixBytes } from '../../server/src/etcd/messages/grpc-framing.ts';
+import { GrpcError, grpcErrorOf } from '../../server/src/etcd/messages/grpc-status.ts';
 import { tableErrorOf } from '../../server/src/gateway/errors.ts';
-import { rangeMessage, stampOf } from '../../server/src/gateway/key-messages.ts';
+import { rangeMessage, stampOf } from '../../server/src/gateway/kv-codec.ts';
+import type { Upstream } from '../../server/src/gateway/upstream-types.ts';
 import type { UpstreamUser } from '../../server/src/service/caller.ts';
 import type { Service } from '../../server/src/service/service.ts';
 import type { KeyRange, Stamp } from '../../server/src/store.ts';

@@ -1,5 +1,5 @@
 import type { Client } from '@lockstep/client';
-import { wireOf } from '../../client/src/core/wire.ts';
+import { wireOf } from '../../client/src/core/client-internals.ts';
 
 /** Tells a client's listeners that its store was restored from a backup. */
 export function reportReplacedStore(client: Client): void {

@@ -1,1 +1,1 @@
-export { skipTime } from '../../server/testing/skipped-time.ts';
+export { skipTime } from '../../server/testing/skip-wall-clock.ts';

@@ -7,14 +7,14 @@ import {
 } from '@lockstep/client/protocol';
 import { resolveConfig } from '../../server/src/config/config.ts';
 import type { Command } from '../../server/src/core/commands/command.ts';
-import { Machine } from '../../server/src/core/machine.ts';
 import { membershipOf } from '../../server/src/core/raft/membership.ts';
+import { Machine } from '../../server/src/core/state-machine.ts';
+import type { Cancel, Clock, PeerNetwork } from '../../server/src/io-interfaces.ts';
 import { genesisIndex, genesisTerm, type Recovered } from '../../server/src/member/bootstrap.ts';
-import type { MemberEvents } from '../../server/src/member/events.ts';
+import type { MemberEvents } from '../../server/src/member/log-events.ts';
 import { Member } from '../../server/src/member/member.ts';
 import { MemberStore } from '../../server/src/member/store.ts';
 import { Histogram } from '../../server/src/metrics/histogram.ts';
-import type { Cancel, Clock, PeerNetwork } from '../../server/src/ports.ts';
 import { memberOptions } from '../../server/src/start/member-options.ts';
 import type { SnapshotFiles } from '../../server/src/storage/snapshots/snapshot-files.ts';
 import type { Wal } from '../../server/src/storage/wal/wal.ts';

@@ -1,6 +1,6 @@
 import type { Permission, PermissionKind } from '@lockstep/client';
 import { defineCommand, group, printableText, UsageError, warn } from '../framework/index.ts';
-import { parseSelector, selectionOptions } from '../keys/selection.ts';
+import { parseSelector, selectionOptions } from '../keys/key-selector.ts';
 import { changePermissions, withAuth } from './auth.ts';
 
 const permissionKinds: readonly PermissionKind[] = ['read', 'write', 'readwrite'];
@@ -54,7 +54,10 @@ export const role = group({
       table: 'as text',
       async run(context, { role }) {
         const permissions = await withAuth(context, (auth) => auth.permissionsOf(role));
-        return { json: { role, permissions }, text: [`Role ${role}`, ...permissionLines(permissions)] };
+        return {
+          json: { role, permissions },
+          text: [`Role ${role}`, ...permissionLines(permissions)],
+        };
       },
     }),
     defineCommand({

@@ -76,7 +76,10 @@ export function createAuthority(
     ...leadingFields(name, validFrom, validTo, name, spki),
     extensions([
       criticalExtension(oids.basicConstraints, sequence(booleanTrue())),
-      criticalExtension(oids.keyUsage, bits(Buffer.from([usageBits.keyCertSign | usageBits.crlSign]), 1)),
+      criticalExtension(
+        oids.keyUsage,
+        bits(Buffer.from([usageBits.keyCertSign | usageBits.crlSign]), 1),
+      ),
       extension(oids.subjectKeyIdentifier, octets(keyId)),
     ]),
   ]);

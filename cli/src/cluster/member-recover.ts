@@ -1,5 +1,5 @@
 import { defineCommand, exitCodes, pluralize, warn } from '../framework/index.ts';
-import { parseRevisionBump, bumpOption } from '../snapshots/restore.ts';
+import { bumpOption, parseRevisionBump } from '../snapshots/restore.ts';
 
 export const recover = defineCommand({
   usage: 'recover',

@@ -9,7 +9,7 @@ import {
   withClient,
 } from '../framework/index.ts';
 import { recover } from './member-recover.ts';
-import { writesCommand } from './member-writes.ts';
+import { writesCommand } from './member-writes-command.ts';
 import { setupCommands } from './setup/commands.ts';
 
 const peerAddressOption = {
@@ -186,8 +186,8 @@ lockstep member remove 127.0.0.1:4014`,
  * and backups use. Returns notes for the user.
  */
 async function dropAdminEndpoint({ io }: Context, { peerAddress }: MemberInfo): Promise<string[]> {
-  const { thisMachine } = await import('../setup/machine.ts');
-  const { forgetEndpoint } = await import('../setup/admin-file.ts');
+  const { thisMachine } = await import('../setup/systemd-host.ts');
+  const { forgetEndpoint } = await import('../setup/admin-credentials.ts');
   const machine = thisMachine(io.env);
   const wasDropped = await forgetEndpoint(machine, peerAddress).catch((error: Error) => {
     warn(io, `could not update ${machine.paths.admin}: ${error.message}`);
@@ -237,7 +237,11 @@ function memberTitles(members: readonly MemberInfo[]): string {
  * Throws if the member is being replaced, so that the operator has to specify an ID. The
  * replacement has no name until it starts, so the old member could be removed by mistake.
  */
-function checkNotBeingReplaced(members: readonly MemberInfo[], target: string, memberId: string): void {
+function checkNotBeingReplaced(
+  members: readonly MemberInfo[],
+  target: string,
+  memberId: string,
+): void {
   const successor = members.find(({ replaces }) => replaces === memberId);
   if (successor === undefined) return;
   throw new UsageError(

@@ -14,7 +14,7 @@ import {
   warn,
   withClient,
 } from '../framework/index.ts';
-import type { EnvChoices } from './env-options.ts';
+import type { EnvChoices } from './env-format-options.ts';
 
 /** Exports a folder's keys as one document, to a file or to standard output. */
 export async function exportFolder(

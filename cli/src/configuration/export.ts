@@ -1,6 +1,6 @@
 import { documentFormats, formatOf } from '@lockstep/editing/formats';
 import { defineCommand, UsageError } from '../framework/index.ts';
-import { envChoices, envOptions } from './env-options.ts';
+import { envChoices, envOptions } from './env-format-options.ts';
 
 export const exportCommand = defineCommand({
   usage: 'export <prefix> [file]',

@@ -13,10 +13,15 @@ import {
   UsageError,
   warn,
 } from '../framework/index.ts';
-import { apply } from './apply.ts';
+import { apply } from './apply-changes.ts';
 import type { ApplyOptions } from './apply-options.ts';
-import { ImportDirectory, type DirectoryOptions } from './directory.ts';
-import { importWithSchemaHint, isViolation, requireSchemas, schemaToSet } from './schema.ts';
+import { type DirectoryOptions, ImportDirectory } from './import-directory.ts';
+import {
+  importWithSchemaHint,
+  isViolation,
+  requireSchemas,
+  schemaToSet,
+} from './schema-commands.ts';
 
 interface ImportSource {
   readonly path: string;

@@ -4,9 +4,9 @@ import { schemaKeyStart } from '@lockstep/client/protocol';
 import { type Comparison, keyIn, type Range, shortList } from '@lockstep/editing';
 import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
 import { type Context, printable, printableText, withClient } from '../framework/index.ts';
-import { apply } from './apply.ts';
+import { apply } from './apply-changes.ts';
 import { type ApplyOptions, revertOperands } from './apply-options.ts';
-import { isViolation } from './schema.ts';
+import { isViolation } from './schema-commands.ts';
 
 export interface RevertPoint {
   /** The revision or the time to return to. */

@@ -1,6 +1,6 @@
 import { defineCommand, UsageError, wholeNumber } from '../framework/index.ts';
 import { applyOptions, checkApplyOptions, transactionHelp } from './apply-options.ts';
-import { parsePastTime } from './past-time.ts';
+import { parsePastTime } from './parse-past-time.ts';
 import type { RevertPoint } from './revert-keys.ts';
 
 export const revert = defineCommand({

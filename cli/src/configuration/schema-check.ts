@@ -8,7 +8,7 @@ import {
   schemaKeyStart,
   shapeName,
 } from '@lockstep/client/protocol';
-import { type Change, readNewValues, type Plan, startOf } from '@lockstep/editing';
+import { type Change, type Plan, readNewValues, startOf } from '@lockstep/editing';
 import type { SchemaJob } from '@lockstep/server/internal';
 import { printable, printableText, textOf } from '../framework/index.ts';
 
@@ -33,7 +33,9 @@ export async function checkSchemas(
   const { schemas, areAll } = await readSchemas(client, plan);
   if (!areAll && !isWritten)
     note('some schemas were not checked because this user does not have permission to read them');
-  const schemaChanges = plan.changes.filter(({ key }) => bytesFromArray(key).startsWith(schemaKeyStart));
+  const schemaChanges = plan.changes.filter(({ key }) =>
+    bytesFromArray(key).startsWith(schemaKeyStart),
+  );
   if (plan.transactions.length > 1 && schemaChanges.some(({ type }) => type === 'change'))
     throw new Error(
       'nothing was written: a change that spans multiple transactions cannot replace a schema; delete the schema first',
@@ -110,7 +112,9 @@ async function checkSchema(
     bytesFromArray(key).startsWith(start) || metadataKeys.includes(bytesFromArray(key));
   const steps = isNewSchema
     ? [plan.changes.filter(isRelevant)]
-    : plan.transactions.map((changes) => changes.filter(isRelevant)).filter(({ length }) => length > 0);
+    : plan.transactions
+        .map((changes) => changes.filter(isRelevant))
+        .filter(({ length }) => length > 0);
   if (steps.length === 0 || !start.endsWith('/')) return;
   const values = new Map<ByteString, ByteString>();
   for await (const kv of client.scan({ prefix }, { limit: 2 * limits.schemaKeysMax + 1 })) {

@@ -8,10 +8,10 @@ import {
   untilStopped,
   type WaitTime,
 } from '../framework/index.ts';
-import { hold, NotFree, reasonOf, waitAndHold } from '../locks/hold.ts';
-import type { LockTimes } from '../locks/lock-times.ts';
-import { stayInQueue } from '../locks/stay-in-queue.ts';
-import { StoreWait } from '../locks/store-wait.ts';
+import { hold, NotFree, reasonOf, waitAndHold } from '../locks/hold-lock.ts';
+import { stayInQueue } from '../locks/rejoin-queue.ts';
+import type { LockTimes } from '../locks/ttl-and-grace.ts';
+import { StoreWait } from '../locks/wait-for-store.ts';
 
 interface CampaignRequest {
   readonly name: string;

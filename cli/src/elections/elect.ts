@@ -1,12 +1,12 @@
 import {
+  defaultIdentity,
   defineCommand,
   operandsOf,
-  defaultIdentity,
   UsageError,
   waitTime,
 } from '../framework/index.ts';
 import { checkedOperands } from '../locks/acquire-options.ts';
-import { lockTimes } from '../locks/lock-times.ts';
+import { lockTimes } from '../locks/ttl-and-grace.ts';
 
 export const elect = defineCommand({
   usage: 'elect <name> [value] [command...]',

@@ -4,7 +4,7 @@
  */
 
 import type { Command } from 'commander';
-import { type Answer, show } from '../output/answer.ts';
+import { type Answer, show } from '../output/command-result.ts';
 import { pathOf } from './command-path.ts';
 import type { Context } from './context.ts';
 import { UsageError } from './failure.ts';

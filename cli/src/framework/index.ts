@@ -3,18 +3,17 @@
  * become one chunk of the bundle, which loads faster than many.
  */
 
-export * from '../output/answer.ts';
 export * from '../output/colors.ts';
+export * from '../output/command-result.ts';
 export * from '../output/format.ts';
 export * from '../output/printable.ts';
 export * from './arguments.ts';
-export * from './client.ts';
 export * from './command-path.ts';
 export * from './context.ts';
+export * from './default-identity.ts';
 export * from './define-command.ts';
 export * from './failure.ts';
 export * from './file-argument.ts';
-export * from './identity.ts';
 export * from './io.ts';
 export * from './operands.ts';
 export * from './options.ts';
@@ -22,3 +21,4 @@ export * from './password.ts';
 export * from './prompt.ts';
 export * from './tls-files.ts';
 export * from './until-stopped.ts';
+export * from './with-client.ts';

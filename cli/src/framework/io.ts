@@ -50,7 +50,8 @@ let nullStream: OutputStream | undefined;
 
 /** Called when the reader has closed the pipe. Returns whether the command continues. */
 export function continuesWithoutReader(): boolean {
-  if (ignoresClosedPipe) nullStream ??= new Writable({ write: (_chunk, _encoding, done) => done() });
+  if (ignoresClosedPipe)
+    nullStream ??= new Writable({ write: (_chunk, _encoding, done) => done() });
   return ignoresClosedPipe;
 }
 

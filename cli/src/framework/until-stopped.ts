@@ -1,8 +1,8 @@
 import type { Client } from '@lockstep/client';
-import { withClient } from './client.ts';
 import type { Context } from './context.ts';
 import { exitCodes } from './failure.ts';
 import { type StopSignal, warn } from './io.ts';
+import { withClient } from './with-client.ts';
 
 /** Runs `use` until it returns or a stop signal arrives. The exit code is 0 after a signal. */
 export async function untilStopped(

@@ -16,7 +16,9 @@ type Row = readonly [term: string, description: string];
 /** Returns the help for `lockstep` or a command group, with the commands before the options. */
 function listOfCommands(command: Command, help: Help): string {
   const sections =
-    command.parent === null ? commonSections(command) : groupSections(help.visibleCommands(command));
+    command.parent === null
+      ? commonSections(command)
+      : groupSections(help.visibleCommands(command));
   const commandRow = (subcommand: Command): Row => [
     termOf(subcommand),
     help.subcommandDescription(subcommand),

@@ -80,7 +80,7 @@ const jobActions: Readonly<Record<string, JobAction>> = {
   async pause(client, name, { io }) {
     const { pauseJob } = await import('@lockstep/election');
     const pause = await pauseJob(client, name);
-    const { ignoredPauseWarning } = await import('./job-output.ts');
+    const { ignoredPauseWarning } = await import('./format-job-status.ts');
     const ignored = ignoredPauseWarning(pause);
     if (ignored !== undefined) warn(io, ignored);
     return { line: 'paused', facts: { pause } };
@@ -123,7 +123,7 @@ function jobActionOf(word: string): JobAction {
 
 async function list(context: Context, prefix: string, check: boolean): Promise<Answer> {
   const found = await withClient(context, (client) => readableJobs(client, prefix));
-  const { formatJobCheck, formatJobList } = await import('./job-output.ts');
+  const { formatJobCheck, formatJobList } = await import('./format-job-status.ts');
   if (check) return formatJobCheck(found, prefix);
   const isUnmatched = found.length === 0 && prefix !== '';
   const hint = Object.hasOwn(jobActions, prefix)

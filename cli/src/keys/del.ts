@@ -8,9 +8,9 @@ import {
   warn,
   withClient,
 } from '../framework/index.ts';
+import { deleteLines, truncationNotes } from './format-replies.ts';
 import { delOptions } from './key-options.ts';
-import { deleteLines, truncationNotes } from './reply-lines.ts';
-import { noMatchNotes, parseSelector } from './selection.ts';
+import { noMatchNotes, parseSelector } from './key-selector.ts';
 
 const shownKeysMax = 20;
 
@@ -33,7 +33,8 @@ lockstep del config/ --prefix --prev-kv`,
     // Confirm deletions that may be accidental: users of rm and Redis take "del A B" to mean two
     // keys rather than a range, and an empty key is often an unset variable.
     const mayBeAccidental = rangeEnd !== undefined || (key === '' && !('key' in selector));
-    const asks = mayBeAccidental && yes !== true && io.stdin.isTTY === true && io.stdout.isTTY === true;
+    const asks =
+      mayBeAccidental && yes !== true && io.stdin.isTTY === true && io.stdout.isTTY === true;
     return withClient(context, async (client) => {
       if (asks && !(await isConfirmed(io, client, selector))) {
         warn(io, 'nothing was deleted');

@@ -12,9 +12,9 @@ import {
   warn,
   withClient,
 } from '../framework/index.ts';
+import { getLines } from './format-replies.ts';
 import { type GetOptions, getOptions, rangeOptions } from './key-options.ts';
-import { getLines } from './reply-lines.ts';
-import { noMatchNotes, parseSelector } from './selection.ts';
+import { noMatchNotes, parseSelector } from './key-selector.ts';
 import { printEvents } from './watch.ts';
 
 export const get = defineCommand({

@@ -8,7 +8,7 @@ import type {
 } from '@lockstep/client';
 import { type OptionsOf, UsageError, wholeNumber } from '../framework/index.ts';
 import { parseLeaseId } from '../leases/lease-id.ts';
-import { selectionOptions } from './selection.ts';
+import { selectionOptions } from './key-selector.ts';
 
 export const putOptions = {
   '--prev-kv': 'print the previous key-value pair',

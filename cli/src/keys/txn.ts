@@ -14,8 +14,8 @@ import {
   UsageError,
   withClient,
 } from '../framework/index.ts';
-import { deleteLines, getLines, truncationNotes, putLines } from './reply-lines.ts';
-import { parseCompare, parseStep, type TxnStep } from './txn-lines.ts';
+import { deleteLines, getLines, putLines, truncationNotes } from './format-replies.ts';
+import { parseCompare, parseStep, type TxnStep } from './txn-parser.ts';
 
 /** Reads a transaction from standard input, and sends it. */
 export async function runTransaction(context: Context, prompts: boolean): Promise<Answer> {

@@ -14,9 +14,9 @@ import {
   wholeNumber,
 } from '../framework/index.ts';
 import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
-import { warnIfReplaced } from './replaced-store.ts';
-import { watchLines } from './reply-lines.ts';
-import { isFolderName, parseSelector, selectionOptions } from './selection.ts';
+import { watchLines } from './format-replies.ts';
+import { isFolderName, parseSelector, selectionOptions } from './key-selector.ts';
+import { warnIfReplaced } from './replaced-store-warning.ts';
 
 const watchOptions = {
   ...selectionOptions,
@@ -114,7 +114,7 @@ async function runWatch(
   };
   if (command !== undefined) {
     context.io.dropUnwritable();
-    const { runHook } = await import('./event-hook.ts');
+    const { runHook } = await import('./watch-hook.ts');
     return runHook(context, request, { words: command, policy, exitOnError });
   }
   const { Maintenance } = await import('@lockstep/client');

@@ -56,7 +56,8 @@ lockstep put workers/b busy --lease 1234`,
       examples: `
 lockstep lease keep-alive 1234
 lockstep lease keep-alive 1234 --once`,
-      run: (context, { id, once = false }) => keepAlive(context, parseLeaseId(id, 'the lease'), once),
+      run: (context, { id, once = false }) =>
+        keepAlive(context, parseLeaseId(id, 'the lease'), once),
     }),
     defineCommand({
       usage: 'timetolive <id>',

@@ -1,13 +1,13 @@
 import {
   type Context,
+  defaultIdentity,
   type Operands,
   type OptionsOf,
-  defaultIdentity,
   UsageError,
   type WaitTime,
   waitTime,
 } from '../framework/index.ts';
-import { type LockTimes, lockTimes } from './lock-times.ts';
+import { type LockTimes, lockTimes } from './ttl-and-grace.ts';
 
 export const ttlDefault = 10;
 

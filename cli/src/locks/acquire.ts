@@ -9,12 +9,12 @@ import type { Lock, Lockable } from '@lockstep/locks';
 import { queueOfEntry } from '@lockstep/locks/internal';
 import { type Context, exitCodes, warn } from '../framework/index.ts';
 import type { AcquireRequest } from './acquire-options.ts';
-import { hold, NotFree, reasonOf, type StopHandling, waitAndHold } from './hold.ts';
+import { startProblemOf } from './check-executable.ts';
+import { hold, NotFree, reasonOf, type StopHandling, waitAndHold } from './hold-lock.ts';
 import type { HeldKind } from './locked-command.ts';
 import { OnceWithinGuard, type StartLimit } from './once-within.ts';
-import { startProblemOf } from './startable.ts';
-import { stayInQueue } from './stay-in-queue.ts';
-import { StoreWait } from './store-wait.ts';
+import { stayInQueue } from './rejoin-queue.ts';
+import { StoreWait } from './wait-for-store.ts';
 
 export interface LockTarget {
   readonly kind: HeldKind;

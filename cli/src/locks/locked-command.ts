@@ -9,9 +9,9 @@ import {
   untilGone,
 } from '@lockstep/client/internal/node';
 import type { Lock } from '@lockstep/locks';
-import { signalExitCode } from '../framework/child-process.ts';
 import { exitCodes } from '../framework/failure.ts';
 import type { Io, StopSignal } from '../framework/io.ts';
+import { signalExitCode } from '../framework/signal-exit-code.ts';
 
 export interface CommandExit {
   /** As in a shell: 128 plus the signal number if a signal ended the command. */

@@ -2,10 +2,10 @@ import type { Client } from '@lockstep/client';
 import type { FreeOutcome, LockHolder } from '@lockstep/locks';
 import {
   askYesNo,
+  defaultIdentity,
   defineCommand,
   exitCodes,
   type Io,
-  defaultIdentity,
   printableText,
   warn,
   wholeNumber,

@@ -1,6 +1,6 @@
 import type { Io } from '../framework/io.ts';
 import { colorsOf } from './colors.ts';
-import { cellWidths, cellOverhead, naturalWidths } from './column-widths.ts';
+import { cellOverhead, cellWidths, naturalWidths } from './column-widths.ts';
 
 /**
  * On a terminal, the widest columns are truncated to fit. If columns would be too narrow, each row becomes a table of its

@@ -12,8 +12,8 @@ import {
   readFileArgument,
   UsageError,
 } from '../framework/index.ts';
-import { withOperator } from './operator.ts';
 import { orUsageError } from './usage-errors.ts';
+import { withOperator } from './with-operator.ts';
 
 interface Plan {
   readonly group: GroupElsewhere;

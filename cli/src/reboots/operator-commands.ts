@@ -16,9 +16,9 @@ import {
   UsageError,
   warn,
 } from '../framework/index.ts';
-import { withOperator } from './operator.ts';
-import { singleValue, parseForOption } from './option-values.ts';
+import { parseForOption, singleValue } from './option-values.ts';
 import { warnAfterResume, warnOfOtherPauses } from './resume-warnings.ts';
+import { withOperator } from './with-operator.ts';
 
 const targetOptions = {
   '--host <host>': { help: 'a host, by ID or name', collect: singleValue },
@@ -27,7 +27,10 @@ const targetOptions = {
     collect: repeated,
   },
   '--group <name>': { help: 'a group', collect: singleValue },
-  '--os-version <version>': { help: 'reboots into this version, in all groups', collect: singleValue },
+  '--os-version <version>': {
+    help: 'reboots into this version, in all groups',
+    collect: singleValue,
+  },
   '--all': 'the whole fleet',
   '--reason <text>': 'reason, shown by "status" and "history"',
 };

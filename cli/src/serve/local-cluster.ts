@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { parseAddress, shellQuoted } from '@lockstep/client/internal/base';
 import { cliInvocation, cliScript } from '../framework/cli-invocation.ts';
 import { type Context, exitCodes, print, warn } from '../framework/index.ts';
-import { tryListen } from '../framework/listen-fault.ts';
+import { tryListen } from '../framework/try-listen.ts';
 import type { PlannedMember } from './dev-members.ts';
 
 const restartMsMin = 1_000;

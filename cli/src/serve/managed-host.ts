@@ -2,10 +2,10 @@ import { resolve } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import type { ManagedHost } from '@lockstep/server/internal/start';
 import { type Io, warn } from '../framework/index.ts';
+import { hasSetupMarker } from '../setup/env-file.ts';
 import { readIfAny } from '../setup/host-changes.ts';
 import { recordMembership } from '../setup/membership-record.ts';
 import { pathsBelow } from '../setup/paths.ts';
-import { hasSetupMarker } from '../setup/settings-file.ts';
 
 /**
  * Returns the safeguards for a host whose configuration file `init` or `join` wrote, or undefined

@@ -7,12 +7,12 @@ import { type Answer, type Context, exitCodes, type Io, warn } from '../framewor
 import { serveLiveness } from '../framework/liveness.ts';
 import { onReload } from '../framework/on-reload.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
-import { checkGatewayConfig, checkMemberConfig } from './check.ts';
-import { optimizeEarly } from './early-optimization.ts';
+import { checkGatewayConfig, checkMemberConfig } from './check-config.ts';
 import { managedHostOf } from './managed-host.ts';
 import { type MemberOptions, readConfig } from './member-config.ts';
 import { createSelfSigned } from './self-signed.ts';
-import { limitYoungGeneration } from './young-generation.ts';
+import { optimizeEarly } from './v8-early-optimization.ts';
+import { limitYoungGeneration } from './v8-young-generation.ts';
 
 const stopMsMax = 15_000;
 /**

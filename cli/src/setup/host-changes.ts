@@ -2,7 +2,7 @@ import { mkdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import { replaceFile } from '@lockstep/client/internal/node';
-import type { Machine } from './machine.ts';
+import type { Machine } from './systemd-host.ts';
 
 export interface PlannedFile {
   readonly path: string;

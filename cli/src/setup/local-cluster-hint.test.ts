@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { markerOf } from './env-file.ts';
 import { localClusterHint } from './local-cluster-hint.ts';
 import { pathsBelow } from './paths.ts';
-import { markerOf } from './settings-file.ts';
 
 test('only a host that was set up by init or join gets a hint about admin.env', (t) => {
   const root = mkdtempSync(join(tmpdir(), 'lockstep-'));

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { hasSetupMarker } from './env-file.ts';
 import { type Paths, pathsBelow } from './paths.ts';
-import { hasSetupMarker } from './settings-file.ts';
 
 /** Returns how to reach the cluster that `init` or `join` has set up, if this host knows one. */
 export function localClusterHint(paths: Paths = pathsBelow('/')): string | undefined {

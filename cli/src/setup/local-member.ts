@@ -9,11 +9,11 @@ import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
 import { bootstrapCluster, hasMemberData } from '@lockstep/server/internal/start';
 import { createAuthority, type IssuedCertificate } from '../certificates/certificate.ts';
 import { type Context, isUnanswered, UsageError, withClient } from '../framework/index.ts';
-import { tryListen } from '../framework/listen-fault.ts';
+import { tryListen } from '../framework/try-listen.ts';
 import { singleMemberConfig } from '../snapshots/restore.ts';
-import { contextOf, type StoreAccess } from './access.ts';
-import { adminAccess, adminFile, loadAuthority, stalePasswordError } from './admin-file.ts';
+import { adminAccess, adminFile, loadAuthority, stalePasswordError } from './admin-credentials.ts';
 import { dataDirOf, listDataFiles, prepareDataDir } from './data-directory.ts';
+import { assignment, hasSetupMarker, markerIn, markerOf } from './env-file.ts';
 import {
   type HostChanges,
   type PlannedFile,
@@ -22,18 +22,9 @@ import {
   secretMode,
 } from './host-changes.ts';
 import {
-  hasExited,
-  isActive,
-  logOf,
-  type Machine,
-  memberUnit,
-  startUnit,
-  stopUnit,
-} from './machine.ts';
-import {
   checkPorts,
-  type MemberAddress,
   detectHostAddress,
+  type MemberAddress,
   parseMemberAddress,
 } from './member-address.ts';
 import {
@@ -51,10 +42,19 @@ import {
   nameIn,
   ownedByMember,
   settingsFile,
-} from './member-files.ts';
+} from './member-yaml.ts';
 import { newMembershipRecord, pastMembership } from './membership-record.ts';
 import type { Paths } from './paths.ts';
-import { assignment, hasSetupMarker, markerIn, markerOf } from './settings-file.ts';
+import { contextOf, type StoreAccess } from './store-access.ts';
+import {
+  hasExited,
+  isActive,
+  logOf,
+  type Machine,
+  memberUnit,
+  startUnit,
+  stopUnit,
+} from './systemd-host.ts';
 
 export interface MemberOptions {
   readonly address?: string | undefined;

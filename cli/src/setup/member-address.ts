@@ -4,7 +4,7 @@ import { networkInterfaces } from 'node:os';
 import { formatAddress } from '@lockstep/client/internal/base';
 import { isHostName } from '../certificates/certificate.ts';
 import { UsageError } from '../framework/index.ts';
-import { tryListen } from '../framework/listen-fault.ts';
+import { tryListen } from '../framework/try-listen.ts';
 
 /** Where a member listens, and how other hosts reach it. */
 export interface MemberAddress {

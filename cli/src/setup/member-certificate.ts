@@ -19,7 +19,7 @@ import {
 import { UsageError } from '../framework/index.ts';
 import { type PlannedFile, publicMode, readIfAny } from './host-changes.ts';
 import { type MemberAddress, parseMemberAddress } from './member-address.ts';
-import { addressIn, ownedByMember } from './member-files.ts';
+import { addressIn, ownedByMember } from './member-yaml.ts';
 import type { Paths } from './paths.ts';
 
 /**

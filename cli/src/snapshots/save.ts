@@ -6,7 +6,7 @@ import { Maintenance, UnavailableError } from '@lockstep/client';
 import { messageOf } from '@lockstep/client/internal/base';
 import { syncDirectory } from '@lockstep/client/internal/node';
 import { type Context, warn, withClient } from '../framework/index.ts';
-import { formatBytes, hexHash } from './byte-count.ts';
+import { formatBytes, hexHash } from './format-bytes.ts';
 
 const noQuorumCodes: ReadonlySet<unknown> = new Set(['no_leader', 'deadline_exceeded']);
 

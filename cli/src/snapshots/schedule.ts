@@ -14,7 +14,7 @@ import {
   withPassword,
 } from '../framework/index.ts';
 import { serveLiveness } from '../framework/liveness.ts';
-import { formatBytes, hexHash } from './byte-count.ts';
+import { formatBytes, hexHash } from './format-bytes.ts';
 import {
   backupNamePattern,
   backupsWithLostWrites,

@@ -1,5 +1,5 @@
 import { defineCommand, durationMs, group, wholeNumber, withPassword } from '../framework/index.ts';
-import { formatBytes, hexHash } from './byte-count.ts';
+import { formatBytes, hexHash } from './format-bytes.ts';
 import { restore } from './restore.ts';
 
 const serializableOption = {

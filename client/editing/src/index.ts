@@ -1,5 +1,4 @@
 export { bytesOfText, compareBytes } from './bytes.ts';
-export { GuardedWrite, readNewValues } from './diff/conditional-write.ts';
 export {
   type Change,
   type Comparison,
@@ -16,6 +15,7 @@ export {
   type TargetPair,
   withValues,
 } from './diff/diff.ts';
+export { GuardedWrite, readNewValues } from './diff/guarded-write.ts';
 export { planOf, summarizePlan } from './diff/plan.ts';
 export { StoredKeys } from './diff/stored-keys.ts';
 export { mayWrite, readLimits, valueBytesMax } from './diff/transactions.ts';

@@ -5,7 +5,7 @@ import {
   type ResultOf,
 } from '@lockstep/client/protocol';
 import type { CallOptions } from '../calls/call.ts';
-import { wireOf } from '../core/wire.ts';
+import { wireOf } from '../core/client-internals.ts';
 
 type OperatorCall = <Name extends MethodName>(
   method: Name,

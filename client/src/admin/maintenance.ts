@@ -10,7 +10,7 @@ import type {
 } from '@lockstep/client/protocol';
 import type { CallOptions } from '../calls/call.ts';
 import { Client } from '../core/client.ts';
-import { type Wire, wireOf } from '../core/wire.ts';
+import { type Wire, wireOf } from '../core/client-internals.ts';
 import { errorFromCode } from '../errors/errors.ts';
 import { operatorCalls } from './admin-calls.ts';
 import { fetchSnapshot, type Snapshot, type SnapshotOptions } from './snapshot.ts';

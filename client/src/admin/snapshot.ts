@@ -6,7 +6,7 @@ import { isObject } from '../base/is-object.ts';
 import { startTimeout } from '../base/timeout.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { ClientAuth } from '../connection/login.ts';
-import type { Wire } from '../core/wire.ts';
+import type { Wire } from '../core/client-internals.ts';
 import { DeadlineError, errorFromWire, LockstepError, UnavailableError } from '../errors/errors.ts';
 import type { HttpResponse } from '../transport/transport.ts';
 import { endpointUrl } from '../transport/transport.ts';

@@ -4,7 +4,7 @@ import { isObject } from '../base/is-object.ts';
 import { startTimeout } from '../base/timeout.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
-import { type Wire, wireOf } from '../core/wire.ts';
+import { type Wire, wireOf } from '../core/client-internals.ts';
 import { ClosedError, DeadlineError, type LockstepError, misuse } from '../errors/errors.ts';
 import {
   type Bytes,
@@ -16,16 +16,25 @@ import {
 } from '../kv/key-value.ts';
 import { checkedOptions, checkedValues, type OptionRules, rule } from '../options/option-rules.ts';
 import { warn, warnOnce } from '../options/option-warnings.ts';
-import type { CacheOrigin } from '../space/space.ts';
-import { type DecodeOptions, isMetadataKey, type SpaceRange, tryDecode } from '../space/space-keys.ts';
+import {
+  type DecodeOptions,
+  isMetadataKey,
+  type SpaceRange,
+  tryDecode,
+} from '../space/space-keys.ts';
+import type { CacheOrigin } from '../space/typed-keyspace.ts';
 import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
 import { type LockFilterOption, lockFilter } from '../watch/lock-filter.ts';
 import { RevisionWaiters } from '../watch/revision-waiters.ts';
 import { Watch, type WatchEvent } from '../watch/watch.ts';
-import type { OpenWatch } from '../watch/watcher.ts';
-import { type DefaultsOption, type DefaultsMapper, createDefaultsMapper } from './default-values.ts';
-import { type KeyChanges, wholeRevisions } from './follow.ts';
-import { RestoreDetector } from './restore-check.ts';
+import type { OpenWatch } from '../watch/watch-manager.ts';
+import {
+  createDefaultsMapper,
+  type DefaultsMapper,
+  type DefaultsOption,
+} from './default-values.ts';
+import { type KeyChanges, wholeRevisions } from './follow-keys.ts';
+import { RestoreDetector } from './restore-detector.ts';
 
 export interface CacheOptions extends CallOptions, LockFilterOption, DefaultsOption {
   readonly keysOnly?: boolean | undefined;
@@ -448,7 +457,8 @@ export function startCache<Shaped>(
   const { shape, beforeChanges, leavesOut, avoidRefusal, report = warnOfStaleness } = owner;
   const wire = wireOf(client);
   const { signal, keysOnly = false, timeoutMs = wire.callTimeoutMs, defaults } = options;
-  const withDefaults = defaults === undefined ? undefined : createDefaultsMapper(selectors[0], defaults);
+  const withDefaults =
+    defaults === undefined ? undefined : createDefaultsMapper(selectors[0], defaults);
   const ranges = [...selectors, ...(defaults === undefined ? [] : [{ prefix: defaults }])];
   let phase: 'reading' | 'read' | 'open' = 'reading';
   let resolveIfOpen = (): void => {};
@@ -541,7 +551,9 @@ function warnOfFolderName(range: Selector): void {
 }
 
 function warnOfLostKeys({ isFirst, events }: KeyChanges): void {
-  const lost = isFirst ? events.filter(({ type, kv }) => type === 'delete' && !isMetadataKey(kv)) : [];
+  const lost = isFirst
+    ? events.filter(({ type, kv }) => type === 'delete' && !isMetadataKey(kv))
+    : [];
   if (lost.length === 0) return;
   warn(
     `the store was restored or lost its data, so a LiveCache dropped ${lost.length} of its keys, including ${lost[0]?.key}`,

@@ -142,9 +142,14 @@ export function awaitsLocks({ state }: LifeCycle): boolean {
  * while one is held may be part of that work. Locks acquired in the `finishing` phase don't count,
  * or loops could keep each other alive.
  */
-export function createLockAdmission(life: LifeCycle, caller: 'plain' | 'under a task'): () => boolean {
+export function createLockAdmission(
+  life: LifeCycle,
+  caller: 'plain' | 'under a task',
+): () => boolean {
   if (caller === 'under a task') return () => true;
-  const heldLocks = awaitsLocks(life) ? [...(life.locks ?? [])].filter(({ isLate }) => !isLate) : [];
+  const heldLocks = awaitsLocks(life)
+    ? [...(life.locks ?? [])].filter(({ isLate }) => !isLate)
+    : [];
   return () =>
     !isFinishing(life) || heldLocks.some((lock) => life.locks?.has(lock) && !lock.hasTask());
 }

@@ -5,7 +5,7 @@ import { systemClock } from '../base/clock.ts';
 import { startTimeout } from '../base/timeout.ts';
 import { invalid } from '../errors/errors.ts';
 import type { ClientTls } from '../transport/transport.ts';
-import type { ConnectionMachine } from './connection.ts';
+import type { ConnectionMachine } from './connection-machine.ts';
 
 const srvUrlPattern = /^srv:\/\/((?:[^\s.:/]+\.)*[^\s.:/]+)\.?(?:\/([^\s.:/]+))?$/;
 

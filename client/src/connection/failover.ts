@@ -2,9 +2,9 @@ import type { HeartbeatParams } from '@lockstep/client/protocol';
 import { inBackground } from '#platform';
 import type { Clock } from '../base/clock.ts';
 import { backoffMs } from '../base/durations.ts';
-import type { MemberSocket, SocketOptions } from './channel.ts';
-import type { ConnectionMachine } from './connection.ts';
+import type { ConnectionMachine } from './connection-machine.ts';
 import { searchMembers } from './member-search.ts';
+import type { MemberSocket, SocketOptions } from './member-socket.ts';
 import { PingCheck, type PingCheckOptions } from './ping-check.ts';
 
 /**
@@ -108,7 +108,8 @@ export class Failover {
     if (isFirst && this.problem !== undefined)
       return this.#startSearch(this.problem, (hasLeft) => hasLeft || ready());
     ready();
-    if (this.problem !== undefined && this.#rank < healthRanks.suspect) this.#startSearch(this.problem);
+    if (this.problem !== undefined && this.#rank < healthRanks.suspect)
+      this.#startSearch(this.problem);
   }
 
   heartbeat(heartbeat: HeartbeatParams): void {
@@ -128,7 +129,12 @@ export class Failover {
   report(symptom: Symptom, reason: string, done?: (hasLeft: boolean) => void): void {
     if (symptom === 'timeout' && this.#rank === healthRanks.healthy && !this.#timeouts.take())
       done?.(false);
-    else this.#startSearch(reason, done, symptom === 'corrupt' ? healthRanks.corrupt : healthRanks.suspect);
+    else
+      this.#startSearch(
+        reason,
+        done,
+        symptom === 'corrupt' ? healthRanks.corrupt : healthRanks.suspect,
+      );
   }
 
   get #rank(): number {
@@ -136,7 +142,11 @@ export class Failover {
     return Math.min(rankOf(this.#socket?.heartbeat), this.#search?.rank ?? healthRanks.healthy);
   }
 
-  #startSearch(reason: string, done?: (hasLeft: boolean) => void, rank: number = healthRanks.healthy): void {
+  #startSearch(
+    reason: string,
+    done?: (hasLeft: boolean) => void,
+    rank: number = healthRanks.healthy,
+  ): void {
     if (this.#search === undefined) {
       if (this.#endpointsToProbe().length === 0 || !this.#searches.take()) return done?.(false);
       const search: Search = { rank, reason, waiting: [] };

@@ -92,7 +92,8 @@ export class Login {
     } else {
       this.#loginError = error;
       const end = this.#clock.now() + rejectionCooldownMs;
-      if (this.#read === undefined) this.#schedule(rejectionCooldownMs, () => this.#clearLoginError());
+      if (this.#read === undefined)
+        this.#schedule(rejectionCooldownMs, () => this.#clearLoginError());
       else this.#pollCredentials(this.#read, end);
     }
   }

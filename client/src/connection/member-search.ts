@@ -1,5 +1,5 @@
 import type { HeartbeatParams } from '@lockstep/client/protocol';
-import { MemberSocket, type SocketOptions } from './channel.ts';
+import { MemberSocket, type SocketOptions } from './member-socket.ts';
 
 export interface SearchPlan {
   readonly endpoints: readonly string[];

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
-import type { MemberSocket } from './channel.ts';
-import type { ConnectionSettings } from './connection.ts';
+import type { ConnectionSettings } from './connection-machine.ts';
+import type { MemberSocket } from './member-socket.ts';
 
 /** Time is counted in timer steps, this many per `silenceMs`. By default, a step is 250 ms. */
 const stepsPerSilence = 20;

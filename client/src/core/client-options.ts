@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
-import type { ConnectionOptions } from '../connection/connection.ts';
+import type { ConnectionOptions } from '../connection/connection-machine.ts';
 import type { ClientAuth } from '../connection/login.ts';
-import type { OptionValue } from '../options/option-value.ts';
+import type { OptionValue } from '../options/callback-options.ts';
 import type { ClientTls, Dial } from '../transport/transport.ts';
 
 export interface ClientOptions {

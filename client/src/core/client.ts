@@ -55,9 +55,9 @@ import {
   type WatchRequest,
 } from '../watch/watch.ts';
 import { watchRequest } from '../watch/watch-request.ts';
+import { bindWire, Wire } from './client-internals.ts';
 import type { ClientOptions, CloseOptions } from './client-options.ts';
 import { Leases } from './leases.ts';
-import { bindWire, Wire } from './wire.ts';
 
 /**
  * A client for a Lockstep cluster. It connects on the first call. Whenever the connection is lost,

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import {
+  type EnvVariables,
   endpointsIn,
   type Given,
   loginIn,
   tlsFileIn,
-  type EnvVariables,
 } from '../base/environment.ts';
 import { messageOf } from '../base/error-message.ts';
 import { isObject } from '../base/is-object.ts';

@@ -5,7 +5,7 @@
 
 import { isObject } from '../base/is-object.ts';
 import type { CallOptions } from '../calls/call.ts';
-import type { ConnectionSettings } from '../connection/connection.ts';
+import type { ConnectionSettings } from '../connection/connection-machine.ts';
 import {
   checkedOptions,
   checkedValues,

@@ -1,5 +1,5 @@
 import { type DocumentValue, foldersAbove, isDocumentObject, jsonText, Word } from './document.ts';
-import type { Layer } from './layers.ts';
+import type { Layer } from './layered-defaults.ts';
 
 /**
  * Returns the keys with an integer that JavaScript rounds, or a number that it turns into Infinity.

@@ -1,7 +1,7 @@
 import type { ResultOf } from '@lockstep/client/protocol';
 import { isUnsupported } from '../admin/key-history.ts';
 import type { Client } from '../core/client.ts';
-import { wireOf } from '../core/wire.ts';
+import { wireOf } from '../core/client-internals.ts';
 
 /**
  * Reads the part of a folder's shape that describes keys the user may read. Returns undefined if

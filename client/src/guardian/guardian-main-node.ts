@@ -1,4 +1,4 @@
 /** The guardian's entry point when Lockstep is used as a library. */
-import { actAfterDeath } from './after-death-node.ts';
+import { actAfterDeath } from './crash-cleanup-node.ts';
 
 void actAfterDeath();

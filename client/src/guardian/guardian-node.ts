@@ -6,13 +6,13 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { backoffMs } from '../base/durations.ts';
 import type { Client } from '../core/client.ts';
-import { type Wire, wireOf } from '../core/wire.ts';
+import { type Wire, wireOf } from '../core/client-internals.ts';
 import { bundleAdvice, invalid } from '../errors/errors.ts';
 import { ownProcess } from '../runtime/process-table-node.ts';
-import type { Guard, GuardedLease } from '../session/lease-guard.ts';
+import type { Guard, GuardedLease } from '../session/guardian-types.ts';
 import type { ClientTls } from '../transport/transport.ts';
 import { GuardianProcess } from './guardian-process-node.ts';
-import type { Workload } from './messages-node.ts';
+import type { Workload } from './instructions-node.ts';
 
 /** A `program` does the work under its locks itself, while a `wrapper` only runs a command. */
 type HolderKind = 'program' | 'wrapper';

@@ -5,7 +5,7 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { guardianArgument } from '../base/guardian-argument.ts';
-import { type Instructions, instructionNames } from './messages-node.ts';
+import { type Instructions, instructionNames } from './instructions-node.ts';
 
 const shell = '/bin/sh';
 

@@ -8,7 +8,7 @@ import {
   livingProcesses,
   sendSignal,
 } from '../runtime/process-table-node.ts';
-import type { Instructions, Workload } from './messages-node.ts';
+import type { Instructions, Workload } from './instructions-node.ts';
 
 /** Finds a command whose holder died before reporting its PID. */
 export async function locateCommand({ work, holder }: Instructions): Promise<Workload> {

@@ -23,7 +23,12 @@ type OperationNames<Options> = Names<Omit<Options, keyof CallOptions | 'ifRevisi
 const call: Names<CallOptions> = { timeoutMs: 1, signal: 1 };
 const selector = { key: 1, rangeEnd: 1, prefix: 1, fromKey: 1 };
 const read = { revision: 1, serializable: 1, limit: 1, keysOnly: 1 } as const;
-const put: OperationNames<KeepValueOptions> = { lease: 1, prevKv: 1, ignoreValue: 1, ignoreLease: 1 };
+const put: OperationNames<KeepValueOptions> = {
+  lease: 1,
+  prevKv: 1,
+  ignoreValue: 1,
+  ignoreLease: 1,
+};
 const remove: OperationNames<DeleteOptions> = { prevKv: 1 };
 const range: OperationNames<RangeOptions> = {
   ...read,
@@ -79,7 +84,11 @@ const hints = {
  * selector.
  * @throws InvalidError if the selector contains a condition.
  */
-export function checkKeyOptions(what: keyof typeof optionsByMethod, options: object, keys?: Selector): void {
+export function checkKeyOptions(
+  what: keyof typeof optionsByMethod,
+  options: object,
+  keys?: Selector,
+): void {
   if (options === null) throw nullOptions(what);
   checkOptionNames(what, options, optionsByMethod[what], hints);
   if (typeof keys !== 'object' || keys === null || keys instanceof Uint8Array) return;

@@ -5,14 +5,14 @@ import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { folderPrefix, jsonText } from '../documents/document.ts';
 import { inexactKeys } from '../documents/inexact-numbers.ts';
-import { type AgedLayer, doubtOfTypes, layeredDocument } from '../documents/layers.ts';
+import { type AgedLayer, doubtOfTypes, layeredDocument } from '../documents/layered-defaults.ts';
 import { invalid, misuse } from '../errors/errors.ts';
 import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
 import { warn } from '../options/option-warnings.ts';
-import { checkedClient } from '../recipe-support/client-internals.ts';
+import { checkedClient } from '../recipe-support/client-hooks.ts';
 import { mayBeRounded } from '../space/exact-numbers.ts';
 import { isStandardSchema, type StandardSchema } from '../space/standard-schema.ts';
-import { type FollowedFolders, followFolders, outerIn, settingsAmong } from './followed-folders.ts';
+import { type FollowedFolders, followFolders, outerIn, settingsAmong } from './folder-watch.ts';
 import { LostKeys } from './lost-keys.ts';
 import { ValidValue } from './valid-value.ts';
 
@@ -294,7 +294,8 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const added = [...keys].filter((key) => !this.#inexact.has(key));
     this.#inexact = keys;
     if (added.length === 0) return;
-    const more = added.length > keysInWarningMax ? ` and ${added.length - keysInWarningMax} more keys` : '';
+    const more =
+      added.length > keysInWarningMax ? ` and ${added.length - keysInWarningMax} more keys` : '';
     warn(
       `LiveDocument cannot represent a number in ${added.slice(0, keysInWarningMax).join(', ')}${more}, which JavaScript rounds or turns into Infinity; to keep its digits, store it as a string, in double quotes`,
     );

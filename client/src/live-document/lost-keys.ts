@@ -1,12 +1,12 @@
 import { noLease } from '@lockstep/client/protocol';
-import type { KeyChanges } from '../cache/follow.ts';
+import type { KeyChanges } from '../cache/follow-keys.ts';
 import type { StoreHistory } from '../connection/store-identity.ts';
 import type { Client } from '../core/client.ts';
 import { describedFolder } from '../documents/document.ts';
-import { describedBy, shapeOf } from '../documents/shape.ts';
+import { describedBy, shapeOf } from '../documents/type-metadata.ts';
 import type { KeyValue } from '../kv/key-value.ts';
-import { historyOf, isStoreRestored } from '../recipe-support/client-internals.ts';
-import { type FollowedFolders, settingsAmong } from './followed-folders.ts';
+import { historyOf, isStoreRestored } from '../recipe-support/client-hooks.ts';
+import { type FollowedFolders, settingsAmong } from './folder-watch.ts';
 
 /**
  * Keeps the keys of a document that the store has lost, until they are written again or their folder

@@ -1,5 +1,5 @@
 import type { ResultOf } from '@lockstep/client/protocol';
-import type { KeyChanges } from '../cache/follow.ts';
+import type { KeyChanges } from '../cache/follow-keys.ts';
 import type { Client } from '../core/client.ts';
 import { shapeName } from '../documents/document.ts';
 import { readVisibleShape } from '../documents/read-shape.ts';

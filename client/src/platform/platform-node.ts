@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { messageOf } from '../base/error-message.ts';
+import { acceptErrorsOfOtherCopies } from '../errors/cross-copy-instanceof-node.ts';
 import { bundleAdvice } from '../errors/errors.ts';
-import { acceptErrorsOfOtherCopies } from '../errors/instanceof-node.ts';
 import { isPermitted } from '../runtime/deno-permissions-node.ts';
 import { processGlobal } from '../runtime/process-globals-node.ts';
 import { onStopSignal } from '../shutdown/signals-node.ts';
@@ -26,7 +26,10 @@ startDebugLog();
  * accepts a client from another copy. The number is the version of the `Wire` class: increment it
  * for incompatible changes.
  */
-export const connections: WeakMap<object, unknown> = processGlobal('connections 2', () => new WeakMap());
+export const connections: WeakMap<object, unknown> = processGlobal(
+  'connections 2',
+  () => new WeakMap(),
+);
 
 /**
  * Uses `ws`, because it can send several frames in one system call, and because Node has no built-in WebSocket client

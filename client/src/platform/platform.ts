@@ -1,6 +1,6 @@
 import type { Client } from '../core/client.ts';
-import type { Wire } from '../core/wire.ts';
-import type { Guard, GuardedLease } from '../session/lease-guard.ts';
+import type { Wire } from '../core/client-internals.ts';
+import type { Guard, GuardedLease } from '../session/guardian-types.ts';
 import type { HeldLease, RenewerChannel, RenewerEvents } from '../session/lease-renewer.ts';
 import type { Service } from '../shutdown/close-on-signals.ts';
 import type { Dial } from '../transport/transport.ts';

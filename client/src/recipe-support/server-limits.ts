@@ -1,6 +1,6 @@
 import type { LimitsResult } from '@lockstep/client/protocol';
 import type { Client } from '../core/client.ts';
-import { wireOf } from '../core/wire.ts';
+import { wireOf } from '../core/client-internals.ts';
 import { LockstepError } from '../errors/errors.ts';
 
 /** Returns the connected member's limits, or undefined if it is too old to report them. */

@@ -5,10 +5,10 @@ import { type Clock, systemClock } from '../base/clock.ts';
 import { Client } from '../core/client.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import {
-  type StartMessage,
   type ConnectionInfo,
   type FromThread,
   hrtimeMs,
+  type StartMessage,
   type ToThread,
 } from './renewal-thread-node.ts';
 

@@ -1,5 +1,5 @@
 import type { LeaseId } from '@lockstep/client/protocol';
-import type { Wire } from '../core/wire.ts';
+import type { Wire } from '../core/client-internals.ts';
 import { DeadlineError } from '../errors/errors.ts';
 import { type Lifetime, type Timestamp, timestampOf } from './lease-lifetime.ts';
 

@@ -1,11 +1,11 @@
 import { kindInQueueKey, type LeaseId } from '@lockstep/client/protocol';
 import type { Client } from '../core/client.ts';
-import { wireOf } from '../core/wire.ts';
+import { wireOf } from '../core/client-internals.ts';
 import type { KeyValue } from '../kv/key-value.ts';
 import { op } from '../kv/txn.ts';
-import { type Claim, keepClaim } from './claim.ts';
 import { KeepAliveLoop, renewalsPerTtl } from './keep-alive.ts';
 import { Lifetime, type Timestamp } from './lease-lifetime.ts';
+import { type Claim, keepClaim } from './running-task-claim.ts';
 
 export interface HeldLease {
   readonly leaseId: LeaseId;

@@ -11,7 +11,7 @@ import {
 } from 'node:worker_threads';
 import { systemClock } from '../base/clock.ts';
 import type { ClientAuth } from '../connection/login.ts';
-import type { Wire } from '../core/wire.ts';
+import type { Wire } from '../core/client-internals.ts';
 import { isPermitted } from '../runtime/deno-permissions-node.ts';
 import { processGlobal } from '../runtime/process-globals-node.ts';
 import type { ClientTls } from '../transport/transport.ts';
@@ -22,7 +22,7 @@ import type {
   RenewerMessage,
   RenewerReport,
 } from './lease-renewer.ts';
-import { withoutPreloads } from './preloads-node.ts';
+import { withoutPreloads } from './strip-preloads-node.ts';
 
 /** The settings that a session's client connects with. */
 export interface ConnectionInfo {
@@ -59,7 +59,10 @@ interface Thread {
  * Holds the thread that all copies of this package share. The number is the message format's
  * version: increment it for incompatible changes.
  */
-const processState = processGlobal<{ thread?: Thread | undefined }>('stand-in thread 2', () => ({}));
+const processState = processGlobal<{ thread?: Thread | undefined }>(
+  'stand-in thread 2',
+  () => ({}),
+);
 
 /**
  * How often to send the thread fresh credentials unprompted, because a blocked event loop cannot

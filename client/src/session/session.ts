@@ -3,7 +3,7 @@ import { inBackground, platform, sessionChannel } from '#platform';
 import { type Clock, systemClock } from '../base/clock.ts';
 import { addSession, tasksOf } from '../connection/close-phases.ts';
 import type { Client } from '../core/client.ts';
-import { wireOf } from '../core/wire.ts';
+import { wireOf } from '../core/client-internals.ts';
 import {
   AmbiguousError,
   ClosedError,
@@ -15,12 +15,12 @@ import {
 } from '../errors/errors.ts';
 import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
 import { checkTtl } from '../options/option-warnings.ts';
+import type { Guard, GuardedLease } from './guardian-types.ts';
 import { type KeepAliveEvents, KeepAliveLoop } from './keep-alive.ts';
-import type { Guard, GuardedLease } from './lease-guard.ts';
-import { type LeaseHold, RenewerController } from './lease-holds.ts';
 import { Lifetime, timestampOf } from './lease-lifetime.ts';
 import type { HeldEntry, KeyRead } from './lease-renewer.ts';
-import { SessionProvider } from './session-supply.ts';
+import { type LeaseHold, RenewerController } from './renewer-controller.ts';
+import { SessionProvider } from './session-provider.ts';
 
 /** The `keepAlive` option. `undefined` is a separate branch so that tools can list its values. */
 type KeepAliveOption =

@@ -1,7 +1,7 @@
 import type { LeaseId } from '@lockstep/client/protocol';
 import type { Client } from '../core/client.ts';
 import { type LeaseOptions, Session, ttlDefault } from './session.ts';
-import { SessionProvider } from './session-supply.ts';
+import { SessionProvider } from './session-provider.ts';
 
 type Kind = 'locks' | 'jobs' | `locks of tasks within ${number} ms`;
 

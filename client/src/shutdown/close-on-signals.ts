@@ -2,11 +2,11 @@ import { platform } from '#platform';
 import { type Clock, waitAtMost } from '../base/clock.ts';
 import { taskLabelsOf } from '../connection/close-phases.ts';
 import type { Client } from '../core/client.ts';
-import { wireOf } from '../core/wire.ts';
+import { wireOf } from '../core/client-internals.ts';
 import { invalid } from '../errors/errors.ts';
 import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
 import { warn } from '../options/option-warnings.ts';
-import { announceStop, checkedClient } from '../recipe-support/client-internals.ts';
+import { announceStop, checkedClient } from '../recipe-support/client-hooks.ts';
 
 export interface Service {
   readonly drainMs: number;

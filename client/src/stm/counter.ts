@@ -2,13 +2,13 @@ import { bytesFromText } from '@lockstep/client/protocol';
 import { startTimeout } from '../base/timeout.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
-import { wireOf } from '../core/wire.ts';
+import { wireOf } from '../core/client-internals.ts';
 import { ConflictError, invalid } from '../errors/errors.ts';
 import type { ReadOptions } from '../kv/options.ts';
 import { compare } from '../kv/txn.ts';
 import type { Codec } from '../space/codec.ts';
-import { Space } from '../space/space.ts';
 import type { Entry } from '../space/space-keys.ts';
+import { Space } from '../space/typed-keyspace.ts';
 
 const decoder = new TextDecoder();
 

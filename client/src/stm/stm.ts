@@ -4,7 +4,7 @@ import { backoffMs } from '../base/durations.ts';
 import { startTimeout, type Timeout } from '../base/timeout.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
-import { wireOf } from '../core/wire.ts';
+import { wireOf } from '../core/client-internals.ts';
 import {
   CompactedError,
   ConflictError,
@@ -17,10 +17,10 @@ import { type KeyValue, wireSelector } from '../kv/key-value.ts';
 import { type Operation, op, type RangeOutcome } from '../kv/txn.ts';
 import { checkedOptions, type OptionRules, rule } from '../options/option-rules.ts';
 import { text } from '../space/codec.ts';
-import { Space } from '../space/space.ts';
+import { Space } from '../space/typed-keyspace.ts';
 import { describeFailures } from '../transport/connection-failures.ts';
-import { Attempt, type Isolation, type Transaction } from './attempt.ts';
-import type { Dependency } from './reads.ts';
+import type { Dependency } from './read-set.ts';
+import { Attempt, type Isolation, type Transaction } from './transaction-attempt.ts';
 
 /** `timeoutMs` covers the whole transaction, including retries. */
 export interface StmOptions extends CallOptions {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { test } from 'node:test';
-import { parseBinaryMessage, encodeTextFrames } from './frames-node.ts';
+import { encodeTextFrames, parseBinaryMessage } from './frames-node.ts';
 
 /** The parser of `ws` has no published type. */
 const { Receiver } = createRequire(import.meta.url)('ws');

@@ -5,7 +5,7 @@ import { bytesSubprotocol, subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
 import { isObject } from '../base/is-object.ts';
 import type { ConnectionFault } from './connection-failures.ts';
-import { parseBinaryMessage, encodeTextFrames } from './frames-node.ts';
+import { encodeTextFrames, parseBinaryMessage } from './frames-node.ts';
 import { routeTo } from './proxy-node.ts';
 import {
   abnormalEnd,

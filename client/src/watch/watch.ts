@@ -230,7 +230,9 @@ export class Watch<Event = WatchEvent> implements AsyncIterable<Event>, AsyncDis
           this.#history = reset ?? this.#history;
           // Move backward only on a reset. With `overflow: 'latest'`, a marker can follow newer
           // events.
-          this.#consumedRevision = reset ? item.revision : Math.max(this.#consumedRevision, item.revision);
+          this.#consumedRevision = reset
+            ? item.revision
+            : Math.max(this.#consumedRevision, item.revision);
         }
       }
     } finally {

@@ -1,6 +1,6 @@
 import { type ByteString, bytesFromText, emptyBytes } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
-import type { Console } from '../console.ts';
+import type { Console } from '../console-state.ts';
 import type { Dialog } from '../page/dialog.ts';
 import { failureText, nameText } from '../page/format.ts';
 import { clusterTag, fault, inputValueOf, readOnlyText } from '../page/widgets.ts';

@@ -1,10 +1,10 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
-import type { Console } from '../console.ts';
+import type { Console } from '../console-state.ts';
 import { countOf } from '../page/format.ts';
 import { focus } from '../page/rendering.ts';
 import { fault, writeInfo } from '../page/widgets.ts';
-import { formLabels } from '../values/value-form.ts';
+import { formLabels } from '../values/value-format.ts';
 import { differenceBox, formatPicker } from '../values/value-view.ts';
 import { type Draft, type OpenKey, valueIn } from './open-key.ts';
 import { schemaBoxes, validationLine } from './schema-view.ts';

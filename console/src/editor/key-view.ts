@@ -4,21 +4,27 @@ import { queueOfEntry } from '@lockstep/locks/internal/name';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { keyed } from 'lit-html/directives/keyed.js';
-import type { Console } from '../console.ts';
+import type { Console } from '../console-state.ts';
 import { historySection } from '../history/history-view.ts';
 import { changeKindOf } from '../history/key-change.ts';
-import { lockWarning } from '../locks/lock-warning.ts';
-import { type Address, folderOf, fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
+import { lockWarning } from '../locks/delete-warning.ts';
 import { bytesText, countText, keyText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { focus } from '../page/rendering.ts';
+import {
+  type Address,
+  folderOf,
+  fragmentOf,
+  keyAddress,
+  viewAddress,
+} from '../page/url-fragment.ts';
 import { fault, readOnlyTag, toolButton, writeButton, writeInfo } from '../page/widgets.ts';
 import { startRestore, startTransfer } from '../transfer/open-dialogs.ts';
-import { maskedValue } from '../values/secrets.ts';
-import { detectFormat } from '../values/value-form.ts';
+import { maskedValue } from '../values/mask-secrets.ts';
+import { detectFormat } from '../values/value-format.ts';
 import {
-  differenceBox,
   booleanToggle,
+  differenceBox,
   formatPicker,
   hasToggle,
   typeTag,

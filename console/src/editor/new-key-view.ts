@@ -1,6 +1,6 @@
 import { bytesFromText, emptyBytes } from '@lockstep/client/protocol';
 import { html, type TemplateResult } from 'lit-html';
-import type { Console } from '../console.ts';
+import type { Console } from '../console-state.ts';
 import { focus } from '../page/rendering.ts';
 import { fault, inputValueOf } from '../page/widgets.ts';
 import { formatPicker } from '../values/value-view.ts';

@@ -1,7 +1,7 @@
 import { ConflictError } from '@lockstep/client';
 import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
 import { failureText } from '../page/format.ts';
-import { parseValue, type ValueFormat } from '../values/value-form.ts';
+import { parseValue, type ValueFormat } from '../values/value-format.ts';
 import type { KeyWriter } from './key-writer.ts';
 import { unsavedWarning } from './open-key.ts';
 

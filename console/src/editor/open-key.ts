@@ -4,8 +4,8 @@ import { arrayFromBytes, type ByteString, emptyBytes, noLease } from '@lockstep/
 import { KeyVersions } from '../history/key-versions.ts';
 import { bytesOf, failureText } from '../page/format.ts';
 import { normalizeLineBreaks } from '../values/line-breaks.ts';
-import { type MergeResult, merge } from '../values/merge.ts';
-import { detectFormat, parseValue, formatValue, type ValueFormat } from '../values/value-form.ts';
+import { type MergeResult, merge } from '../values/three-way-merge.ts';
+import { detectFormat, formatValue, parseValue, type ValueFormat } from '../values/value-format.ts';
 import type { KeyWriter, Write } from './key-writer.ts';
 
 const retryMs = 1_000;
@@ -189,7 +189,9 @@ export class OpenKey {
     const draft = this.#draft;
     if (draft?.base === undefined || (draft.form !== 'text' && draft.form !== 'json'))
       return undefined;
-    const [base, theirs] = [draft.base, this.#kv].map((kv) => kv && formatValue(valueIn(kv), draft.form));
+    const [base, theirs] = [draft.base, this.#kv].map(
+      (kv) => kv && formatValue(valueIn(kv), draft.form),
+    );
     if (!base || !theirs || 'fault' in base || 'fault' in theirs) return undefined;
     return merge(normalizeLineBreaks(base.text), draft.text, normalizeLineBreaks(theirs.text));
   }

@@ -7,9 +7,9 @@ import {
   schemaKeyStart,
   shapeName,
 } from '@lockstep/client/protocol';
-import { folderOf, pathTo } from '../page/address.ts';
 import { bytesOf } from '../page/format.ts';
-import { parseValue, type ValueFormat } from '../values/value-form.ts';
+import { folderOf, pathTo } from '../page/url-fragment.ts';
+import { parseValue, type ValueFormat } from '../values/value-format.ts';
 
 const debounceMs = 150;
 /** How long a folder's schemas and other keys are cached. */
@@ -112,7 +112,10 @@ export class SchemaCheck {
   }
 
   #scopesOf(folder: ByteString): Promise<SchemaScope[]> {
-    if (this.#cachedScopes?.folder !== folder || performance.now() > this.#cachedScopes.at + cacheMs) {
+    if (
+      this.#cachedScopes?.folder !== folder ||
+      performance.now() > this.#cachedScopes.at + cacheMs
+    ) {
       const all = pathTo(folder).map((one) => scopeOf(this.#client, one).catch(() => undefined));
       const scopes = Promise.all(all).then((found) => found.filter((one) => one !== undefined));
       this.#cachedScopes = { folder, at: performance.now(), scopes };

@@ -1,5 +1,5 @@
 import { html, type TemplateResult } from 'lit-html';
-import { LazyModule } from '../page/on-demand.ts';
+import { LazyModule } from '../page/lazy-module.ts';
 import type { CodeEditor, FieldState } from './code-editor.ts';
 
 const codeEditor = new LazyModule(() => import('./code-editor.ts'));

@@ -79,7 +79,10 @@ export class EventLog {
   /** Merges in events from the store's history, newest first, skipping duplicates. */
   fill(events: readonly LoggedEvent[]): void {
     const known = new Set([...this.#events, ...this.#buffered].map(idOf));
-    this.#loadedRevision = Math.max(this.#loadedRevision, ...events.map(({ modRevision }) => modRevision));
+    this.#loadedRevision = Math.max(
+      this.#loadedRevision,
+      ...events.map(({ modRevision }) => modRevision),
+    );
     this.#events = [...this.#events, ...events.filter((event) => !known.has(idOf(event)))]
       .sort((a, b) => b.modRevision - a.modRevision)
       .slice(0, this.#max);

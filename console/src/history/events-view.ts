@@ -1,10 +1,10 @@
 import { type ByteString, textFromBytes } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
-import type { Console } from '../console.ts';
-import { fragmentOf, keyAddress } from '../page/address.ts';
+import type { Console } from '../console-state.ts';
 import { countOf, keyText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
+import { fragmentOf, keyAddress } from '../page/url-fragment.ts';
 import { checkbox, truncateStart, writeInfo } from '../page/widgets.ts';
 import { startUndo } from '../transfer/open-dialogs.ts';
 import type { LoggedEvent, Revision } from './event-log.ts';

@@ -1,7 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
-import type { Console } from '../console.ts';
+import type { Console } from '../console-state.ts';
 import type { OpenKey } from '../editor/open-key.ts';
 import { bytesOf } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
@@ -16,7 +16,8 @@ export function historySection(console: Console, open: OpenKey): TemplateResult 
   const { changes, state, fault } = open.history;
   const oldest = changes.at(-1);
   if (oldest === undefined && fault === undefined) return nothing;
-  const isTruncated = state === 'complete' && oldest !== undefined && changeKindOf(oldest) !== 'created';
+  const isTruncated =
+    state === 'complete' && oldest !== undefined && changeKindOf(oldest) !== 'created';
   return html`
     <section class="history" aria-label="History">
       <h3>History</h3>

@@ -5,8 +5,8 @@ import { isInternal, lengthOf } from '../keys/key-index.ts';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
 import { bytesOf, failureText } from '../page/format.ts';
-import { changedParts } from '../values/difference.ts';
-import { maskedValue } from '../values/secrets.ts';
+import { changedParts } from '../values/line-diff.ts';
+import { maskedValue } from '../values/mask-secrets.ts';
 import { EventLog, type LoggedEvent } from './event-log.ts';
 import { changeKindOf, type KeyChange } from './key-change.ts';
 

@@ -5,10 +5,10 @@
 import type { JobStatus } from '@lockstep/election';
 import type { JobProblem } from '@lockstep/election/internal';
 import { type Action, withRecheck } from '../actions/action.ts';
-import type { ShownLock } from '../locks/lock-board.ts';
 import { clientText, recipes } from '../locks/lock-state.ts';
+import type { ShownLock } from '../locks/locks-model.ts';
 import type { Concern } from '../overview/concern.ts';
-import { viewAddress } from '../page/address.ts';
+import { viewAddress } from '../page/url-fragment.ts';
 
 export function jobActions(job: JobStatus): Action[] {
   const isUnused = job.leader === undefined && job.lastRun?.state !== 'running';

@@ -2,15 +2,15 @@ import type { JobSchedule, JobStatus } from '@lockstep/election';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
-import type { Console } from '../console.ts';
-import { locksShown, type ShownLock } from '../locks/lock-board.ts';
+import type { Console } from '../console-state.ts';
+import { locksShown, type ShownLock } from '../locks/locks-model.ts';
 import { clientLink } from '../locks/locks-view.ts';
-import { fragmentOf, viewAddress } from '../page/address.ts';
-import { emptyPage } from '../page/first-steps.ts';
+import { emptyPage } from '../page/empty-states.ts';
 import { agoText, countOf, countText, formatTime, nameText, secondsText } from '../page/format.ts';
+import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { tableHeader } from '../page/widgets.ts';
-import { historyView, formatDuration, stateTag } from './history-view.ts';
-import { jobActions, problemsOf, formatProblem } from './job-actions.ts';
+import { formatProblem, jobActions, problemsOf } from './job-actions.ts';
+import { formatDuration, historyView, stateTag } from './job-history-view.ts';
 
 /** Shows each scheduled job with its last and its next run. */
 export function jobsPanel(console: Console): TemplateResult {

@@ -1,7 +1,7 @@
 import type { ByteString } from '@lockstep/client/protocol';
-import { type Address, keyAddress, pathTo, viewAddress } from '../page/address.ts';
-import type { KeyLoader } from './key-feed.ts';
+import { type Address, keyAddress, pathTo, viewAddress } from '../page/url-fragment.ts';
 import type { KeyIndex } from './key-index.ts';
+import type { KeyLoader } from './key-loader.ts';
 import {
   contentOf,
   flatContentOf,
@@ -10,7 +10,7 @@ import {
   type Listing,
   type Row,
   Search,
-} from './listing.ts';
+} from './table-rows.ts';
 
 /** How long rows stay in place after the pointer moves. */
 const freezeMs = 1_500;

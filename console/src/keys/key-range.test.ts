@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ByteString, fromKeyEnd } from '@lockstep/client/protocol';
 import fc from 'fast-check';
-import { type KeyRange, intersectRanges, rangeOf } from './key-range.ts';
+import { intersectRanges, type KeyRange, rangeOf } from './key-range.ts';
 
 test('the parts of ranges have each key of both sides exactly once', () => {
   const text = fc

@@ -7,14 +7,14 @@ import {
 } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
-import type { Console } from '../console.ts';
-import { folderOf, fragmentOf, keyAddress, pathTo, viewAddress } from '../page/address.ts';
+import type { Console } from '../console-state.ts';
 import { countOf, countText, keyText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { focus, isNarrow } from '../page/rendering.ts';
+import { folderOf, fragmentOf, keyAddress, pathTo, viewAddress } from '../page/url-fragment.ts';
 import { checkbox, inputValueOf, readOnlyTag, toolButton, writeButton } from '../page/widgets.ts';
 import { startExport, startTransfer } from '../transfer/open-dialogs.ts';
-import { folderName, isFolder } from './listing.ts';
+import { folderName, isFolder } from './table-rows.ts';
 import { openRow, table } from './table-view.ts';
 
 /** Shows the search field, the path of the folder with its actions, and the table. */

@@ -2,17 +2,17 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
-import type { Console } from '../console.ts';
-import { folderOf, fragmentOf, parentOf } from '../page/address.ts';
-import { emptyPage } from '../page/first-steps.ts';
+import type { Console } from '../console-state.ts';
+import { emptyPage } from '../page/empty-states.ts';
 import { bytesOf, countOf, keyText, preview, textPreview, valuePreview } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { drawNow, focus, isNarrow } from '../page/rendering.ts';
+import { folderOf, fragmentOf, parentOf } from '../page/url-fragment.ts';
 import { readOnlyText, truncateStart, writeInfo } from '../page/widgets.ts';
-import { maskedText, maskedValue } from '../values/secrets.ts';
+import { maskedText, maskedValue } from '../values/mask-secrets.ts';
 import { booleanToggle, hasToggle, isAmbiguousString, typeTag } from '../values/value-view.ts';
 import type { Entry } from './key-index.ts';
-import { folderName, isFolder, type Row, type Search } from './listing.ts';
+import { folderName, isFolder, type Row, type Search } from './table-rows.ts';
 
 /** Number of rows to draw above and below the visible ones. */
 const overscanRows = 3;

@@ -1,11 +1,11 @@
 import { emptyBytes } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
-import type { Console } from '../console.ts';
-import { fragmentOf } from '../page/address.ts';
+import type { Console } from '../console-state.ts';
 import { countText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
-import { type Folder, folderName, isFolder, type Row } from './listing.ts';
+import { fragmentOf } from '../page/url-fragment.ts';
+import { type Folder, folderName, isFolder, type Row } from './table-rows.ts';
 
 /** The most subfolders that the tree shows per folder. The table lists all of them. */
 const foldersMax = 100;

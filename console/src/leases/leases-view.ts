@@ -2,13 +2,13 @@ import { textFromBytes } from '@lockstep/client/protocol';
 import { queueOfEntry } from '@lockstep/locks/internal/name';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
-import type { Console } from '../console.ts';
-import { lockWarning } from '../locks/lock-warning.ts';
-import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
+import type { Console } from '../console-state.ts';
+import { lockWarning } from '../locks/delete-warning.ts';
 import { countOf, countText, keyText, shortId } from '../page/format.ts';
 import { focus } from '../page/rendering.ts';
-import { tableHeader, fault, timeLeft, truncateStart } from '../page/widgets.ts';
-import { leasesShown, nameOfKey, type ShownLease } from './lease-board.ts';
+import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
+import { fault, tableHeader, timeLeft, truncateStart } from '../page/widgets.ts';
+import { leasesShown, nameOfKey, type ShownLease } from './leases-model.ts';
 
 const keysShown = 8;
 

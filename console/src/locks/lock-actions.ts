@@ -1,10 +1,10 @@
 import type { FreeOutcome, LockHolder } from '@lockstep/locks';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
-import { viewAddress } from '../page/address.ts';
 import { countOf, secondsText } from '../page/format.ts';
-import type { ShownLock } from './lock-board.ts';
+import { viewAddress } from '../page/url-fragment.ts';
 import { clientText, type LockClient, recipes } from './lock-state.ts';
+import type { ShownLock } from './locks-model.ts';
 
 /** A lock is reported as needing attention once a client has waited this long. */
 const longWaitMs = 5 * 60_000;

@@ -3,7 +3,7 @@ import type { ElectionCandidate, JobStatus } from '@lockstep/election';
 import type { LockHolder, PermitHolder, RwLockHolder } from '@lockstep/locks';
 import type { QueueId } from '@lockstep/locks/internal/name';
 import { shortId } from '../page/format.ts';
-import { LazyModule } from '../page/on-demand.ts';
+import { LazyModule } from '../page/lazy-module.ts';
 
 export const recipes = new LazyModule(() => import('./recipes.ts'));
 

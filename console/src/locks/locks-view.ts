@@ -2,14 +2,14 @@ import { bytesFromText } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
-import type { Console } from '../console.ts';
-import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
-import { emptyPage } from '../page/first-steps.ts';
+import type { Console } from '../console-state.ts';
+import { emptyPage } from '../page/empty-states.ts';
 import { countText, formatTime, nameText, secondsText } from '../page/format.ts';
+import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { tableHeader, timeLeft } from '../page/widgets.ts';
 import { isHolder, longWaitSince, releaseAction } from './lock-actions.ts';
-import { locksShown, type ShownLock } from './lock-board.ts';
 import { clientText, type LockClient } from './lock-state.ts';
+import { locksShown, type ShownLock } from './locks-model.ts';
 
 const waitingShown = 8;
 

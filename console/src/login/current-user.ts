@@ -1,9 +1,9 @@
 import { Auth, type Client, type Permission, UnauthenticatedError } from '@lockstep/client';
 import { reservedStart } from '@lockstep/client/internal';
 import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
-import { keyAfter, type KeyRange, intersectRanges, rangeOf } from '../keys/key-range.ts';
-import { folderOf } from '../page/address.ts';
+import { intersectRanges, type KeyRange, keyAfter, rangeOf } from '../keys/key-range.ts';
 import { bytesOf } from '../page/format.ts';
+import { folderOf } from '../page/url-fragment.ts';
 
 /** The current user and its permissions. Must be refreshed regularly, because permissions can change. */
 export class CurrentUser {
@@ -59,7 +59,9 @@ export class CurrentUser {
 
   /** Returns whether the user may read at least one key with a prefix, as far as is known. */
   mayReadSome(prefix: ByteString): boolean {
-    return this.#writable === undefined || intersectRanges(this.#readable, rangeOf(prefix)).length > 0;
+    return (
+      this.#writable === undefined || intersectRanges(this.#readable, rangeOf(prefix)).length > 0
+    );
   }
 
   /** A limited user's first writable folder, or else the first readable one. */

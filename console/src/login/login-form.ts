@@ -1,6 +1,6 @@
 import { Auth, type Client, UnauthenticatedError } from '@lockstep/client';
 import { failureText } from '../page/format.ts';
-import type { Credentials } from './handover.ts';
+import type { Credentials } from './saved-credentials.ts';
 
 export interface User extends Credentials {
   readonly client: Client;

@@ -1,5 +1,5 @@
 import { html, type TemplateResult } from 'lit-html';
-import type { Console } from '../console.ts';
+import type { Console } from '../console-state.ts';
 import { fault } from '../page/widgets.ts';
 
 /** Shown instead of all views until the user has logged in. */

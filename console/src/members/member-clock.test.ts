@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemberClock } from './cluster-board.ts';
+import { MemberClock } from './cluster-model.ts';
 
 test('the clock advances between responses, and corrects for half of the round-trip time', async () => {
   let elapsed = 1_000;

@@ -1,20 +1,20 @@
 import type { MemberInfo, RequestRate, RequestSample, StatusResult } from '@lockstep/client';
 import { html, nothing, svg, type TemplateResult } from 'lit-html';
-import type { Console } from '../console.ts';
-import { fragmentOf, viewAddress } from '../page/address.ts';
+import type { Console } from '../console-state.ts';
 import {
   agoText,
   bytesText,
   clockText,
   countText,
   failureText,
-  millisecondsText,
   formatTime,
+  millisecondsText,
 } from '../page/format.ts';
+import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { axisMax, type ChartPoint, chartPath } from './chart-path.ts';
+import { type DownMember, faultToleranceText } from './down-members.ts';
 import { originOf } from './notices-view.ts';
-import { type DownMember, faultToleranceText } from './outage.ts';
-import type { RequestRatesModel } from './rate-board.ts';
+import type { RequestRatesModel } from './request-rates-model.ts';
 
 export function membersPanel(console: Console): TemplateResult {
   const { cluster, rates } = console;
@@ -72,7 +72,10 @@ function outageNotice(
     ${reason === undefined ? nothing : html`<p class="quiet">${failureText(reason)}</p>`}`;
 }
 
-function memberRequestRate({ memberId }: MemberInfo, { samples }: RequestRatesModel): TemplateResult {
+function memberRequestRate(
+  { memberId }: MemberInfo,
+  { samples }: RequestRatesModel,
+): TemplateResult {
   const rate = samples.at(-1)?.members.find((one) => one.memberId === memberId);
   if (rate === undefined)
     return html`<p class="quiet">No request statistics, because the member has just started or runs an older version.</p>`;
@@ -168,7 +171,9 @@ function chart(
   const toMs = last?.timeMs ?? Date.now();
   const valueMax = axisMax(highest(lines));
   const area = { fromMs: toMs - chartWindowMs, toMs, valueMax, width, height };
-  const times = [1, 0.5, 0].map((part) => clockText(new Date(toMs - part * chartWindowMs)).slice(0, 5));
+  const times = [1, 0.5, 0].map((part) =>
+    clockText(new Date(toMs - part * chartWindowMs)).slice(0, 5),
+  );
   return html`
     <div class="chart">
       <div class="axis values">${[1, 0.5, 0].map((part) => html`<span>${valueText(part * valueMax)}</span>`)}</div>

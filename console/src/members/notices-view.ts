@@ -1,11 +1,11 @@
 import type { MemberInfo } from '@lockstep/client';
 import { noLeaderProblem, seesOtherCluster } from '@lockstep/client/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
-import type { Console } from '../console.ts';
-import { fragmentOf } from '../page/address.ts';
+import type { Console } from '../console-state.ts';
 import { clockText, failureText } from '../page/format.ts';
-import { isUnderSubpath, isOtherCluster, pageBase } from '../page/site.ts';
-import { faultToleranceText, statesOf } from './outage.ts';
+import { isOtherCluster, isUnderSubpath, pageBase } from '../page/page-origin.ts';
+import { fragmentOf } from '../page/url-fragment.ts';
+import { faultToleranceText, statesOf } from './down-members.ts';
 
 export const alarmMeanings = {
   nospace:

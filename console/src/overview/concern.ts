@@ -1,5 +1,5 @@
 import type { Action } from '../actions/action.ts';
-import type { Address } from '../page/address.ts';
+import type { Address } from '../page/url-fragment.ts';
 
 /** A problem that needs an operator. */
 export interface Concern {

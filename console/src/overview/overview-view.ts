@@ -2,16 +2,16 @@ import { emptyBytes } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
-import type { Console } from '../console.ts';
-import { locksShown } from '../locks/lock-board.ts';
-import { statesOf } from '../members/outage.ts';
-import { fragmentOf, type View, viewAddress } from '../page/address.ts';
-import { useCaseList } from '../page/first-steps.ts';
+import type { Console } from '../console-state.ts';
+import { locksShown } from '../locks/locks-model.ts';
+import { statesOf } from '../members/down-members.ts';
+import { useCaseList } from '../page/empty-states.ts';
 import { countOf, countText, formatTime, nameText, secondsText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
+import { fragmentOf, type View, viewAddress } from '../page/url-fragment.ts';
 import { writeInfo } from '../page/widgets.ts';
+import { concernsOf } from './collect-concerns.ts';
 import type { Concern } from './concern.ts';
-import { concernsOf } from './concerns.ts';
 
 const concernsShown = 30;
 
@@ -54,7 +54,14 @@ function isStoreEmpty({ isChecking, keys, fleet, locks }: Console): boolean {
 }
 
 /** Lists what the console was unable to check. */
-function uncheckedNotes({ currentUser, cluster, locks, fleet, fleetFault, lostAt }: Console): string[] {
+function uncheckedNotes({
+  currentUser,
+  cluster,
+  locks,
+  fleet,
+  fleetFault,
+  lostAt,
+}: Console): string[] {
   if (lostAt !== undefined) return ['Changes since the connection was lost are not shown.'];
   if (currentUser.isLimited)
     return ['Only the hosts, jobs and locks you have permission to read are checked.'];

@@ -1,6 +1,6 @@
-import type { Console } from '../console.ts';
-import { viewAddress } from './address.ts';
+import type { Console } from '../console-state.ts';
 import { focus, isNarrow } from './rendering.ts';
+import { viewAddress } from './url-fragment.ts';
 
 /** Handles keyboard shortcuts of the page. The grids and lists handle other keys themselves. */
 export function handleKeys(event: KeyboardEvent, console: Console): void {

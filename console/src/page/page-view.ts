@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { keyed } from 'lit-html/directives/keyed.js';
-import type { Console } from '../console.ts';
+import type { Console } from '../console-state.ts';
 import { keyPanel } from '../editor/key-view.ts';
 import { newKeyPanel } from '../editor/new-key-view.ts';
 import { eventsPanel } from '../history/events-view.ts';
@@ -12,13 +12,13 @@ import { locksPanel } from '../locks/locks-view.ts';
 import { loginPanel } from '../login/login-view.ts';
 import { membersPanel } from '../members/members-view.ts';
 import { notices } from '../members/notices-view.ts';
-import { concernsOf } from '../overview/concerns.ts';
+import { concernsOf } from '../overview/collect-concerns.ts';
 import { overviewPanel } from '../overview/overview-view.ts';
-import { fragmentOf, type View, viewAddress, views } from './address.ts';
 import { countText, keyText } from './format.ts';
 import { icon } from './icons.ts';
-import { LazyModule } from './on-demand.ts';
-import { clusterLabel } from './site.ts';
+import { LazyModule } from './lazy-module.ts';
+import { clusterLabel } from './page-origin.ts';
+import { fragmentOf, type View, viewAddress, views } from './url-fragment.ts';
 import { clusterTag, toolButton } from './widgets.ts';
 
 export const fleetView = new LazyModule(() => import('../reboots/fleet-view.ts'));

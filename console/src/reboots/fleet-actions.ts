@@ -4,7 +4,7 @@ import { hostName, orderText, redCheckOf } from '@lockstep/reboot-coordinator/in
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { type Action, withRecheck } from '../actions/action.ts';
-import { LazyModule } from '../page/on-demand.ts';
+import { LazyModule } from '../page/lazy-module.ts';
 
 export const operatorModule = new LazyModule(() => import('./operator.ts'));
 

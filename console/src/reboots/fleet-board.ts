@@ -8,7 +8,7 @@ import {
   voterFault,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import type { HistoryEntry } from '@lockstep/reboot-coordinator/policy';
-import type { ClusterModel } from '../members/cluster-board.ts';
+import type { ClusterModel } from '../members/cluster-model.ts';
 import type { Concern } from '../overview/concern.ts';
 import { failureText } from '../page/format.ts';
 import { operatorModule } from './fleet-actions.ts';

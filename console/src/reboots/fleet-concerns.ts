@@ -15,8 +15,8 @@ import {
 import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
-import { viewAddress } from '../page/address.ts';
 import { countOf, failureText } from '../page/format.ts';
+import { viewAddress } from '../page/url-fragment.ts';
 import { fleetActions, groupActions, hostActions, versionActions } from './fleet-actions.ts';
 import type { FleetViewModel } from './fleet-view-model.ts';
 

@@ -16,14 +16,14 @@ import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Action } from '../actions/action.ts';
 import { actionButtons } from '../actions/action-view.ts';
-import type { Console } from '../console.ts';
-import { fragmentOf, viewAddress } from '../page/address.ts';
-import { emptyPage } from '../page/first-steps.ts';
+import type { Console } from '../console-state.ts';
+import { emptyPage } from '../page/empty-states.ts';
 import { countOf, countText, failureText, formatTime, secondsText } from '../page/format.ts';
+import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { fleetActions, groupActions, operatorModule, versionActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import { type FleetViewModel, type GroupViewModel, limitOf } from './fleet-view-model.ts';
-import { moveInGrid } from './grid-keys.ts';
+import { moveInGrid } from './grid-navigation.ts';
 import { hostDetail, signIcon, withHostLinks } from './host-view.ts';
 import { progress, timeline } from './rollout-view.ts';
 import { asFinished } from './timeline.ts';
@@ -209,11 +209,7 @@ function groupNotices({ blocks, heldBack, standstill }: GroupStatus): string[] {
   const texts = blocks.filter(needsNotice).map(withoutCure);
   // Add why the group is stalled, unless that is already listed or is a blocked version, which
   // appears above the groups.
-  if (
-    standstill &&
-    !needsNotice(standstill.block) &&
-    standstill.block.kind !== 'version_blocked'
-  ) {
+  if (standstill && !needsNotice(standstill.block) && standstill.block.kind !== 'version_blocked') {
     texts.push(`${standstill.name} cannot reboot: ${withoutCure(standstill.block)}`);
   }
   return heldBack === undefined ? texts : [...texts, heldBack];

@@ -17,10 +17,10 @@ import { firstOf, problemText } from '@lockstep/reboot-coordinator/internal/poli
 import type { Block, HistoryEntry, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { actionButtons } from '../actions/action-view.ts';
-import type { Console } from '../console.ts';
-import { fragmentOf, keyAddress, viewAddress } from '../page/address.ts';
+import type { Console } from '../console-state.ts';
 import { countText, failureText, formatTime, secondsText } from '../page/format.ts';
 import { outline } from '../page/icons.ts';
+import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { toolButton } from '../page/widgets.ts';
 import { hostActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';

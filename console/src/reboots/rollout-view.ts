@@ -2,8 +2,8 @@
 import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
 import type { HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
-import { fragmentOf, viewAddress } from '../page/address.ts';
 import { clockText, countOf, countText, formatTime, secondsText } from '../page/format.ts';
+import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import type { Reboot, Step } from './timeline.ts';
 
 const rebootsShown = 10;

@@ -4,33 +4,39 @@ import {
   bytesFromText,
   emptyBytes,
 } from '@lockstep/client/protocol';
-import { type Difference, isMetadataChange, keyIn, shortList, summarizePlan } from '@lockstep/editing';
+import {
+  type Difference,
+  isMetadataChange,
+  keyIn,
+  shortList,
+  summarizePlan,
+} from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { live } from 'lit-html/directives/live.js';
-import type { Console } from '../console.ts';
-import { parentOf } from '../page/address.ts';
-import { countOf, countText, failureText, keyText, formatTime } from '../page/format.ts';
+import type { Console } from '../console-state.ts';
+import { countOf, countText, failureText, formatTime, keyText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
+import { parentOf } from '../page/url-fragment.ts';
 import {
   checkbox,
-  radioGroup,
   clusterTag,
   fault,
   inputValueOf,
+  radioGroup,
   toolButton,
   truncateStart,
 } from '../page/widgets.ts';
-import { isSecretName } from '../values/secrets.ts';
+import { isSecretName } from '../values/mask-secrets.ts';
 import { differenceBox } from '../values/value-view.ts';
-import { scopeOfChange } from './change-scope.ts';
-import type { BulkOperation } from './comparisons.ts';
+import type { BulkOperation } from './bulk-comparisons.ts';
+import { type Plan, Transfer } from './bulk-transfer.ts';
 import { Export, type ExportedFile } from './export.ts';
 import { lastRestorePoints, type RestorePoint } from './restore-points.ts';
-import { type Plan, Transfer } from './transfer.ts';
+import { scopeOfChange } from './undo-scope.ts';
 
-export { mayChangeTypes } from './comparisons.ts';
+export { mayChangeTypes } from './bulk-comparisons.ts';
 
 const formatLabels: Readonly<Record<DocumentFormat, string>> = {
   json: 'JSON',
@@ -240,7 +246,10 @@ function secretKeyOf(job: BulkOperation, key: ByteString): ByteString {
 
 type MaskingKeyOf = (key: ByteString) => ByteString | undefined;
 
-function planList({ shown, changes, retyped, notes }: Plan, hiddenKey: MaskingKeyOf): TemplateResult {
+function planList(
+  { shown, changes, retyped, notes }: Plan,
+  hiddenKey: MaskingKeyOf,
+): TemplateResult {
   const rest = changes.filter((change) => !isMetadataChange(change)).length - shown.length;
   return html`
     ${notes.length === 0 ? nothing : html`<p class="notice">${shortList(notes, ' ')}</p>`}

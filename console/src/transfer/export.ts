@@ -3,7 +3,7 @@ import type { DocumentFormat } from '@lockstep/editing/formats';
 import { type ExportedFolder, readFolder, renderedFile } from '@lockstep/editing/write';
 import { isInternal } from '../keys/key-index.ts';
 import { bytesOf, bytesText, failureText } from '../page/format.ts';
-import { maskedValue } from '../values/secrets.ts';
+import { maskedValue } from '../values/mask-secrets.ts';
 
 /** The size of the largest file that the page imports or exports. */
 export const fileBytesMax = 16 * 1024 * 1024;

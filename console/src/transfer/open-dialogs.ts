@@ -1,10 +1,10 @@
 import type { KeyValue } from '@lockstep/client';
 import { noLease, textFromBytes } from '@lockstep/client/protocol';
-import type { Console } from '../console.ts';
+import type { Console } from '../console-state.ts';
 import { type OpenKey, valueIn } from '../editor/open-key.ts';
 import type { LoggedEvent } from '../history/event-log.ts';
-import { LazyModule } from '../page/on-demand.ts';
-import type { BulkOperation } from './comparisons.ts';
+import { LazyModule } from '../page/lazy-module.ts';
+import type { BulkOperation } from './bulk-comparisons.ts';
 
 export const transferDialogs = new LazyModule(() => import('./dialog-view.ts'));
 

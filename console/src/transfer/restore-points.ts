@@ -34,7 +34,9 @@ export async function lastRestorePoints(client: Client, prefix: string): Promise
     const authors = [...new Set(changes.flatMap(({ kv }) => kv.author ?? []))];
     const isTruncated = more && changes.at(-1) === events.at(-1);
     const subject =
-      keys.length === 1 ? keys[0] : `${isTruncated ? 'at least ' : ''}${countOf(keys.length, 'key')}`;
+      keys.length === 1
+        ? keys[0]
+        : `${isTruncated ? 'at least ' : ''}${countOf(keys.length, 'key')}`;
     const changeKind = changes.every(({ type }) => type === 'delete') ? 'deleted' : 'written';
     return {
       time: changes[0]?.kv.writtenAt?.getTime(),

@@ -5,9 +5,9 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { flagOf } from '../editor/key-writer.ts';
 import { countOf, countText } from '../page/format.ts';
 import { radioGroup, readOnlyText } from '../page/widgets.ts';
-import { changedLines, type DiffLine } from './difference.ts';
-import { maskedValue } from './secrets.ts';
-import { formLabels, formatValue, type ValueFormat } from './value-form.ts';
+import { changedLines, type DiffLine } from './line-diff.ts';
+import { maskedValue } from './mask-secrets.ts';
+import { formatValue, formLabels, type ValueFormat } from './value-format.ts';
 
 /** Displayed values are truncated to this length, to keep the page fast. */
 const shownCharactersMax = 200_000;

@@ -3,8 +3,8 @@ import type { Client } from '@lockstep/client';
 import type { CheckResult, HookFacts, HookResult, Host, Need } from '@lockstep/reboot-coordinator';
 import type { AgentCheck } from '@lockstep/reboot-coordinator/node';
 import type { App, AppFacts } from './app.ts';
+import { healthEveryMs, healthMsMax, updateKey } from './demo-settings.ts';
 import { get } from './http-get.ts';
-import { healthEveryMs, healthMsMax, updateKey } from './plan.ts';
 
 const drainMsMax = 15_000;
 

@@ -1,11 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
 import { type FleetStatus, Operator } from '@lockstep/reboot-coordinator';
-import { GroupProxy } from './group-proxy.ts';
-import { get } from './http-get.ts';
-import { Machine } from './machine.ts';
-import type { Ports } from './machine-messages.ts';
-import { Outages } from './outages.ts';
 import {
   fleetPolicy,
   groupPolicy,
@@ -14,8 +9,13 @@ import {
   type Pace,
   requestEveryMs,
   updateKey,
-} from './plan.ts';
-import { Store } from './store.ts';
+} from './demo-settings.ts';
+import { GroupProxy } from './group-proxy.ts';
+import { get } from './http-get.ts';
+import { Machine } from './machine.ts';
+import type { Ports } from './machine-messages.ts';
+import { Outages } from './outages.ts';
+import { Store } from './store-cluster.ts';
 
 export interface DemoOptions {
   readonly directory: string;

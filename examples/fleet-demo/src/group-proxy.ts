@@ -2,10 +2,10 @@ import { createServer, type IncomingMessage, request, type ServerResponse } from
 import { type AddressInfo, connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readyPath, viaHeader } from './app.ts';
+import { healthEveryMs, healthMsMax, passedChecksMin } from './demo-settings.ts';
 import { get } from './http-get.ts';
 import type { Ports } from './machine-messages.ts';
 import { Outages } from './outages.ts';
-import { healthEveryMs, healthMsMax, passedChecksMin } from './plan.ts';
 
 interface Backend {
   /** The host's ports; undefined until it first starts. */

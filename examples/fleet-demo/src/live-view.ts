@@ -1,8 +1,8 @@
 import type { FleetStatus, HostState, HostStatus } from '@lockstep/reboot-coordinator';
 import type { Demo } from './demo.ts';
-import { groups } from './plan.ts';
+import { groups } from './demo-settings.ts';
+import type { RolloutView } from './run-update.ts';
 import type { Paint, Terminal } from './terminal.ts';
-import type { RolloutView } from './update.ts';
 
 const paints: Readonly<Record<HostState, Paint>> = {
   idle: 'dim',

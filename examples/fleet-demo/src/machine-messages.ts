@@ -1,5 +1,5 @@
 import type { AppFacts } from './app.ts';
-import type { Pace } from './plan.ts';
+import type { Pace } from './demo-settings.ts';
 
 /** The arguments of the host's process. */
 export interface BootSettings extends AppFacts {

@@ -1,8 +1,8 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
+import type { Pace } from './demo-settings.ts';
 import type { BootSettings, Ports, Report } from './machine-messages.ts';
-import type { Pace } from './plan.ts';
 
 export interface MachineEvents {
   up(ports: Ports): void;

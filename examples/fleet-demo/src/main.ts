@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Demo } from './demo.ts';
+import { kernelAfter, quickPace, usualPace } from './demo-settings.ts';
 import { LiveView } from './live-view.ts';
-import { kernelAfter, quickPace, usualPace } from './plan.ts';
 import { reportOf, summaryOf } from './report.ts';
-import { faultsOf, type Result, resultOf } from './result.ts';
+import { faultsOf, type Result, resultOf } from './rollout-result.ts';
+import { runUpdate, type Update } from './run-update.ts';
 import { messageOf, stopSignal } from './stop-signal.ts';
 import { Terminal } from './terminal.ts';
-import { runUpdate, type Update } from './update.ts';
 
 const usage = `Usage: npm run demo:fleet -- [options]
 

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { type Output, svgOf } from './recording.ts';
+import { type Output, svgOf } from './terminal-to-svg.ts';
 
 const demo = fileURLToPath(new URL('main.js', import.meta.url));
 const picture = new URL('../../../docs/pictures/fleet-demo.svg', import.meta.url);

@@ -1,4 +1,4 @@
-import { faultsOf, type GroupResult, type HostResult, type Result } from './result.ts';
+import { faultsOf, type GroupResult, type HostResult, type Result } from './rollout-result.ts';
 
 export function reportOf(result: Result): string[] {
   const { update, rollout, groups } = result;

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Demo } from './demo.ts';
-import { kernelAfter, usualPace } from './plan.ts';
-import { Shop } from './shop.ts';
+import { kernelAfter, usualPace } from './demo-settings.ts';
+import { hasEnded, type Update } from './run-update.ts';
+import { Shop } from './shop-service.ts';
 import { messageOf, stopSignal } from './stop-signal.ts';
-import { hasEnded, type Update } from './update.ts';
 
 const pollMs = 500;
 /** Time to open the console before the first update, and to read between updates. */

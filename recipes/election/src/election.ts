@@ -33,7 +33,7 @@ import {
   type WaitEnds,
   workUnder,
 } from '@lockstep/locks/internal';
-import { waitUntilElected } from './candidacy.ts';
+import { waitUntilElected } from './campaign.ts';
 import {
   type Candidate,
   type CandidateRecord,
@@ -59,7 +59,7 @@ import {
   taskOf,
   tracedWork,
 } from './leader-loop.ts';
-import { leaseOptionsIn, openOwnSession, joinSharedSession } from './session-handle.ts';
+import { joinSharedSession, leaseOptionsIn, openOwnSession } from './session-handle.ts';
 import { Term } from './term.ts';
 
 /** The lease options apply to the session that each campaign opens. */

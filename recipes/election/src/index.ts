@@ -8,21 +8,12 @@ export {
   inspectElection,
 } from './election.ts';
 export { MissedRunError, OverdueRunError, TransferError } from './errors.ts';
+export type { JobErrorContext } from './jobs/job-error-reporter.ts';
 export { listJobs } from './jobs/job-list.ts';
 export { type JobPause, pauseJob, resumeJob } from './jobs/job-pause.ts';
-export type { MissedRuns } from './jobs/job-plan.ts';
 export { removeJob } from './jobs/job-removal.ts';
-export type { JobErrorContext } from './jobs/job-reports.ts';
 export type { JobResult, MissReason, RunResult, UnstartedRuns } from './jobs/job-results.ts';
-export type {
-  CronRun,
-  CronTask,
-  JobContext,
-  JobRun,
-  JobTask,
-  ScheduledRun,
-  ScheduledTask,
-} from './jobs/job-run.ts';
+export type { MissedRuns } from './jobs/job-scheduler.ts';
 export {
   inspectJob,
   type JobRunStatus,
@@ -36,6 +27,15 @@ export {
 } from './jobs/periodic-job.ts';
 export { type RunNowOptions, runJobNow } from './jobs/run-now.ts';
 export type { StartedRun } from './jobs/run-requests.ts';
+export type {
+  CronRun,
+  CronTask,
+  JobContext,
+  JobRun,
+  JobTask,
+  ScheduledRun,
+  ScheduledTask,
+} from './jobs/task-types.ts';
 export type { Leader } from './leader.ts';
 export type { LeaderCallbacks, LeaderTask, RunOptions } from './leader-loop.ts';
 export type { Term } from './term.ts';

@@ -17,8 +17,8 @@ import {
 import { LockLostError } from '@lockstep/locks';
 import {
   detectLoss,
-  isOutage,
   isCausedByAbort,
+  isOutage,
   RightsGap,
   Run,
   traceTask,
@@ -250,7 +250,11 @@ function runTerm<Value>(
   const { session } = term;
   const { client } = session;
   const run = new Run(client, [], term.keys);
-  const served = runTaskAndResign(term, (stop) => run.perform(async () => task(term, stop)), signal);
+  const served = runTaskAndResign(
+    term,
+    (stop) => run.perform(async () => task(term, stop)),
+    signal,
+  );
   const end = keepOpen(
     client,
     () => run.awaitsCaller(),

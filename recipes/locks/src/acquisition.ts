@@ -8,7 +8,6 @@ import {
   pause,
   type Session,
 } from '@lockstep/client';
-import { admit } from './admission.ts';
 import { closedErrorMapper, isOutage } from './errors.ts';
 import type { Ownership } from './lock.ts';
 import type { LockSpec } from './lock-spec.ts';
@@ -18,6 +17,7 @@ import type { SessionSource } from './session-source.ts';
 import { removeStaleEntries } from './stale-entry.ts';
 import { shedError, TimedWait } from './timed-wait.ts';
 import { noDeadline, WaitDeadline, type WaitEnds } from './wait-deadline.ts';
+import { admit } from './waiter-throttle.ts';
 
 /** One call of `acquire` or `tryAcquire`. */
 export interface LockRequest<Held> {

@@ -2,11 +2,11 @@ import { type CallOptions, type Client, type KeyValue, op } from '@lockstep/clie
 import { kindInQueueKey, warn } from '@lockstep/client/internal';
 import { DeadlockError, ReentryError } from './errors.ts';
 import { HeldLocks } from './held-locks.ts';
-import { objectIn } from './holder.ts';
+import { objectIn } from './holder-info.ts';
 import type { LockSpec } from './lock-spec.ts';
 import { isQueueEntry } from './name.ts';
 import type { QueueEntry } from './queue-entry.ts';
-import { awaitingRuns, keysOf, type Run, runsOfCaller } from './reentry.ts';
+import { awaitingRuns, keysOf, type Run, runsOfCaller } from './task-context.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
 
 /**
@@ -43,7 +43,10 @@ export interface LockWait {
  * itself or tasks are waiting for each other's mutexes. This is only detectable for tasks started
  * by `run`. Other long waits made while holding a lock get a warning.
  */
-export async function waitWithDeadlockCheck(turns: Promise<unknown>, wait: LockWait): Promise<void> {
+export async function waitWithDeadlockCheck(
+  turns: Promise<unknown>,
+  wait: LockWait,
+): Promise<void> {
   const { client } = wait;
   let isOver = false;
   let detector: DeadlockDetector | undefined;

@@ -11,10 +11,10 @@ import {
   whenAborted,
 } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
-import { freedBy } from './free-lock.ts';
+import { freedBy } from './force-release.ts';
 import type { LockSpec } from './lock-spec.ts';
 import type { QueueEntry } from './queue-entry.ts';
-import { runsOf } from './reentry.ts';
+import { runsOf } from './task-context.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 export interface HeldLock {

@@ -1,5 +1,5 @@
 /** Distributed locks over a session. */
-export { AllOf, acquireAll } from './all-of.ts';
+export { AllOf, acquireAll } from './acquire-all.ts';
 export * from './deprecated-exports.ts';
 export {
   DeadlockError,
@@ -8,8 +8,8 @@ export {
   NoLimitError,
   ReentryError,
 } from './errors.ts';
-export { type FreeOptions, type FreeOutcome, freeLock } from './free-lock.ts';
-export type { HolderOptions, LockHolder, LockOptions, LockQueue } from './holder.ts';
+export { type FreeOptions, type FreeOutcome, freeLock } from './force-release.ts';
+export type { HolderOptions, LockHolder, LockOptions, LockQueue } from './holder-info.ts';
 export { Lock, type LockEnd, type Ownership } from './lock.ts';
 export { type AcquireOptions, Lockable, type RunOptions, type TryOptions } from './lockable.ts';
 export { inspectMutex, Mutex } from './mutex.ts';

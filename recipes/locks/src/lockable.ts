@@ -9,12 +9,12 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { type LockRequest, tryLock, waitForLock } from './acquisition.ts';
+import { TaskLocks } from './job-task-locks.ts';
 import type { Lock, Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
-import { runsOf } from './reentry.ts';
 import { type RunLimit, runLimitRules, runTask, type Task } from './run-task.ts';
 import { type LockLeaseOptions, type SessionSource, sessionSource } from './session-source.ts';
-import { TaskLocks } from './task-locks.ts';
+import { runsOf } from './task-context.ts';
 import { tracedKindOf } from './traced-task.ts';
 import { measuredWait, type WaitDetails } from './traced-wait.ts';
 

@@ -7,13 +7,13 @@ import {
   type LockOptions,
   type LockQueue,
   lockRules,
-} from './holder.ts';
+} from './holder-info.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
-import { conditionsIfFree, readQueues } from './queue.ts';
 import { waitsBehind } from './queue-rules.ts';
+import { conditionsIfFree, readQueues } from './read-queues.ts';
 import { staleEntriesOf } from './stale-entry.ts';
 
 const kind = 'mutex';

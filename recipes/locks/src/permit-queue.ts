@@ -1,5 +1,5 @@
 import type { KeyValue } from '@lockstep/client';
-import { objectIn } from './holder.ts';
+import { objectIn } from './holder-info.ts';
 
 export interface Permit {
   readonly weight: number;

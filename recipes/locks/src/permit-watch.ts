@@ -8,8 +8,14 @@ import {
 } from '@lockstep/client/internal';
 import { isQueueEntry } from './name.ts';
 import { PermitQueue, permitIn } from './permit-queue.ts';
-import { watchUntil, newestMax, type Queues, type QueuesRequest, readQueues } from './queue.ts';
 import type { QueueEntry } from './queue-entry.ts';
+import {
+  newestMax,
+  type Queues,
+  type QueuesRequest,
+  readQueues,
+  watchUntil,
+} from './read-queues.ts';
 import { allowsWeight, limitKey, type StoredLimit, validLimitIn } from './semaphore-limit.ts';
 import { noDeadline } from './wait-deadline.ts';
 

@@ -1,6 +1,6 @@
 import { type CallOptions, type Client, CompactedError } from '@lockstep/client';
 import { type QueueCount, shareOf, type TurnRule, Turns } from '@lockstep/client/internal';
-import { readQueues } from './queue.ts';
+import { readQueues } from './read-queues.ts';
 
 export interface CountResult extends QueueCount {
   readonly revision: number;

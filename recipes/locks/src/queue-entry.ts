@@ -25,10 +25,16 @@ import {
 import { Refusals } from './denied-writes.ts';
 import { entryGone, LockLostError } from './errors.ts';
 import { newEntryId } from './name.ts';
-import { type Queues, type QueuesRequest, readQueues } from './queue.ts';
 import { countQueue } from './queue-count.ts';
+import {
+  atTheHead,
+  findPredecessor,
+  firstView,
+  type QueueView,
+  viewFromTurn,
+} from './queue-predecessor.ts';
 import type { QueueRules } from './queue-rules.ts';
-import { atTheHead, firstView, findPredecessor, type QueueView, viewFromTurn } from './queue-view.ts';
+import { type Queues, type QueuesRequest, readQueues } from './read-queues.ts';
 import { noDeadline } from './wait-deadline.ts';
 
 export interface TurnOptions {

@@ -1,6 +1,6 @@
 /** The wait for a lock that is not free. */
 
-import { waitWithDeadlockCheck, type LockWait } from './deadlock.ts';
+import { type LockWait, waitWithDeadlockCheck } from './deadlock.ts';
 import type { LockSpec } from './lock-spec.ts';
 import { abandon, type QueueEntry, type TurnOptions } from './queue-entry.ts';
 import type { TimedWait } from './timed-wait.ts';

@@ -8,10 +8,10 @@ import {
 } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
 import { workUnder } from './held-locks.ts';
+import { TaskLocks } from './job-task-locks.ts';
 import type { Lock } from './lock.ts';
 import type { LockSpec } from './lock-spec.ts';
-import { Run } from './reentry.ts';
-import { TaskLocks } from './task-locks.ts';
+import { Run } from './task-context.ts';
 import { type TaskDetails, tracedKindOf, traceTask } from './traced-task.ts';
 
 export interface RunLimit {

@@ -8,14 +8,14 @@ import {
   type LockOptions,
   lockRules,
   objectIn,
-} from './holder.ts';
+} from './holder-info.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable } from './lockable.ts';
 import { checkedName, isQueueEntry } from './name.ts';
-import { conditionsIfFree, readQueues } from './queue.ts';
 import { abandon } from './queue-entry.ts';
 import { waitsBehind } from './queue-rules.ts';
+import { conditionsIfFree, readQueues } from './read-queues.ts';
 import { sessionSource } from './session-source.ts';
 import { staleEntriesOf } from './stale-entry.ts';
 

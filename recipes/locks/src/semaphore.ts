@@ -14,7 +14,13 @@ import {
   type TurnRule,
 } from '@lockstep/client/internal';
 import { entryGone, LimitMismatchError, NoLimitError } from './errors.ts';
-import { holderOf, holderRecord, type LockHolder, type LockOptions, lockRules } from './holder.ts';
+import {
+  holderOf,
+  holderRecord,
+  type LockHolder,
+  type LockOptions,
+  lockRules,
+} from './holder-info.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable, type TryOptions } from './lockable.ts';
@@ -22,10 +28,10 @@ import { checkedName, isQueueEntry } from './name.ts';
 import { permitIn } from './permit-queue.ts';
 import { waitUntilFits } from './permit-wait.ts';
 import { PermitWatch } from './permit-watch.ts';
-import { noKeysAfter, readQueues } from './queue.ts';
 import { countQueue } from './queue-count.ts';
 import type { QueueEntry, TurnOptions } from './queue-entry.ts';
 import { waitsBehind } from './queue-rules.ts';
+import { noKeysAfter, readQueues } from './read-queues.ts';
 import {
   allowsWeight,
   checkWeight,

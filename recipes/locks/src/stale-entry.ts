@@ -1,8 +1,8 @@
 import { type CallOptions, compare, op, type Session } from '@lockstep/client';
 import { invalid, SharedSession } from '@lockstep/client/internal';
-import { type HolderOptions, holderOf } from './holder.ts';
+import { type HolderOptions, holderOf } from './holder-info.ts';
 import { isQueueEntry, type QueueKind } from './name.ts';
-import { readQueues } from './queue.ts';
+import { readQueues } from './read-queues.ts';
 
 /** Selects the queue entries that earlier sessions of a crashed process may have left. */
 export interface StaleEntries {

@@ -1,9 +1,9 @@
 import type { Client } from '@lockstep/client';
 import { Contention } from './contention.ts';
+import type { LoadShedder } from './load-shedding.ts';
 import type { LockSpec } from './lock-spec.ts';
 import type { QueueEntry } from './queue-entry.ts';
 import { abandonAndSample, type Blocker, lookUpHolder } from './queue-sampling.ts';
-import type { LoadShedder } from './shedding.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
 
 /** Ends the attempt of a waiter that is shed. It never reaches the caller. */
@@ -23,7 +23,7 @@ interface TimedRequest {
 
 /**
  * Handles the last moments of a lock request that can give up, through `timeoutMs` or a signal: it
- * finds out who holds the lock, and leaves early if the lock is collapsing (see `shedding.ts`).
+ * finds out who holds the lock, and leaves early if the lock is collapsing (see `load-shedding.ts`).
  */
 export class TimedWait {
   /** Set when the waiter is shed. It rejoins the queue if it is still waiting at this time. */

@@ -16,7 +16,7 @@ export {
 } from './coordinator/coordinator-status.ts';
 export type {
   /** @deprecated Not meant for applications. */ HostPreview as Foreseen,
-} from './coordinator/preview.ts';
+} from './coordinator/host-preview.ts';
 export {
   /** @deprecated Not meant for applications. */ FleetLock,
   /** @deprecated Not meant for applications. */ type FleetLockAnswer,
@@ -30,4 +30,4 @@ export {
 export {
   /** @deprecated Not meant for applications. */ checkedGroup,
   /** @deprecated Not meant for applications. */ checkedId,
-} from './store/names.ts';
+} from './store/validate-names.ts';

@@ -21,7 +21,8 @@ export type { AgentOptions } from './agent/options.ts';
 export type { ConditionCheck } from './coordinator/conditions.ts';
 export { type CoordinateOptions, coordinate } from './coordinator/coordinate.ts';
 export type { CoordinatorOptions } from './coordinator/coordinator.ts';
-export type { HoldersToImport, ImportOutcome } from './coordinator/import-holders.ts';
+export type { HostPreview } from './coordinator/host-preview.ts';
+export type { HoldersToImport, ImportOutcome } from './coordinator/import-slot-holders.ts';
 export type { ObserveOptions } from './coordinator/observe-fleet.ts';
 export { Operator, type OperatorOptions } from './coordinator/operator.ts';
 export type {
@@ -35,10 +36,9 @@ export type {
   OpenOptions,
   PolicyOptions,
   PolicyPreview,
-} from './coordinator/policies.ts';
-export type { HostPreview } from './coordinator/preview.ts';
+} from './coordinator/policy-writer.ts';
 export * from './deprecated-exports.ts';
 export * from './policy/index.ts';
 export type { HostFacts } from './policy/steps/registration.ts';
 export { HostRefusedError } from './store/errors.ts';
-export type { HistoryOptions } from './store/history.ts';
+export type { HistoryOptions } from './store/reboot-history.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type ClosedError, DeniedError, Maintenance } from '@lockstep/client';
 import { Election } from '@lockstep/election';
-import { historySentence } from '../src/description/history.ts';
+import { historySentence } from '../src/description/format-history.ts';
 import { coordinate } from '../src/index.ts';
 import { startFleet, type TestFleet } from './support/fleet.ts';
 import { waitingFleet } from './support/waiting-fleet.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openingText } from '../src/description/group.ts';
+import { openingText } from '../src/description/format-group.ts';
 import { startFleet, type TestFleet } from './support/fleet.ts';
 
 async function ready(fleet: TestFleet, count: number): Promise<void> {

@@ -5,7 +5,7 @@ import { AlertRecorder } from '../src/coordinator/alert-recorder.ts';
 import { hostLines, patchReport } from '../src/description/index.ts';
 import { fleetMetrics } from '../src/node/server/metrics.ts';
 import { Fleet, FleetKeys, statusOf } from '../src/policy/internal.ts';
-import { decide } from '../src/policy/rules/decision.ts';
+import { decide } from '../src/policy/rules/decide-grants.ts';
 
 const minuteMs = 60_000;
 const now = Date.UTC(2026, 4, 4, 12);

@@ -1,7 +1,7 @@
 import type { InvalidError } from '@lockstep/client';
 import { checkedOptions, invalid, optionRule as rule } from '@lockstep/client/internal';
 import { StaleTokenError } from './errors.ts';
-import type { RedisArgument, ScriptRedis } from './redis.ts';
+import type { RedisArgument, ScriptRedis } from './redis-client-types.ts';
 
 /**
  * A lock from `@lockstep/locks`, an election term, or any other holder with an increasing token.

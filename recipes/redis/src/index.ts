@@ -14,6 +14,6 @@ export type {
   RedisArgument,
   RedisConnection,
   ScriptRedis,
-} from './redis.ts';
+} from './redis-client-types.ts';
 export { Redlock, type RedlockAbortSignal, type RedlockSettings } from './redlock.ts';
 export { RedlockLock } from './redlock-lock.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '@lockstep/client';
-import type { OriginRedis, RedisArgument, RedisConnection } from './redis.ts';
+import type { OriginRedis, RedisArgument, RedisConnection } from './redis-client-types.ts';
 
 /** A mirror's source and progress, stored in Redis under `markKey`. */
 export interface Checkpoint {

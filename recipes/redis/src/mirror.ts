@@ -23,7 +23,7 @@ import {
 } from '@lockstep/client/internal';
 import { MirrorMismatchError } from './errors.ts';
 import { type Checkpoint, MirrorTarget } from './mirror-target.ts';
-import type { OriginRedis, RedisArgument } from './redis.ts';
+import type { OriginRedis, RedisArgument } from './redis-client-types.ts';
 
 export interface MirrorOptions {
   /** The key prefix to mirror. An empty string mirrors all keys. */

@@ -5,9 +5,9 @@ import {
   type OptionRules,
   optionRule as rule,
 } from '@lockstep/client/internal';
-import { checkedName } from './name.ts';
-import { type SnapshotOptions, watchSnapshots } from './snapshot.ts';
-import { type WaitOptions, withTimeout } from './wait.ts';
+import { type SnapshotOptions, watchSnapshots } from './key-snapshots.ts';
+import { checkedName } from './validation.ts';
+import { type WaitOptions, withTimeout } from './wait-timeout.ts';
 
 export interface CloseBarrierOptions extends CallOptions {
   /** A name for {@link Barrier.inspect} to return, such as a hostname or deployment. */

@@ -9,9 +9,9 @@ import {
 } from '@lockstep/client';
 import { checkedClient, invalid } from '@lockstep/client/internal';
 import { ResetError } from './errors.ts';
-import { checkedCount, checkedId, checkedName } from './name.ts';
-import { type SnapshotOptions, watchSnapshots } from './snapshot.ts';
-import { type WaitOptions, withTimeout } from './wait.ts';
+import { type SnapshotOptions, watchSnapshots } from './key-snapshots.ts';
+import { checkedCount, checkedId, checkedName } from './validation.ts';
+import { type WaitOptions, withTimeout } from './wait-timeout.ts';
 
 /**
  * A countdown latch: each participant counts down once, and other clients wait for the count to

@@ -1,11 +1,11 @@
 import { ClosedError, compare, LeaseLostError, op, pause, type Session } from '@lockstep/client';
 import { invalid, LinkedController } from '@lockstep/client/internal';
+import { BarrierKeys, type Entrant, type Round } from './double-barrier-keys.ts';
+import { Visit } from './double-barrier-leave.ts';
 import { ReplacedError } from './errors.ts';
-import { checkedCount, checkedId, checkedName } from './name.ts';
-import { BarrierKeys, type Entrant, type Round } from './round.ts';
-import { type Snapshot, snapshotOf, snapshotReads, watchSnapshots } from './snapshot.ts';
-import { Visit } from './visit.ts';
-import { unlessAborted, type WaitOptions, withTimeout } from './wait.ts';
+import { type Snapshot, snapshotOf, snapshotReads, watchSnapshots } from './key-snapshots.ts';
+import { checkedCount, checkedId, checkedName } from './validation.ts';
+import { unlessAborted, type WaitOptions, withTimeout } from './wait-timeout.ts';
 
 export interface DoubleBarrierOptions {
   /** The number of participants per round. All participants must use the same number. */
@@ -180,8 +180,7 @@ export class DoubleBarrier {
    */
   #removeEntry({ client, leaseId, lost }: Session, own: Entrant | undefined, entry: number): void {
     const key = this.#keys.here(this.#id);
-    const isOwn =
-      own === undefined ? compare.lease(key, '=', leaseId) : this.#keys.isPresent(own);
+    const isOwn = own === undefined ? compare.lease(key, '=', leaseId) : this.#keys.isPresent(own);
     const attempt = async (): Promise<void> => {
       while (!lost.aborted && (own !== undefined || entry === this.#enterCalls)) {
         try {

@@ -18,10 +18,10 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { nanoid } from 'nanoid';
+import { type Snapshot, watchSnapshots } from './key-snapshots.ts';
 import { Membership } from './membership.ts';
-import { checkedId, checkedName } from './name.ts';
-import { type Snapshot, watchSnapshots } from './snapshot.ts';
-import { unlessAborted, type WaitOptions, waitRules, withTimeout } from './wait.ts';
+import { checkedId, checkedName } from './validation.ts';
+import { unlessAborted, type WaitOptions, waitRules, withTimeout } from './wait-timeout.ts';
 
 // `undefined` is a separate member because option values are listed only from string unions.
 type IfTakenOption =

@@ -16,7 +16,7 @@ import {
 } from '@lockstep/client';
 import { backoffMs, LinkedController, onStoreReplaced } from '@lockstep/client/internal';
 import { ReplacedError } from './errors.ts';
-import { type WaitOptions, withTimeout } from './wait.ts';
+import { type WaitOptions, withTimeout } from './wait-timeout.ts';
 
 export interface MembershipParts<Value> {
   readonly client: Client;

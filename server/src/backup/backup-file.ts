@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { messageOf } from '@lockstep/client/internal/base';
-import { MachineRestorer } from '../core/machine-restorer.ts';
-import { isDatabase, type ReadableFile } from '../etcd/file/database.ts';
-import { readEtcdSnapshot } from '../etcd/file/etcd-snapshot.ts';
+import { MachineRestorer } from '../core/state-restorer.ts';
+import { isDatabase, type ReadableFile } from '../etcd/file/bbolt-reader.ts';
+import { readEtcdSnapshot } from '../etcd/file/snapshot-reader.ts';
 import { BackupError } from '../storage/errors.ts';
 import { BackupDecoder, type BackupHeader } from '../storage/snapshots/backup-decoder.ts';
 import { backupBlockBytes, backupDigestBytes } from '../storage/snapshots/snapshot-format.ts';

@@ -13,7 +13,7 @@ export {
   /** @deprecated Not meant for applications. */ type LogWrites,
   /** @deprecated Not meant for applications. */ readLogWrites,
   /** @deprecated Not meant for applications. */ type WritesInLog,
-} from './log-writes.ts';
+} from './read-log-writes.ts';
 export {
   /** @deprecated Not meant for applications. */ revisionBumpDefault,
 } from './restore.ts';

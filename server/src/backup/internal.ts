@@ -4,4 +4,4 @@
 import './index.ts';
 
 export { BackupDecoder } from '../storage/snapshots/backup-decoder.ts';
-export { readLogWrites } from './log-writes.ts';
+export { readLogWrites } from './read-log-writes.ts';

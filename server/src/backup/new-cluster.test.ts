@@ -4,10 +4,10 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { keysOf } from '../../test/support/store-requests.ts';
 import type { Command } from '../core/commands/command.ts';
 import { encodeCommand } from '../core/commands/command-codec.ts';
-import { Machine } from '../core/machine.ts';
-import { MachineRestorer } from '../core/machine-restorer.ts';
 import { emptyMembership } from '../core/raft/membership.ts';
 import type { Entry } from '../core/raft/types.ts';
+import { Machine } from '../core/state-machine.ts';
+import { MachineRestorer } from '../core/state-restorer.ts';
 import { applyWholeLog, NewClusterState, recordsOf, restoredIds } from './new-cluster.ts';
 
 const list = [

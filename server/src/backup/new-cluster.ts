@@ -1,11 +1,11 @@
 /** Creates a new cluster with the state of an old cluster that has lost its quorum. */
 import { type Build, historyVersion, thisBuild } from '../core/cluster/cluster-version.ts';
-import { restoredHistory } from '../core/cluster/history.ts';
 import type { MemberRecord } from '../core/cluster/member-table.ts';
-import { Machine } from '../core/machine.ts';
-import { sections } from '../core/machine-image.ts';
-import { MachineRestorer } from '../core/machine-restorer.ts';
+import { restoredHistory } from '../core/cluster/store-lineage.ts';
 import { decodeChange } from '../core/raft/membership.ts';
+import { Machine } from '../core/state-machine.ts';
+import { MachineRestorer } from '../core/state-restorer.ts';
+import { sections } from '../core/state-snapshot.ts';
 import type { Recovered } from '../member/bootstrap.ts';
 import { termAt, termStepMax } from '../member/cluster-time.ts';
 import {

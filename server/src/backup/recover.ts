@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Machine } from '../core/machine.ts';
 import { membershipOf } from '../core/raft/membership.ts';
+import type { Machine } from '../core/state-machine.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
 import { SystemDisk } from '../io/system-disk.ts';
 import { openDirectory, type Recovered } from '../member/bootstrap.ts';
@@ -14,7 +14,12 @@ import {
   recordsOf,
   singleMemberIds,
 } from './new-cluster.ts';
-import { isBeingReplaced, oldDirectoryOf, restoreOldFiles, restoreOwnership } from './old-files.ts';
+import {
+  isBeingReplaced,
+  oldDirectoryOf,
+  restoreOldFiles,
+  restoreOwnership,
+} from './replace-member-files.ts';
 import { replaceMember, revisionBumpDefault, segmentBytesDefault } from './restore.ts';
 
 export interface RecoverOptions {

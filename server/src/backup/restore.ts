@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { Machine } from '../core/machine.ts';
 import { membershipOf } from '../core/raft/membership.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
+import type { Machine } from '../core/state-machine.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
 import { rethrowWithAdvice, SystemDisk } from '../io/system-disk.ts';
+import type { Disk } from '../io-interfaces.ts';
 import { createWithState, genesisIndex, genesisTerm } from '../member/bootstrap.ts';
 import type { InitialMember } from '../member/membership/cluster-identity.ts';
-import type { Disk } from '../ports.ts';
 import {
   clearUnfinished,
   type DirectoryIdentity,
@@ -27,11 +27,11 @@ import {
 } from './new-cluster.ts';
 import {
   isBeingReplaced,
+  moveToOldDirectory,
   restoreOldFiles,
   restoreOwnership,
-  moveToOldDirectory,
   syncDirectory,
-} from './old-files.ts';
+} from './replace-member-files.ts';
 
 /**
  * The amount that a restore adds to the revision. As etcd recommends, it is large enough that none

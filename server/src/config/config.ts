@@ -5,6 +5,12 @@
  * all problems.
  */
 export { ConfigError } from './config-error.ts';
+export {
+  type GatewayConfig,
+  type GatewaySources,
+  resolveGatewayConfig,
+  type UpstreamTls,
+} from './gateway-config.ts';
 export { type MemberConfig, resolveConfig } from './member.ts';
 export { type ClusterEntry, splitAddress } from './setting-kinds.ts';
 export {
@@ -29,10 +35,4 @@ export {
   rawFromOptions,
   rawFromSettings,
 } from './sources.ts';
-export {
-  type GatewayConfig,
-  type GatewaySources,
-  resolveGatewayConfig,
-  type UpstreamTls,
-} from './upstream.ts';
 export { type FileSettings, rawFromYaml, readYaml } from './yaml-file.ts';

@@ -1,12 +1,11 @@
 /**
  * Reads etcd's flags and environment variables, and merges them with Lockstep's own and with the
- * configuration file. `etcd-flags.ts` lists the flags, and `etcd-values.ts` translates their
+ * configuration file. `etcd-flags.ts` lists the flags, and `translate-etcd-flags.ts` translates their
  * values.
  */
 import { nearest } from '@lockstep/client/protocol';
 import { plaintextUrl } from './address-schemes.ts';
 import { ConfigError } from './config-error.ts';
-import { etcdReaders } from './etcd-values.ts';
 import {
   asFlag,
   defaults,
@@ -25,6 +24,7 @@ import {
   rawFromEnvironment,
   rawFromOptions,
 } from './sources.ts';
+import { etcdReaders } from './translate-etcd-flags.ts';
 import { booleanOf } from './units.ts';
 
 export { durationMs } from './units.ts';
@@ -169,7 +169,10 @@ export function mergeSources(
  * etcd's single list of client URLs maps to `listen` and `alsoListen`, so a higher-precedence
  * source that sets `listen` replaces the whole list.
  */
-function withClientUrls(sources: readonly Source[], etcdSources: readonly Source[]): readonly Source[] {
+function withClientUrls(
+  sources: readonly Source[],
+  etcdSources: readonly Source[],
+): readonly Source[] {
   return sources.map((source, at) => {
     const isReplaced = sources.slice(0, at).some(({ raw }) => raw.listen !== undefined);
     if (!isReplaced || !etcdSources.includes(source)) return source;

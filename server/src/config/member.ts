@@ -173,8 +173,10 @@ export function resolveConfig(
   const tls = tlsConfig(given, diagnostics);
   const isPeerPortOpen = tls.peerTls === undefined && !isLoopback(splitAddress(peerListen).host);
   const lacksOnlyPeerTls = tls.clientTls !== undefined && isPeerPortOpen;
-  const isPeerPortOnlyForPeers = lacksOnlyPeerTls && peerKeys.every((key) => given[key] === undefined);
-  if (lacksOnlyPeerTls && !isPeerPortOnlyForPeers) warnings.push(openPeerPortWarning(peerListen, nameOf));
+  const isPeerPortOnlyForPeers =
+    lacksOnlyPeerTls && peerKeys.every((key) => given[key] === undefined);
+  if (lacksOnlyPeerTls && !isPeerPortOnlyForPeers)
+    warnings.push(openPeerPortWarning(peerListen, nameOf));
   problems.push(...schemeProblems(raw, nameOf));
   if (problems.length > 0) throw new ConfigError(problems);
   return {
@@ -188,8 +190,18 @@ export function resolveConfig(
     metricsTls: tlsMetricsAddresses(raw),
     autoCompactionMode: keepsAllHistory(given) ? 'off' : given.autoCompactionMode,
     ...resolveMemorySizes(given, heapBytesMax, diagnostics),
-    ...clampLimit('maxRequestBytes', given, [limits.requestBytesMax, 10 * 1024 * 1024], diagnostics),
-    ...clampLimit('maxTxnOps', given, [limits.txnOperationsMax, limits.largeTxnWritesMax], diagnostics),
+    ...clampLimit(
+      'maxRequestBytes',
+      given,
+      [limits.requestBytesMax, 10 * 1024 * 1024],
+      diagnostics,
+    ),
+    ...clampLimit(
+      'maxTxnOps',
+      given,
+      [limits.txnOperationsMax, limits.largeTxnWritesMax],
+      diagnostics,
+    ),
     initialCluster: [...initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1)),
     warnings,
   };

@@ -3,9 +3,9 @@ import { isObject, messageOf } from '@lockstep/client/internal/base';
 import { nearest } from '@lockstep/client/protocol';
 import { ConfigError } from './config-error.ts';
 import { type EtcdGiven, rawFromEtcd } from './etcd-settings.ts';
-import { etcdReaders } from './etcd-values.ts';
 import { type RawConfig, type SettingKey, settingKeys, settingName } from './settings.ts';
 import { mergeRaw } from './sources.ts';
+import { etcdReaders } from './translate-etcd-flags.ts';
 
 export interface FileSettings {
   readonly raw: RawConfig;

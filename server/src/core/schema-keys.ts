@@ -71,7 +71,9 @@ export function prefixesToCheck(
     const prefix = type === 'put' ? schemaPrefixOf(key) : undefined;
     if (prefix !== undefined) found.add(prefix);
     const end = type === 'put' ? key : spanOf(request).end;
-    const documentPrefix = key.endsWith(metadataKeyName) ? key.slice(0, -metadataKeyName.length) : undefined;
+    const documentPrefix = key.endsWith(metadataKeyName)
+      ? key.slice(0, -metadataKeyName.length)
+      : undefined;
     for (const one of schemaPrefixes) {
       if (documentPrefix !== undefined && one.startsWith(documentPrefix)) found.add(one);
       if (key.startsWith(one) || (key < one && (end === undefined || one < end))) found.add(one);

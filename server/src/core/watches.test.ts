@@ -21,7 +21,7 @@ import {
   type WatchSpec,
 } from './model.ts';
 import { MvccStore } from './mvcc/store.ts';
-import { type ConnectionWatches, WatchDispatcher } from './watch/watch-hub.ts';
+import { type ConnectionWatches, WatchDispatcher } from './watch/watch-dispatcher.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
 const names = ['a', 'a/1', 'a/2', 'b', 'c'].map(bytes);

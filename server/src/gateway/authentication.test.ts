@@ -10,8 +10,8 @@ import { type ErrorCode, TableError } from '@lockstep/client/protocol';
 import type { UpstreamUser } from '../service/caller.ts';
 import { anyone } from '../service/caller.ts';
 import { UpstreamAuthentication } from './authentication.ts';
-import type { UpstreamCalls } from './calls.ts';
 import { withReauth } from './reauthenticate.ts';
+import type { UpstreamCalls } from './upstream-types.ts';
 
 /** An etcd whose users have their name as password. */
 class Cluster implements UpstreamCalls {

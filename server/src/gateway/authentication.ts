@@ -9,8 +9,8 @@ import type {
 } from '../service/auth/authenticator.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 import { anyone, type Caller } from '../service/caller.ts';
-import type { UpstreamCalls } from './calls.ts';
-import { GatewayTokens, type ParsedToken } from './tokens.ts';
+import { GatewayTokens, type ParsedToken } from './auth-tokens.ts';
+import type { UpstreamCalls } from './upstream-types.ts';
 
 /** The lifetime of etcd's simple tokens, which restarts with each use. */
 const simpleTokenMs = 300_000;

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TableError } from '@lockstep/client/protocol';
-import type { UpstreamCalls } from './calls.ts';
 import {
   ClusterReplacements,
   noReplacements,
   type ReplacementHistory,
 } from './cluster-replacements.ts';
+import type { UpstreamCalls } from './upstream-types.ts';
 
 /** The keys of an etcd, which only users may read if `needsUser` is set. */
 class Keys {

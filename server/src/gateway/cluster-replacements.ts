@@ -3,8 +3,8 @@ import type { ByteString, ClusterId } from '@lockstep/client/protocol';
 import { KV } from '../etcd/gen/rpc_pb.ts';
 import { arrayOf, bytesOf } from '../etcd/messages/scalars.ts';
 import type { UpstreamUser } from '../service/caller.ts';
-import type { UpstreamCalls } from './calls.ts';
-import { receiptPrefix } from './exactly-once/user-keys.ts';
+import { receiptPrefix } from './exactly-once/hide-receipts.ts';
+import type { UpstreamCalls } from './upstream-types.ts';
 
 /** The state that a gateway carries over when it restarts because its cluster was replaced. */
 export interface ReplacementHistory {

@@ -27,7 +27,7 @@ import type {
   TxnOperationReply,
   TxnRequest,
 } from '../store.ts';
-import { decodeReply, encodeOperation } from './key-messages.ts';
+import { decodeReply, encodeOperation } from './kv-codec.ts';
 
 const flag = fc.boolean();
 const count = fc.oneof(fc.constant(0), fc.nat(300), fc.maxSafeNat());

@@ -1,7 +1,7 @@
 /** Converts errors of etcd's API to the errors of the store. */
 import { type ErrorCode, errorTable, TableError } from '@lockstep/client/protocol';
 import { AnswerTooLargeError, NotSentError } from '../etcd/client/call-status.ts';
-import { GrpcError, grpcCodes } from '../etcd/messages/status.ts';
+import { GrpcError, grpcCodes } from '../etcd/messages/grpc-status.ts';
 
 /** Maps etcd's error messages to error codes. */
 const codes: ReadonlyMap<string, ErrorCode> = new Map(

@@ -5,7 +5,7 @@
 import { limits, TableError } from '@lockstep/client/protocol';
 import { KV } from '../etcd/gen/rpc_pb.ts';
 import type { RequestLimits } from '../service/request-validation.ts';
-import type { EtcdUser } from './calls.ts';
+import type { EtcdUser } from './upstream-types.ts';
 
 /** etcd's gRPC message size limit exceeds its `--max-request-bytes` by this much. */
 const messageSlackBytes = 512 * 1024;

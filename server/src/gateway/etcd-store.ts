@@ -3,7 +3,7 @@ import { TableError } from '@lockstep/client/protocol';
 import { type OperationType, type ReplyTo, rangeMessage } from '../core/messages/requests.ts';
 import { KV, Lease } from '../etcd/gen/rpc_pb.ts';
 import { bytesOf } from '../etcd/messages/scalars.ts';
-import type { Clock } from '../ports.ts';
+import type { Clock } from '../io-interfaces.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 import {
   isReadOnly,
@@ -22,10 +22,10 @@ import {
   type TxnOperationReply,
   type TxnReply,
 } from '../store.ts';
-import { adminMethods } from './administration.ts';
-import type { EtcdHandlers, EtcdUser, Upstream } from './calls.ts';
-import { decodeReply, encodeOperation, stampOf } from './key-messages.ts';
+import { adminMethods } from './admin-methods.ts';
+import { decodeReply, encodeOperation, stampOf } from './kv-codec.ts';
 import { ReadBatches } from './read-batches.ts';
+import type { EtcdHandlers, EtcdUser, Upstream } from './upstream-types.ts';
 
 /** The number of requests for keys and leases that a gateway has sent. */
 export interface SentCounts {

@@ -4,9 +4,9 @@ import type { KeyValue as KeyValueMessage } from '../etcd/gen/kv_pb.ts';
 import { KV } from '../etcd/gen/rpc_pb.ts';
 import { arrayOf, bytesOf } from '../etcd/messages/scalars.ts';
 import type { UpstreamUser } from '../service/caller.ts';
-import type { Upstream } from './calls.ts';
-import { isDenied, isAuthError } from './errors.ts';
-import { CurrentRevisionReader } from './watch/fresh-revision.ts';
+import { isAuthError, isDenied } from './errors.ts';
+import type { Upstream } from './upstream-types.ts';
+import { CurrentRevisionReader } from './watch/current-revision-reader.ts';
 
 export interface RestoreDetectorOptions {
   readonly cluster: Pick<
@@ -76,7 +76,8 @@ export class RestoreDetector {
 
   /** Notes a change that a client has made, or that a watch has received. */
   received(kv: KeyValue, user: UpstreamUser | undefined): void {
-    if (kv.modRevision >= (this.#latestChange?.kv.modRevision ?? 0)) this.#latestChange = { kv, user };
+    if (kv.modRevision >= (this.#latestChange?.kv.modRevision ?? 0))
+      this.#latestChange = { kv, user };
   }
 
   /**

@@ -5,7 +5,7 @@ import {
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
-import { type AccessRule, attemptsMax, accessRules } from '../service/access-rules.ts';
+import { type AccessRule, accessRules, attemptsMax } from '../service/access-rules.ts';
 import type { Authenticator } from '../service/auth/authenticator.ts';
 import { type Caller, type UpstreamUser, withoutExpiry } from '../service/caller.ts';
 import type { CountedMethod } from '../service/request-counts.ts';
@@ -32,7 +32,7 @@ import type {
 } from '../store.ts';
 import type { EtcdPermissions } from './permissions/etcd-permissions.ts';
 import { readQueuePosition } from './queue-position.ts';
-import type { UpstreamWatchStream } from './watch/gateway-stream.ts';
+import type { UpstreamWatchStream } from './watch/connection-watches.ts';
 
 /** One user's view of the upstream cluster. Promises reject only with a TableError. */
 export interface UserStore extends Pick<Store, 'run' | 'snapshot' | 'confirmLeadership'> {

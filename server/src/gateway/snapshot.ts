@@ -2,7 +2,7 @@ import type { EtcdStream } from '../etcd/client/etcd-stream.ts';
 import type { Maintenance } from '../etcd/gen/rpc_pb.ts';
 import type { SnapshotStream, Stamp } from '../store.ts';
 import { tableErrorOf } from './errors.ts';
-import { stampOf } from './key-messages.ts';
+import { stampOf } from './kv-codec.ts';
 
 type SnapshotCall = EtcdStream<typeof Maintenance.method.snapshot>;
 

@@ -1,7 +1,7 @@
 import type { StatusResponse } from '../etcd/gen/rpc_pb.ts';
 import { SystemClock } from '../io/system-clock.ts';
-import type { Cancel, Clock } from '../ports.ts';
-import type { UpstreamCluster } from './cluster.ts';
+import type { Cancel, Clock } from '../io-interfaces.ts';
+import type { UpstreamCluster } from './upstream-cluster.ts';
 
 /** How often to poll the status, which clients receive in heartbeats. */
 const statusMs = 1_000;

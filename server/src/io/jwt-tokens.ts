@@ -9,7 +9,7 @@ import {
   verify,
 } from 'node:crypto';
 import { messageOf } from '@lockstep/client/internal/base';
-import type { TokenClaims, Tokens } from '../ports.ts';
+import type { TokenClaims, Tokens } from '../io-interfaces.ts';
 
 /** Signature algorithms (RFC 7518, RFC 8037). */
 type Scheme =

@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { TokenClaims, Tokens } from '../ports.ts';
+import type { TokenClaims, Tokens } from '../io-interfaces.ts';
 
 /**
  * Tokens that contain the user and the expiry, signed with the secret of the cluster, so that every member can verify

@@ -1,5 +1,5 @@
+import type { Cancel, Clock } from '../io-interfaces.ts';
 import { exponentialBuckets, Histogram } from '../metrics/histogram.ts';
-import type { Cancel, Clock } from '../ports.ts';
 
 export class SystemClock implements Clock {
   /**

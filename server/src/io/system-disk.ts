@@ -1,8 +1,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
-import type { CreateCallback, Disk, DiskFile, Done } from '../ports.ts';
-import { WriteLatency } from './write-speed.ts';
+import type { CreateCallback, Disk, DiskFile, Done } from '../io-interfaces.ts';
+import { WriteLatency } from './disk-write-latency.ts';
 
 const { O_WRONLY } = fs.constants;
 /**

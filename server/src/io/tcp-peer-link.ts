@@ -2,7 +2,7 @@ import type net from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { Reader } from '../core/base/codec.ts';
 import { crc32c } from '../core/base/crc32c.ts';
-import type { PeerLink, PeerLinkHandler } from '../ports.ts';
+import type { PeerLink, PeerLinkHandler } from '../io-interfaces.ts';
 import { handshakeFailure, looksLikeTls } from './tls/handshake-failure.ts';
 
 export interface TcpPeerLinkOptions {

@@ -1,8 +1,8 @@
 import net from 'node:net';
 import tls from 'node:tls';
 import { parseAddress } from '@lockstep/client/internal/base';
-import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../ports.ts';
-import { listenOnAll } from './listen-on-all.ts';
+import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../io-interfaces.ts';
+import { listenOnAll } from './listen-on-all-addresses.ts';
 import { TcpPeerLink } from './tcp-peer-link.ts';
 import { clientRefusal } from './tls/handshake-failure.ts';
 import type { TlsIdentity } from './tls/tls-identity.ts';

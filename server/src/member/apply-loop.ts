@@ -1,9 +1,9 @@
 import type { ErrorCode } from '@lockstep/client/protocol';
-import type { Steps } from '../core/base/steps.ts';
+import type { Steps } from '../core/base/pausable-work.ts';
 import { longCommandsSince } from '../core/cluster/cluster-version.ts';
-import type { ApplyResult, Machine } from '../core/machine.ts';
-import type { YieldBudget } from '../core/mvcc/pace.ts';
+import type { YieldBudget } from '../core/mvcc/yield-budget.ts';
 import type { Entry } from '../core/raft/types.ts';
+import type { ApplyResult, Machine } from '../core/state-machine.ts';
 
 export interface ApplyEvents {
   machine(): Machine;

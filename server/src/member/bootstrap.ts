@@ -1,12 +1,12 @@
 import { type Build, checkSupported, thisBuild } from '../core/cluster/cluster-version.ts';
 import type { MemberRecord } from '../core/cluster/member-table.ts';
 import { raisedVersion } from '../core/commands/command-codec.ts';
-import { Machine } from '../core/machine.ts';
-import { MachineRestorer } from '../core/machine-restorer.ts';
 import { decodeChange, emptyMembership, membershipOf } from '../core/raft/membership.ts';
 import type { RaftRecovery } from '../core/raft/state.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
-import type { Disk, Done } from '../ports.ts';
+import { Machine } from '../core/state-machine.ts';
+import { MachineRestorer } from '../core/state-restorer.ts';
+import type { Disk, Done } from '../io-interfaces.ts';
 import {
   checkDataDirectory,
   clearUnfinished,

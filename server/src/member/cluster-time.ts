@@ -1,4 +1,4 @@
-import type { Clock } from '../ports.ts';
+import type { Clock } from '../io-interfaces.ts';
 
 /**
  * Each second maps to this many terms, and an election picks one at random. With correct clocks, a

@@ -1,7 +1,7 @@
 import type { Raft } from '../core/raft/raft.ts';
-import type { Cancel, Clock } from '../ports.ts';
+import type { Cancel, Clock } from '../io-interfaces.ts';
 import type { Links } from './peers/links.ts';
-import type { Peer } from './peers/peer.ts';
+import type { Peer } from './peers/outgoing-link.ts';
 
 /**
  * The delay between followers' election attempts. It exceeds a pre-vote's round trip within a data

@@ -3,15 +3,15 @@ import type { ErrorCode, Once } from '@lockstep/client/protocol';
 import { InvariantError } from '../core/base/assert.ts';
 import { ClusterVersionError } from '../core/cluster/cluster-version.ts';
 import type { Command } from '../core/commands/command.ts';
-import type { ApplyResult, Machine } from '../core/machine.ts';
 import type { AuthInfo } from '../core/model.ts';
 import { isMember, type MembershipChange } from '../core/raft/membership.ts';
 import type { Message } from '../core/raft/message.ts';
 import { Raft } from '../core/raft/raft.ts';
 import type { Ready, WriteBatch } from '../core/raft/ready.ts';
 import { type Entry, noMember, type SnapshotMeta } from '../core/raft/types.ts';
-import { WatchDispatcher } from '../core/watch/watch-hub.ts';
-import type { Cancel, Clock, PeerNetwork } from '../ports.ts';
+import type { ApplyResult, Machine } from '../core/state-machine.ts';
+import { WatchDispatcher } from '../core/watch/watch-dispatcher.ts';
+import type { Cancel, Clock, PeerNetwork } from '../io-interfaces.ts';
 import { ReplaceMemberError } from '../storage/errors.ts';
 import type { Wal } from '../storage/wal/wal.ts';
 import { ApplyLoop } from './apply-loop.ts';
@@ -19,29 +19,33 @@ import { type BackgroundEvents, BackgroundTasks } from './background/background-
 import { DiskSpace } from './background/disk-space.ts';
 import { retainFrom } from './background/log-retention.ts';
 import { Quota } from './background/quota.ts';
-import { BlockingWriteBudget } from './blocking-writes.ts';
+import { BlockingWriteBudget } from './blocking-write-budget.ts';
 import { genesisIndex, genesisTerm, type Recovered } from './bootstrap.ts';
 import { ClusterTime, termAt, termStepMax } from './cluster-time.ts';
-import { DiskErasure } from './disk-erasure.ts';
-import { LostEntryTracker } from './disk-losses.ts';
-import { EventLogger } from './event-reports.ts';
+import { EventLogger } from './event-logger.ts';
 import { Failover } from './failover.ts';
 import { Health } from './health/health.ts';
 import { StepDown } from './health/step-down.ts';
-import { LeaderTracker } from './leadership.ts';
+import { LeaderTracker } from './leader-tracker.ts';
+import { LinearizableReads } from './linearizable-reads.ts';
 import { LogConflict } from './log-conflict.ts';
+import { LongReadScheduler } from './long-read-scheduler.ts';
+import { LostEntryTracker } from './lost-entry-tracker.ts';
 import { highestCommonVersion } from './membership/cluster-upgrade.ts';
+import {
+  EmptyDiskVoteGuard,
+  refusedError,
+  unknownIdError,
+} from './membership/empty-disk-vote-guard.ts';
 import { ForeignPeers } from './membership/foreign-peers.ts';
-import { EmptyDiskVoteGuard, refusedError, unknownIdError } from './membership/joining.ts';
 import { MembershipKeeper } from './membership/membership-keeper.ts';
 import { Registration } from './membership/registration.ts';
 import type { MemberOptions } from './options.ts';
-import { LongReadScheduler } from './paused-work.ts';
-import { CommitNotices } from './peers/commit-notices.ts';
+import { CommitNotices } from './peers/commit-notice-batching.ts';
 import { type HandshakeInfo, handshakeInfoOf, type PeerInfo } from './peers/frame.ts';
 import { Links, type LinksEvents, wipedDiskMessage } from './peers/links.ts';
 import { type Outcome, Proposals } from './proposals.ts';
-import { LinearizableReads } from './reads.ts';
+import { DiskErasure } from './purge-erased-values.ts';
 import { RevisionWaits } from './revision-waits.ts';
 import { type SavePoint, Snapshots, type SnapshotsEvents } from './snapshots/snapshots.ts';
 
@@ -169,7 +173,12 @@ export class Member {
     const { voters } = this.raft.membership;
     const isInMemberTable = () => this.#machine.members.get(options.memberId) !== undefined;
     const hasPast = this.raft.term > genesisTerm || this.raft.lastIndex > genesisIndex;
-    this.#joining = new EmptyDiskVoteGuard(this.links, voters, { ...options, hasPast }, isInMemberTable);
+    this.#joining = new EmptyDiskVoteGuard(
+      this.links,
+      voters,
+      { ...options, hasPast },
+      isInMemberTable,
+    );
     this.membership = new MembershipKeeper(this, reports);
     const { files, snapshotBytes: lastBytes } = recovered;
     const { build } = recovered.machine;

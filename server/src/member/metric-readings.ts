@@ -1,4 +1,4 @@
-import type { StoreReadings } from '../metrics/readings.ts';
+import type { StoreReadings } from '../metrics/metric-types.ts';
 import type { Member } from './member.ts';
 
 /** Collects the values of the member's metrics. */

@@ -1,7 +1,7 @@
 import type { RaftOptions } from '../core/raft/state.ts';
-import type { AutoCompactionOptions } from './background/auto-compaction.ts';
+import type { AutoCompactionOptions } from './background/compaction-schedule.ts';
 import type { LogRetention } from './background/log-retention.ts';
-import type { MemberEvents } from './events.ts';
+import type { MemberEvents } from './log-events.ts';
 
 /** Identity and settings of a member. Times are in ticks unless the name has another unit. */
 export interface MemberOptions {

@@ -7,11 +7,11 @@ import {
 import type { Command, Origin } from '../core/commands/command.ts';
 import { encodeCommand } from '../core/commands/command-codec.ts';
 import type { Reply } from '../core/commands/reply.ts';
-import type { ApplyResult, Machine } from '../core/machine.ts';
 import type { AuthInfo } from '../core/model.ts';
 import type { DropReason } from '../core/raft/message.ts';
-import { firstRequestNumber } from './incarnation.ts';
+import type { ApplyResult, Machine } from '../core/state-machine.ts';
 import type { MemberOptions } from './options.ts';
+import { firstRequestNumber } from './request-numbering.ts';
 import { SequenceQueue } from './sequence-queue.ts';
 
 /**
@@ -322,7 +322,8 @@ export class Proposals {
 
   expire(tick: number): void {
     for (const waiting of this.#unsent) {
-      if (waiting.earlyTicks === undefined || ++waiting.earlyTicks <= this.#upgradeWaitTicksMax) continue;
+      if (waiting.earlyTicks === undefined || ++waiting.earlyTicks <= this.#upgradeWaitTicksMax)
+        continue;
       if (!this.#isWaiting(waiting)) continue;
       this.#settle(waiting, { ok: false, code: 'cluster_too_old' });
     }

@@ -4,11 +4,11 @@ import type { ByteString } from '@lockstep/client/protocol';
 import fc from 'fast-check';
 import { fuzz } from '../../test/support/fuzz/fuzz.ts';
 import { readOnly, write } from '../../test/support/store-requests.ts';
-import { finish } from '../core/base/steps.ts';
+import { finish } from '../core/base/pausable-work.ts';
 import { type Compare, noLease, type TxnOperation, type TxnRequest } from '../core/model.ts';
 import { MvccStore } from '../core/mvcc/store.ts';
 import { runTxn } from '../core/mvcc/txn.ts';
-import { readTxn } from './sliced-reads.ts';
+import { readTxn } from './pausable-reads.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
 const keyOf = (at: number) => bytes(`k${String(at).padStart(4, '0')}`);

@@ -17,7 +17,7 @@ import { type RequestRefusal, txnKeysReadMax } from '../core/mvcc/txn.ts';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
 import { isVoter } from '../core/raft/membership.ts';
 import { noMember } from '../core/raft/types.ts';
-import type { RequestTotals, StoreReadings } from '../metrics/readings.ts';
+import type { RequestTotals, StoreReadings } from '../metrics/metric-types.ts';
 import type {
   AuthView,
   MemberAdded,
@@ -38,10 +38,11 @@ import type {
   WatchSink,
   WatchStream,
 } from '../store.ts';
-import { unavailableError } from '../unhealthy.ts';
+import { unavailableError } from '../unhealthy-reasons.ts';
+import { storedUserMethods } from './auth-methods.ts';
 import type { Member } from './member.ts';
+import { memberInfos } from './membership/change-queue.ts';
 import type { ChangeRequest } from './membership/change-request.ts';
-import { memberInfos } from './membership/changes.ts';
 import { readingsOf } from './metric-readings.ts';
 import {
   readHistory,
@@ -51,10 +52,9 @@ import {
   readRange,
   readScan,
   readTxn,
-} from './sliced-reads.ts';
+} from './pausable-reads.ts';
 import { Backups } from './snapshots/backups.ts';
-import { hashHistory } from './snapshots/history-hash.ts';
-import { storedUserMethods } from './users.ts';
+import { hashHistory } from './snapshots/hash-kv.ts';
 import { MemberWatchStream } from './watch-stream.ts';
 
 type TypedReply<Type extends Reply['type']> = Omit<Extract<Reply, { type: Type }>, 'type'>;

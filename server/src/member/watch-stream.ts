@@ -1,5 +1,5 @@
 import { TableError } from '@lockstep/client/protocol';
-import type { ConnectionWatches } from '../core/watch/watch-hub.ts';
+import type { ConnectionWatches } from '../core/watch/watch-dispatcher.ts';
 import type { WatchRequest, WatchStream } from '../store.ts';
 import type { Member } from './member.ts';
 

@@ -10,13 +10,13 @@ import {
 } from '../store.ts';
 import type { UserSecrets } from './auth/authenticator.ts';
 import {
+  prepareNewUser,
   validatePermission,
   validateRevocation,
   validateRole,
-  prepareNewUser,
   withHash,
   withSecret,
-} from './auth/users.ts';
+} from './auth/prepare-auth-requests.ts';
 import { authorize, authorizeLeaseKeys, type Caller, requireAdministrator } from './caller.ts';
 import {
   authorizeDelete,

@@ -11,7 +11,7 @@ import type {
   Store,
   StoreMethod,
 } from '../store.ts';
-import { type AccessRule, attemptsMax, accessRules } from './access-rules.ts';
+import { type AccessRule, accessRules, attemptsMax } from './access-rules.ts';
 import type { UserSecrets } from './auth/authenticator.ts';
 import { type Caller, requireAdministrator } from './caller.ts';
 import type { AccessControl } from './caller-permissions.ts';

@@ -1,13 +1,13 @@
 import { emptyBytes, type ParamsOf, TableError } from '@lockstep/client/protocol';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
-import type { Credentials } from '../ports.ts';
+import type { Credentials } from '../io-interfaces.ts';
 import type { Stamped, Store, WatchSink } from '../store.ts';
-import { MemberAuthenticator } from './auth/authentication.ts';
+import { MemberAuthenticator } from './auth/member-authenticator.ts';
 import { AuthorizedStore, type AuthorizedStoreSetup } from './authorized-store.ts';
 import { anyone, authorize, type Caller, withoutExpiry } from './caller.ts';
 import { AccessControl } from './caller-permissions.ts';
 import type { CountedMethod } from './request-counts.ts';
-import type { AsyncSchemaValidator } from './schemas/schema-job.ts';
+import type { AsyncSchemaValidator } from './schemas/validate-folder.ts';
 import { ValidatedWrites } from './schemas/validated-writes.ts';
 import { type CallerStore, Service, type ServiceOptions } from './service.ts';
 import { type ShapeReply, VisibleShapes } from './visible-shapes.ts';

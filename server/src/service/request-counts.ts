@@ -1,6 +1,6 @@
 import { type MethodName, TableError } from '@lockstep/client/protocol';
 import { exponentialBuckets, Histogram } from '../metrics/histogram.ts';
-import type { RequestReading, RequestTotals } from '../metrics/readings.ts';
+import type { RequestReading, RequestTotals } from '../metrics/metric-types.ts';
 
 /** Bucket limits in seconds: 0.25 ms to 8 s. */
 export const durationBounds = exponentialBuckets(0.00025, 16);

@@ -8,7 +8,7 @@ import {
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
-import type { ServiceReadings, StoreReadings } from '../metrics/readings.ts';
+import type { ServiceReadings, StoreReadings } from '../metrics/metric-types.ts';
 import type {
   BackupOptions,
   ReplyOf,
@@ -25,7 +25,7 @@ import type {
 import type { Authenticator } from './auth/authenticator.ts';
 import type { Caller } from './caller.ts';
 import { type CountedMethod, RequestCounts } from './request-counts.ts';
-import { RequestRates } from './request-history.ts';
+import { RequestRates } from './request-rates.ts';
 import { defaultLimits, frameBytesFor, type RequestLimits } from './request-validation.ts';
 import type { ShapeReply } from './visible-shapes.ts';
 import type { Watches } from './watches.ts';

@@ -225,7 +225,9 @@ export class Watches {
       this.#nextRevisions.set(watchId, revision + 1);
       known++;
     }
-    return known === watchIds.length ? watchIds : watchIds.filter((id) => this.#nextRevisions.has(id));
+    return known === watchIds.length
+      ? watchIds
+      : watchIds.filter((id) => this.#nextRevisions.has(id));
   }
 
   #endUnauthorized(): void {

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { isBeingReplaced, restoreOwnership } from '../backup/old-files.ts';
+import { isBeingReplaced, restoreOwnership } from '../backup/replace-member-files.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
 import { rethrowWithAdvice, SystemDisk } from '../io/system-disk.ts';
@@ -10,7 +10,7 @@ import { openDirectory } from '../member/bootstrap.ts';
 import { readDataDirectory } from '../storage/data-directory.ts';
 import { DataDirectoryError } from '../storage/errors.ts';
 import { bootstrapOptions } from './member-options.ts';
-import { close } from './open-data.ts';
+import { close } from './open-data-directory.ts';
 
 /**
  * Returns true if the directory holds a member's data. Damaged files and an interrupted restore

@@ -1,11 +1,15 @@
 import { messageOf } from '@lockstep/client/internal/base';
 import { type MemberConfig, splitAddress, type UpstreamTls } from '../config/config.ts';
 import type { TlsSettings } from '../config/tls.ts';
-import { firstToExpireOf, type CertRequirements, type Validity } from '../io/tls/certificate-problems.ts';
+import {
+  type CertRequirements,
+  firstToExpireOf,
+  type Validity,
+} from '../io/tls/certificate-problems.ts';
 import { certificatesIn, checkKeyPair, readTextOf } from '../io/tls/pem-files.ts';
 import { TlsIdentity } from '../io/tls/tls-identity.ts';
-import type { CertificateReading } from '../metrics/readings.ts';
-import type { Log } from './log.ts';
+import type { CertificateReading } from '../metrics/metric-types.ts';
+import type { Log } from './logger.ts';
 
 /** The certificates for the client port and the peer port; undefined for a port without TLS. */
 export interface MemberTls {

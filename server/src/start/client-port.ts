@@ -1,14 +1,14 @@
 import {
   type Apis,
   type ApisOptions,
-  defaultApiLimits,
   type ClientPort,
+  defaultApiLimits,
   openPort,
   startApis,
-} from '../api/connections/listen.ts';
+} from '../api/connections/start-apis.ts';
 import type { GatewayConfig, MemberConfig } from '../config/config.ts';
-import { connectionsPerPort } from '../io/open-files.ts';
-import { ProcessMeter } from '../io/process-meter.ts';
+import { connectionsPerPort } from '../io/file-descriptor-limit.ts';
+import { ProcessMeter } from '../io/process-metrics.ts';
 import type { SystemClock } from '../io/system-clock.ts';
 import { commonNameOf } from '../io/tls/certificate-names.ts';
 import type { MemberTls } from './certificates.ts';

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import { extname } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import type { ConsoleFile } from '../api/console/page.ts';
+import type { ConsoleFile } from '../api/console/static-files.ts';
 import { embeddedFile } from '../io/embedded-files.ts';
 
 /** Lists all the files that console/build.js generated. */

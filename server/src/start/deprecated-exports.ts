@@ -9,7 +9,7 @@ export {
 } from './gateway.ts';
 export {
   /** @deprecated Not meant for applications. */ heapBytesMax,
-} from './memory.ts';
+} from './heap-limit.ts';
 export {
   /** @deprecated Not meant for applications. */ type CheckedMember,
   /** @deprecated Not meant for applications. */ checkGateway,

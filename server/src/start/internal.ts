@@ -3,7 +3,7 @@
  */
 export { runMember } from '../main.ts';
 export { bootstrapCluster, hasMemberData } from './bootstrap-cluster.ts';
+export type { ManagedHost } from './explicit-bootstrap.ts';
 export { runGateway } from './gateway.ts';
-export type { ManagedHost } from './managed-host.ts';
-export { heapBytesMax } from './memory.ts';
+export { heapBytesMax } from './heap-limit.ts';
 export { checkGateway, checkMember } from './preflight.ts';

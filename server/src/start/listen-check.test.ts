@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { onLinux } from '../../../test/support/on-linux.ts';
 import { freePorts } from '../../../test/support/ports.ts';
 import { splitAddress } from '../config/config.ts';
-import { listenOnAll } from '../io/listen-on-all.ts';
+import { listenOnAll } from '../io/listen-on-all-addresses.ts';
 import { checkListenAddresses } from './listen-check.ts';
 
 /** Listens as a member does, and returns 'free' or the code of the system's error. */

@@ -5,7 +5,7 @@ import { createServer, isIPv4 } from 'node:net';
 import { describeListenError } from '../api/connections/listeners.ts';
 import { ConfigError, type MemberConfig, splitAddress } from '../config/config.ts';
 import { asFlag } from '../config/settings.ts';
-import { listenOnAll } from '../io/listen-on-all.ts';
+import { listenOnAll } from '../io/listen-on-all-addresses.ts';
 
 const settings = ['listen', 'alsoListen', 'peerListen', 'metricsListen'] as const;
 

@@ -1,11 +1,11 @@
 import { limits } from '@lockstep/client/protocol';
 import type { MemberConfig } from '../config/config.ts';
+import type { Clock, Disk, PeerNetwork } from '../io-interfaces.ts';
 import { type BootstrapOptions, existingMember, type Recovered } from '../member/bootstrap.ts';
-import type { MemberEvents } from '../member/events.ts';
+import type { MemberEvents } from '../member/log-events.ts';
 import { clusterIdOf, memberIdOf } from '../member/membership/cluster-identity.ts';
 import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
 import type { MemberOptions } from '../member/options.ts';
-import type { Clock, Disk, PeerNetwork } from '../ports.ts';
 
 /** The options that differ between members with the same configuration, or between starts of a member. */
 export interface InstanceOptions {

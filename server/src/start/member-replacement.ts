@@ -4,11 +4,20 @@ import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import { mustBeReplaced, RemovedMemberError } from '../storage/errors.ts';
 import { markSuperseded } from '../storage/superseded-marker.ts';
-import { close, type StartupContext, joinAsNewMember, type OpenedData, openData } from './open-data.ts';
+import {
+  close,
+  joinAsNewMember,
+  type OpenedData,
+  openData,
+  type StartupContext,
+} from './open-data-directory.ts';
 import { findPendingMember, probeWithoutData } from './peer-probe.ts';
 
 /** Opens the data directory, or creates a new one if the cluster has replaced this member. */
-export async function openOrReplaceData(config: MemberConfig, host: StartupContext): Promise<OpenedData> {
+export async function openOrReplaceData(
+  config: MemberConfig,
+  host: StartupContext,
+): Promise<OpenedData> {
   const opened = await openData(config, host).catch(async (error: Error) => {
     const addresses = mustBeReplaced(error) ? await probeWithoutData(config, host, error) : [];
     if (!(await prepareReplacement(error, config, host, addresses))) throw error;

@@ -1,12 +1,12 @@
 /** Opens the peer port of a member. */
 import { formatAddress } from '@lockstep/client/internal/base';
-import { requireAddress, isHostError, describeListenError } from '../api/connections/listeners.ts';
+import { describeListenError, isHostError, requireAddress } from '../api/connections/listeners.ts';
 import { isLoopback, portOf } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { openPeerPortWarning } from '../config/member.ts';
 import type { TcpPeerNetwork } from '../io/tcp-peer-network.ts';
 import { latestMembers, type Recovered } from '../member/bootstrap.ts';
-import type { Log } from './log.ts';
+import type { Log } from './logger.ts';
 
 export interface PeerPort {
   /** The address that is bound. */

@@ -5,12 +5,16 @@
 import { promisify } from 'node:util';
 import { isLoopback } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
+import type { Disk } from '../io-interfaces.ts';
 import { isUntouched, latestMembers, type Recovered } from '../member/bootstrap.ts';
 import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
 import { expectsMemberAt } from '../member/membership/foreign-peers.ts';
-import { peerInfoDefaults, ClusterProbe, type ProbeIo } from '../member/membership/peer-survey.ts';
-import type { PeerInfo, MemberStage } from '../member/peers/frame.ts';
-import type { Disk } from '../ports.ts';
+import {
+  ClusterProbe,
+  type ProbeIo,
+  peerInfoDefaults,
+} from '../member/membership/probe-peer-clusters.ts';
+import type { MemberStage, PeerInfo } from '../member/peers/frame.ts';
 import {
   markSuperseded,
   readSupersededReason,

@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
-import { refuseUnfinished } from '../backup/old-files.ts';
+import { refuseUnfinished } from '../backup/replace-member-files.ts';
 import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/config.ts';
-import { SystemCredentials } from '../io/credentials.ts';
+import { SystemCredentials } from '../io/passwords-and-tokens.ts';
 import { SystemDisk } from '../io/system-disk.ts';
 import { validityProblem } from '../io/tls/certificate-problems.ts';
 import { certificatesIn, readTextOf } from '../io/tls/pem-files.ts';
@@ -13,7 +13,7 @@ import { checkDataDirectory, identityFile, readDataDirectory } from '../storage/
 import { readSupersededReason, stayDownMessage } from '../storage/superseded-marker.ts';
 import { openTls, readUpstreamTls, type TlsPorts } from './certificates.ts';
 import { checkListenAddresses } from './listen-check.ts';
-import { wrapLogger } from './log.ts';
+import { wrapLogger } from './logger.ts';
 
 export interface CheckedMember {
   /** True if the data directory contains no member yet. */

@@ -1,8 +1,8 @@
 import { crc32c } from '../core/base/crc32c.ts';
 import { fieldsOf } from '../core/base/fields-of.ts';
-import type { Disk, Done } from '../ports.ts';
+import type { Disk, Done } from '../io-interfaces.ts';
+import { type StorageIdentity, storageFormat } from './directory-identity.ts';
 import { asError, DataDirectoryError, IncompleteDataError } from './errors.ts';
-import { type StorageIdentity, storageFormat } from './identity.ts';
 import { parseSnapshotName } from './snapshots/snapshot-format.ts';
 import { sequenceOf } from './wal/segment.ts';
 

@@ -1,4 +1,4 @@
-import type { Disk } from '../ports.ts';
+import type { Disk } from '../io-interfaces.ts';
 
 const mebibyte = 1024 * 1024;
 /**

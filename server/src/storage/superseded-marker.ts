@@ -3,7 +3,7 @@
  * directory. A service manager keeps restarting such a member, which would otherwise start serving
  * whenever that cluster is briefly down.
  */
-import type { Disk, Done } from '../ports.ts';
+import type { Disk, Done } from '../io-interfaces.ts';
 
 export const supersededFile = 'gave-way.txt';
 

@@ -5,7 +5,7 @@ import test, { type TestContext } from 'node:test';
 import { limits } from '@lockstep/client/protocol';
 import { connect, http, type OpenApis, openApis } from '../../../test/support/apis.ts';
 import { TestStore } from '../../../test/support/test-store.ts';
-import { startApis } from '../../src/api/connections/listen.ts';
+import { startApis } from '../../src/api/connections/start-apis.ts';
 import { MemberService } from '../../src/service/member-service.ts';
 import { closeOf } from '../support/socket-close.ts';
 

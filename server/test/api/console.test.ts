@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { http, openApis } from '../../../test/support/apis.ts';
-import { type ConsoleFile, consoleHandler } from '../../src/api/console/page.ts';
+import { type ConsoleFile, consoleHandler } from '../../src/api/console/static-files.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const files: readonly ConsoleFile[] = [

@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { SystemCredentials } from '../../src/io/credentials.ts';
+import { SystemCredentials } from '../../src/io/passwords-and-tokens.ts';
 import { SimpleTokens } from '../../src/io/simple-tokens.ts';
 
 const claims = { user: 'ada: "ü"', revision: 7, expiresAtMs: 1_900_000_000_000 };

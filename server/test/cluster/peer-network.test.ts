@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { turn } from '../../../test/support/turn.ts';
 import { crc32c } from '../../src/core/base/crc32c.ts';
 import { TcpPeerNetwork, type TcpPeerNetworkOptions } from '../../src/io/tcp-peer-network.ts';
-import type { PeerLink, PeerLinkHandler } from '../../src/ports.ts';
+import type { PeerLink, PeerLinkHandler } from '../../src/io-interfaces.ts';
 import { closeOf } from '../support/socket-close.ts';
 
 /** Records the events of a link, and lets a test wait for them. */

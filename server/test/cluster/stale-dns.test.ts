@@ -1,10 +1,10 @@
 /** Member b has moved to a new IP address, and member a still resolves its name to the old one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { peerInfoDefaults } from '../../src/member/membership/peer-survey.ts';
+import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../../src/io-interfaces.ts';
+import { peerInfoDefaults } from '../../src/member/membership/probe-peer-clusters.ts';
 import { peerProtocolVersion } from '../../src/member/peers/frame.ts';
 import { Links, type LinksEvents } from '../../src/member/peers/links.ts';
-import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../../src/ports.ts';
 
 const stepsPerTick = 10;
 

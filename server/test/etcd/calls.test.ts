@@ -14,7 +14,7 @@ import {
 } from '../../src/etcd/gen/rpc_pb.ts';
 import { Election } from '../../src/etcd/gen/v3election_pb.ts';
 import { Lock } from '../../src/etcd/gen/v3lock_pb.ts';
-import { grpcCodes } from '../../src/etcd/messages/status.ts';
+import { grpcCodes } from '../../src/etcd/messages/grpc-status.ts';
 
 const unknown = 2;
 const lease = '-3';

@@ -12,10 +12,10 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { NotSentError } from '../../src/etcd/client/call-status.ts';
 import { EtcdClient } from '../../src/etcd/client/etcd-client.ts';
-import { withLengthPrefix } from '../../src/etcd/client/messages.ts';
+import { withLengthPrefix } from '../../src/etcd/client/message-codec.ts';
 import { KV, Watch } from '../../src/etcd/gen/rpc_pb.ts';
-import { prefixBytes } from '../../src/etcd/messages/message-reader.ts';
-import { type GrpcError, grpcCodes } from '../../src/etcd/messages/status.ts';
+import { prefixBytes } from '../../src/etcd/messages/grpc-framing.ts';
+import { type GrpcError, grpcCodes } from '../../src/etcd/messages/grpc-status.ts';
 
 const { put } = KV.method;
 const headers = { ':status': 200, 'content-type': 'application/grpc' };
@@ -159,7 +159,8 @@ test('a stream that is not read does not delay other calls', async (t) => {
   const { client } = await connect(t, undefined, (stream, message) => {
     if (message.length === 0) return answer(stream, event);
     stream.respond(headers);
-    for (let count = 0; count < 300; count++) stream.write(withLengthPrefix(new Uint8Array(100_000)));
+    for (let count = 0; count < 300; count++)
+      stream.write(withLengthPrefix(new Uint8Array(100_000)));
     stream.end();
   });
   const watch = await client.open(Watch.method.watch);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { errorTable } from '@lockstep/client/protocol';
 import { EtcdClient } from '../../src/etcd/client/etcd-client.ts';
 import { KV, Watch } from '../../src/etcd/gen/rpc_pb.ts';
-import { GrpcError } from '../../src/etcd/messages/status.ts';
+import { GrpcError } from '../../src/etcd/messages/grpc-status.ts';
 import { MigrationSide } from '../support/migration-rig.ts';
 
 test('closing a watch keeps the connection and its other calls', async (t) => {

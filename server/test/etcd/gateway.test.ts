@@ -6,7 +6,7 @@ import { connect as connectSocket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { type Answer, http, type OpenApis, open, openApis } from '../../../test/support/apis.ts';
-import { routes } from '../../src/api/etcd/json/paths.ts';
+import { routes } from '../../src/api/etcd/json/routes.ts';
 import { closeOf } from '../support/socket-close.ts';
 
 const b64 = (text: string): string => btoa(text);

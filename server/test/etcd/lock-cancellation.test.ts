@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import type { Call } from '../../src/api/etcd/grpc/method.ts';
+import type { Call } from '../../src/api/etcd/grpc/method-handlers.ts';
 import { electionHandlers } from '../../src/api/etcd/services/election.ts';
 import { lockHandlers } from '../../src/api/etcd/services/lock.ts';
 import { AuthRig } from '../support/auth-rig.ts';

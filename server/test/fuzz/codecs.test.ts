@@ -6,8 +6,8 @@ import { ClusterVersionError, thisBuild } from '../../src/core/cluster/cluster-v
 import { type Command, commands } from '../../src/core/commands/command.ts';
 import { decodeCommand, encodeCommand } from '../../src/core/commands/command-codec.ts';
 import { readReply, writeReply } from '../../src/core/commands/reply-codec.ts';
-import { Machine } from '../../src/core/machine.ts';
-import { MachineRestorer } from '../../src/core/machine-restorer.ts';
+import { Machine } from '../../src/core/state-machine.ts';
+import { MachineRestorer } from '../../src/core/state-restorer.ts';
 import { decodeFrame, encodeFrame } from '../../src/member/peers/frame.ts';
 import {
   byteMutations,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatForTerminal, openLog } from '../../src/start/log.ts';
+import { formatForTerminal, openLog } from '../../src/start/logger.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 

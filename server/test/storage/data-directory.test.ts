@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Disk } from '../../src/ports.ts';
+import type { Disk } from '../../src/io-interfaces.ts';
 import {
   checkDataDirectory,
   clearUnfinished,

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { type Reply, replyBytes } from '../../src/core/commands/reply.ts';
-import { Machine } from '../../src/core/machine.ts';
 import type { SnapshotMeta } from '../../src/core/raft/types.ts';
-import type { Disk } from '../../src/ports.ts';
+import { Machine } from '../../src/core/state-machine.ts';
+import type { Disk } from '../../src/io-interfaces.ts';
 import { CorruptionError } from '../../src/storage/errors.ts';
 import {
   chunkBytesMax,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Disk, DiskFile } from '../../src/ports.ts';
+import type { Disk, DiskFile } from '../../src/io-interfaces.ts';
 import { finished, result, type TestDisk } from './disks.ts';
 
 const bytes = (...values: number[]) => Uint8Array.from(values);

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskTmpdir } from '../../../test/runner/environment.ts';
 import { SystemDisk } from '../../src/io/system-disk.ts';
-import type { Disk, Done } from '../../src/ports.ts';
+import type { Disk, Done } from '../../src/io-interfaces.ts';
 import { SimDisk } from '../../testing/sim-disk.ts';
 import { Scheduler } from './scheduler.ts';
 

@@ -17,7 +17,7 @@ import {
   type TxnResponseSchema,
 } from '../../src/etcd/gen/rpc_pb.ts';
 import { arrayOf } from '../../src/etcd/messages/scalars.ts';
-import { rangeMessage } from '../../src/gateway/key-messages.ts';
+import { rangeMessage } from '../../src/gateway/kv-codec.ts';
 import type {
   Compare,
   DeleteRangeReply,

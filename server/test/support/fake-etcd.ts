@@ -2,7 +2,7 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { type ByteString, TableError } from '@lockstep/client/protocol';
 import type { WatchBatch, WatchEvent } from '../../src/core/model.ts';
 import { MvccStore } from '../../src/core/mvcc/store.ts';
-import { type ConnectionWatches, WatchDispatcher } from '../../src/core/watch/watch-hub.ts';
+import { type ConnectionWatches, WatchDispatcher } from '../../src/core/watch/watch-dispatcher.ts';
 import type { EtcdStream } from '../../src/etcd/client/etcd-stream.ts';
 import { Event_EventType } from '../../src/etcd/gen/kv_pb.ts';
 import {
@@ -15,9 +15,9 @@ import {
   type WatchResponse,
   WatchResponseSchema,
 } from '../../src/etcd/gen/rpc_pb.ts';
+import { GrpcError, grpcCodes } from '../../src/etcd/messages/grpc-status.ts';
 import { arrayOf, bytesOf } from '../../src/etcd/messages/scalars.ts';
-import { GrpcError, grpcCodes } from '../../src/etcd/messages/status.ts';
-import type { UpstreamCalls } from '../../src/gateway/calls.ts';
+import type { UpstreamCalls } from '../../src/gateway/upstream-types.ts';
 import type { UpstreamUser } from '../../src/service/caller.ts';
 import type { Stamp } from '../../src/store.ts';
 import { pairOf } from './etcd-messages.ts';

@@ -1,5 +1,5 @@
 import type { Entry } from '../../src/core/raft/types.ts';
-import type { Disk } from '../../src/ports.ts';
+import type { Disk } from '../../src/io-interfaces.ts';
 import { createWal, openWal, type RecoveredLog } from '../../src/storage/wal/open.ts';
 import { recoverLog } from '../../src/storage/wal/recovery.ts';
 import type { Wal, WalOptions, WalWrite } from '../../src/storage/wal/wal.ts';

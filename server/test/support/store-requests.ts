@@ -1,9 +1,9 @@
 /** Requests that a test runs directly on a store, without pauses. */
-import { finish } from '../../src/core/base/steps.ts';
+import { finish } from '../../src/core/base/pausable-work.ts';
 import type { KeyRange, KeyValue, RangeReply, RangeRequest } from '../../src/core/model.ts';
-import { YieldBudget } from '../../src/core/mvcc/pace.ts';
 import type { MvccStore } from '../../src/core/mvcc/store.ts';
 import type { StoreTxn } from '../../src/core/mvcc/store-txn.ts';
+import { YieldBudget } from '../../src/core/mvcc/yield-budget.ts';
 
 const withoutPauses = (): YieldBudget => new YieldBudget(Number.POSITIVE_INFINITY);
 

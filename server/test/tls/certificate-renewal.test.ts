@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { expiredAuthority, inDays, TestAuthority } from '../../../test/support/certificates.ts';
 import { resolveConfig, resolveGatewayConfig } from '../../src/config/config.ts';
 import { openTls } from '../../src/start/certificates.ts';
-import { wrapLogger } from '../../src/start/log.ts';
+import { wrapLogger } from '../../src/start/logger.ts';
 import { checkGateway, checkMember } from '../../src/start/preflight.ts';
 
 type Options = Parameters<TestAuthority['issue']>[1];

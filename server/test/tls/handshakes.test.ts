@@ -7,7 +7,7 @@ import { openApis } from '../../../test/support/apis.ts';
 import { openIdentity, TestAuthority } from '../../../test/support/certificates.ts';
 import { onLinux } from '../../../test/support/on-linux.ts';
 import { turn } from '../../../test/support/turn.ts';
-import { defaultApiLimits, openPort } from '../../src/api/connections/listen.ts';
+import { defaultApiLimits, openPort } from '../../src/api/connections/start-apis.ts';
 import { https } from '../support/tls-calls.ts';
 
 const hello = Buffer.from([22, 3, 1, 2, 0, 1, 0, 1]);

@@ -18,7 +18,7 @@ import { freePorts } from '../../../test/support/ports.ts';
 import { MemberListRequestSchema, MemberListResponseSchema } from '../../src/etcd/gen/rpc_pb.ts';
 import { TcpPeerNetwork, type TcpPeerNetworkOptions } from '../../src/io/tcp-peer-network.ts';
 import type { TlsIdentityOptions } from '../../src/io/tls/tls-identity.ts';
-import type { PeerLinkHandler } from '../../src/ports.ts';
+import type { PeerLinkHandler } from '../../src/io-interfaces.ts';
 import { https2 } from '../support/tls-calls.ts';
 
 interface Ends {

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { connect as connectWire, openApis } from '../../../test/support/apis.ts';
 import { GrpcClient } from '../../../test/support/grpc-client.ts';
 import { TcpProxy } from '../../../test/support/tcp-proxy.ts';
-import { openPort } from '../../src/api/connections/listen.ts';
+import { openPort } from '../../src/api/connections/start-apis.ts';
 import { Health } from '../../src/etcd/gen/health_pb.ts';
 import { KV, Watch } from '../../src/etcd/gen/rpc_pb.ts';
 import { closeOf } from '../support/socket-close.ts';

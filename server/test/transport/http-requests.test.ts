@@ -6,7 +6,7 @@ import test from 'node:test';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { connect, http, open, openApis } from '../../../test/support/apis.ts';
-import { openPort } from '../../src/api/connections/listen.ts';
+import { openPort } from '../../src/api/connections/start-apis.ts';
 
 /** As Java's HTTP client and `curl --http2` send it with each request. */
 const offer = {

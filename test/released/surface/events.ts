@@ -1,5 +1,5 @@
-import { memberEventKinds } from '../../../server/src/member/events.ts';
-import { processEventKinds } from '../../../server/src/start/log.ts';
+import { memberEventKinds } from '../../../server/src/member/log-events.ts';
+import { processEventKinds } from '../../../server/src/start/logger.ts';
 
 export function eventFacts(): string[] {
   const names = Object.keys({ ...memberEventKinds, ...processEventKinds });

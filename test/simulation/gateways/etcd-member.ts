@@ -4,11 +4,15 @@ import { ByteBudget } from '../../../server/src/api/byte-budget.ts';
 import { CallCounts } from '../../../server/src/api/etcd/grpc/call-counts.ts';
 import { messageBytesMax } from '../../../server/src/api/etcd/grpc/codec.ts';
 import { GrpcServer } from '../../../server/src/api/etcd/grpc/grpc-server.ts';
-import type { Method } from '../../../server/src/api/etcd/grpc/method.ts';
+import type { Method } from '../../../server/src/api/etcd/grpc/method-handlers.ts';
 import { etcdMethods } from '../../../server/src/api/etcd/services/all-services.ts';
-import { SendBudget } from '../../../server/src/api/unread-bytes.ts';
+import { SendBudget } from '../../../server/src/api/send-budget.ts';
 import { KV, Maintenance, type StatusResponse } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { GrpcError, grpcCodes, grpcErrorOf } from '../../../server/src/etcd/messages/status.ts';
+import {
+  GrpcError,
+  grpcCodes,
+  grpcErrorOf,
+} from '../../../server/src/etcd/messages/grpc-status.ts';
 import { MemberStore } from '../../../server/src/member/store.ts';
 import { MemberService } from '../../../server/src/service/member-service.ts';
 import { version } from '../../../server/src/version.ts';

@@ -1,4 +1,4 @@
-import type { TokenClaims, Tokens } from '../../../server/src/ports.ts';
+import type { TokenClaims, Tokens } from '../../../server/src/io-interfaces.ts';
 import { FakeCredentials } from '../../support/fake-credentials.ts';
 
 interface Issued {

@@ -11,10 +11,10 @@ import {
   configOf,
   memberNames,
 } from '../../../server/testing/cluster-options.ts';
-import { VirtualTimeRunner } from '../../../server/testing/event-pump.ts';
 import { SimMember, type SimWorld } from '../../../server/testing/sim-member.ts';
 import { SimNetwork } from '../../../server/testing/sim-network.ts';
 import { SimTime, wallStartMs } from '../../../server/testing/sim-time.ts';
+import { VirtualTimeRunner } from '../../../server/testing/virtual-time-runner.ts';
 import { EtcdMember } from './etcd-member.ts';
 import { EtcdTokens } from './etcd-tokens.ts';
 import { seedRandomBytes } from './seeded-bytes.ts';

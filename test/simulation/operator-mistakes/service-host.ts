@@ -15,7 +15,7 @@ import {
   openOrReplaceData,
   prepareReplacement,
 } from '../../../server/src/start/member-replacement.ts';
-import type { StartupContext } from '../../../server/src/start/open-data.ts';
+import type { StartupContext } from '../../../server/src/start/open-data-directory.ts';
 import { SimDisk } from '../../../server/testing/sim-disk.ts';
 import type { SimNetwork } from '../../../server/testing/sim-network.ts';
 import { SimClock, type SimTime, wallStartMs } from '../../../server/testing/sim-time.ts';

@@ -9,7 +9,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-runs-in-a-burst',
     edits: [
       {
-        file: `${jobs}/cron-plan.ts`,
+        file: `${jobs}/cron-scheduler.ts`,
         find: "if (missed === 'each') return tooLate;",
         replace: 'if (missed !== undefined) return tooLate;',
       },
@@ -48,7 +48,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-missed-runs-not-reported',
     edits: [
       {
-        file: `${jobs}/job-runs.ts`,
+        file: `${jobs}/job-runner.ts`,
         find: 'this.#reportMissed(keys.record);',
         replace: '',
       },
@@ -61,7 +61,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-end-not-recorded-after-stop',
     edits: [
       {
-        file: `${jobs}/job-runs.ts`,
+        file: `${jobs}/job-runner.ts`,
         find: "if (called.state !== 'interrupted' || this.#term.remainingMs() > 0 || hold.isClaimed())",
         replace: 'if (!this.#stop.aborted)',
       },
@@ -74,7 +74,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-period-restarted-by-a-new-leader',
     edits: [
       {
-        file: `${jobs}/job-runs.ts`,
+        file: `${jobs}/job-runner.ts`,
         find: 'Math.max(skipped * everyMs, wallMs - startedAt)',
         replace: '(skipped + 1) * everyMs',
       },
@@ -135,7 +135,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-retry-used-by-a-cut-off-task',
     edits: [
       {
-        file: `${jobs}/job-runs.ts`,
+        file: `${jobs}/job-runner.ts`,
         find: 'void this.#recordStop(run, over.signal)',
         replace: '{}',
       },
@@ -148,7 +148,7 @@ export const jobBugs: readonly PlantedBug[] = [
     name: 'job-started-by-a-stopping-replica',
     edits: [
       {
-        file: `${jobs}/job-runs.ts`,
+        file: `${jobs}/job-runner.ts`,
         find: 'new LinkedController(stop, stoppingOf(job.client))',
         replace: 'new LinkedController(stop)',
       },

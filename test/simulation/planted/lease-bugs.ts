@@ -33,7 +33,7 @@ export const leaseBugs: readonly PlantedBug[] = [
     name: 'lease-one-tick-short',
     edits: [
       {
-        file: `${core}/lease/lease-clock.ts`,
+        file: `${core}/lease/lease-expiry-clock.ts`,
         find: 'Math.ceil(seconds * this.#ticksPerSecond) + 1;',
         replace: 'Math.ceil(seconds * this.#ticksPerSecond) - 1;',
       },

@@ -104,7 +104,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-turn-after-any-deletion',
     edits: [
       {
-        file: 'server/src/service/lock-turns.ts',
+        file: 'server/src/service/lock-waiters.ts',
         find: 'const hasTurn = !isGone && wait.isOnly && !more;',
         replace: 'const hasTurn = !isGone;',
       },
@@ -117,7 +117,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-turn-forgotten-with-the-connection',
     edits: [
       {
-        file: 'client/src/recipe-support/turns.ts',
+        file: 'client/src/recipe-support/lock-queue-calls.ts',
         find: 'if (notice === undefined) this.#askAllAgain();',
         replace: 'if (notice === undefined) return;',
       },

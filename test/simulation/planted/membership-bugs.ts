@@ -106,7 +106,7 @@ export const membershipBugs: readonly PlantedBug[] = [
     name: 'wiped-member-votes',
     edits: [
       {
-        file: `${member}/membership/joining.ts`,
+        file: `${member}/membership/empty-disk-vote-guard.ts`,
         find: 'if (self.hasPast || isAlone) this.#state =',
         replace: 'this.#state =',
       },

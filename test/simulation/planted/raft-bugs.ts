@@ -23,7 +23,7 @@ export const raftBugs: readonly PlantedBug[] = [
     name: 'epochs-not-compared',
     edits: [
       {
-        file: 'client/protocol/epochs.ts',
+        file: 'client/protocol/rollback-detection.ts',
         find: 'if (next === undefined) return true;',
         replace: 'if (reported) return true;',
       },

@@ -157,7 +157,7 @@ export const stateBugs: readonly PlantedBug[] = [
     name: 'alarm-lost-in-a-snapshot',
     edits: [
       {
-        file: `${core}/machine-restorer.ts`,
+        file: `${core}/state-restorer.ts`,
         find: 'for (const alarm of readAlarms(reader)) this.#machine.alarms.raise(alarm);',
         replace: 'readAlarms(reader);',
       },

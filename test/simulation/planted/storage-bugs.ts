@@ -122,7 +122,7 @@ export const storageBugs: readonly PlantedBug[] = [
     name: 'snapshot-not-pinned',
     edits: [
       {
-        file: 'server/src/core/mvcc/view.ts',
+        file: 'server/src/core/mvcc/store-view.ts',
         find: 'this.#release = store.pins.pin(store.compactRevision);',
         replace: 'this.#release = () => {};',
       },
@@ -134,7 +134,7 @@ export const storageBugs: readonly PlantedBug[] = [
     name: 'replies-missing-in-snapshot',
     edits: [
       {
-        file: 'server/src/core/machine-image.ts',
+        file: 'server/src/core/state-snapshot.ts',
         find: 'yield* listChunks(sections.replies, replies, (writer, client) =>',
         replace:
           'yield* listChunks(sections.replies, replies.slice(replies.length), (writer, client) =>',
@@ -147,7 +147,7 @@ export const storageBugs: readonly PlantedBug[] = [
     name: 'leases-missing-in-snapshot',
     edits: [
       {
-        file: 'server/src/core/machine-image.ts',
+        file: 'server/src/core/state-snapshot.ts',
         find: 'listChunks(sections.leases, leases.records(),',
         replace: 'listChunks(sections.leases, [...leases.records()].slice(1),',
       },

@@ -7,7 +7,7 @@ export const watchBugs: readonly PlantedBug[] = [
     name: 'progress-before-events',
     edits: [
       {
-        file: `${watch}/hub-stream.ts`,
+        file: `${watch}/connection-watches.ts`,
         find: "if (watch.state === 'live' && watch.servedInRound !== round) ids.push(watch.id);",
         replace: 'if (watch.servedInRound !== round) ids.push(watch.id);',
       },
@@ -19,7 +19,7 @@ export const watchBugs: readonly PlantedBug[] = [
     name: 'watch-batch-split',
     edits: [
       {
-        file: `${watch}/watch-hub.ts`,
+        file: `${watch}/watch-dispatcher.ts`,
         find: 'while (end < events.length && events[end]?.modRevision === revision) end++;',
         replace: '',
       },
@@ -31,7 +31,7 @@ export const watchBugs: readonly PlantedBug[] = [
     name: 'watch-skips-what-a-snapshot-brought',
     edits: [
       {
-        file: `${watch}/watch-hub.ts`,
+        file: `${watch}/watch-dispatcher.ts`,
         find: 'this.#allFallBehind(this.#livePosition);',
         replace: 'this.#allFallBehind({ revision: source.revision + 1, part: 0 });',
       },
@@ -43,7 +43,7 @@ export const watchBugs: readonly PlantedBug[] = [
     name: 'watch-goes-back-after-a-snapshot',
     edits: [
       {
-        file: `${watch}/watch-hub.ts`,
+        file: `${watch}/watch-dispatcher.ts`,
         find: 'this.#allFallBehind(this.#livePosition);',
         replace: 'this.#allFallBehind({ revision: source.compactRevision + 1, part: 0 });',
       },
@@ -55,7 +55,7 @@ export const watchBugs: readonly PlantedBug[] = [
     name: 'slow-watch-loses-a-revision',
     edits: [
       {
-        file: `${watch}/hub-stream.ts`,
+        file: `${watch}/connection-watches.ts`,
         find: 'this.fallBehind(position);',
         replace: 'this.fallBehind({ ...position, revision: position.revision + 1 });',
       },
@@ -67,7 +67,7 @@ export const watchBugs: readonly PlantedBug[] = [
     name: 'compacted-watch-goes-on-in-silence',
     edits: [
       {
-        file: `${watch}/hub-stream.ts`,
+        file: `${watch}/connection-watches.ts`,
         find: 'if (watch.next >= compactRevision) continue;',
         replace: 'if (watch.next >= 0) continue;',
       },
@@ -79,12 +79,12 @@ export const watchBugs: readonly PlantedBug[] = [
     name: 'future-watch-gets-past-events',
     edits: [
       {
-        file: `${watch}/hub-stream.ts`,
+        file: `${watch}/connection-watches.ts`,
         find: '} else if (watch.next > revision + 1) {',
         replace: '} else if (watch.next > revision + 1_000_000) {',
       },
       {
-        file: `${watch}/hub-stream.ts`,
+        file: `${watch}/connection-watches.ts`,
         find: '} else if (watch.next === revision + 1) {',
         replace: '} else if (watch.next > revision) {',
       },
@@ -109,7 +109,7 @@ export const watchBugs: readonly PlantedBug[] = [
     name: 'watch-caught-up-twice',
     edits: [
       {
-        file: `${watch}/hub-stream.ts`,
+        file: `${watch}/connection-watches.ts`,
         find: "watch.state === 'behind' && !isBefore(at, watch.position),",
         replace: "watch.state === 'behind' && !isBefore(at, { revision: 0, part: 0 }),",
       },

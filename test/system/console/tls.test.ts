@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 import { chromium } from 'playwright-core';
-import { variablesIn } from '../../../cli/src/setup/settings-file.ts';
+import { variablesIn } from '../../../cli/src/setup/env-file.ts';
 import { browserPath, noBrowser } from '../../support/browser.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { temporaryDirectory } from '../../support/processes.ts';

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Auth, Client, op } from '@lockstep/client';
-import { receiptPrefix } from '../../../server/src/gateway/exactly-once/user-keys.ts';
+import { receiptPrefix } from '../../../server/src/gateway/exactly-once/hide-receipts.ts';
 import { TestAuthority } from '../../support/certificates.ts';
 import { noEtcd as skip } from '../../support/etcd-process.ts';
 import { startGateways } from '../../support/gateways.ts';

@@ -7,9 +7,9 @@ import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/proto
 import { type ByteString, errorTable, isErrorCode, TableError } from '@lockstep/client/protocol';
 import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { KV } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { adminMethods } from '../../../server/src/gateway/administration.ts';
+import { adminMethods } from '../../../server/src/gateway/admin-methods.ts';
 import { UpstreamAuthentication } from '../../../server/src/gateway/authentication.ts';
-import type { UpstreamCalls } from '../../../server/src/gateway/calls.ts';
+import type { UpstreamCalls } from '../../../server/src/gateway/upstream-types.ts';
 import type { UpstreamUser } from '../../../server/src/service/caller.ts';
 import type { RequestOf } from '../../../server/src/store.ts';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';

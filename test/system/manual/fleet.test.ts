@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { hostname, release } from 'node:os';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { localAccess } from '../../../cli/src/reboots/setup/local-access.ts';
+import { localAccess } from '../../../cli/src/reboots/setup/local-credentials.ts';
 import { lockstep } from '../../support/command.ts';
 import { write } from '../../support/installed-package.ts';
 import { freePortRun } from '../../support/ports.ts';

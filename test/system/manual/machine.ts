@@ -1,7 +1,7 @@
 import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { memberUnit } from '../../../cli/src/setup/machine.ts';
+import { memberUnit } from '../../../cli/src/setup/systemd-host.ts';
 import { read, root } from '../../lint/sources.ts';
 import { lockstepScript } from '../../support/built-command.ts';
 import { SetupHost } from '../support/setup-host.ts';

@@ -9,7 +9,7 @@ import type {
   WatchRequestSchema,
 } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { ClusterClient, rangeOfPrefix } from '../../../server/src/etcd/migration/cluster-client.ts';
-import { ForeignWriteDetector } from '../../../server/src/etcd/migration/target-guard.ts';
+import { ForeignWriteDetector } from '../../../server/src/etcd/migration/foreign-write-detector.ts';
 import { WatchFeed } from '../../../server/src/etcd/migration/watch-feed.ts';
 import {
   MigrationRun,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Lease, type LeaseTimeToLiveResponse } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { GrpcError, grpcCodes } from '../../../server/src/etcd/messages/status.ts';
+import { GrpcError, grpcCodes } from '../../../server/src/etcd/messages/grpc-status.ts';
 import {
   MigrationRun,
   MigrationSide,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Client, KeyHistory, Maintenance } from '@lockstep/client';
 import { Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { LeaseCopier } from '../../../server/src/etcd/migration/leases.ts';
+import { LeaseCopier } from '../../../server/src/etcd/migration/lease-copier.ts';
 import { WatchFeed } from '../../../server/src/etcd/migration/watch-feed.ts';
 import {
   MigrationRun,

@@ -5,7 +5,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { after, before, describe, test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import { metricDescriptions } from '../../../server/src/api/metrics/page.ts';
+import { metricDescriptions } from '../../../server/src/api/metrics/render-metrics.ts';
 import { write } from '../../../server/test/support/store-requests.ts';
 import { MeasuredHost } from '../../simulation/measured-host.ts';
 import type { SimHost } from '../../simulation/sim-host.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Auth, Client, op } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
-import { receiptPrefix } from '../../../server/src/gateway/exactly-once/user-keys.ts';
+import { receiptPrefix } from '../../../server/src/gateway/exactly-once/hide-receipts.ts';
 import { noEtcd } from '../../support/etcd-process.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { startCluster } from '../../support/real-cluster.ts';

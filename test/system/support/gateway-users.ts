@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Auth, Client } from '@lockstep/client';
-import { receiptPrefix } from '../../../server/src/gateway/exactly-once/user-keys.ts';
+import { receiptPrefix } from '../../../server/src/gateway/exactly-once/hide-receipts.ts';
 import { startGateways } from '../../support/gateways.ts';
 import { type TestLike, temporaryDirectory } from '../../support/processes.ts';
 

@@ -10,9 +10,9 @@ import { type Answer, type Context, processIo } from '../../../cli/src/framework
 import { buildProgram } from '../../../cli/src/program.ts';
 import { type InitOptions, init } from '../../../cli/src/reboots/setup/init.ts';
 import { join } from '../../../cli/src/reboots/setup/join.ts';
-import { agentUnit, type Machine, memberUnit } from '../../../cli/src/setup/machine.ts';
+import { splitWords, variablesIn } from '../../../cli/src/setup/env-file.ts';
 import { type Paths, pathsBelow } from '../../../cli/src/setup/paths.ts';
-import { splitWords, variablesIn } from '../../../cli/src/setup/settings-file.ts';
+import { agentUnit, type Machine, memberUnit } from '../../../cli/src/setup/systemd-host.ts';
 import { write } from '../../support/installed-package.ts';
 import { Program, type TestLike, temporaryDirectory } from '../../support/processes.ts';
 

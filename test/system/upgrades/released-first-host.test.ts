@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { localAccess } from '../../../cli/src/reboots/setup/local-access.ts';
-import { agentUnit, memberUnit } from '../../../cli/src/setup/machine.ts';
+import { localAccess } from '../../../cli/src/reboots/setup/local-credentials.ts';
+import { agentUnit, memberUnit } from '../../../cli/src/setup/systemd-host.ts';
 import { commandOf } from '../../released/build.ts';
 import { unpack } from '../../released/data/archive.ts';
 import { holdPort } from '../../released/data/port-lock.ts';

@@ -2,7 +2,7 @@ import { type Context, defineCommand } from '../../framework/index.ts';
 import { tlsSanOption } from '../../setup/tls-san-option.ts';
 
 async function machineOf({ io }: Context) {
-  return (await import('../../setup/machine.ts')).thisMachine(io.env);
+  return (await import('../../setup/systemd-host.ts')).thisMachine(io.env);
 }
 
 export const setupCommands = [

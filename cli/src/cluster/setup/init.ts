@@ -1,8 +1,7 @@
 /** `lockstep member init`: starts the first member of a cluster. */
 import { Auth, type Client, type MemberInfo, Members } from '@lockstep/client';
 import { type Answer, type Context, withClient } from '../../framework/index.ts';
-import { contextOf } from '../../setup/access.ts';
-import { adminAccess, missingInitFileError } from '../../setup/admin-file.ts';
+import { adminAccess, missingInitFileError } from '../../setup/admin-credentials.ts';
 import { dataDirOf, listDataFiles } from '../../setup/data-directory.ts';
 import { HostChanges } from '../../setup/host-changes.ts';
 import {
@@ -12,7 +11,8 @@ import {
   planRestoredMember,
   startMember,
 } from '../../setup/local-member.ts';
-import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/machine.ts';
+import { contextOf } from '../../setup/store-access.ts';
+import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/systemd-host.ts';
 import { faultToleranceOf, statusAt } from './fault-tolerance.ts';
 
 export interface InitOptions extends MemberOptions {

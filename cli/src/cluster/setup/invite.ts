@@ -16,16 +16,14 @@ import {
 import { parseAddress } from '@lockstep/client/internal/base';
 import type { Authority } from '../../certificates/certificate.ts';
 import { type Answer, type Context, isUnanswered, withClient } from '../../framework/index.ts';
-import { contextOf } from '../../setup/access.ts';
 import {
   adminAccess,
   adminFile,
   loadAuthority,
   missingInitFileError,
   stalePasswordError,
-} from '../../setup/admin-file.ts';
+} from '../../setup/admin-credentials.ts';
 import { HostChanges } from '../../setup/host-changes.ts';
-import { type Machine, requireRoot } from '../../setup/machine.ts';
 import { type MemberAddress, parseMemberAddress } from '../../setup/member-address.ts';
 import {
   extendedCertificate,
@@ -36,6 +34,8 @@ import {
   servedCertificate,
   without,
 } from '../../setup/member-certificate.ts';
+import { contextOf } from '../../setup/store-access.ts';
+import { type Machine, requireRoot } from '../../setup/systemd-host.ts';
 import { statusOf } from './fault-tolerance.ts';
 import { encodeInvitation, type Invitation } from './invitation.ts';
 

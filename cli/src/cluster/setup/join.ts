@@ -9,10 +9,12 @@ import {
   warn,
   withClient,
 } from '../../framework/index.ts';
-import { tryListen } from '../../framework/listen-fault.ts';
-import { contextOf } from '../../setup/access.ts';
+import { tryListen } from '../../framework/try-listen.ts';
 import { dataDirOf, prepareDataDir } from '../../setup/data-directory.ts';
 import { HostChanges, type PlannedFile, publicMode } from '../../setup/host-changes.ts';
+import { checkPorts, type MemberAddress, parseMemberAddress } from '../../setup/member-address.ts';
+import { untilServed } from '../../setup/member-certificate.ts';
+import { contextOf } from '../../setup/store-access.ts';
 import {
   hasExited,
   isStarted,
@@ -23,14 +25,12 @@ import {
   requireUnit,
   startUnit,
   stopUnit,
-} from '../../setup/machine.ts';
-import { checkPorts, type MemberAddress, parseMemberAddress } from '../../setup/member-address.ts';
-import { untilServed } from '../../setup/member-certificate.ts';
+} from '../../setup/systemd-host.ts';
 import { faultToleranceOf, statusAt, statusOf } from './fault-tolerance.ts';
 import { type Invitation, readInvitation } from './invitation.ts';
-import { checkFormerMember, checkHost, planFiles } from './joined-files.ts';
-import { planCertificate } from './offered-certificate.ts';
-import { checkInbound, checkOutbound, type PeerTls } from './peer-check.ts';
+import { planCertificate } from './invitation-certificate.ts';
+import { checkFormerMember, checkHost, planFiles } from './join-file-plan.ts';
+import { checkInbound, checkOutbound, type PeerTls } from './peer-connectivity.ts';
 
 interface JoinContext {
   readonly context: Context;
@@ -132,7 +132,9 @@ function tlsOfNewMember(
     throw new Error(`the invitation was revoked or replaced: ${inviteAgainHint}`);
   if (invited.name === '' && certificate !== undefined) return { ...certificate, ca };
   if (hasData) return undefined;
-  throw new Error(`this invitation has already been used; if that member is lost, ${inviteAgainHint}`);
+  throw new Error(
+    `this invitation has already been used; if that member is lost, ${inviteAgainHint}`,
+  );
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { CommandTree } from './command-tree.ts';
-import { lookupFunctions } from './tables.ts';
+import { lookupFunctions } from './lookup-functions.ts';
 
 /** Supports bash 3.2 and later, without the bash-completion package. */
 export function bashCompletion(tree: CommandTree): string {

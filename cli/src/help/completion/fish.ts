@@ -1,5 +1,5 @@
 import type { CommandTree, KnownCommand, KnownOption, ValueCompletion } from './command-tree.ts';
-import { wordsAt } from './tables.ts';
+import { wordsAt } from './lookup-functions.ts';
 
 /** Supports fish 3 and later. */
 export function fishCompletion({ commands }: CommandTree): string {

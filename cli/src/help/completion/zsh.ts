@@ -1,5 +1,5 @@
 import type { CommandTree } from './command-tree.ts';
-import { lookupFunctions } from './tables.ts';
+import { lookupFunctions } from './lookup-functions.ts';
 
 /** The script can be sourced, or saved as `_lockstep` in a directory of fpath. */
 export function zshCompletion(tree: CommandTree): string {

@@ -27,14 +27,14 @@ import { serveLiveness } from '../../framework/liveness.ts';
 import { onReload } from '../../framework/on-reload.ts';
 import { pathsBelow } from '../../setup/paths.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
-import { closeIfUnreachable } from '../close-without-store.ts';
+import { closeIfUnreachable } from '../close-if-unreachable.ts';
 import { deduplicateLog } from '../deduplicate-log.ts';
 import { printEvent } from '../print-event.ts';
 import { type AgentOptions, stateDirDefault } from './agent-options.ts';
 import { type AgentSettings, agentSettings } from './agent-settings.ts';
 import { optionWarnings, storeWarnings } from './agent-warnings.ts';
-import { followMembers } from './follow-members.ts';
 import { withKnownMembers } from './known-members.ts';
+import { followMembers } from './save-member-addresses.ts';
 import { syncTrialBoot } from './trial-boots.ts';
 
 export async function runAgent(context: Context, options: AgentOptions): Promise<Answer | number> {

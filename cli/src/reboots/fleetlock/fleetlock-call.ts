@@ -1,6 +1,5 @@
 import { httpRequest, reasonOf, textOf } from '@lockstep/reboot-coordinator/internal/node';
 import pRetry from 'p-retry';
-import { signalExitCode } from '../../framework/child-process.ts';
 import {
   type Context,
   exitCodes,
@@ -10,6 +9,7 @@ import {
   type WaitTime,
   warn,
 } from '../../framework/index.ts';
+import { signalExitCode } from '../../framework/signal-exit-code.ts';
 export interface FleetLockTarget {
   readonly url: URL;
   readonly group: string;

@@ -9,9 +9,9 @@ import {
 } from '@lockstep/reboot-coordinator/internal/node';
 import {
   type Context,
+  defaultIdentity,
   exitCodes,
   formatAnswer,
-  defaultIdentity,
   print,
   printableText,
   warn,
@@ -21,7 +21,7 @@ import { serveLiveness } from '../../framework/liveness.ts';
 import { onReload } from '../../framework/on-reload.ts';
 import { untilAborted } from '../../framework/until-stopped.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
-import { closeIfUnreachable } from '../close-without-store.ts';
+import { closeIfUnreachable } from '../close-if-unreachable.ts';
 import { deduplicateLog } from '../deduplicate-log.ts';
 
 const historyRetryMs = 2_000;

@@ -19,11 +19,11 @@ import {
   warn,
 } from '../../framework/index.ts';
 import { statsPageWarnings } from '../haproxy-setup.ts';
-import { withOperator } from '../operator.ts';
+import { withOperator } from '../with-operator.ts';
+import { fleetChange, groupChange, parseWebhooks } from './parse-settings.ts';
 import { confirmChange, previewLines, printUndoHint, warnIfUnconfirmed } from './policy-effects.ts';
-import { fleetAnswer, fleetText, groupText, groupJson } from './policy-output.ts';
+import { fleetAnswer, fleetText, groupJson, groupText } from './policy-output.ts';
 import type { SettingOptions } from './setting-options.ts';
-import { fleetChange, groupChange, parseWebhooks } from './setting-values.ts';
 import { visibleWebhooks } from './visible-webhooks.ts';
 
 type Calendar = Pick<FleetPolicy, 'timeZone' | 'windows' | 'blackouts'>;

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
-import { signalExitCode } from '../../framework/child-process.ts';
 import type { Io } from '../../framework/index.ts';
+import { signalExitCode } from '../../framework/signal-exit-code.ts';
 
 /** Waits for a line on descriptor 3, and exits without running the command if lockstep dies first. */
 const gate = 'read -r _ <&3 && exec "$@" 3<&-';

@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '@lockstep/client/internal';
 import { isFinal, RunCaller, type RunReply } from '@lockstep/reboot-coordinator/internal/node';
-import { signalExitCode } from '../../framework/child-process.ts';
 import {
   exitCodes,
   type Io,
@@ -11,7 +10,8 @@ import {
   type StopSignal,
   warn,
 } from '../../framework/index.ts';
-import { startProblemOf } from '../../locks/startable.ts';
+import { signalExitCode } from '../../framework/signal-exit-code.ts';
+import { startProblemOf } from '../../locks/check-executable.ts';
 import { pathsBelow } from '../../setup/paths.ts';
 import { stateDirDefault } from '../agent/agent-options.ts';
 import { runInForeground } from './foreground-command.ts';
@@ -54,7 +54,10 @@ export async function runInSlot(
   let caller: RunCaller;
   try {
     // Arguments may contain secrets, so only the program's name goes into the store.
-    caller = await RunCaller.submit(stateDir ?? findStateDirectory(), `${program} (${operatorName()})`);
+    caller = await RunCaller.submit(
+      stateDir ?? findStateDirectory(),
+      `${program} (${operatorName()})`,
+    );
   } catch (error) {
     const isDenied = (error as NodeJS.ErrnoException).code === 'EACCES';
     return notRun({

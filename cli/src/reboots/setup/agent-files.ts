@@ -2,8 +2,6 @@
 import { resolve } from 'node:path';
 import { Command, CommanderError } from 'commander';
 import { addOptions, type Context, UsageError } from '../../framework/index.ts';
-import { type PlannedFile, publicMode, readIfAny, secretMode } from '../../setup/host-changes.ts';
-import type { Paths } from '../../setup/paths.ts';
 import {
   activeLines,
   assignment,
@@ -12,9 +10,11 @@ import {
   markerOf,
   splitWords,
   variablesIn,
-} from '../../setup/settings-file.ts';
+} from '../../setup/env-file.ts';
+import { type PlannedFile, publicMode, readIfAny, secretMode } from '../../setup/host-changes.ts';
+import type { Paths } from '../../setup/paths.ts';
 import { type AgentOptions, agentOptions } from '../agent/agent-options.ts';
-import { isSameStore, type Token } from './token.ts';
+import { isSameStore, type Token } from './join-token.ts';
 
 export interface AgentFiles {
   readonly files: readonly PlannedFile[];

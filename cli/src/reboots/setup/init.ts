@@ -19,8 +19,8 @@ import {
   UsageError,
   withClient,
 } from '../../framework/index.ts';
-import { contextOf, type StoreAccess } from '../../setup/access.ts';
-import { adminFile } from '../../setup/admin-file.ts';
+import { adminFile } from '../../setup/admin-credentials.ts';
+import { hasSetupMarker, markerIn, markerOf, variablesIn } from '../../setup/env-file.ts';
 import { HostChanges, type PlannedFile, readIfAny, secretMode } from '../../setup/host-changes.ts';
 import {
   isLocalMember,
@@ -28,14 +28,14 @@ import {
   planMember,
   startMember,
 } from '../../setup/local-member.ts';
-import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/machine.ts';
 import type { Paths } from '../../setup/paths.ts';
-import { hasSetupMarker, markerIn, markerOf, variablesIn } from '../../setup/settings-file.ts';
+import { contextOf, type StoreAccess } from '../../setup/store-access.ts';
+import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/systemd-host.ts';
 import { haproxyLines, statsPageWarnings } from '../haproxy-setup.ts';
-import { operatorOf } from '../operator.ts';
 import { orUsageError } from '../usage-errors.ts';
+import { operatorOf } from '../with-operator.ts';
 import { initialPolicy } from './initial-policy.ts';
-import { decodeToken, encodeToken, isSameStore, type Token } from './token.ts';
+import { decodeToken, encodeToken, isSameStore, type Token } from './join-token.ts';
 
 export interface InitOptions {
   /** The webhook URL, or false for `--no-notify`. */
@@ -97,7 +97,9 @@ export async function init(
   // Test the webhook before creating a new store.
   if (isNew && options.dryRun !== true) await checkWebhook(plan, newStore);
   if (options.dryRun === true) {
-    const found = isNew ? newStore : await withClient(context, (client) => inspectStore(client, plan));
+    const found = isNew
+      ? newStore
+      : await withClient(context, (client) => inspectStore(client, plan));
     await checkWebhook(plan, found);
     return dryRunAnswer(plan, found);
   }

@@ -27,8 +27,8 @@ import {
   warn,
   withClient,
 } from '../../framework/index.ts';
-import { contextOf } from '../../setup/access.ts';
 import { HostChanges } from '../../setup/host-changes.ts';
+import { contextOf } from '../../setup/store-access.ts';
 import {
   agentUnit,
   isActive,
@@ -36,15 +36,15 @@ import {
   type Machine,
   requireRoot,
   requireUnit,
-} from '../../setup/machine.ts';
+} from '../../setup/systemd-host.ts';
 import { type AgentSettings, agentSettings } from '../agent/agent-settings.ts';
 import { optionWarnings } from '../agent/agent-warnings.ts';
 import { serveHealthChecks } from '../agent/run-agent.ts';
 import { haproxyLines } from '../haproxy-setup.ts';
-import { operatorOf } from '../operator.ts';
+import { operatorOf } from '../with-operator.ts';
 import { type AgentFiles, planAgentFiles } from './agent-files.ts';
+import type { Token } from './join-token.ts';
 import { readToken } from './read-token.ts';
-import type { Token } from './token.ts';
 
 export interface JoinOptions {
   readonly token: string;

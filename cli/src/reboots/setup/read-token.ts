@@ -1,6 +1,6 @@
 import { type Io, UsageError } from '../../framework/index.ts';
 import { readSecretOperand } from '../../setup/token-encoding.ts';
-import { decodeToken, type Token, tokenPrefix } from './token.ts';
+import { decodeToken, type Token, tokenPrefix } from './join-token.ts';
 
 /** Reads the operand of `join`: the token, a file, or `-`. @throws UsageError, which never quotes the operand. */
 export async function readToken(io: Io, operand: string): Promise<Token> {

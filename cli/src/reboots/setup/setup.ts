@@ -31,7 +31,7 @@ lockstep reboot init --notify https://chat.example/hooks/reboots --dry-run`,
     async run(context, options) {
       const [{ init }, { thisMachine }] = await Promise.all([
         import('./init.ts'),
-        import('../../setup/machine.ts'),
+        import('../../setup/systemd-host.ts'),
       ]);
       return init(context, options, thisMachine(context.io.env));
     },
@@ -65,7 +65,7 @@ lockstep reboot join token.txt --serves http://127.0.0.1:8080/health -- --zone r
     async run(context, given) {
       const [{ join }, { thisMachine }] = await Promise.all([
         import('./join.ts'),
-        import('../../setup/machine.ts'),
+        import('../../setup/systemd-host.ts'),
       ]);
       return join(context, given, thisMachine(context.io.env));
     },

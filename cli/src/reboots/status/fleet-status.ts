@@ -31,9 +31,9 @@ import {
   type Table,
   untilStopped,
 } from '../../framework/index.ts';
-import { Screen } from '../../output/screen.ts';
+import { Screen } from '../../output/alternate-screen.ts';
 import { hostsWith } from '../labels.ts';
-import { operatorOf, withOperator } from '../operator.ts';
+import { operatorOf, withOperator } from '../with-operator.ts';
 import { statusLines } from './status-lines.ts';
 
 interface StatusFilter {

@@ -50,7 +50,10 @@ lockstep reboot status --watch`,
       'if the agent uses --install, and services using outdated libraries only if the host ' +
       'has needrestart.',
     options: {
-      '--group <name>': { help: 'check only this group, and print all its hosts', collect: singleValue },
+      '--group <name>': {
+        help: 'check only this group, and print all its hosts',
+        collect: singleValue,
+      },
     },
     examples: "lockstep reboot patched || echo 'not yet'",
     async run(context, { group }) {

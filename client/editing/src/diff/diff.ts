@@ -236,7 +236,8 @@ export function withValues<Pair extends TargetPair>(
         return wanted.map((key) => (isOverridden(key) ? overrideOf(key) : read.next().value));
       },
     },
-    includes: (difference) => isOverridden(keyIn(difference)) || includes(difference as Difference<Pair>),
+    includes: (difference) =>
+      isOverridden(keyIn(difference)) || includes(difference as Difference<Pair>),
   };
 }
 

@@ -25,8 +25,8 @@ import {
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import {
   byName,
-  type FolderContent,
   type Entries,
+  type FolderContent,
   filterEntries,
   isSameKind,
   mergeEntries,
@@ -243,7 +243,10 @@ function withTypes({ keys, folder }: RangeSnapshot): Pairs {
  * Returns the keys that other clients have written between the revisions of a change.
  * @throws Error if the change has written one of them, too.
  */
-async function keysWrittenByOthers(client: Client, request: RevertRequest): Promise<Set<ByteString>> {
+async function keysWrittenByOthers(
+  client: Client,
+  request: RevertRequest,
+): Promise<Set<ByteString>> {
   const { isOwn } = request;
   const [own, keys] = [new Set<ByteString>(), new Set<ByteString>()];
   if (isOwn === undefined) return keys;
@@ -434,11 +437,15 @@ class PastKeys implements Target<StoredPair> {
       // Ignore gaps for leased keys, because the store doesn't keep their history.
       if (kv.lease === '0') this.#reportTruncated(kv);
     }
-    if (!complete && this.#isComplete) this.#reportHistoryGap('keys deleted since then may be missing');
+    if (!complete && this.#isComplete)
+      this.#reportHistoryGap('keys deleted since then may be missing');
     this.#isComplete &&= complete;
   }
 
-  #reportTruncated({ keyBytes: key, modRevision }: Pick<KeyValue, 'keyBytes' | 'modRevision'>): void {
+  #reportTruncated({
+    keyBytes: key,
+    modRevision,
+  }: Pick<KeyValue, 'keyBytes' | 'modRevision'>): void {
     this.#reportHistoryGap(
       `the history of ${printable(key)} starts at revision ${modRevision}`,
       isMetadataChange({ key })

@@ -10,7 +10,7 @@ import {
 } from '@lockstep/client';
 import { limitsOf } from '@lockstep/client/internal';
 import { bytesFromArray, limits, schemaKeyStart } from '@lockstep/client/protocol';
-import { TypeMetadataSteps } from '../entries/shape-steps.ts';
+import { TypeMetadataSteps } from '../entries/type-metadata-steps.ts';
 import { printable } from '../printable.ts';
 import {
   type Change,
@@ -116,7 +116,11 @@ const splitFileAdvice =
   'this key lists every name in the file, so import each section separately into its own folder';
 
 /** The error codes that gateways and 1.0 members return for transactions they don't support. */
-const unsupportedCodes: readonly string[] = ['too_many_operations', 'unsupported', 'invalid_params'];
+const unsupportedCodes: readonly string[] = [
+  'too_many_operations',
+  'unsupported',
+  'invalid_params',
+];
 
 interface DryRun {
   readonly success: readonly Operation<unknown>[];

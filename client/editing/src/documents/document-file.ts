@@ -7,9 +7,9 @@ import type { Entries } from '../entries/entries.ts';
 import { hiddenTypesWarning, readEntries, shapesAt } from '../entries/read-entries.ts';
 import { writeEntries } from '../entries/write-entries.ts';
 import { printable, printableText, textOf } from '../printable.ts';
-import { planImport } from './document-change.ts';
-import { toEnvName } from './env.ts';
+import { toEnvName } from './dotenv.ts';
 import type { DocumentFormat } from './formats.ts';
+import { planImport } from './plan-import.ts';
 import { type FileContent, readDocument } from './read-document.ts';
 
 export { fileBytesMax, readDocument } from './read-document.ts';

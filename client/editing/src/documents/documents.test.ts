@@ -13,12 +13,12 @@ import {
 } from '@lockstep/client/internal';
 import fc from 'fast-check';
 import { parse as parseYaml } from 'yaml';
-import { treeOf } from '../entries/leaves.ts';
 import { folderOf } from '../entries/read-entries.ts';
-import { planImport } from './document-change.ts';
-import { readEnv } from './env.ts';
+import { treeOf } from '../entries/type-tree.ts';
+import { readEnv } from './dotenv.ts';
 import { commentsNote } from './formats.ts';
-import { readJson } from './json.ts';
+import { readJson } from './json-reader.ts';
+import { planImport } from './plan-import.ts';
 import { readDocument } from './read-document.ts';
 import { formatYaml } from './yaml-writer.ts';
 

@@ -1,7 +1,7 @@
 import { DocumentError, type DocumentObject, isDocumentObject } from '@lockstep/client/internal';
-import { readEnv } from './env.ts';
+import { readEnv } from './dotenv.ts';
 import type { DocumentFormat, ParsedDocument } from './formats.ts';
-import { readJson } from './json.ts';
+import { readJson } from './json-reader.ts';
 import { decode } from './text-encoding.ts';
 import { readYaml } from './yaml-reader.ts';
 

@@ -10,11 +10,11 @@ import {
 } from '@lockstep/client/internal';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
-import { isUnsafeVariable, toEnvName } from './env.ts';
+import { isUnsafeVariable, toEnvName } from './dotenv.ts';
 import { type ExportedFolder, readFolder } from './exported-folder.ts';
 import type { DocumentFormat } from './formats.ts';
 import { byAge, isValue, type Layout, layeredValues, type NamedValue } from './named-value.ts';
-import { quoteYamlString, formatYaml } from './yaml-writer.ts';
+import { formatYaml, quoteYamlString } from './yaml-writer.ts';
 
 export { type ExportedFolder, readFolder, type Shape, shapeOf };
 
@@ -70,7 +70,10 @@ export function renderedFile(
   const layers = isDocument
     ? [values, defaults?.values ?? []]
     : layeredValues(values.filter(isValue), defaults?.values.filter(isValue) ?? []);
-  const [own, below] = layers.map((some) => writablePairs(some, options)) as [WritablePairs, WritablePairs];
+  const [own, below] = layers.map((some) => writablePairs(some, options)) as [
+    WritablePairs,
+    WritablePairs,
+  ];
   const problems = [...own.problems, ...below.problems];
   let text: string;
   if (!isDocument) {

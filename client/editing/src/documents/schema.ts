@@ -20,12 +20,12 @@ import { Ajv2019 } from 'ajv/dist/2019.js';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
 import { printableText } from '../printable.ts';
-import { readJson } from './json.ts';
-import { withBoundedErrors } from './schema-errors.ts';
+import { readJson } from './json-reader.ts';
+import { withBoundedErrors } from './schema-error-limit.ts';
 import { multipleOf } from './schema-multiple-of.ts';
 import { decode } from './text-encoding.ts';
 
-export { problemsMax } from './schema-errors.ts';
+export { problemsMax } from './schema-error-limit.ts';
 
 /** A schema is invalid, or keys do not match it. The message names each key with the cause. */
 export class SchemaError extends Error {}

@@ -22,8 +22,8 @@ import { noLease } from '@lockstep/client/protocol';
 import { type Range, startOf } from '../diff/diff.ts';
 import type { StoredPair } from '../diff/stored-keys.ts';
 import { printableText, textOf } from '../printable.ts';
-import type { FolderContent, Entry, FileStyle } from './entries.ts';
-import { leavesOf } from './leaves.ts';
+import type { Entry, FileStyle, FolderContent } from './entries.ts';
+import { leavesOf } from './type-tree.ts';
 
 /** The entries of a range of keys at one moment. */
 export interface Folder extends FolderContent {
@@ -68,7 +68,10 @@ export async function readEntries(
   return folderOf(range, values, await readParentMetadata(range, read));
 }
 
-export async function readParentMetadata(range: Range, read: ShapeReader): Promise<EnclosingShapes> {
+export async function readParentMetadata(
+  range: Range,
+  read: ShapeReader,
+): Promise<EnclosingShapes> {
   const folders = foldersAbove('key' in range ? `${range.key}.` : range.prefix);
   const results = await Promise.allSettled(folders.map((folder) => read.whole(folder + shapeName)));
   const around = new Map<string, Shape>();

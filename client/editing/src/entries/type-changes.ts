@@ -8,14 +8,24 @@ import {
 } from '@lockstep/client/internal';
 import type { TypeChange } from '../diff/diff.ts';
 import { printableText } from '../printable.ts';
-import { type FolderContent, type Entry, isSameKind, reorderedSections, typedValue } from './entries.ts';
+import {
+  type Entry,
+  type FolderContent,
+  isSameKind,
+  reorderedSections,
+  typedValue,
+} from './entries.ts';
 import type { Folder } from './read-entries.ts';
 
 /**
  * Returns the changes other than value bytes: types, order and file style.
  * @param withStyle false for an import, where the file itself shows the style.
  */
-export function typeChangesOf(now: Folder, wanted: FolderContent, withStyle: boolean): TypeChange[] {
+export function typeChangesOf(
+  now: Folder,
+  wanted: FolderContent,
+  withStyle: boolean,
+): TypeChange[] {
   const row = (name: string, how: string, keepsText = false): TypeChange => ({
     key: printableText(now.prefix + name),
     how,

@@ -1,5 +1,5 @@
 import { changedKinds, shapeOf, shapeText } from '@lockstep/client/internal';
-import { leavesOf } from './leaves.ts';
+import { leavesOf } from './type-tree.ts';
 
 /** Returns a shape with only the names that a user may read, or undefined if there are none. */
 export function visibleShape(

@@ -36,20 +36,20 @@ import { mayWrite } from '../diff/transactions.ts';
 import { printableText, textOf } from '../printable.ts';
 import {
   byName,
-  type FolderContent,
+  canHaveFields,
   clashesIn,
   type Entries,
   type Entry,
   type FileStyle,
-  canHaveFields,
+  type FolderContent,
   isSameKind,
   type Leaf,
   sectionsOf,
   typedValue,
 } from './entries.ts';
-import { leavesOf, splitPath, treeOf } from './leaves.ts';
 import type { Folder } from './read-entries.ts';
 import { typeChangesOf } from './type-changes.ts';
+import { leavesOf, splitPath, treeOf } from './type-tree.ts';
 
 export interface DesiredContent extends FolderContent {
   /** Where the entries come from: another folder, or this one at an earlier moment. */
@@ -144,7 +144,11 @@ function clashError(key: string, advice: string): Error {
 }
 
 /** Returns the type metadata that must change, in this folder, its parents and its subfolders. */
-async function planMetadataWrites(client: Client, now: Folder, wanted: DesiredContent): Promise<MetadataWrites> {
+async function planMetadataWrites(
+  client: Client,
+  now: Folder,
+  wanted: DesiredContent,
+): Promise<MetadataWrites> {
   const { prefix, around, partial, hidden } = now;
   const { origin } = wanted;
   const changed = [...wanted.entries.values()].filter(({ name, text, kind }) => {
@@ -161,7 +165,9 @@ async function planMetadataWrites(client: Client, now: Folder, wanted: DesiredCo
   for (const [folder, shape] of origin?.range === now.range ? [] : unwritable) {
     if (partial.has(folder)) continue;
     const lead = prefix.slice(folder.length);
-    const typed = changed.filter(needsExplicitType).map((one) => ({ ...one, name: lead + one.name }));
+    const typed = changed
+      .filter(needsExplicitType)
+      .map((one) => ({ ...one, name: lead + one.name }));
     if (haveClash(leavesOf(shape.names), typed)) await refuseUnwritable(client, now, folder);
   }
   // Never guess a type that a hidden shape may have.
@@ -204,7 +210,11 @@ async function planMetadataWrites(client: Client, now: Folder, wanted: DesiredCo
     const names = treeOf(replaceRange(prefix, shape, now, { ...wanted, entries }));
     shapes.set(prefix, { ...shape, names, overrides: shape.overrides || overrides });
   }
-  const inner = innerMetadataWrites(now, { ...wanted, entries, forms }, overrides || pinned.size > 0);
+  const inner = innerMetadataWrites(
+    now,
+    { ...wanted, entries, forms },
+    overrides || pinned.size > 0,
+  );
   return new Map([...shapes, ...inner]);
 }
 
@@ -225,7 +235,11 @@ const flatStyle: FileStyle = { ...emptyShape, isFlat: true };
  * Returns whether the folder needs its own type metadata for entries that no parent's metadata
  * covers.
  */
-async function needsOwnMetadata(client: Client, now: Folder, own: readonly Entry[]): Promise<boolean> {
+async function needsOwnMetadata(
+  client: Client,
+  now: Folder,
+  own: readonly Entry[],
+): Promise<boolean> {
   if ('prefix' in now.range) return own.length > 0;
   const typed = own.filter(({ kind }) => !isSameKind(kind, jsonKind));
   if (typed.some(needsExplicitType)) return true;
@@ -294,7 +308,11 @@ function leavesBySubfolder({ entries, forms }: FolderContent): Map<string, Subfo
 }
 
 /** Returns the type metadata inside the range that must change. */
-function innerMetadataWrites(now: Folder, wanted: FolderContent, mustOverride: boolean): MetadataWrites {
+function innerMetadataWrites(
+  now: Folder,
+  wanted: FolderContent,
+  mustOverride: boolean,
+): MetadataWrites {
   const shapes: MetadataWrites = new Map();
   for (const folder of now.within.keys())
     if (!wanted.forms.has(folder)) shapes.set(now.prefix + folder, undefined);

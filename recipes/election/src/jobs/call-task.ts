@@ -9,7 +9,7 @@ import {
   withLimit,
 } from '@lockstep/locks/internal';
 import type { Term } from '../term.ts';
-import type { ContextTask, JobContext, ScheduledRun } from './job-run.ts';
+import type { ContextTask, JobContext, ScheduledRun } from './task-types.ts';
 
 /**
  * `interrupted`: the task threw the job's or term's abort reason. `done late`: it blocked the event

@@ -3,7 +3,7 @@
  */
 import { type Client, compare, op, pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
-import type { JobKeyReader } from './job-feed.ts';
+import type { JobKeyReader } from './job-key-reader.ts';
 import { type Attempt, withOverlap } from './job-record.ts';
 import { encodeJobRecord, recordSuffix } from './job-record-format.ts';
 

@@ -4,7 +4,7 @@ import { objectIn } from '@lockstep/locks/internal';
 import type { ElectionCandidate } from '../candidate.ts';
 import { type CandidateQueue, electionStateOf, readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
-import { numberIn, recordSuffix, encodeResumedRecord } from './job-record-format.ts';
+import { encodeResumedRecord, numberIn, recordSuffix } from './job-record-format.ts';
 
 export interface JobPause {
   /** Who paused the job. By default, this is a hostname and process ID. */

@@ -3,7 +3,7 @@ import { checkedClient, invalid } from '@lockstep/client/internal';
 import { noNewKeys } from '@lockstep/locks/internal';
 import { readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
-import { commandSuffix } from './command-runs.ts';
+import { commandSuffix } from './crontab-runs.ts';
 import { pauseSuffix } from './job-pause.ts';
 import { recordSuffix } from './job-record-format.ts';
 import { jobExists, jobsNamed } from './job-status.ts';

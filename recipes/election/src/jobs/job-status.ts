@@ -3,9 +3,9 @@ import { checkedClient } from '@lockstep/client/internal';
 import type { ElectionCandidate } from '../candidate.ts';
 import { electionStateOf, readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
-import { readCommand } from './command-runs.ts';
 import { CronSchedule, splitSchedule } from './cron-schedule.ts';
-import { claimHolderOf } from './job-claim.ts';
+import { readCommand } from './crontab-runs.ts';
+import { nextIntervalAt } from './interval-scheduler.ts';
 import { type JobPause, pauseIn, pauseSuffix } from './job-pause.ts';
 import {
   interrupted,
@@ -15,9 +15,9 @@ import {
   type Progress,
   withEnd,
 } from './job-record.ts';
-import { numberIn, recordSuffix, readFullJobRecord } from './job-record-format.ts';
+import { numberIn, readFullJobRecord, recordSuffix } from './job-record-format.ts';
 import { isRun, type JobResult, type Result, withDates } from './job-results.ts';
-import { nextIntervalAt } from './period-plan.ts';
+import { claimHolderOf } from './running-task-claims.ts';
 
 /**
  * `command` means that cron or another scheduler starts the job with `lockstep lock --once-within`.

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CronScheduler } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
+import { CronScheduler } from './cron-scheduler.ts';
+import { IntervalScheduler } from './interval-scheduler.ts';
 import { type Attempt, type AttemptEnd, interrupted, type JobRecord } from './job-record.ts';
 import { encodeJobRecord, jobRecordIn } from './job-record-format.ts';
 import { type JobRules, type JobView, nextStep, type Step } from './job-step.ts';
-import { IntervalScheduler } from './period-plan.ts';
 
 // The job is due each minute. Run 1 has started at 60 s, under the token 1.
 const schedule = new CronSchedule('* * * * *', 'UTC');

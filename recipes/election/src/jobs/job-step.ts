@@ -1,5 +1,5 @@
 /** What the leader of a job does next. */
-import type { ClockReading, DueRun, JobScheduler, MissedTimes, Wait } from './job-plan.ts';
+
 import {
   type Attempt,
   type AttemptEnd,
@@ -15,6 +15,7 @@ import {
   withRetry,
 } from './job-record.ts';
 import { type MissReason, unstartedRuns, withResult } from './job-results.ts';
+import type { ClockReading, DueRun, JobScheduler, MissedTimes, Wait } from './job-scheduler.ts';
 
 export interface JobRules {
   readonly plan: JobScheduler;
@@ -154,7 +155,10 @@ export function stopStep({ record, rules }: JobView, run: Attempt, at: number): 
 }
 
 /** Returns whether another attempt follows a call that has ended. */
-export function isRetried(call: Extract<TaskCallState, { kind: 'ended' }>, rules: JobRules): boolean {
+export function isRetried(
+  call: Extract<TaskCallState, { kind: 'ended' }>,
+  rules: JobRules,
+): boolean {
   const { run, at, isDone, isCleanStop } = call;
   return !isDone && (hasRetry(run, rules) || (isCleanStop && earnsFreeRetry(run, rules, at)));
 }

@@ -16,17 +16,17 @@ import { candidateRules, Election, type ElectionOptions, jobRunRules } from '../
 import { ElectionKeys } from '../keys.ts';
 import type { RunOptions } from '../leader-loop.ts';
 import type { Term } from '../term.ts';
-import { CronScheduler } from './cron-plan.ts';
 import { CronSchedule } from './cron-schedule.ts';
+import { CronScheduler } from './cron-scheduler.ts';
+import { IntervalScheduler } from './interval-scheduler.ts';
+import { type JobErrorContext, JobErrorReporter } from './job-error-reporter.ts';
 import { type JobPause, pauseJob, resumeJob } from './job-pause.ts';
-import type { MissedRuns } from './job-plan.ts';
-import { type JobErrorContext, JobErrorReporter } from './job-reports.ts';
-import type { ContextTask } from './job-run.ts';
-import { type Job, type LocalJobState, JobRunner } from './job-runs.ts';
+import { type Job, JobRunner, type LocalJobState } from './job-runner.ts';
+import type { MissedRuns } from './job-scheduler.ts';
 import { type JobStatus, readPeriodicStatus } from './job-status.ts';
-import { IntervalScheduler } from './period-plan.ts';
 import { type RunNowOptions, runJobNow } from './run-now.ts';
 import type { StartedRun } from './run-requests.ts';
+import type { ContextTask } from './task-types.ts';
 
 interface JobOptions extends Omit<ElectionOptions<string>, 'value' | 'codec'> {
   readonly task: ContextTask;
@@ -325,7 +325,10 @@ function createScheduling(
 ): Pick<Job['rules'], 'plan' | 'startWithinMs'> {
   const { missed = 'latest' } = options;
   if (!isCronJob(options))
-    return { plan: new IntervalScheduler({ everyMs: options.everyMs, missed }), startWithinMs: Infinity };
+    return {
+      plan: new IntervalScheduler({ everyMs: options.everyMs, missed }),
+      startWithinMs: Infinity,
+    };
   if (options.everyMs !== undefined) throw invalid('cron and everyMs cannot be used together');
   const {
     cron,

@@ -1,7 +1,7 @@
 import { type Client, InvalidError, LockstepError, pause } from '@lockstep/client';
 import { invalid, LinkedController } from '@lockstep/client/internal';
+import { holdsSlot, type RegisteredHost, slotOf } from '../policy/records/host-phases.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import { holdsSlot, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
 import { withoutRun } from '../policy/records/stored-host.ts';
 import { recordRefusal } from '../policy/steps/duplicate-ids.ts';
 import { markStillDrained, markUndrained } from '../policy/steps/health.ts';
@@ -13,12 +13,12 @@ import { FleetStore } from '../store/fleet-store.ts';
 import { type AgentContext, isUnderRepair, syncPolicy } from './context.ts';
 import { HealthMonitor } from './health-monitor.ts';
 import type { MachineFacts } from './host.ts';
-import { claimIdentity, type Identity } from './identity.ts';
+import { claimIdentity, type Identity } from './host-id-claim.ts';
 import { clearFulfilledRequest, manualRebootOf } from './manual-reboot.ts';
 import { nextAgentStep } from './next-step.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
-import { OwnRecord } from './own-record.ts';
-import { RetryBackoff } from './retry-pause.ts';
+import { OwnRecord } from './own-host-record.ts';
+import { RetryBackoff } from './retry-backoff.ts';
 import { RunDispatcher } from './run-dispatcher.ts';
 import { runStep } from './steps.ts';
 import { StoreOutage } from './store-outage.ts';
@@ -254,7 +254,8 @@ export class Agent {
     const { phase } = own;
     this.#retryPause.follow(withoutRun(phase));
     this.#runs.follow(own);
-    if (context.abilities.askedBy !== undefined) await syncPolicy(own, context).catch(ignoreInvalid);
+    if (context.abilities.askedBy !== undefined)
+      await syncPolicy(own, context).catch(ignoreInvalid);
     if (!holdsSlot(phase)) return this.#runWithoutSlot(own, context);
     if (nextAgentStep(phase, context) !== 'verify') return runStep({ ...own, phase }, context);
     await this.#runs.untilHotfix(context.until, (until) =>

@@ -3,8 +3,8 @@
  * reported with the reboot request, and read again around the drain because it grows stale.
  */
 import { DeniedError, pause } from '@lockstep/client';
-import type { SlotHolder } from '../policy/records/phases.ts';
-import type { BackendReport } from '../policy/records/records.ts';
+import type { SlotHolder } from '../policy/records/host-phases.ts';
+import type { BackendReport } from '../policy/records/record-types.ts';
 import { decodePhase } from '../policy/records/stored-host.ts';
 import { type OtherHost, shortageOf } from '../policy/rules/backends.ts';
 import { type AgentContext, readStatsPages } from './context.ts';
@@ -89,7 +89,10 @@ export async function watchLastServer(
   return undefined;
 }
 
-async function earlierSlotHolders(own: SlotHolder, { store, until }: AgentContext): Promise<OtherHost[]> {
+async function earlierSlotHolders(
+  own: SlotHolder,
+  { store, until }: AgentContext,
+): Promise<OtherHost[]> {
   const earlier: OtherHost[] = [];
   try {
     for await (const record of store.hosts({ signal: until })) {

@@ -9,8 +9,8 @@ import {
   isOnlyForNewKernel,
   retestablePackages,
 } from '../policy/records/blocks-and-halts.ts';
-import type { VersionPauseRecord } from '../policy/records/records.ts';
-import { readVersionPause } from '../policy/records/stored-records.ts';
+import type { VersionPauseRecord } from '../policy/records/record-types.ts';
+import { readVersionPause } from '../policy/records/record-validators.ts';
 import type { AgentContext } from './context.ts';
 import type { BlockedUpdates } from './host.ts';
 

@@ -1,9 +1,9 @@
 /** Provides the single signal that tells a drain that its reboot has been canceled. */
 import { pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
-import type { SlotHolder } from '../policy/records/phases.ts';
+import type { SlotHolder } from '../policy/records/host-phases.ts';
 import { HostRefusedError } from '../store/errors.ts';
-import { isAtSameStep } from './advance.ts';
+import { isAtSameStep } from './advance-phase.ts';
 import type { AgentContext } from './context.ts';
 import { whyRequestCanceled } from './manual-reboot.ts';
 

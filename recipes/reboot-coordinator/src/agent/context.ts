@@ -5,16 +5,16 @@ import {
   requestOf,
   type SlotHolder,
   slotOf,
-} from '../policy/records/phases.ts';
-import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
+} from '../policy/records/host-phases.ts';
+import { type GroupPolicy, policyDefaults } from '../policy/records/policy-settings.ts';
 import type { NewBoot } from '../policy/steps/canary-period.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import type { Abilities, HookFacts, Rotation } from './host.ts';
-import type { Identity } from './identity.ts';
+import type { Identity } from './host-id-claim.ts';
 import type { AgentSettings } from './options.ts';
-import type { OwnRecord } from './own-record.ts';
-import type { RetryBackoff } from './retry-pause.ts';
+import type { OwnRecord } from './own-host-record.ts';
+import type { RetryBackoff } from './retry-backoff.ts';
 
 export interface AgentContext {
   readonly record: OwnRecord;

@@ -3,27 +3,32 @@
 import { compare } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import { durationText } from '../policy/duration-text.ts';
-import { isRun, type RegisteredHost, type SlotHolder, slotOf } from '../policy/records/phases.ts';
-import type { Order, Verdict } from '../policy/records/records.ts';
+import {
+  isRun,
+  type RegisteredHost,
+  type SlotHolder,
+  slotOf,
+} from '../policy/records/host-phases.ts';
+import type { Order, Verdict } from '../policy/records/record-types.ts';
 import { manualReason } from '../policy/records/stored-host.ts';
-import { expireUnusedSlot } from '../policy/steps/deadlines.ts';
 import { withdrawRun } from '../policy/steps/runs.ts';
+import { expireUnusedSlot } from '../policy/steps/slot-deadlines.ts';
 import {
   markDrained,
   markDraining,
   markInstalling,
   markRebooting,
   withWait,
-} from '../policy/steps/slots.ts';
+} from '../policy/steps/slot-transitions.ts';
 import { memberFaultOf } from '../store/member-health.ts';
-import { advance, isAtSameStep } from './advance.ts';
+import { advance, isAtSameStep } from './advance-phase.ts';
 import { checkBeforeDrain, checkLastServer, watchLastServer } from './backend-capacity.ts';
 import { ifVersionAllowed, syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
 import { Cancellation, notPermitted } from './cancellation.ts';
 import { type AgentContext, checksOf, hookFactsOf, syncPolicy } from './context.ts';
-import { type GiveUpReason, giveUp, yieldSlot } from './give-up.ts';
+import { type GiveUpReason, giveUp, yieldSlot } from './give-up-slot.ts';
 import type { HookResult, OnWait } from './host.ts';
-import { pendingUpdates } from './installation.ts';
+import { pendingUpdates } from './install-updates.ts';
 import { manualRebootOf, whyRequestCanceled } from './manual-reboot.ts';
 import { startRun, whyRunCanceled } from './run-command.ts';
 import { obstacleFor, recordPatchIssue } from './update-poller.ts';

@@ -4,8 +4,8 @@ import {
   healthFailureOf,
   holdsSlot,
   type RegisteredHost,
-} from '../policy/records/phases.ts';
-import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
+} from '../policy/records/host-phases.ts';
+import { type GroupPolicy, policyDefaults } from '../policy/records/policy-settings.ts';
 import { applyCanaryCheck } from '../policy/steps/canary-period.ts';
 import { recordHealth } from '../policy/steps/health.ts';
 import {

@@ -2,7 +2,7 @@ import {
   type AliveRecord,
   type ObstacleCause,
   reasonOrDefault,
-} from '../policy/records/records.ts';
+} from '../policy/records/record-types.ts';
 import { HostRefusedError } from '../store/errors.ts';
 import { type LocalRuns, noRuns } from './local-runs.ts';
 

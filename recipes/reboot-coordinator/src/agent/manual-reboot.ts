@@ -1,9 +1,9 @@
 /** An operator's request to reboot the host, which lasts until the host has rebooted. */
 import { compare, type KeyValue, op } from '@lockstep/client';
 import { ifValid } from '../policy/policy-error.ts';
-import { holdsSlot, type RegisteredHost, type SlotHolder } from '../policy/records/phases.ts';
-import type { Order } from '../policy/records/records.ts';
-import { readOrder } from '../policy/records/stored-records.ts';
+import { holdsSlot, type RegisteredHost, type SlotHolder } from '../policy/records/host-phases.ts';
+import type { Order } from '../policy/records/record-types.ts';
+import { readOrder } from '../policy/records/record-validators.ts';
 import { recordText } from '../store/fleet-feed.ts';
 import type { StoreAccess } from './context.ts';
 

@@ -1,4 +1,4 @@
-import type { SlotPhase } from '../policy/records/phases.ts';
+import type { SlotPhase } from '../policy/records/host-phases.ts';
 
 /** What an agent can do while its host holds a slot. `steps.ts` has a function for each. */
 export type AgentStep =

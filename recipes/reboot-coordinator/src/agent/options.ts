@@ -1,6 +1,6 @@
 import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client/internal';
 import type { Labels } from '../policy/records/labels.ts';
-import { checkedGroup, checkedId } from '../store/names.ts';
+import { checkedGroup, checkedId } from '../store/validate-names.ts';
 import { CompleteHost, type Host } from './host.ts';
 
 export interface AgentOptions {

@@ -1,10 +1,10 @@
 /** The agent's steps from an approved reboot until the host goes down. */
 import { pause } from '@lockstep/client';
 import { durationText } from '../policy/duration-text.ts';
-import type { SlotHolder } from '../policy/records/phases.ts';
-import { policyDefaults } from '../policy/records/settings.ts';
+import type { SlotHolder } from '../policy/records/host-phases.ts';
+import { policyDefaults } from '../policy/records/policy-settings.ts';
 import { type AgentContext, hookFactsOf } from './context.ts';
-import { giveUp } from './give-up.ts';
+import { giveUp } from './give-up-slot.ts';
 import { obstacleFor } from './update-poller.ts';
 
 /**

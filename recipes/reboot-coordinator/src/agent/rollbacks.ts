@@ -2,9 +2,9 @@
  * Records package rollbacks. A package counts as tested only while the host still has it, and one
  * that an operator has downgraded is blocked.
  */
-import { packagesMax } from '../policy/records/packages.ts';
+import { packagesMax } from '../policy/records/package-lists.ts';
 import { recentPackages } from '../policy/steps/blame.ts';
-import { recordRollback } from '../policy/steps/slots.ts';
+import { recordRollback } from '../policy/steps/slot-transitions.ts';
 import { syncBlockedUpdates } from './blocked-updates.ts';
 import type { AgentContext } from './context.ts';
 import type { Rollbacks } from './host.ts';
@@ -27,7 +27,10 @@ export async function recordPendingAgain(
   if (downgraded.length > 0) await writeRollbacks({ downgraded, removed: [] }, context);
 }
 
-async function writeRollbacks({ downgraded, removed }: Rollbacks, context: AgentContext): Promise<boolean> {
+async function writeRollbacks(
+  { downgraded, removed }: Rollbacks,
+  context: AgentContext,
+): Promise<boolean> {
   const { record, store } = context;
   // Don't blame packages that are already blocked, because blocking one twice would require a
   // second `resume`.

@@ -7,9 +7,9 @@ import {
   type RegisteredHost,
   slotOf,
   stateOf,
-} from '../policy/records/phases.ts';
-import type { RunRequest } from '../policy/records/records.ts';
-import { whyNot } from '../policy/rules/decision.ts';
+} from '../policy/records/host-phases.ts';
+import type { RunRequest } from '../policy/records/record-types.ts';
+import { whyNot } from '../policy/rules/decide-grants.ts';
 import { whyRunRejected } from '../policy/rules/run-rules.ts';
 import { canRunInOwnSlot, markRunning, requestRun } from '../policy/steps/runs.ts';
 import type { Step } from '../policy/steps/step.ts';

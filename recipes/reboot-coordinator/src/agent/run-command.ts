@@ -1,10 +1,10 @@
 /** The agent's steps around the command of `lockstep reboot run`, which the caller runs itself. */
 import { pause } from '@lockstep/client/internal';
-import type { RegisteredHost, SlotHolder } from '../policy/records/phases.ts';
+import type { RegisteredHost, SlotHolder } from '../policy/records/host-phases.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
 import { whyRunRejected } from '../policy/rules/run-rules.ts';
 import { markExited, markRunning } from '../policy/steps/runs.ts';
-import { advance } from './advance.ts';
+import { advance } from './advance-phase.ts';
 import { type AgentContext, changeInSlot, hookFactsOf } from './context.ts';
 import type { LocalRun } from './local-runs.ts';
 

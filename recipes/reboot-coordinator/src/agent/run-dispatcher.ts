@@ -6,9 +6,9 @@ import {
   type RegisteredHost,
   requestOf,
   slotOf,
-} from '../policy/records/phases.ts';
+} from '../policy/records/host-phases.ts';
 import { hasUnverifiedRun, markRunFailed, withdrawRun } from '../policy/steps/runs.ts';
-import { markCanceled } from '../policy/steps/slots.ts';
+import { markCanceled } from '../policy/steps/slot-transitions.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
 import type { FleetStore } from '../store/fleet-store.ts';

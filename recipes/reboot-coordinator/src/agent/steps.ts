@@ -1,11 +1,11 @@
 /** Runs one step of a host that holds a slot. */
 
-import type { SlotHolder } from '../policy/records/phases.ts';
+import type { SlotHolder } from '../policy/records/host-phases.ts';
 import { syncBlockedUpdates } from './blocked-updates.ts';
 import type { AgentContext } from './context.ts';
 import { begin, drain } from './drain.ts';
-import { fallBackStep, mayFallBack } from './fall-back.ts';
-import { install } from './installation.ts';
+import { install } from './install-updates.ts';
+import { fallBackStep, mayFallBack } from './kernel-fallback.ts';
 import { type AgentStep, nextAgentStep } from './next-step.ts';
 import { awaitShutdown, reboot } from './reboot.ts';
 import { awaitCommand } from './run-command.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '@lockstep/client';
-import { policyDefaults } from '../policy/records/settings.ts';
-import { fallBack } from './fall-back.ts';
+import { policyDefaults } from '../policy/records/policy-settings.ts';
+import { fallBack } from './kernel-fallback.ts';
 import { isCommandRunning } from './local-runs.ts';
 import type { AgentSettings } from './options.ts';
 

@@ -4,10 +4,10 @@ import {
   healthFailureOf,
   holdsSlot,
   type RegisteredHost,
-} from '../policy/records/phases.ts';
+} from '../policy/records/host-phases.ts';
 import { recordUpdateCheck } from '../policy/steps/health.ts';
 import { type AgentContext, hookFactsOf } from './context.ts';
-import { HealthThrottle } from './health-throttle.ts';
+import { HealthThrottle } from './health-write-throttle.ts';
 import { isCommandRunning } from './local-runs.ts';
 
 /**

@@ -1,12 +1,12 @@
 import { pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
-import { packagesMax, packagesText } from '../policy/records/packages.ts';
 import {
   holdsSlot,
   type RegisteredHost,
   type Request,
   requestOf,
-} from '../policy/records/phases.ts';
+} from '../policy/records/host-phases.ts';
+import { packagesMax, packagesText } from '../policy/records/package-lists.ts';
 import { manualReason } from '../policy/records/stored-host.ts';
 import {
   allowsManualReboot,
@@ -14,14 +14,14 @@ import {
   setPatchIssue,
   unanswered,
 } from '../policy/steps/patch-issues.ts';
-import { requestReboot, withdrawRequest } from '../policy/steps/requests.ts';
+import { requestReboot, withdrawRequest } from '../policy/steps/reboot-requests.ts';
 import { readBackends } from './backend-capacity.ts';
 import { syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
 import { type AgentContext, readStatsPages } from './context.ts';
 import type { Need, Obstacle, PendingUpdates } from './host.ts';
-import { pendingUpdates } from './installation.ts';
-import { parseManualReboot, manualRebootOf } from './manual-reboot.ts';
-import { recordRetesting } from './retesting.ts';
+import { pendingUpdates } from './install-updates.ts';
+import { manualRebootOf, parseManualReboot } from './manual-reboot.ts';
+import { recordRetesting } from './retest-blocked-packages.ts';
 import { recordPendingAgain, recordRollbacks } from './rollbacks.ts';
 
 /**
@@ -101,7 +101,9 @@ export class UpdatePoller {
     const answered = new LinkedController(until);
     const over = answered.signal;
     const recordIfSlow = async (): Promise<void> => {
-      const graceMs = this.#hasPolled ? Math.max(settings.pollMs, firstPollGraceMs) : firstPollGraceMs;
+      const graceMs = this.#hasPolled
+        ? Math.max(settings.pollMs, firstPollGraceMs)
+        : firstPollGraceMs;
       await pause(store.client.clock, graceMs, over);
       if (over.aborted) return;
       await record.change((now) =>

@@ -10,8 +10,8 @@ import {
   type SlotHolder,
   slotOf,
   stateOf,
-} from '../policy/records/phases.ts';
-import { type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
+} from '../policy/records/host-phases.ts';
+import { type GroupPolicy, policyDefaults } from '../policy/records/policy-settings.ts';
 import { recordCheck, recordUpdateCheck, withSoakState } from '../policy/steps/health.ts';
 import { withClockRestarted, withVersion } from '../policy/steps/healthy-time.ts';
 import { setPatchIssue, unanswered } from '../policy/steps/patch-issues.ts';
@@ -28,7 +28,7 @@ import {
   markVerifying,
   returnSlot,
   type SlotFailure,
-} from '../policy/steps/slots.ts';
+} from '../policy/steps/slot-transitions.ts';
 import type { Step } from '../policy/steps/step.ts';
 import {
   type AgentContext,
@@ -41,8 +41,8 @@ import {
   newBootOf,
   syncPolicy,
 } from './context.ts';
-import { mayFallBack } from './fall-back.ts';
-import { HealthThrottle } from './health-throttle.ts';
+import { HealthThrottle } from './health-write-throttle.ts';
+import { mayFallBack } from './kernel-fallback.ts';
 import { recordRollbacks } from './rollbacks.ts';
 import { undrainWhenReady } from './undrain.ts';
 
@@ -91,7 +91,8 @@ export class Verification {
     const { target } = own.phase.request;
     // The version command may have failed right after the boot. Run it again.
     const running = await settings.host.version();
-    const missedTarget = target !== undefined && target !== running && stateOf(own.phase) !== 'failed';
+    const missedTarget =
+      target !== undefined && target !== running && stateOf(own.phase) !== 'failed';
     const isNewest = missedTarget && (await this.#wasInstalledLate(running));
     if (until.aborted) return;
     if (missedTarget && !isNewest) {

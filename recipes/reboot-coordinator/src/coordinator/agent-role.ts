@@ -8,9 +8,9 @@ import {
   type Permission,
 } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import { unknownGroupText } from '../description/group.ts';
+import { unknownGroupText } from '../description/format-group.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import { checkedId } from '../store/names.ts';
+import { checkedId } from '../store/validate-names.ts';
 import { Operator } from './operator.ts';
 
 export interface AgentRoleOptions {
@@ -120,7 +120,12 @@ function sharedPermissions(fleet: string): SharedPermission[] {
     'breakers',
     'failures',
   ];
-  const messagePrefixes = [keys.history, keys.allNotified, `${fleet}.untold/`, `${fleet}.notifier.`];
+  const messagePrefixes = [
+    keys.history,
+    keys.allNotified,
+    `${fleet}.untold/`,
+    `${fleet}.notifier.`,
+  ];
   return [
     onPrefix('read', keys.root),
     { permission: 'read', key: keys.webhooks },

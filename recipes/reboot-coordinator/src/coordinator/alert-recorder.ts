@@ -1,13 +1,17 @@
 import { type Client, compare, op } from '@lockstep/client';
 import { type Alert, alertsIn, isAnnounced, longWaitAlerts } from '../policy/alerts.ts';
 import type { Fleet } from '../policy/fleet.ts';
+import {
+  diagnoseGroups,
+  fleetProblems,
+  type GroupDiagnosis,
+} from '../policy/group-and-fleet-problems.ts';
 import { problemText } from '../policy/host-problems.ts';
 import { routineMsMax } from '../policy/host-view.ts';
 import { type Incident, incidentsIn } from '../policy/incidents.ts';
-import { diagnoseGroups, fleetProblems, type GroupDiagnosis } from '../policy/problems.ts';
-import type { HistoryEntry } from '../policy/records/records.ts';
-import { policyDefaults } from '../policy/records/settings.ts';
-import type { Circumstances } from '../policy/rules/circumstances.ts';
+import { policyDefaults } from '../policy/records/policy-settings.ts';
+import type { HistoryEntry } from '../policy/records/record-types.ts';
+import type { Circumstances } from '../policy/rules/decision-inputs.ts';
 import { AlertQuota } from './alert-quota.ts';
 
 /** The minimum interval between scans for new alerts. Each one visits all hosts. */

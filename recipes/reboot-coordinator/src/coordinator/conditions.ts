@@ -1,7 +1,7 @@
 import { type CallOptions, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
-import type { UnmetCondition } from '../policy/records/records.ts';
-import { reasonOrDefault } from '../policy/records/records.ts';
+import type { UnmetCondition } from '../policy/records/record-types.ts';
+import { reasonOrDefault } from '../policy/records/record-types.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /** Returns the reason a condition is not met, or undefined if all are met. */

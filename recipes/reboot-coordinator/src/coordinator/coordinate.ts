@@ -4,8 +4,8 @@ import { Election, type ElectionCandidate } from '@lockstep/election';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
-import { priorityBoost, waitForSuccessor, waitToCampaign } from './candidates.ts';
 import { Coordinator, type CoordinatorOptions } from './coordinator.ts';
+import { priorityBoost, waitForSuccessor, waitToCampaign } from './election-candidates.ts';
 import { type ElectedOptions, whileElected } from './while-elected.ts';
 
 export interface CoordinateOptions extends CoordinatorOptions, Omit<ElectedOptions, 'metadata'> {
@@ -43,7 +43,10 @@ export async function coordinate(client: Client, options: CoordinateOptions): Pr
     const checking = clock.keep(until, async () => {
       if ((clock.error === undefined) !== (error === undefined)) over.abort();
     });
-    const metadata = { ...capabilities, ...(error === undefined ? {} : { [clockErrorKey]: error }) };
+    const metadata = {
+      ...capabilities,
+      ...(error === undefined ? {} : { [clockErrorKey]: error }),
+    };
     let sending: Promise<void> | undefined;
     try {
       await waitToCampaign(client, name, own);

@@ -1,5 +1,5 @@
 import { type Client, LockstepError, pause } from '@lockstep/client';
-import type { Circumstances } from '../policy/rules/circumstances.ts';
+import type { Circumstances } from '../policy/rules/decision-inputs.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import type { FleetView } from '../store/fleet-view.ts';
 import { AlertRecorder } from './alert-recorder.ts';

@@ -6,29 +6,29 @@ import {
   type OptionRules,
   optionRule as rule,
 } from '@lockstep/client/internal';
-import { durationOption } from '../description/time.ts';
+import { durationOption } from '../description/format-time.ts';
 import { removalTimeOf } from '../policy/departed-hosts.ts';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
+import { holdsSlot, slotOf } from '../policy/records/host-phases.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import { holdsSlot, slotOf } from '../policy/records/phases.ts';
-import { policyDefaults } from '../policy/records/settings.ts';
-import type { Circumstances } from '../policy/rules/circumstances.ts';
-import { decide } from '../policy/rules/decision.ts';
-import { type ExpiredSlot, expiredSlots } from '../policy/steps/deadlines.ts';
+import { policyDefaults } from '../policy/records/policy-settings.ts';
+import { decide } from '../policy/rules/decide-grants.ts';
+import type { Circumstances } from '../policy/rules/decision-inputs.ts';
+import { type ExpiredSlot, expiredSlots } from '../policy/steps/slot-deadlines.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
 import { retryErrorText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetFeed } from '../store/fleet-feed.ts';
 import { FleetStore } from '../store/fleet-store.ts';
-import { trimHistory } from '../store/history.ts';
 import { isMemberWaiting, MemberHealth, memberCheckMs } from '../store/member-health.ts';
+import { trimHistory } from '../store/reboot-history.ts';
 import { AlertRecorder } from './alert-recorder.ts';
+import { CanaryPassRecorder } from './canary-pass-recorder.ts';
 import type { ConditionCheck } from './conditions.ts';
-import { CanaryPassRecorder } from './pass-recorder.ts';
 import { removeHost } from './remove-host.ts';
 import { RestoreGuard } from './restore-guard.ts';
-import { writeBlockOrHalt } from './write-blocks.ts';
+import { writeBlockOrHalt } from './write-blocks-and-halts.ts';
 import { DecisionWriter } from './write-decisions.ts';
 
 export interface CoordinatorOptions {

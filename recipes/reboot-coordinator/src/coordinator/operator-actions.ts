@@ -7,24 +7,29 @@ import {
   op,
 } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import { unknownGroupText } from '../description/group.ts';
+import { unknownGroupText } from '../description/format-group.ts';
 import { ifValid } from '../policy/policy-error.ts';
 import {
   decodeVersionPause,
   encodeBlock,
   type PauseAndBlock,
 } from '../policy/records/blocks-and-halts.ts';
-import { healthFailureOf, holdsSlot, isPastReboot, stateOf } from '../policy/records/phases.ts';
-import type { HistoryKind, Order, RefusedMachine } from '../policy/records/records.ts';
-import { policyDefaults } from '../policy/records/settings.ts';
+import {
+  healthFailureOf,
+  holdsSlot,
+  isPastReboot,
+  stateOf,
+} from '../policy/records/host-phases.ts';
+import { policyDefaults } from '../policy/records/policy-settings.ts';
+import type { HistoryKind, Order, RefusedMachine } from '../policy/records/record-types.ts';
+import { readFailure, readOrder, readVersionPause } from '../policy/records/record-validators.ts';
 import { encodeHost, manualReason } from '../policy/records/stored-host.ts';
-import { readFailure, readOrder, readVersionPause } from '../policy/records/stored-records.ts';
 import { confirmMachine, machineToConfirm } from '../policy/steps/duplicate-ids.ts';
-import { requestReboot, resumeHost } from '../policy/steps/requests.ts';
-import { releaseSlot } from '../policy/steps/slots.ts';
+import { requestReboot, resumeHost } from '../policy/steps/reboot-requests.ts';
+import { releaseSlot } from '../policy/steps/slot-transitions.ts';
 import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
 import { unknownHost } from './remove-host.ts';
-import { clearFailureOp, type FleetSnapshot, writeVersionBlock } from './write-blocks.ts';
+import { clearFailureOp, type FleetSnapshot, writeVersionBlock } from './write-blocks-and-halts.ts';
 
 /** The target of a pause or a resume. */
 export type Scope =

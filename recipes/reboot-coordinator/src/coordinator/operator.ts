@@ -1,13 +1,17 @@
 import { type CallOptions, type Client, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import { unknownGroupText } from '../description/group.ts';
+import { unknownGroupText } from '../description/format-group.ts';
 import { Fleet } from '../policy/fleet.ts';
+import { holdsSlot } from '../policy/records/host-phases.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import { holdsSlot } from '../policy/records/phases.ts';
-import type { HistoryEntry, RefusedMachine } from '../policy/records/records.ts';
-import { type FleetPolicy, type GroupPolicy, policyDefaults } from '../policy/records/settings.ts';
+import {
+  type FleetPolicy,
+  type GroupPolicy,
+  policyDefaults,
+} from '../policy/records/policy-settings.ts';
+import type { HistoryEntry, RefusedMachine } from '../policy/records/record-types.ts';
 import { readFleet } from '../policy/records/stored-policies.ts';
-import type { Circumstances } from '../policy/rules/circumstances.ts';
+import type { Circumstances } from '../policy/rules/decision-inputs.ts';
 import { type FleetStatus, type HostStatus, statusOf } from '../policy/status.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { applyRecord } from '../store/fleet-feed.ts';
@@ -17,17 +21,18 @@ import {
   type PoliciesOptions,
   rethrowAsInvalid,
 } from '../store/fleet-store.ts';
-import { followHistory, type HistoryOptions, readHistory } from '../store/history.ts';
 import { isMemberWaiting, memberFaultOf } from '../store/member-health.ts';
-import { checkedGroup, checkedId } from '../store/names.ts';
-import { maskedUrl, readWebhooks, writeWebhooks } from '../store/webhooks.ts';
+import { followHistory, type HistoryOptions, readHistory } from '../store/reboot-history.ts';
+import { checkedGroup, checkedId } from '../store/validate-names.ts';
+import { maskedUrl, readWebhooks, writeWebhooks } from '../store/webhook-urls.ts';
 import { readCoordination } from './coordinate.ts';
+import { type HostPreview, previewHost } from './host-preview.ts';
 import {
   type HoldersToImport,
   type ImportOutcome,
   importHolders,
   previewImport,
-} from './import-holders.ts';
+} from './import-slot-holders.ts';
 import { type ObserveOptions, observeFleet } from './observe-fleet.ts';
 import {
   type ConfirmOptions,
@@ -40,13 +45,12 @@ import {
 import {
   type Change,
   type OpenOptions,
-  PolicyWriter,
   type PolicyOptions,
   type PolicyPreview,
-} from './policies.ts';
-import { type HostPreview, previewHost } from './preview.ts';
+  PolicyWriter,
+} from './policy-writer.ts';
 import { removeHost, unknownHost } from './remove-host.ts';
-import type { FleetSnapshot } from './write-blocks.ts';
+import type { FleetSnapshot } from './write-blocks-and-halts.ts';
 
 export interface OperatorOptions {
   /** The fleet's name in the store. Default `reboot`. */

@@ -1,8 +1,8 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { ifValid } from '../policy/policy-error.ts';
+import { readHostOf } from '../policy/records/record-validators.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
-import { readHostOf } from '../policy/records/stored-records.ts';
 import { blame } from '../policy/steps/blame.ts';
 import { recordText } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';

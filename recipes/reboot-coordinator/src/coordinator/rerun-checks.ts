@@ -10,7 +10,7 @@ import type { FleetHost } from '../policy/fleet-host.ts';
 import { budgetsOf } from '../policy/rules/limit-rules.ts';
 import { newlyUnhealthy } from '../policy/rules/recheck.ts';
 import { requestRerun } from '../policy/steps/health.ts';
-import { withQueuePlace } from '../policy/steps/requests.ts';
+import { withQueuePlace } from '../policy/steps/reboot-requests.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { historyOf } from '@lockstep/client/internal';
-import type { Order } from '../policy/records/records.ts';
+import type { Order } from '../policy/records/record-types.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 const reason =
@@ -62,7 +62,10 @@ export class RestoreGuard {
 }
 
 /** Parses the recorded store identity, treating an unreadable value as missing. */
-function parseIdentity(value: unknown): { readonly clusterId?: unknown; readonly historyId?: unknown } {
+function parseIdentity(value: unknown): {
+  readonly clusterId?: unknown;
+  readonly historyId?: unknown;
+} {
   try {
     return { ...JSON.parse(String(value)) };
   } catch {

@@ -1,12 +1,17 @@
 import { type Compare, compare, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import type { FleetHost } from '../policy/fleet-host.ts';
-import { isRun, type RegisteredHost, slotOf, stateOf } from '../policy/records/phases.ts';
+import { isRun, type RegisteredHost, slotOf, stateOf } from '../policy/records/host-phases.ts';
 import { backendNamesOf } from '../policy/rules/backends.ts';
-import type { Circumstances } from '../policy/rules/circumstances.ts';
-import type { Granting } from '../policy/rules/decision.ts';
+import type { Granting } from '../policy/rules/decide-grants.ts';
+import type { Circumstances } from '../policy/rules/decision-inputs.ts';
 import { recheckAfterDrain, recheckDuringDrain } from '../policy/rules/recheck.ts';
-import { grantSlot, markCanceled, markRechecked, requireRecheck } from '../policy/steps/slots.ts';
+import {
+  grantSlot,
+  markCanceled,
+  markRechecked,
+  requireRecheck,
+} from '../policy/steps/slot-transitions.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { type ConditionCheck, Conditions } from './conditions.ts';

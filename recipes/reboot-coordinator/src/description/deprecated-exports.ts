@@ -6,7 +6,7 @@
 export {
   /** @deprecated Not meant for applications. */ fleetRows,
   /** @deprecated Not meant for applications. */ groupRows,
-} from './deprecated-rows.ts';
+} from './deprecated-settings-tables.ts';
 export {
   /** @deprecated Not meant for applications. */ causeText,
   /** @deprecated Not meant for applications. */ cureText,

@@ -5,7 +5,6 @@
 
 export { failedText, hostWord, listText } from '../policy/host-text.ts';
 export { isDown } from '../policy/host-view.ts';
-export { orderText } from '../policy/records/records.ts';
 export {
   fleetRows,
   groupRows,
@@ -14,10 +13,11 @@ export {
   type SettingKind,
   type SettingRow,
   settingWords,
-} from '../policy/records/settings.ts';
+} from '../policy/records/policy-settings.ts';
+export { orderText } from '../policy/records/record-types.ts';
 export { withoutCure } from '../policy/rules/wait-reason.ts';
-export { hostsByGroup, openingText, unknownGroupText } from './group.ts';
-export { entryReason, historyLine, historySentence, logLine } from './history.ts';
+export { hostsByGroup, openingText, unknownGroupText } from './format-group.ts';
+export { entryReason, historyLine, historySentence, logLine } from './format-history.ts';
 export {
   blockText,
   causeText,
@@ -34,8 +34,16 @@ export {
   stateText,
   unknownNeedText,
   versionText,
-} from './host.ts';
-export { hostLines } from './host-lines.ts';
+} from './format-host.ts';
+export { hostLines } from './format-host-details.ts';
+export {
+  fleetSettings,
+  groupSettings,
+  type Setting,
+  settingLines,
+  unsetText,
+} from './format-policy.ts';
+export { durationOption, roundedDuration, utcTime } from './format-time.ts';
 export {
   type HostMark,
   type HostSign,
@@ -43,14 +51,6 @@ export {
   marksOf,
   signsOf,
   signText,
-} from './host-signs.ts';
+} from './host-badges.ts';
 export { type PatchReport, patchLines, patchReport } from './patch-report.ts';
-export {
-  fleetSettings,
-  groupSettings,
-  type Setting,
-  settingLines,
-  unsetText,
-} from './policy.ts';
 export { StatusChanges } from './status-changes.ts';
-export { durationOption, roundedDuration, utcTime } from './time.ts';

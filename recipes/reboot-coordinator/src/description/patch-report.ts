@@ -2,11 +2,11 @@
 
 import { doubtKinds, firstOf, hostProblems, problemText } from '../policy/host-problems.ts';
 import { decodeView } from '../policy/host-view.ts';
-import { requestOf } from '../policy/records/phases.ts';
+import { requestOf } from '../policy/records/host-phases.ts';
 import { withoutRun } from '../policy/records/stored-host.ts';
 import type { FleetStatus, HostStatus } from '../policy/status.ts';
-import { hostName, reasonText, stateText } from './host.ts';
-import { roundedDuration } from './time.ts';
+import { hostName, reasonText, stateText } from './format-host.ts';
+import { roundedDuration } from './format-time.ts';
 
 export interface ReportedHost {
   readonly id: string;
@@ -55,7 +55,9 @@ export function patchReport({ at, hosts: all, groups, blocks }: FleetStatus): Pa
     } else if (patchIssue !== undefined) {
       const isAbsent = patchIssue.kind === 'absent';
       const list = !isAbsent && firstOf(problems, 'outdated') ? outdated : unknown;
-      list.push(toReportedHost(host, patchIssue.since, isAbsent ? patchIssue.why : problemText(patchIssue)));
+      list.push(
+        toReportedHost(host, patchIssue.since, isAbsent ? patchIssue.why : problemText(patchIssue)),
+      );
     }
     for (const clone of problems.filter(({ kind }) => kind === 'clone'))
       clones.push(`${host.group}/${hostName(host)}: ${problemText(clone)}`);

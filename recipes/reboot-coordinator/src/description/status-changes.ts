@@ -8,7 +8,7 @@ import {
   stateText,
   unknownNeedText,
   versionText,
-} from './host.ts';
+} from './format-host.ts';
 
 /** Describes the differences between consecutive statuses. Ignores durations, which always change. */
 export class StatusChanges {

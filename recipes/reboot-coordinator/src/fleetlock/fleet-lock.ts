@@ -3,18 +3,22 @@ import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/
 import { Fleet } from '../policy/fleet.ts';
 import { ignoresWindows } from '../policy/fleet-host.ts';
 import { PolicyError } from '../policy/policy-error.ts';
+import { holdsSlot, type RegisteredHost, slotOf } from '../policy/records/host-phases.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import { holdsSlot, type RegisteredHost, slotOf } from '../policy/records/phases.ts';
-import type { GroupPolicy } from '../policy/records/settings.ts';
+import type { GroupPolicy } from '../policy/records/policy-settings.ts';
 import { readGroup } from '../policy/records/stored-policies.ts';
 import { closedWindow } from '../policy/rules/group-rules.ts';
+import {
+  markDisconnected,
+  requestReboot,
+  withdrawRequest,
+} from '../policy/steps/reboot-requests.ts';
 import { registerHost } from '../policy/steps/registration.ts';
-import { markDisconnected, requestReboot, withdrawRequest } from '../policy/steps/requests.ts';
-import { markDone, markRebooting, returnSlot } from '../policy/steps/slots.ts';
+import { markDone, markRebooting, returnSlot } from '../policy/steps/slot-transitions.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore, type StoredHost } from '../store/fleet-store.ts';
-import { checkedGroup, checkedId } from '../store/names.ts';
+import { checkedGroup, checkedId } from '../store/validate-names.ts';
 
 /** The response to a FleetLock request. Only status 200 permits the reboot. */
 export interface FleetLockAnswer {

@@ -5,48 +5,26 @@
 export {
   /** @deprecated Not meant for applications. */ readWebhooks,
   /** @deprecated Not meant for applications. */ webhookUrl,
-} from '../store/webhooks.ts';
+} from '../store/webhook-urls.ts';
+export {
+  /** @deprecated Not meant for applications. */ type AgentPreviewOptions,
+  /** @deprecated Not meant for applications. */ type Finding,
+  /** @deprecated Not meant for applications. */ previewAgent,
+} from './agent/dry-run.ts';
 export {
   /** @deprecated Not meant for applications. */ findLocalMember,
   /** @deprecated Not meant for applications. */ isLocalAddress,
   /** @deprecated Not meant for applications. */ type LocalMember,
 } from './agent/local-member.ts';
 export {
-  /** @deprecated Not meant for applications. */ type AgentPreviewOptions,
-  /** @deprecated Not meant for applications. */ type Finding,
-  /** @deprecated Not meant for applications. */ previewAgent,
-} from './agent/preview.ts';
-export {
   /** @deprecated Not meant for applications. */ StateDirectory,
 } from './agent/state-directory.ts';
 export {
   /** @deprecated Not meant for applications. */ agentCheckPort,
-} from './balancer/agent-check.ts';
+} from './balancer/haproxy-agent-check.ts';
 export {
   /** @deprecated Not meant for applications. */ servedAddress,
 } from './balancer/served-address.ts';
-export {
-  /** @deprecated Not meant for applications. */ type Check,
-  /** @deprecated Not meant for applications. */ type CheckContext,
-  /** @deprecated Not meant for applications. */ checkForms,
-  /** @deprecated Not meant for applications. */ parseCheck,
-  /** @deprecated Not meant for applications. */ runCheck,
-  /** @deprecated Not meant for applications. */ runChecks,
-} from './host/checks.ts';
-export {
-  /** @deprecated Not meant for applications. */ parseCondition,
-} from './host/conditions.ts';
-export {
-  /** @deprecated Not meant for applications. */ findConflictingUpdaters as findRivals,
-  /** @deprecated Not meant for applications. */ type UpdaterContext as RivalContext,
-} from './host/conflicting-updaters.ts';
-export {
-  /** @deprecated Not meant for applications. */ applicationMachineId,
-  /** @deprecated Not meant for applications. */ type ImportedHolder,
-  /** @deprecated Not meant for applications. */ importedHolder,
-  /** @deprecated Not meant for applications. */ readBootId,
-  /** @deprecated Not meant for applications. */ readMachineId,
-} from './host/machine-id.ts';
 export {
   /** @deprecated Not meant for applications. */ askAll,
   /** @deprecated Not meant for applications. */ autoSources,
@@ -57,7 +35,29 @@ export {
   /** @deprecated Not meant for applications. */ rpmOstreeSource,
   /** @deprecated Not meant for applications. */ sourceForms,
   /** @deprecated Not meant for applications. */ suseSource,
-} from './host/sources.ts';
+} from './host/builtin-reboot-sources.ts';
+export {
+  /** @deprecated Not meant for applications. */ parseCondition,
+} from './host/conditions.ts';
+export {
+  /** @deprecated Not meant for applications. */ findConflictingUpdaters as findRivals,
+  /** @deprecated Not meant for applications. */ type UpdaterContext as RivalContext,
+} from './host/conflicting-updaters.ts';
+export {
+  /** @deprecated Not meant for applications. */ type Check,
+  /** @deprecated Not meant for applications. */ type CheckContext,
+  /** @deprecated Not meant for applications. */ checkForms,
+  /** @deprecated Not meant for applications. */ parseCheck,
+  /** @deprecated Not meant for applications. */ runCheck,
+  /** @deprecated Not meant for applications. */ runChecks,
+} from './host/health-checks.ts';
+export {
+  /** @deprecated Not meant for applications. */ applicationMachineId,
+  /** @deprecated Not meant for applications. */ type ImportedHolder,
+  /** @deprecated Not meant for applications. */ importedHolder,
+  /** @deprecated Not meant for applications. */ readBootId,
+  /** @deprecated Not meant for applications. */ readMachineId,
+} from './host/machine-id.ts';
 export {
   /** @deprecated Not meant for applications. */ type FleetLockAnswered,
   /** @deprecated Not meant for applications. */ type FleetLockHandlerOptions,

@@ -1,16 +1,16 @@
 /** Internal Node-only exports for the CLI, which may change in any version. */
 
 export { isFinal, type RunReply } from '../agent/local-runs.ts';
-export { readWebhooks, webhookUrl } from '../store/webhooks.ts';
+export { readWebhooks, webhookUrl } from '../store/webhook-urls.ts';
+export { previewAgent } from './agent/dry-run.ts';
 export { findLocalMember, isLocalAddress } from './agent/local-member.ts';
-export { previewAgent } from './agent/preview.ts';
 export { StateDirectory } from './agent/state-directory.ts';
-export { agentCheckPort } from './balancer/agent-check.ts';
+export { agentCheckPort } from './balancer/haproxy-agent-check.ts';
 export { servedAddress } from './balancer/served-address.ts';
 export { pageUrl, readPage } from './balancer/stats-page.ts';
-export { parseCheck, runCheck } from './host/checks.ts';
 export { parseCondition } from './host/conditions.ts';
 export { idleTimerText } from './host/conflicting-updaters.ts';
+export { parseCheck, runCheck } from './host/health-checks.ts';
 export { agentCheckOf } from './host/host-options.ts';
 export {
   applicationMachineId,

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { alertsIn } from './alerts.ts';
 import { Fleet } from './fleet.ts';
+import { diagnoseGroups, fleetProblems } from './group-and-fleet-problems.ts';
 import { incidentsIn } from './incidents.ts';
-import { diagnoseGroups, fleetProblems } from './problems.ts';
 import { FleetKeys } from './records/keys.ts';
 
 test('alertsIn returns quarantined hosts, undeclared groups with waiting hosts, and blocked versions', () => {

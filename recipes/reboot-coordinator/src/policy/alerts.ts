@@ -3,14 +3,14 @@
  */
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
+import type { FleetProblem, GroupDiagnosis } from './group-and-fleet-problems.ts';
 import { doubtKinds, firstOf, problemText } from './host-problems.ts';
 import type { Incident } from './incidents.ts';
-import type { FleetProblem, GroupDiagnosis } from './problems.ts';
-import { failureOf, stateOf } from './records/phases.ts';
-import type { HistoryEntry } from './records/records.ts';
-import { policyDefaults } from './records/settings.ts';
-import type { Circumstances } from './rules/circumstances.ts';
-import { explainWaits } from './rules/decision.ts';
+import { failureOf, stateOf } from './records/host-phases.ts';
+import { policyDefaults } from './records/policy-settings.ts';
+import type { HistoryEntry } from './records/record-types.ts';
+import { explainWaits } from './rules/decide-grants.ts';
+import type { Circumstances } from './rules/decision-inputs.ts';
 
 /** A condition that holds up hosts until an operator intervenes. */
 export type Alert = Pick<HistoryEntry, 'host' | 'name' | 'group' | 'version' | 'reason'> & {
@@ -116,7 +116,8 @@ export function longWaitAlerts(
   const late = ofHosts.filter(({ kind }) => kind === 'long-wait');
   if (late.length === 0) return [];
   const reasons = explainWaits(fleet, group, what);
-  const others = late.length > longWaitAlertsMax ? `, along with ${late.length - 1} other hosts` : '';
+  const others =
+    late.length > longWaitAlertsMax ? `, along with ${late.length - 1} other hosts` : '';
   return late
     .sort((a, b) => (a.since ?? 0) - (b.since ?? 0))
     .slice(0, longWaitAlertsMax)

@@ -4,7 +4,7 @@ import {
   summarizeFailures,
   widenBlock,
 } from './records/blocks-and-halts.ts';
-import type { FailureRecord, Order, Stop, VersionPauseRecord } from './records/records.ts';
+import type { FailureRecord, Order, Stop, VersionPauseRecord } from './records/record-types.ts';
 
 /** How many failures it takes to block a version. */
 export interface BlockThresholds {

@@ -7,8 +7,8 @@
 import type { FleetGroup } from './fleet-group.ts';
 import { availabilityOf, type FleetHost } from './fleet-host.ts';
 import type { FleetState } from './fleet-state.ts';
-import type { CanaryPass, FailureRecord } from './records/records.ts';
-import { policyDefaults } from './records/settings.ts';
+import { policyDefaults } from './records/policy-settings.ts';
+import type { CanaryPass, FailureRecord } from './records/record-types.ts';
 import { passedUpdate } from './records/update.ts';
 import { isClockPaused } from './steps/healthy-time.ts';
 
@@ -99,7 +99,8 @@ export function passesOf(fleet: FleetState, group: FleetGroup, now: number): Gro
     if (was === undefined || measure(pass) > measure(was)) best.set(key, pass);
   };
   const failures = [...group.failures.values()];
-  for (const pass of group.passes) if (!failures.some((one) => contradicts(one, pass))) keepBest(pass);
+  for (const pass of group.passes)
+    if (!failures.some((one) => contradicts(one, pass))) keepBest(pass);
   let nextAt = Number.POSITIVE_INFINITY;
   for (const host of periods.length === 0 ? [] : group.hosts.values()) {
     for (const pass of group.isJob(host) ? [] : evidenceOf(host, now)) {

@@ -1,6 +1,6 @@
 import type { FleetHost } from './fleet-host.ts';
-import { holdsSlot } from './records/phases.ts';
-import { type GroupPolicy, policyDefaults } from './records/settings.ts';
+import { holdsSlot } from './records/host-phases.ts';
+import { type GroupPolicy, policyDefaults } from './records/policy-settings.ts';
 
 /**
  * Returns whether the host's agent was stopped with `--decommission-on-stop` and hasn't returned.

@@ -40,23 +40,23 @@ export {
   /** @deprecated Not meant for applications. */ slotsOf,
 } from './records/limit.ts';
 export {
+  /** @deprecated Not meant for applications. */ policyDefaults,
+} from './records/policy-settings.ts';
+export {
   /** @deprecated Not meant for applications. */ type AliveRecord,
   /** @deprecated Not meant for applications. */ historyKinds,
   /** @deprecated Not meant for applications. */ hostStates,
   /** @deprecated Not meant for applications. */ type PaceRecord,
-} from './records/records.ts';
-export {
-  /** @deprecated Not meant for applications. */ policyDefaults,
-} from './records/settings.ts';
-export type {
-  /** @deprecated Not meant for applications. */ Circumstances,
-} from './rules/circumstances.ts';
+} from './records/record-types.ts';
 export {
   /** @deprecated Not meant for applications. */ type Decision,
   /** @deprecated Not meant for applications. */ decide,
   /** @deprecated Not meant for applications. */ type Granting,
   /** @deprecated Not meant for applications. */ whyNot,
-} from './rules/decision.ts';
+} from './rules/decide-grants.ts';
+export type {
+  /** @deprecated Not meant for applications. */ Circumstances,
+} from './rules/decision-inputs.ts';
 export {
   /** @deprecated Not meant for applications. */ voterFault,
 } from './rules/host-rules.ts';

@@ -3,7 +3,7 @@
 import { nameOf } from './fleet-host.ts';
 import type { FleetState } from './fleet-state.ts';
 import { failedText, listText } from './host-text.ts';
-import { type FailureRecord, quoteVersion, type Stop } from './records/records.ts';
+import { type FailureRecord, quoteVersion, type Stop } from './records/record-types.ts';
 import { namesPackages } from './records/update.ts';
 
 /**

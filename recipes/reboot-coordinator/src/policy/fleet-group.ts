@@ -3,6 +3,8 @@ import type { FleetHost } from './fleet-host.ts';
 import { HostQueue } from './host-queue.ts';
 import { reachThreshold } from './records/blocks-and-halts.ts';
 import { slotsOf } from './records/limit.ts';
+import type { GroupPolicy, Limit } from './records/policy-settings.ts';
+import { breakAfterOf } from './records/policy-settings.ts';
 import type {
   CanaryPass,
   FailureRecord,
@@ -10,9 +12,7 @@ import type {
   PaceRecord,
   Stop,
   UnmetCondition,
-} from './records/records.ts';
-import type { GroupPolicy, Limit } from './records/settings.ts';
-import { breakAfterOf } from './records/settings.ts';
+} from './records/record-types.ts';
 import { SlotUsage } from './slot-usage.ts';
 
 /**

@@ -5,9 +5,9 @@ import {
   type RegisteredHost,
   requestOf,
   soakStateOf,
-} from './records/phases.ts';
-import type { AliveRecord, HostRecord, Order } from './records/records.ts';
-import { policyDefaults } from './records/settings.ts';
+} from './records/host-phases.ts';
+import { policyDefaults } from './records/policy-settings.ts';
+import type { AliveRecord, HostRecord, Order } from './records/record-types.ts';
 import type { Availability } from './slot-usage.ts';
 
 /**

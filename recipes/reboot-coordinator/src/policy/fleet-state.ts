@@ -3,8 +3,8 @@ import type { Schedule } from './calendar/schedule.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
 import type { FleetKeys } from './records/keys.ts';
-import type { Order, PaceRecord, UnmetCondition } from './records/records.ts';
-import type { FleetPolicy } from './records/settings.ts';
+import type { FleetPolicy } from './records/policy-settings.ts';
+import type { Order, PaceRecord, UnmetCondition } from './records/record-types.ts';
 import type { SlotUsage } from './slot-usage.ts';
 
 /** The part of a `Fleet` that rules read. */

@@ -5,12 +5,10 @@ import { availabilityOf, type FleetHost, silentFrom } from './fleet-host.ts';
 import type { QueueEntry } from './host-queue.ts';
 import { ifValid, PolicyError } from './policy-error.ts';
 import { parseHalt } from './records/blocks-and-halts.ts';
+import { holdsSlot, isRun, type Request, requestOf } from './records/host-phases.ts';
 import type { FleetKey, FleetKeys } from './records/keys.ts';
-import { holdsSlot, isRun, type Request, requestOf } from './records/phases.ts';
-import type { DeliveryFailure, Order, PaceRecord, UnmetCondition } from './records/records.ts';
-import { type FleetPolicy, policyDefaults } from './records/settings.ts';
-import { decodeHost } from './records/stored-host.ts';
-import { readFleet, readGroup } from './records/stored-policies.ts';
+import { type FleetPolicy, policyDefaults } from './records/policy-settings.ts';
+import type { DeliveryFailure, Order, PaceRecord, UnmetCondition } from './records/record-types.ts';
 import {
   readAlive,
   readFailure,
@@ -21,7 +19,9 @@ import {
   readUndelivered,
   readUnmet,
   readVersionPause,
-} from './records/stored-records.ts';
+} from './records/record-validators.ts';
+import { decodeHost } from './records/stored-host.ts';
+import { readFleet, readGroup } from './records/stored-policies.ts';
 import { ownWaitReasons } from './rules/rules.ts';
 import { SlotUsage } from './slot-usage.ts';
 
@@ -112,7 +112,10 @@ export class Fleet {
   #apply(what: FleetKey, value: string | undefined, revision: number): void {
     switch (what.kind) {
       case 'guard':
-        this.guard = { revision: value === undefined ? 0 : revision, grants: parseGrantCount(value) };
+        this.guard = {
+          revision: value === undefined ? 0 : revision,
+          grants: parseGrantCount(value),
+        };
         return;
       case 'fleet':
         return this.#setPolicy(value === undefined ? {} : readFleet(value));

@@ -3,8 +3,15 @@
 import { localTimeText } from './calendar/format-time.ts';
 import { hostWord, quarantineTexts } from './host-text.ts';
 import type { DescribedHost } from './host-view.ts';
-import { type Health, holdsSlot, isRun, type Phase, requestOf, slotOf } from './records/phases.ts';
-import { policyDefaults } from './records/settings.ts';
+import {
+  type Health,
+  holdsSlot,
+  isRun,
+  type Phase,
+  requestOf,
+  slotOf,
+} from './records/host-phases.ts';
+import { policyDefaults } from './records/policy-settings.ts';
 import { withoutRun } from './records/stored-host.ts';
 import { refusedMachines, replacementHint } from './steps/duplicate-ids.ts';
 import { needsOperator } from './steps/patch-issues.ts';

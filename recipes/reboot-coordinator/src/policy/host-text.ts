@@ -1,8 +1,8 @@
 /** Describes what has happened to hosts in plain English. */
 
 import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
-import { holdsSlot } from './records/phases.ts';
-import type { HostRecord } from './records/records.ts';
+import { holdsSlot } from './records/host-phases.ts';
+import type { HostRecord } from './records/record-types.ts';
 import { namesPackages } from './records/update.ts';
 
 const namesShownMax = 3;

@@ -1,9 +1,9 @@
 /** A host as `status` reports it, and the conversions to and from that form. */
 import { removalTimeOf } from './departed-hosts.ts';
 import { availabilityOf, type FleetHost, isQuarantined, isUnproven } from './fleet-host.ts';
-import type { RegisteredHost } from './records/phases.ts';
-import type { AliveRecord, HostRecord, Order } from './records/records.ts';
-import { type GroupPolicy, policyDefaults } from './records/settings.ts';
+import type { RegisteredHost } from './records/host-phases.ts';
+import { type GroupPolicy, policyDefaults } from './records/policy-settings.ts';
+import type { AliveRecord, HostRecord, Order } from './records/record-types.ts';
 import { decodeHealth, decodePhase } from './records/stored-host.ts';
 
 /** A host's record, combined with its other keys and its group's policy. */

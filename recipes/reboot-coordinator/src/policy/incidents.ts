@@ -6,10 +6,10 @@
 import { blocksSkippedBy, blocksWaitedForBy } from './blocks-in-effect.ts';
 import type { Fleet } from './fleet.ts';
 import { type FleetHost, nameOf } from './fleet-host.ts';
+import type { FleetProblem, GroupDiagnosis, GroupProblem } from './group-and-fleet-problems.ts';
 import { doubtKinds, type HostProblem } from './host-problems.ts';
-import type { FleetProblem, GroupDiagnosis, GroupProblem } from './problems.ts';
-import { requestOf } from './records/phases.ts';
-import type { FailureRecord } from './records/records.ts';
+import { requestOf } from './records/host-phases.ts';
+import type { FailureRecord } from './records/record-types.ts';
 
 /** A problem, and the group and host that it is about. */
 export type Symptom = (

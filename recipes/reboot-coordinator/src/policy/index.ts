@@ -6,6 +6,7 @@ export type { Opening } from './calendar/schedule.ts';
 export * from './deprecated-exports.ts';
 export { PolicyError } from './policy-error.ts';
 export type { Labels } from './records/labels.ts';
+export type { Calendar, FleetPolicy, GroupPolicy, Limit } from './records/policy-settings.ts';
 export type {
   Failure,
   FailureRecord,
@@ -19,8 +20,7 @@ export type {
   RefusedMachine,
   Stop,
   Verdict,
-} from './records/records.ts';
-export type { Calendar, FleetPolicy, GroupPolicy, Limit } from './records/settings.ts';
+} from './records/record-types.ts';
 export type { Block, BlockKind } from './rules/wait-reason.ts';
 export type { Standstill } from './stalled-rollout.ts';
 export type { FleetStatus, GroupStatus, HostStatus, StoppedVersion } from './status.ts';

@@ -4,10 +4,10 @@ export { zonesOf } from './calendar/format-time.ts';
 export { storedCalendar } from './calendar/normalize-window.ts';
 export { Schedule } from './calendar/schedule.ts';
 export { Fleet } from './fleet.ts';
+export type { FleetProblem, GroupProblem } from './group-and-fleet-problems.ts';
+export { missingCanaryOf } from './group-and-fleet-problems.ts';
 export { doubtKinds, firstOf, type HostProblem, problemText } from './host-problems.ts';
 export type { Incident, Symptom } from './incidents.ts';
-export type { FleetProblem, GroupProblem } from './problems.ts';
-export { missingCanaryOf } from './problems.ts';
 export {
   type GroupElsewhere,
   type OtherCoordinator,
@@ -16,6 +16,6 @@ export {
 export { FleetKeys } from './records/keys.ts';
 export { hasLabels, parseLabels, showLabels } from './records/labels.ts';
 export { parseLimit, showLimit } from './records/limit.ts';
-export { policyDefaults, shownPolicy } from './records/settings.ts';
+export { policyDefaults, shownPolicy } from './records/policy-settings.ts';
 export { voterFault } from './rules/host-rules.ts';
 export { statusOf } from './status.ts';

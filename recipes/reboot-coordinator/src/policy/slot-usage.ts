@@ -1,6 +1,6 @@
 import { slotsOf } from './records/limit.ts';
-import type { HostRecord } from './records/records.ts';
-import type { Limit } from './records/settings.ts';
+import type { Limit } from './records/policy-settings.ts';
+import type { HostRecord } from './records/record-types.ts';
 
 /**
  * How a host counts against the limits.

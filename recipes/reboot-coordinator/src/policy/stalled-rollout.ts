@@ -3,8 +3,8 @@ import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import { availabilityOf, type FleetHost, isUnproven } from './fleet-host.ts';
 import { routineUntilOf } from './host-view.ts';
-import { healthFailureOf } from './records/phases.ts';
-import type { WaitReasons } from './rules/decision.ts';
+import { healthFailureOf } from './records/host-phases.ts';
+import type { WaitReasons } from './rules/decide-grants.ts';
 import type { Block, BlockKind } from './rules/wait-reason.ts';
 import type { SlotUsage } from './slot-usage.ts';
 

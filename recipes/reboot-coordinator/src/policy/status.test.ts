@@ -5,8 +5,8 @@ import { Fleet } from './fleet.ts';
 import type { FleetHost } from './fleet-host.ts';
 import { compareEntries } from './host-queue.ts';
 import { FleetKeys } from './records/keys.ts';
-import { hostStates } from './records/records.ts';
-import { whyNot } from './rules/decision.ts';
+import { hostStates } from './records/record-types.ts';
+import { whyNot } from './rules/decide-grants.ts';
 import { statusOf } from './status.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);

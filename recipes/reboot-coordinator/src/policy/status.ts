@@ -3,20 +3,25 @@ import type { Opening } from './calendar/schedule.ts';
 import type { Fleet } from './fleet.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
+import {
+  type FleetProblem,
+  fleetProblems,
+  type GroupProblem,
+  groupProblems,
+} from './group-and-fleet-problems.ts';
 import { type HostProblem, hostProblems } from './host-problems.ts';
 import { describeHost, type HostView, viewOf } from './host-view.ts';
 import { type Incident, incidentsIn } from './incidents.ts';
-import { type FleetProblem, fleetProblems, type GroupProblem, groupProblems } from './problems.ts';
 import { showLimit } from './records/limit.ts';
-import type { Order, Stop } from './records/records.ts';
 import {
   type FleetPolicy,
   type GroupPolicy,
   policyDefaults,
   shownPolicy,
-} from './records/settings.ts';
-import type { Circumstances } from './rules/circumstances.ts';
-import { explainWaits, type WaitReasons } from './rules/decision.ts';
+} from './records/policy-settings.ts';
+import type { Order, Stop } from './records/record-types.ts';
+import { explainWaits, type WaitReasons } from './rules/decide-grants.ts';
+import type { Circumstances } from './rules/decision-inputs.ts';
 import { versionWaitReasons } from './rules/host-rules.ts';
 import { fleetWaitReasons, groupWaitReasons } from './rules/rules.ts';
 import type { Block } from './rules/wait-reason.ts';

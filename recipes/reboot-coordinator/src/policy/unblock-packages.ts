@@ -6,8 +6,8 @@
 import { canaryPeriodsOf, healthyMsOf } from './canary-passes.ts';
 import type { FleetState } from './fleet-state.ts';
 import { retestablePackages } from './records/blocks-and-halts.ts';
-import type { FailureRecord, Stop } from './records/records.ts';
-import { policyDefaults } from './records/settings.ts';
+import { policyDefaults } from './records/policy-settings.ts';
+import type { FailureRecord, Stop } from './records/record-types.ts';
 import { namesPackages } from './records/update.ts';
 
 export interface Unblock {

@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, Maintenance, pause } from '@lockstep/client';
-import type { Circumstances } from '../policy/rules/circumstances.ts';
+import type { Circumstances } from '../policy/rules/decision-inputs.ts';
 
 /**
  * The maximum difference between the clocks of this machine and the member. Beyond it, windows are treated as closed.

@@ -1,8 +1,8 @@
 import { type Client, pause } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
-import type { Circumstances } from '../policy/rules/circumstances.ts';
-import { whyNot } from '../policy/rules/decision.ts';
+import { whyNot } from '../policy/rules/decide-grants.ts';
+import type { Circumstances } from '../policy/rules/decision-inputs.ts';
 import type { Block } from '../policy/rules/wait-reason.ts';
 import { retryErrorText } from './errors.ts';
 import { FleetClock } from './fleet-clock.ts';

@@ -1,5 +1,5 @@
 /** GRUB on a simulated host. */
-import { grubKernel } from '../../src/node/host/grub.ts';
+import { grubKernel } from '../../src/node/host/grub-menu.ts';
 import { changeEnvironment } from '../../src/node/trial-boot/grub-environment.ts';
 import type { FakeRoot } from './fake-root.ts';
 

@@ -1,16 +1,20 @@
 import type { Command } from '../../../../test/support/golden.ts';
 import { Fleet } from '../../src/policy/fleet.ts';
+import { type RegisteredHost, slotOf } from '../../src/policy/records/host-phases.ts';
 import { FleetKeys } from '../../src/policy/records/keys.ts';
 import { parseLimit } from '../../src/policy/records/limit.ts';
-import { type RegisteredHost, slotOf } from '../../src/policy/records/phases.ts';
 import { decodeHost, encodeHost } from '../../src/policy/records/stored-host.ts';
-import { decide, whyNot } from '../../src/policy/rules/decision.ts';
+import { decide, whyNot } from '../../src/policy/rules/decide-grants.ts';
 import { statusOf } from '../../src/policy/status.ts';
-import { expiredSlots } from '../../src/policy/steps/deadlines.ts';
 import { recordHealth } from '../../src/policy/steps/health.ts';
+import {
+  requestReboot,
+  withdrawRequest,
+  withQueuePlace,
+} from '../../src/policy/steps/reboot-requests.ts';
 import { registerHost } from '../../src/policy/steps/registration.ts';
-import { requestReboot, withdrawRequest, withQueuePlace } from '../../src/policy/steps/requests.ts';
-import * as slots from '../../src/policy/steps/slots.ts';
+import { expiredSlots } from '../../src/policy/steps/slot-deadlines.ts';
+import * as slots from '../../src/policy/steps/slot-transitions.ts';
 import type { Step } from '../../src/policy/steps/step.ts';
 
 /** Runs scripts on a fleet without a store: records, a clock and the resulting decisions. */

@@ -1,7 +1,7 @@
 import type { Server } from 'node:http';
 import type { Server as Listener } from 'node:net';
 import { type Address, formatAddress, parseAddress } from '@lockstep/client/internal/base';
-import { forwardingListener, listenOnAll } from '../../io/listen-on-all.ts';
+import { forwardingListener, listenOnAll } from '../../io/listen-on-all-addresses.ts';
 
 /**
  * Parses host:port.
@@ -79,7 +79,9 @@ export async function bind(server: Listener, address: string, flag: string): Pro
     return { bound: formatAddress({ host, port: bound.port }), others };
   } catch (error) {
     const failure = error as NodeJS.ErrnoException;
-    throw new Error(describeListenError(failure, formatAddress({ host, port }), flag), { cause: error });
+    throw new Error(describeListenError(failure, formatAddress({ host, port }), flag), {
+      cause: error,
+    });
   }
 }
 
@@ -89,7 +91,11 @@ export function isHostError({ code = '' }: NodeJS.ErrnoException): boolean {
 }
 
 /** Returns why a port could not be opened, and what to do. */
-export function describeListenError(error: NodeJS.ErrnoException, address: string, flag: string): string {
+export function describeListenError(
+  error: NodeJS.ErrnoException,
+  address: string,
+  flag: string,
+): string {
   const other = `choose another address with ${flag}`;
   switch (error.code) {
     case 'EADDRINUSE':

@@ -2,15 +2,15 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { limits, TableError } from '@lockstep/client/protocol';
 import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
-import { GrpcError, grpcErrorOf } from '../../etcd/messages/status.ts';
+import { GrpcError, grpcErrorOf } from '../../etcd/messages/grpc-status.ts';
 import type { Service } from '../../service/service.ts';
 import type { ByteBudget } from '../byte-budget.ts';
-import type { SendBudget } from '../unread-bytes.ts';
+import type { SendBudget } from '../send-budget.ts';
 import type { CallCounts } from './grpc/call-counts.ts';
 import { messageBytesFor } from './grpc/codec.ts';
 import type { GrpcCallSetup } from './grpc/grpc-call.ts';
 import { GrpcServer } from './grpc/grpc-server.ts';
-import type { Call, Method } from './grpc/method.ts';
+import type { Call, Method } from './grpc/method-handlers.ts';
 
 export interface EtcdApiOptions {
   readonly service: Service;

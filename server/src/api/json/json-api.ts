@@ -7,13 +7,13 @@ import {
   type UnaryMethodName,
 } from '@lockstep/client/protocol';
 import type { Forward, Service } from '../../service/service.ts';
-import { SendBudget } from '../unread-bytes.ts';
+import { SendBudget } from '../send-budget.ts';
+import { deriveMethods } from './methods/admin-methods.ts';
 import { authMethods } from './methods/auth.ts';
-import { deriveMethods } from './methods/derived-methods.ts';
 import { kvMethods } from './methods/kv.ts';
 import { leaseMethods } from './methods/lease.ts';
 import { maintenanceMethods } from './methods/maintenance.ts';
-import type { CallContext, Method, Methods } from './methods/method.ts';
+import type { CallContext, Method, Methods } from './methods/method-types.ts';
 import { ConnectionWatches, type NotificationSink } from './watches.ts';
 
 export class JsonApi {

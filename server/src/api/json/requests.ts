@@ -9,7 +9,7 @@ import {
 } from '@lockstep/client/protocol';
 import { deleteRangeMessage, putMessage, rangeMessage } from '../../core/messages/requests.ts';
 import type { DeleteRangeRequest, PutRequest, RangeRequest, ReadOptions } from '../../store.ts';
-import { decodeBytes, decodeKey, decodeRange } from './keys.ts';
+import { decodeBytes, decodeKey, decodeRange } from './key-value-codec.ts';
 
 /** @throws TableError like {@link decodeRange}. */
 export function rangeRequest(params: RangeParams, path?: string): RangeRequest {

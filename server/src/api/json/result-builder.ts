@@ -13,8 +13,8 @@ import {
 } from '../../core/messages/requests.ts';
 import type { Service } from '../../service/service.ts';
 import type { KeyValue, Stamped } from '../../store.ts';
-import { estimateBytes, wirePair, wirePairs } from './keys.ts';
-import type { CallContext } from './methods/method.ts';
+import { estimateBytes, wirePair, wirePairs } from './key-value-codec.ts';
+import type { CallContext } from './methods/method-types.ts';
 
 export interface ResultBuilder<Reply, Result> {
   /** Whether the request may have changed keys, so that its response cannot be refused any more. */

@@ -6,7 +6,7 @@ import {
   type TxnParams,
 } from '@lockstep/client/protocol';
 import type { Compare, TxnOperation, TxnRequest } from '../../store.ts';
-import { decodeBytes, decodeRange } from './keys.ts';
+import { decodeBytes, decodeRange } from './key-value-codec.ts';
 import { deleteRangeRequest, putRequest, rangeRequest } from './requests.ts';
 
 /**

@@ -14,9 +14,9 @@ import type { Caller } from '../../service/caller.ts';
 import type { Service } from '../../service/service.ts';
 import type { Watches } from '../../service/watches.ts';
 import type { KeyRange, WatchBatch, WatchEnd, WatchRequest, WatchSink } from '../../store.ts';
-import { RevisionAssembler } from '../revision-parts.ts';
-import { batchFragments, batchJson, joinedJson } from './batch-json.ts';
-import { decodeRange } from './keys.ts';
+import { RevisionAssembler } from '../revision-assembler.ts';
+import { decodeRange } from './key-value-codec.ts';
+import { batchFragments, batchJson, joinedJson } from './watch-events-json.ts';
 
 /** Sends the notifications of a connection's watches. Methods must not throw. */
 export interface NotificationSink extends Pick<WatchSink, 'comparesHistory'> {

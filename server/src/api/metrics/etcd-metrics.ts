@@ -1,6 +1,6 @@
-import type { GrpcCallReading } from '../../metrics/readings.ts';
-import type { Labels } from './exposition.ts';
-import { flag, type Metric } from './exposition.ts';
+import type { GrpcCallReading } from '../../metrics/metric-types.ts';
+import type { Labels } from './prometheus-format.ts';
+import { flag, type Metric } from './prometheus-format.ts';
 
 /** Metrics under etcd's names, so that dashboards and alerts for etcd work. */
 export const etcdMetrics: readonly Metric[] = [

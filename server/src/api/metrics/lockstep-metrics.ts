@@ -1,5 +1,5 @@
 import { unhealthyReasons } from '@lockstep/client/internal/base';
-import type { Metric, Sample } from './exposition.ts';
+import type { Metric, Sample } from './prometheus-format.ts';
 
 /** Metrics without a counterpart in etcd. */
 export const lockstepMetrics: readonly Metric[] = [

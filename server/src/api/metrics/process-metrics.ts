@@ -1,5 +1,5 @@
-import type { ProcessReadings } from '../../metrics/readings.ts';
-import type { Metric } from './exposition.ts';
+import type { ProcessReadings } from '../../metrics/metric-types.ts';
+import type { Metric } from './prometheus-format.ts';
 
 /** Metrics of the process, mostly under the standard names of Prometheus clients. */
 export const processMetrics: readonly Metric<ProcessReadings>[] = [

@@ -2,7 +2,7 @@
 import type { Reader, Writer } from '../base/codec.ts';
 import { authChanges, roleMessage, userMessage } from '../messages/auth.ts';
 import { readEnum, readMessage, writeMessage } from '../messages/log-codec.ts';
-import { count, flag, list, Message, text } from '../messages/message.ts';
+import { count, flag, list, Message, text } from '../messages/message-schema.ts';
 import type { AuthChange } from '../model.ts';
 import type { AuthRecords } from './auth-state.ts';
 

@@ -81,7 +81,13 @@ export class AuthTable {
   #userAdd({ name, passwordHash, noPassword }: Action<'userAdd'>): AuthRefusal | undefined {
     if (name === '') return 'user_name_empty';
     if (this.#state.users.has(name)) return 'user_exists';
-    this.#setUser({ name, passwordHash, noPassword, passwordRevision: this.#nextRevision, roles: [] });
+    this.#setUser({
+      name,
+      passwordHash,
+      noPassword,
+      passwordRevision: this.#nextRevision,
+      roles: [],
+    });
     return undefined;
   }
 

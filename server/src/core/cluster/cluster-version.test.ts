@@ -3,8 +3,8 @@ import { describe, test } from 'node:test';
 import { DecodeError } from '../base/codec.ts';
 import type { Command } from '../commands/command.ts';
 import { encodeCommand, raisedVersion } from '../commands/command-codec.ts';
-import { Machine } from '../machine.ts';
-import { MachineRestorer } from '../machine-restorer.ts';
+import { Machine } from '../state-machine.ts';
+import { MachineRestorer } from '../state-restorer.ts';
 import {
   type Build,
   ClusterVersionError,

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Command } from '../commands/command.ts';
 import { encodeCommand } from '../commands/command-codec.ts';
-import { Machine } from '../machine.ts';
-import { MachineRestorer } from '../machine-restorer.ts';
+import { Machine } from '../state-machine.ts';
+import { MachineRestorer } from '../state-restorer.ts';
 import type { MemberRecord } from './member-table.ts';
 
 const founder = {

@@ -3,7 +3,7 @@ import { readAuthChange, writeAuthChange } from '../auth/auth-codec.ts';
 import { DecodeError, Reader, Writer } from '../base/codec.ts';
 import { writeOriginSince } from '../cluster/cluster-version.ts';
 import { readMessage, readTxn, writeMessage, writeTxn } from '../messages/log-codec.ts';
-import { asLiteral, type Message } from '../messages/message.ts';
+import { asLiteral, type Message } from '../messages/message-schema.ts';
 import type { AuthInfo } from '../model.ts';
 import { type Command, type CommandKind, commands, type Envelope, type Origin } from './command.ts';
 import { manualAlarmTag } from './reply-codec.ts';

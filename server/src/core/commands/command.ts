@@ -10,7 +10,7 @@ import {
   required,
   text,
   texts,
-} from '../messages/message.ts';
+} from '../messages/message-schema.ts';
 import { deleteRangeMessage, putMessage } from '../messages/requests.ts';
 import type { AuthChange, AuthInfo, KeyRange, LeaseGrantRequest, TxnRequest } from '../model.ts';
 import { archiveRequestMessage } from '../mvcc/archive.ts';

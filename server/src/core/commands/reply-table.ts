@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import type { Steps } from '../base/steps.ts';
+import type { Steps } from '../base/pausable-work.ts';
 
 export interface ReplyTableOptions {
   /** Maximum number of registered clients. The client that was idle longest is removed first. Default 10,000. */

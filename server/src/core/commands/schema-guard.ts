@@ -5,11 +5,11 @@ import type { MvccStore } from '../mvcc/store.ts';
 import {
   allOperations,
   canHaveSchema,
-  validationRanges,
   prefixesToCheck,
   schemaKeyStart,
   schemaKeys,
   schemaPrefixOf,
+  validationRanges,
 } from '../schema-keys.ts';
 import type { Command, Envelope } from './command.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
 import fc from 'fast-check';
-import { finish } from '../base/steps.ts';
+import { finish } from '../base/pausable-work.ts';
 import { LeaseTable } from './lease-table.ts';
 import type { LeaseObserver, LeaseRecord } from './types.ts';
 

@@ -1,8 +1,8 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
 import sortedBtree from 'sorted-btree';
-import type { Steps } from '../base/steps.ts';
+import type { Steps } from '../base/pausable-work.ts';
 import type { LeaseGrantRequest } from '../model.ts';
-import type { LeaseVersion, LeaseObserver, LeaseRecord } from './types.ts';
+import type { LeaseObserver, LeaseRecord, LeaseVersion } from './types.ts';
 
 // The package is CommonJS: its default import is the whole module.
 const BTree = sortedBtree.default;

@@ -11,7 +11,7 @@ import {
   required,
   text,
   texts,
-} from './message.ts';
+} from './message-schema.ts';
 import type { KeyRange } from './requests.ts';
 
 const range = { key: bytes(), rangeEnd: bytes() };

@@ -3,7 +3,7 @@
  * because older members read it.
  */
 import { DecodeError, type Reader, type Writer } from '../base/codec.ts';
-import type { Message } from './message.ts';
+import type { Message } from './message-schema.ts';
 import {
   type Compare,
   compareTargets,

@@ -15,7 +15,7 @@ import {
   since,
   text,
   withoutDefault,
-} from './message.ts';
+} from './message-schema.ts';
 
 export const keyValueMessage = new Message({
   key: bytes(1),

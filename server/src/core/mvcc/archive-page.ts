@@ -2,7 +2,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { Reader, Writer } from '../base/codec.ts';
 import { decodeLatin1, encodeLatin1 } from '../base/latin1.ts';
 import { readMessage, writeMessage } from '../messages/log-codec.ts';
-import { bytes, count, flag, type Infer, Message } from '../messages/message.ts';
+import { bytes, count, flag, type Infer, Message } from '../messages/message-schema.ts';
 import { keyValueMessage } from '../messages/requests.ts';
 import { emptyBytes, isTombstone, type KeyValue } from '../model.ts';
 import { keyBytes } from './key-value.ts';
@@ -136,7 +136,8 @@ function concatFlat(start: ByteString, added: Uint8Array): ByteString {
 /** Returns the versions of a page, oldest first. */
 export function versionsOf({ key, versions }: Page): KeyValue[] {
   const { length } = versions;
-  const bytes = length > readBuffer.length ? new Uint8Array(length) : readBuffer.subarray(0, length);
+  const bytes =
+    length > readBuffer.length ? new Uint8Array(length) : readBuffer.subarray(0, length);
   encodeLatin1(versions, bytes, 0);
   const reader = new Reader(bytes);
   const defaults = { ...keyValueMessage.empty, key };

@@ -1,21 +1,21 @@
 import type { ByteString } from '@lockstep/client/protocol';
-import type { Steps } from '../base/steps.ts';
-import { bytes, count, type Infer, Message } from '../messages/message.ts';
+import type { Steps } from '../base/pausable-work.ts';
+import { bytes, count, type Infer, Message } from '../messages/message-schema.ts';
 import { emptyBytes, type KeyRange, noLease } from '../model.ts';
 import {
   appendReplaced,
+  dropReplacedBefore,
   type Page,
   type PageEnd,
   pageBytes,
   pagesBytes,
   type Replacement,
-  dropReplacedBefore,
   withoutValues,
 } from './archive-page.ts';
 import { newKeyTree, walkTree } from './key-index.ts';
 import { keyBytes, versionBytes } from './key-value.ts';
-import type { YieldBudget } from './pace.ts';
 import type { MvccStore, RevisionRefusal } from './store.ts';
+import type { YieldBudget } from './yield-budget.ts';
 
 export const archiveRequestMessage = new Message({
   /** The store is compacted at this revision when all events up to it are archived. */
@@ -104,7 +104,11 @@ export class Archive {
   }
 
   /** Runs one part of an automatic compaction. The last part compacts the store. */
-  *run(store: MvccStore, request: ArchiveRequest, pace: YieldBudget): Steps<RevisionRefusal | undefined> {
+  *run(
+    store: MvccStore,
+    request: ArchiveRequest,
+    pace: YieldBudget,
+  ): Steps<RevisionRefusal | undefined> {
     const { revision, bytesMax } = request;
     if (revision > store.revision) return 'future_revision';
     yield* this.#evict(request, pace);

@@ -1,6 +1,6 @@
 /** Reads key history from the store and its archive. */
 import type { ByteString } from '@lockstep/client/protocol';
-import type { Steps } from '../base/steps.ts';
+import type { Steps } from '../base/pausable-work.ts';
 import {
   type ChangesReply,
   type ChangesRequest,
@@ -18,8 +18,8 @@ import type { Archive } from './archive.ts';
 import { type Page, versionsOf } from './archive-page.ts';
 import { compactVersions, countAt } from './key-history.ts';
 import { keyBytes, versionBytes } from './key-value.ts';
-import type { YieldBudget } from './pace.ts';
 import type { MvccStore } from './store.ts';
+import type { YieldBudget } from './yield-budget.ts';
 
 export interface HistorySource {
   readonly store: MvccStore;

@@ -2,7 +2,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import sortedBtree from 'sorted-btree';
 import { isTombstone, type KeyRange, type KeyValue } from '../model.ts';
 import { latestOf, type Versions } from './key-history.ts';
-import type { SnapshotScan, Visit } from './key-walk.ts';
+import type { SnapshotScan, Visit } from './key-scan-types.ts';
 
 // The package is CommonJS: its default import is the whole module.
 const BTree = sortedBtree.default;
@@ -140,7 +140,8 @@ class DeletedKeys {
 
   #step(): void {
     const { value: next } = this.#pairs.next() as IteratorResult<[ByteString, Versions], undefined>;
-    const isExhausted = next === undefined || (this.#rangeEnd !== '\0' && !(next[0] < this.#rangeEnd));
+    const isExhausted =
+      next === undefined || (this.#rangeEnd !== '\0' && !(next[0] < this.#rangeEnd));
     this.#next = isExhausted ? undefined : next;
   }
 }

@@ -1,5 +1,5 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
-import { map, type Steps, sort } from '../base/steps.ts';
+import { map, type Steps, sort } from '../base/pausable-work.ts';
 import {
   type DeleteRangeReply,
   type DeleteRangeRequest,
@@ -12,10 +12,10 @@ import {
   withoutValue,
 } from '../model.ts';
 import { liveAt, type Versions } from './key-history.ts';
+import type { SnapshotScan } from './key-scan-types.ts';
 import { nextVersion, tombstone, type WriteOrigin } from './key-value.ts';
-import type { SnapshotScan } from './key-walk.ts';
-import type { YieldBudget } from './pace.ts';
-import type { ViewedStore } from './view.ts';
+import type { ViewedStore } from './store-view.ts';
+import type { YieldBudget } from './yield-budget.ts';
 
 interface TxnStore extends Pick<ViewedStore, 'walk'> {
   latest(key: ByteString): KeyValue | undefined;
@@ -63,7 +63,8 @@ export class StoreTxn {
     let deleted = 0;
     let found: KeyValue[] = [];
     const deleteFound = (): void => {
-      for (const { key } of found) this.#record(tombstone(key, this.#baseRevision + 1, this.#origin));
+      for (const { key } of found)
+        this.#record(tombstone(key, this.#baseRevision + 1, this.#origin));
       deleted += found.length;
       found = [];
     };

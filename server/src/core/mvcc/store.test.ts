@@ -11,8 +11,8 @@ import {
   type RangeReply,
   type RangeRequest,
 } from '../model.ts';
-import { YieldBudget } from './pace.ts';
 import { MvccStore } from './store.ts';
+import { YieldBudget } from './yield-budget.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
 const names = ['a', 'aa', 'b', 'c', 'c\xff', 'd'].map(bytes);

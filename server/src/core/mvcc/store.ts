@@ -10,11 +10,11 @@ import {
   type Versions,
 } from './key-history.ts';
 import { KeyIndex } from './key-index.ts';
+import type { SnapshotScan } from './key-scan-types.ts';
 import { keyBytes, versionBytes, type WriteOrigin } from './key-value.ts';
-import type { SnapshotScan } from './key-walk.ts';
-import type { YieldBudget } from './pace.ts';
 import { StoreTxn } from './store-txn.ts';
-import { RevisionPins, StoreView } from './view.ts';
+import { RevisionPins, StoreView } from './store-view.ts';
+import type { YieldBudget } from './yield-budget.ts';
 
 /** The revision of an empty store, as in etcd. */
 const initialRevision = 1;

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { write } from '../../../test/support/store-requests.ts';
-import { finish } from '../base/steps.ts';
+import { finish } from '../base/pausable-work.ts';
 import { type Compare, noLease, type TxnOperation, type TxnRequest } from '../model.ts';
-import { YieldBudget } from './pace.ts';
 import { MvccStore } from './store.ts';
 import { runTxn, type TxnOutcome } from './txn.ts';
+import { YieldBudget } from './yield-budget.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
 const all = { key: bytes('k'), rangeEnd: bytes('l') };

@@ -1,4 +1,4 @@
-import type { Steps } from '../base/steps.ts';
+import type { Steps } from '../base/pausable-work.ts';
 import { keyValueMessage, requiresExistingKey } from '../messages/requests.ts';
 import {
   type Compare,

@@ -439,6 +439,8 @@ export class Leader implements Role {
       }
       this.#progress.set(member, progress);
     }
-    this.#followers = [...this.#progress.values()].filter(({ member }) => member !== this.#state.id);
+    this.#followers = [...this.#progress.values()].filter(
+      ({ member }) => member !== this.#state.id,
+    );
   }
 }

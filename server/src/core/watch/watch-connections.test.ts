@@ -18,7 +18,7 @@ import {
   type WatchSpec,
 } from '../model.ts';
 import { nextVersion, tombstone } from '../mvcc/key-value.ts';
-import { type ConnectionWatches, WatchDispatcher } from './watch-hub.ts';
+import { type ConnectionWatches, WatchDispatcher } from './watch-dispatcher.ts';
 import type { WatchSource } from './watch-spec.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;

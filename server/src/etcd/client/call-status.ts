@@ -1,5 +1,5 @@
 import type { ResponseHeaders } from '../http2/header-list.ts';
-import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { GrpcError, grpcCodes } from '../messages/grpc-status.ts';
 
 /** No server has processed or will process the request. */
 export class NotSentError extends GrpcError {}

@@ -11,12 +11,12 @@ import { ScriptedSocket } from '../../../test/support/scripted-socket.ts';
 import { errorCodes, numbersFrame, settingIds, settingsFrame } from '../http2/frames.ts';
 import { encodeHeaders } from '../http2/header-encoder.ts';
 import type { ResponseHeaders } from '../http2/header-list.ts';
-import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { GrpcError, grpcCodes } from '../messages/grpc-status.ts';
 import { NotSentError } from './call-status.ts';
 import { ClientConnection, type ConnectionOptions } from './client-connection.ts';
 import type { ClientStream, StreamListener } from './client-stream.ts';
 import { AnswerQueue } from './etcd-stream.ts';
-import { withLengthPrefix } from './messages.ts';
+import { withLengthPrefix } from './message-codec.ts';
 
 const endStream = 1;
 const endHeaders = 4;

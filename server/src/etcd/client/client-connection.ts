@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { SystemClock } from '../../io/system-clock.ts';
-import type { Clock } from '../../ports.ts';
-import { checkSize, protocolError, parseSettings } from '../http2/frame-checks.ts';
+import type { Clock } from '../../io-interfaces.ts';
+import { checkSize, parseSettings, protocolError } from '../http2/frame-checks.ts';
 import { FrameReader } from '../http2/frame-reader.ts';
 import {
   errorCodes,
@@ -20,7 +20,7 @@ import {
 } from '../http2/frames.ts';
 import { type HeaderBlock, HeaderBlocks, headerBytesMax } from '../http2/header-blocks.ts';
 import { ReceiveWindow } from '../http2/receive-window.ts';
-import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { GrpcError, grpcCodes } from '../messages/grpc-status.ts';
 import { describeError, NotSentError } from './call-status.ts';
 import {
   ClientStream,
@@ -28,11 +28,11 @@ import {
   type StreamListener,
   streamWindowBytes,
 } from './client-stream.ts';
+import { ConnectionSendWindow } from './connection-send-window.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { type CheckedConnection, LivenessCheck, TimeoutBackoff } from './liveness-check.ts';
-import { withLengthPrefix } from './messages.ts';
+import { withLengthPrefix } from './message-codec.ts';
 import { OpenStreams } from './open-streams.ts';
-import { ConnectionSendWindow } from './shared-window.ts';
 
 /** Minimum interval between pings. etcd disconnects clients that ping more often than every 5 s. */
 const pingEveryMs = 10_000;

@@ -1,9 +1,9 @@
 import { errorCodes, frameTypes, Http2Error, numbersFrame, windowMax } from '../http2/frames.ts';
 import type { ResponseHeaders } from '../http2/header-list.ts';
 import { ReceiveWindow } from '../http2/receive-window.ts';
-import { GrpcError } from '../messages/status.ts';
+import { GrpcError } from '../messages/grpc-status.ts';
+import type { ConnectionSendWindow } from './connection-send-window.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import type { ConnectionSendWindow } from './shared-window.ts';
 
 const emptyBuffer = Buffer.alloc(0);
 

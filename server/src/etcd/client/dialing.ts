@@ -1,7 +1,7 @@
 import { connect, isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectTls, type SecureContextOptions } from 'node:tls';
-import type { Clock } from '../../ports.ts';
+import type { Clock } from '../../io-interfaces.ts';
 
 /** PEM certificates and key for a connection. */
 export interface EtcdTls {

@@ -1,5 +1,5 @@
 /** Classifies call errors to decide whether to fail over to another endpoint. */
-import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { GrpcError, grpcCodes } from '../messages/grpc-status.ts';
 import { NotSentError } from './call-status.ts';
 
 /**

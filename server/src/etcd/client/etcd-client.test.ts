@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { ScriptedSocket } from '../../../test/support/scripted-socket.ts';
 import { SteppedClock } from '../../../test/support/stepped-clock.ts';
 import { KV, Watch } from '../gen/rpc_pb.ts';
-import { grpcCodes } from '../messages/status.ts';
+import { grpcCodes } from '../messages/grpc-status.ts';
 import { EtcdClient } from './etcd-client.ts';
 
 test('a client runs by the clock and over the streams of its caller', async (t) => {

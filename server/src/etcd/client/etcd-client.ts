@@ -6,7 +6,7 @@ import {
   type MessageShape,
 } from '@bufbuild/protobuf';
 import { SystemClock } from '../../io/system-clock.ts';
-import type { Clock } from '../../ports.ts';
+import type { Clock } from '../../io-interfaces.ts';
 import { Health } from '../gen/health_pb.ts';
 import {
   Auth,
@@ -16,15 +16,15 @@ import {
   Watch,
 } from '../gen/rpc_pb.ts';
 import { encodeHeaders } from '../http2/header-encoder.ts';
+import { GrpcError, grpcCodes } from '../messages/grpc-status.ts';
 import { unhealthyReasonIn } from '../messages/member-health.ts';
-import { GrpcError, grpcCodes } from '../messages/status.ts';
 import { NotSentError } from './call-status.ts';
 import { ClientConnection } from './client-connection.ts';
 import { type ClientPorts, dial, type EtcdTls, urlOf } from './dialing.ts';
 import { endpointFaultOf, isRejectedByLearner } from './endpoint-faults.ts';
 import { EtcdStream } from './etcd-stream.ts';
 import { TimeoutBackoff } from './liveness-check.ts';
-import { decodeAnswer, encodeRequest } from './messages.ts';
+import { decodeAnswer, encodeRequest } from './message-codec.ts';
 import { callUnary } from './unary-call.ts';
 
 export type EtcdUser =

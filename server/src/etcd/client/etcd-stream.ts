@@ -1,11 +1,11 @@
 import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import type { ResponseHeaders } from '../http2/header-list.ts';
-import { MessageReader } from '../messages/message-reader.ts';
-import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { MessageReader } from '../messages/grpc-framing.ts';
+import { GrpcError, grpcCodes } from '../messages/grpc-status.ts';
 import { CallStatus } from './call-status.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { ClientStream, StreamListener } from './client-stream.ts';
-import { decodeAnswer, encodeRequest, withLengthPrefix } from './messages.ts';
+import { decodeAnswer, encodeRequest, withLengthPrefix } from './message-codec.ts';
 
 /**
  * Buffers a streaming call's responses until they are read. The stream's receive window bounds the

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import type { Clock } from '../../ports.ts';
+import type { Clock } from '../../io-interfaces.ts';
 import {
   errorCodes,
   frameBytesMax,

@@ -1,4 +1,4 @@
-import type { Cancel, Clock } from '../../ports.ts';
+import type { Cancel, Clock } from '../../io-interfaces.ts';
 
 /**
  * The interval between liveness checks. Silence is measured in checks rather than milliseconds, so

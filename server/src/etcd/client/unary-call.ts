@@ -1,11 +1,11 @@
-import type { Cancel } from '../../ports.ts';
+import type { Cancel } from '../../io-interfaces.ts';
 import type { ResponseHeaders } from '../http2/header-list.ts';
-import { MessageReader } from '../messages/message-reader.ts';
-import { GrpcError, grpcCodes } from '../messages/status.ts';
+import { MessageReader } from '../messages/grpc-framing.ts';
+import { GrpcError, grpcCodes } from '../messages/grpc-status.ts';
 import { AnswerTooLargeError, CallStatus } from './call-status.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { ClientStream, StreamListener } from './client-stream.ts';
-import { withLengthPrefix } from './messages.ts';
+import { withLengthPrefix } from './message-codec.ts';
 
 export interface UnaryCallOptions {
   readonly timeoutMs: number;

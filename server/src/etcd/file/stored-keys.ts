@@ -2,10 +2,10 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { keyValueMessage } from '../../core/messages/requests.ts';
 import type { KeyValue } from '../../core/model.ts';
 import { tombstone } from '../../core/mvcc/key-value.ts';
-import type { StoreContent } from '../../core/mvcc/view.ts';
+import type { StoreContent } from '../../core/mvcc/store-view.ts';
 import { readFields } from '../messages/proto-codec.ts';
+import type { Database, Entry } from './bbolt-reader.ts';
 import { buckets, metaKeys, revisionKeyBytes } from './buckets.ts';
-import type { Database, Entry } from './database.ts';
 
 /** Reads the keys in an etcd database, and their history since the last compaction. */
 export class StoredKeys implements StoreContent {

@@ -4,8 +4,8 @@ import { AuthState } from '../../core/auth/auth-state.ts';
 import type { AuthPermission, AuthRole, AuthUser } from '../../core/model.ts';
 import { Permission_Type, RoleSchema, UserSchema } from '../gen/auth_pb.ts';
 import { bytesOf } from '../messages/scalars.ts';
+import type { Database, Entry } from './bbolt-reader.ts';
 import { authKeys, buckets } from './buckets.ts';
-import type { Database, Entry } from './database.ts';
 
 const lowestKey = '\0' as ByteString;
 export const permissionTypes = {

@@ -6,7 +6,11 @@ export type Setting = readonly [id: number, value: number];
  * Returns the settings in a SETTINGS frame; undefined if the frame is an acknowledgment.
  * @throws Http2Error if the frame or a setting is invalid.
  */
-export function parseSettings(flags: number, stream: number, payload: Buffer): Setting[] | undefined {
+export function parseSettings(
+  flags: number,
+  stream: number,
+  payload: Buffer,
+): Setting[] | undefined {
   if (stream !== 0) throw protocolError('SETTINGS must be sent on stream 0');
   const isAck = (flags & frameFlags.ack) !== 0;
   if (payload.length % 6 !== 0 || (isAck && payload.length > 0)) {

@@ -28,7 +28,9 @@ function encodeField(name: string, value: string): Buffer[] {
   if (whole !== undefined) return [encodeInteger(whole, 7, 0x80)];
   const known = indexes.get(name);
   const named =
-    known === undefined ? [encodeInteger(0, 4, 0), ...encodeString(name)] : [encodeInteger(known, 4, 0)];
+    known === undefined
+      ? [encodeInteger(0, 4, 0), ...encodeString(name)]
+      : [encodeInteger(known, 4, 0)];
   return [...named, ...encodeString(value)];
 }
 

@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
-import { checkSize, protocolError, parseSettings } from './frame-checks.ts';
+import { checkSize, parseSettings, protocolError } from './frame-checks.ts';
 import { FrameReader } from './frame-reader.ts';
+import { FrameSender } from './frame-sender.ts';
 import {
   errorCodes,
   frameFlags,
@@ -20,7 +21,6 @@ import { type HeaderBlock, HeaderBlocks, headerBytesMax } from './header-blocks.
 import { encodeHeaders } from './header-encoder.ts';
 import { Http2Stream, type StreamHost } from './http2-stream.ts';
 import { ReceiveWindow } from './receive-window.ts';
-import { FrameSender } from './sender.ts';
 
 export interface Http2ConnectionOptions {
   readonly streamsMax: number;

@@ -1,7 +1,7 @@
+import type { FrameSender } from './frame-sender.ts';
 import { errorCodes, frameTypes, numbersFrame, windowMax } from './frames.ts';
 import type { RequestHeaders } from './header-list.ts';
 import { ReceiveWindow } from './receive-window.ts';
-import type { FrameSender } from './sender.ts';
 
 export interface StreamReader {
   /**

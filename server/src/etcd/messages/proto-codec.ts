@@ -1,4 +1,4 @@
-import type { Message } from '../../core/messages/message.ts';
+import type { Message } from '../../core/messages/message-schema.ts';
 import { ProtoReader } from './proto-reader.ts';
 import { type ProtoWriter, varintBytes } from './proto-writer.ts';
 import { bytesOf, countOf } from './scalars.ts';

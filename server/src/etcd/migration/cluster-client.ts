@@ -7,9 +7,9 @@ import type { KeyRange } from '../../core/model.ts';
 import { isTransient } from '../client/endpoint-faults.ts';
 import type { EtcdClient } from '../client/etcd-client.ts';
 import { KV } from '../gen/rpc_pb.ts';
+import { GrpcError } from '../messages/grpc-status.ts';
 import { arrayOf } from '../messages/scalars.ts';
-import { GrpcError } from '../messages/status.ts';
-import type { MigrationEvent, SideName } from './events.ts';
+import type { MigrationEvent, SideName } from './progress-events.ts';
 
 const waitMsMin = 50;
 const waitMsMax = 2_000;

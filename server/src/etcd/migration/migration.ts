@@ -4,18 +4,18 @@ import type { KeyRange } from '../../core/model.ts';
 import { EtcdClient, type EtcdClientOptions } from '../client/etcd-client.ts';
 import { inBatches } from './batches.ts';
 import { ClusterClient, rangeOfPrefix, SideError } from './cluster-client.ts';
+import { ForeignWriteDetector } from './foreign-write-detector.ts';
+import { LeaseCopier } from './lease-copier.ts';
+import { isMarker, Marker } from './marker-key.ts';
 import {
   type Comparison,
   MigrationError,
   type MigrationEvent,
   type MigrationResult,
   quoteKey,
-} from './events.ts';
-import { LeaseCopier } from './leases.ts';
-import { isMarker, Marker } from './marker.ts';
+} from './progress-events.ts';
+import { firstLead, leadMax, leadMin, raiseByWriting } from './raise-revision.ts';
 import { OvertakenError, type Pair, RangeCursor } from './range-cursor.ts';
-import { firstLead, leadMax, leadMin, raiseByWriting } from './revision-lead.ts';
-import { ForeignWriteDetector } from './target-guard.ts';
 import { TargetWriter } from './target-writer.ts';
 import { bytesOfItem, type Change, WatchFeed } from './watch-feed.ts';
 
@@ -90,7 +90,12 @@ export class Migration {
     const marker = new Marker(target, options.prefix);
     const own = (revision: number): void => this.#guard?.own(revision, 'write');
     const revoked = (revision: number): void => this.#guard?.own(revision, 'revoke');
-    const leases = new LeaseCopier({ source, target, revoked, write: (all) => this.#writer.write(all) });
+    const leases = new LeaseCopier({
+      source,
+      target,
+      revoked,
+      write: (all) => this.#writer.write(all),
+    });
     this.#source = source;
     this.#target = target;
     this.#marker = marker;
@@ -467,7 +472,10 @@ async function compareSides(sides: ComparedSides, revision: number): Promise<Com
     if (!source.isReady || !target.isReady) await Promise.all([source.load(), target.load()]);
     const sourcePair = await source.next(isCopied);
     const targetPair = await target.next(isCompared);
-    if (sourcePair !== undefined && (targetPair === undefined || sourcePair.key <= targetPair.key)) {
+    if (
+      sourcePair !== undefined &&
+      (targetPair === undefined || sourcePair.key <= targetPair.key)
+    ) {
       found.keys++;
       if (!isSame(sourcePair, targetPair)) {
         found.written++;

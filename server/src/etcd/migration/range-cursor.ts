@@ -1,8 +1,8 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import type { KeyRange } from '../../core/model.ts';
 import { KV } from '../gen/rpc_pb.ts';
+import { GrpcError, grpcCodes } from '../messages/grpc-status.ts';
 import { arrayOf, bytesOf } from '../messages/scalars.ts';
-import { GrpcError, grpcCodes } from '../messages/status.ts';
 import type { ClusterClient } from './cluster-client.ts';
 
 export interface Pair {

@@ -1,11 +1,11 @@
 import { type ByteString, errorTable } from '@lockstep/client/protocol';
 import { KV } from '../gen/rpc_pb.ts';
+import { GrpcError, grpcCodes } from '../messages/grpc-status.ts';
 import { arrayOf } from '../messages/scalars.ts';
-import { GrpcError, grpcCodes } from '../messages/status.ts';
 import type { ClusterClient } from './cluster-client.ts';
-import { MigrationError, quoteKey } from './events.ts';
-import type { LeaseCopier } from './leases.ts';
-import type { Marker, Operation } from './marker.ts';
+import type { LeaseCopier } from './lease-copier.ts';
+import type { Marker, Operation } from './marker-key.ts';
+import { MigrationError, quoteKey } from './progress-events.ts';
 import type { Pair } from './range-cursor.ts';
 
 /** Changes per batch. A transaction is limited to 128 operations, including the marker update. */

@@ -5,8 +5,8 @@ import { isTransient } from '../client/endpoint-faults.ts';
 import type { EtcdStream } from '../client/etcd-stream.ts';
 import { Event_EventType as EventType } from '../gen/kv_pb.ts';
 import { Watch, type WatchResponse } from '../gen/rpc_pb.ts';
+import { GrpcError } from '../messages/grpc-status.ts';
 import { arrayOf, bytesOf } from '../messages/scalars.ts';
-import { GrpcError } from '../messages/status.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import type { Pair } from './range-cursor.ts';
 

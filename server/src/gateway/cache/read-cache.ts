@@ -1,8 +1,8 @@
 import { watchMessage } from '../../core/messages/requests.ts';
-import type { Clock } from '../../ports.ts';
+import type { Clock } from '../../io-interfaces.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { KeyRange, Stamped, WatchSink } from '../../store.ts';
-import type { UpstreamWatchStream } from '../watch/gateway-stream.ts';
+import type { UpstreamWatchStream } from '../watch/connection-watches.ts';
 import { CachedRange, type KeyReply, sizeOf } from './cached-range.ts';
 
 export interface ReadCacheOptions {
@@ -128,7 +128,8 @@ export class ReadCache {
     const watch = watchMessage.of({ ranges: [range], progressNotify: true, keysOnly: true });
     try {
       await this.#stream.prepare(watch, user);
-      if (this.#namesByWatchId.has(watchId)) cached.started(this.#stream.create(watchId, watch, user) - 1);
+      if (this.#namesByWatchId.has(watchId))
+        cached.started(this.#stream.create(watchId, watch, user) - 1);
     } catch {
       // Leave the range uncached. The reads themselves report the error, such as a missing
       // permission.

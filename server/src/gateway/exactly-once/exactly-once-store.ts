@@ -18,14 +18,20 @@ import { isReadOnly } from '../../store.ts';
 import type { ClientRecords } from './client-records.ts';
 import { isClientId } from './client-records.ts';
 import { ExactlyOnceWrites } from './exactly-once-writes.ts';
+import {
+  checkUserLease,
+  checkUserPut,
+  receiptPrefix,
+  userRange,
+  userTxn,
+} from './hide-receipts.ts';
 import { NonTxnWrites } from './non-txn-writes.ts';
 import { receiptAt, receiptPut } from './receipts.ts';
 import { reconstructReplies } from './reconstruct-replies.ts';
-import { checkUserLease, checkUserPut, receiptPrefix, userRange, userTxn } from './user-keys.ts';
-import type { WriterIdentity } from './writer.ts';
+import type { WriterIdentity } from './writer-identity.ts';
 
 export { ClientRecords } from './client-records.ts';
-export { receiptPrefix, userRange } from './user-keys.ts';
+export { receiptPrefix, userRange } from './hide-receipts.ts';
 
 /** A transaction's receipt records which branch ran. */
 const succeededValue = 's' as ByteString;
@@ -67,7 +73,9 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
     options: RunOptions = {},
   ): Promise<Stamped<ReplyOf<Name>>> {
     const handler = this.#methods[name];
-    return handler === undefined ? this.#store.run(name, request, options) : handler(request, options);
+    return handler === undefined
+      ? this.#store.run(name, request, options)
+      : handler(request, options);
   }
 
   /** Methods that use sequence numbers or receipts, or that must hide receipts. */

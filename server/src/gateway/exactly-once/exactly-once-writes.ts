@@ -18,6 +18,7 @@ import type {
 } from '../../store.ts';
 import { isDenied } from '../errors.ts';
 import { type ClientRecords, clientTtl } from './client-records.ts';
+import { receiptPrefix } from './hide-receipts.ts';
 import {
   clientKey,
   clientPut,
@@ -29,8 +30,7 @@ import {
   receiptKey,
 } from './receipts.ts';
 import { readAt } from './reconstruct-replies.ts';
-import { receiptPrefix } from './user-keys.ts';
-import type { WriterIdentity } from './writer.ts';
+import type { WriterIdentity } from './writer-identity.ts';
 
 export type WriteOutcome =
   | {
@@ -64,7 +64,11 @@ export class ExactlyOnceWrites {
    * @param store the store of one user, which ignores `once`.
    * @param writer undefined for a caller without a user, who can write only while authentication is disabled.
    */
-  constructor(store: Pick<Store, 'run'>, clients: ClientRecords, writer: WriterIdentity | undefined) {
+  constructor(
+    store: Pick<Store, 'run'>,
+    clients: ClientRecords,
+    writer: WriterIdentity | undefined,
+  ) {
     this.#store = store;
     this.#clients = clients;
     this.#writer = writer;

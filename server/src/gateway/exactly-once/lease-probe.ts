@@ -2,7 +2,7 @@ import type { LeaseId } from '@lockstep/client/protocol';
 import { putMessage } from '../../core/messages/requests.ts';
 import type { Store } from '../../store.ts';
 import { hasCode, isDenied } from '../errors.ts';
-import { receiptPrefix } from './user-keys.ts';
+import { receiptPrefix } from './hide-receipts.ts';
 
 /**
  * Tests whether a lease exists and the user may use it, with an `ignoreValue` put of a missing key.

@@ -87,12 +87,18 @@ export class NonTxnWrites {
    * Grants a lease whose ID is derived from the client ID and sequence number, so that a retry
    * finds the same lease and needs no receipt.
    */
-  async #grantWithDerivedId(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
+  async #grantWithDerivedId(
+    request: LeaseGrantRequest,
+    once: Once,
+  ): Promise<Stamped<LeaseGrantReply>> {
     await this.#writes.checkClient(once);
     return this.#grantOrRenew({ ...request, id: derivedLeaseId(once) });
   }
 
-  async #grantWithChosenId(request: LeaseGrantRequest, once: Once): Promise<Stamped<LeaseGrantReply>> {
+  async #grantWithChosenId(
+    request: LeaseGrantRequest,
+    once: Once,
+  ): Promise<Stamped<LeaseGrantReply>> {
     const { id } = request;
     const { receipt, stamp } = await this.#grantReceipt(id, once);
     if (receipt === idTakenReceipt) throw new TableError('lease_exists');
@@ -113,7 +119,8 @@ export class NonTxnWrites {
     id: LeaseId,
     once: Once,
   ): Promise<{ readonly receipt: ByteString; readonly stamp: Stamp }> {
-    const value = (await probeLease(this.#store, id)) === 'missing' ? grantPendingReceipt : idTakenReceipt;
+    const value =
+      (await probeLease(this.#store, id)) === 'missing' ? grantPendingReceipt : idTakenReceipt;
     return receiptOf(await this.#writes.run(once, [receiptPut(once, value)]), value);
   }
 

@@ -19,7 +19,7 @@ import {
   type PutRequest,
   type TxnOperation,
 } from '../../core/model.ts';
-import { receiptPrefix } from './user-keys.ts';
+import { receiptPrefix } from './hide-receipts.ts';
 
 export function clientKey(clientId: string): ByteString {
   return `${receiptPrefix}${clientId}` as ByteString;

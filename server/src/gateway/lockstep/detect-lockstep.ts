@@ -1,7 +1,7 @@
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { type EtcdTls, secureOptions } from '../../etcd/client/dialing.ts';
-import { sleep } from '../pause.ts';
-import { CallForwarder, type CallForwarderOptions } from './lockstep-members.ts';
+import { sleep } from '../sleep.ts';
+import { CallForwarder, type CallForwarderOptions } from './call-forwarder.ts';
 
 const answerMsMax = 2_000;
 
@@ -46,7 +46,8 @@ function probeVersion(session: ClientHttp2Session): Promise<boolean | undefined>
       text += chunk;
     });
     stream.on('end', () => {
-      if (status !== 0) resolve(status >= 500 ? undefined : status === 200 && hasLockstepVersion(text));
+      if (status !== 0)
+        resolve(status >= 500 ? undefined : status === 200 && hasLockstepVersion(text));
     });
     stream.on('error', () => {});
     stream.on('close', () => {

@@ -1,5 +1,5 @@
 import { errorTable, type LeaseId } from '@lockstep/client/protocol';
-import type { Clock } from '../../ports.ts';
+import type { Clock } from '../../io-interfaces.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import { keysDenied, leaseDenied, rootDenied } from '../../service/permission-errors.ts';
 import type {
@@ -10,9 +10,9 @@ import type {
   StoreMethod,
   TxnRequest,
 } from '../../store.ts';
-import type { Upstream } from '../calls.ts';
 import { hasCode, isDenied } from '../errors.ts';
-import { userRange } from '../exactly-once/user-keys.ts';
+import { userRange } from '../exactly-once/hide-receipts.ts';
+import type { Upstream } from '../upstream-types.ts';
 import type { PermissionProbes } from './permission-probes.ts';
 import {
   bypassesEtcdAuth,

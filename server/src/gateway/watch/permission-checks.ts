@@ -2,8 +2,8 @@ import { emptyBytes, TableError } from '@lockstep/client/protocol';
 import type { KeyRange } from '../../core/model.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import { withoutPassword } from '../reauthenticate.ts';
-import type { ClientWatch } from './gateway-watch.ts';
-import type { Topic } from './topic.ts';
+import type { ClientWatch } from './client-watch.ts';
+import type { Topic } from './coalesced-watches.ts';
 
 /** Limit of the checks that run at the same time. Each costs the cluster a request that reads nothing. */
 const runningMax = 32;

@@ -17,7 +17,7 @@ import {
   type WatchEnd,
   type WatchRequest,
 } from '../../core/model.ts';
-import type { UpstreamWatchStream } from './gateway-stream.ts';
+import type { UpstreamWatchStream } from './connection-watches.ts';
 
 const names = ['a', 'a/1', 'a/2', 'b', 'c'].map(bytes);
 const ranges: readonly (readonly KeyRange[])[] = [

@@ -1,5 +1,5 @@
 import type { KeyValue, WatchEvent } from '../../core/model.ts';
-import type { FeedRevision } from './revision-log.ts';
+import type { FeedRevision } from './feed-event-log.ts';
 
 /** Estimated memory of an event without its key and value. */
 const eventOverheadBytes = 150;

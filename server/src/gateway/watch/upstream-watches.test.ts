@@ -6,7 +6,7 @@ import { UpstreamWatchRig as Rig } from '../../../test/support/upstream-watch-ri
 import { noLease, type WatchBatch } from '../../core/model.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { WatchRequest } from '../../store.ts';
-import { receiptPrefix } from '../exactly-once/user-keys.ts';
+import { receiptPrefix } from '../exactly-once/hide-receipts.ts';
 
 const ada: UpstreamUser = { name: 'ada', token: 'ada.1' };
 const prefix: WatchRequest = {

@@ -3,23 +3,23 @@ import { type KeySpan, mergeSpans, spanOf } from '../../core/key-spans.ts';
 import { watchMessage } from '../../core/messages/requests.ts';
 import type { KeyRange, WatchRequest, WatchSink } from '../../core/model.ts';
 import { KV } from '../../etcd/gen/rpc_pb.ts';
+import { GrpcError } from '../../etcd/messages/grpc-status.ts';
 import { arrayOf } from '../../etcd/messages/scalars.ts';
-import { GrpcError } from '../../etcd/messages/status.ts';
-import type { Cancel, Clock } from '../../ports.ts';
+import type { Cancel, Clock } from '../../io-interfaces.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
-import type { UpstreamCalls } from '../calls.ts';
 import { hasCode } from '../errors.ts';
-import { userRange } from '../exactly-once/user-keys.ts';
+import { userRange } from '../exactly-once/hide-receipts.ts';
 import type { RestoreDetector } from '../restore-detector.ts';
-import { CatchUpQueue } from './delivery-queue.ts';
-import { CurrentRevisionReader } from './fresh-revision.ts';
-import type { UpstreamWatchStream } from './gateway-stream.ts';
-import { GatewayStream, type StreamHost } from './gateway-stream.ts';
-import { EventLogBudget } from './log-memory.ts';
+import type { UpstreamCalls } from '../upstream-types.ts';
+import { CatchUpQueue } from './catch-up-queue.ts';
+import { Topic, type TopicSetup } from './coalesced-watches.ts';
+import type { UpstreamWatchStream } from './connection-watches.ts';
+import { GatewayStream, type StreamHost } from './connection-watches.ts';
+import { CurrentRevisionReader } from './current-revision-reader.ts';
+import { WatchCall } from './etcd-watch-call.ts';
+import { EventBatchCache } from './event-batch-cache.ts';
+import { EventLogBudget } from './event-log-budget.ts';
 import { PermissionChecks } from './permission-checks.ts';
-import { EventBatchCache } from './revision-batches.ts';
-import { Topic, type TopicSetup } from './topic.ts';
-import { WatchCall } from './watch-call.ts';
 
 const tickMs = 100;
 /** The interval of progress notifications, as in a member. */
@@ -200,7 +200,10 @@ export class UpstreamWatches {
     // Check that the cluster still has the start revision, since our event logs may hold values
     // that it has compacted or erased.
     const check = (revision: number): Promise<void> =>
-      checkNotCompacted(this.#options.calls, user, { ranges: topic.ranges, startRevision: revision });
+      checkNotCompacted(this.#options.calls, user, {
+        ranges: topic.ranges,
+        startRevision: revision,
+      });
     await check(startRevision);
     if (!request.prevKv || startRevision === 1 || topic.feeds.length === 0) return;
     await check(startRevision - 1).catch((error: unknown) => {

@@ -5,9 +5,9 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { type AllowedNames, nameRefusal } from './certificate-names.ts';
 import {
   type CertProblem,
+  type CertRequirements,
   certProblemsOf,
   firstToExpireOf,
-  type CertRequirements,
   type Validity,
   validityProblem,
 } from './certificate-problems.ts';

@@ -1,13 +1,13 @@
 import type { MemberId } from '@lockstep/client/protocol';
-import type { Machine } from '../../core/machine.ts';
 import type { Raft } from '../../core/raft/raft.ts';
+import type { Machine } from '../../core/state-machine.ts';
 import type { DiskCapacity } from '../../storage/disk-capacity.ts';
 import type { SnapshotFiles } from '../../storage/snapshots/snapshot-files.ts';
 import type { Wal } from '../../storage/wal/wal.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
-import { type Limit, majorityBytes } from './majority-limits.ts';
+import { type Limit, majorityBytes } from './quorum-capacity.ts';
 import { clearThreshold, mebibytes } from './quota.ts';
 
 export interface DiskSpaceContext {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Command } from '../../core/commands/command.ts';
 import { encodeCommand } from '../../core/commands/command-codec.ts';
-import { Machine } from '../../core/machine.ts';
+import { Machine } from '../../core/state-machine.ts';
 import { HashChecks, type HashResult } from './hash-checks.ts';
 
 function rig() {

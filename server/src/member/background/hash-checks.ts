@@ -1,7 +1,7 @@
 import { crc32c } from '../../core/base/crc32c.ts';
 import type { Command } from '../../core/commands/command.ts';
-import type { Machine } from '../../core/machine.ts';
-import type { MachineImage } from '../../core/machine-image.ts';
+import type { Machine } from '../../core/state-machine.ts';
+import type { MachineImage } from '../../core/state-snapshot.ts';
 
 export interface HashResult {
   readonly hash: number;

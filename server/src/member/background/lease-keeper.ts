@@ -1,6 +1,6 @@
 import type { ErrorCode, LeaseId } from '@lockstep/client/protocol';
 import type { Command } from '../../core/commands/command.ts';
-import { LeaseClock } from '../../core/lease/lease-clock.ts';
+import { LeaseClock } from '../../core/lease/lease-expiry-clock.ts';
 import type { LeaseTable } from '../../core/lease/lease-table.ts';
 import type { Outcome } from '../proposals.ts';
 

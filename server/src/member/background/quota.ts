@@ -3,7 +3,7 @@ import type { LeaseTable } from '../../core/lease/lease-table.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
-import { type Limit, majorityBytes, quorumBytes } from './majority-limits.ts';
+import { type Limit, majorityBytes, quorumBytes } from './quorum-capacity.ts';
 
 export interface QuotaContext {
   readonly options: Pick<MemberOptions, 'memberId' | 'quotaBytes' | 'stateBytesMax'>;

@@ -1,11 +1,11 @@
 import { describeUnhealthy, type UnhealthyReason } from '@lockstep/client/internal/base';
 import type { Raft } from '../../core/raft/raft.ts';
 import { noMember } from '../../core/raft/types.ts';
-import type { WatchDispatcher } from '../../core/watch/watch-hub.ts';
-import { blocksProgress } from '../../unhealthy.ts';
+import type { WatchDispatcher } from '../../core/watch/watch-dispatcher.ts';
+import { blocksProgress } from '../../unhealthy-reasons.ts';
 import type { DiskSpace } from '../background/disk-space.ts';
-import type { EventLogger } from '../event-reports.ts';
-import type { LeaderTracker } from '../leadership.ts';
+import type { EventLogger } from '../event-logger.ts';
+import type { LeaderTracker } from '../leader-tracker.ts';
 import type { Links } from '../peers/links.ts';
 import { DiskMonitor, type DiskMonitorContext } from './disk-monitor.ts';
 

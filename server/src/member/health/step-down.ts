@@ -1,6 +1,6 @@
 import type { MemberId } from '@lockstep/client/protocol';
-import type { Machine } from '../../core/machine.ts';
 import type { Raft } from '../../core/raft/raft.ts';
+import type { Machine } from '../../core/state-machine.ts';
 import type { DiskSpace } from '../background/disk-space.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Clock, PeerLinkHandler, PeerNetwork } from '../../ports.ts';
+import type { Clock, PeerLinkHandler, PeerNetwork } from '../../io-interfaces.ts';
 import { encodeFrame, type LookedUpMember } from '../peers/frame.ts';
 import { type ClusterMember, lookUpCluster } from './cluster-lookup.ts';
 

@@ -1,6 +1,6 @@
 import { DecodeError } from '../../core/base/codec.ts';
 import type { MemberRecord } from '../../core/cluster/member-table.ts';
-import type { Cancel, Clock, PeerLink, PeerNetwork } from '../../ports.ts';
+import type { Cancel, Clock, PeerLink, PeerNetwork } from '../../io-interfaces.ts';
 import { decodeFrame, encodeFrame, type LookedUpMember } from '../peers/frame.ts';
 import { wipedDiskMessage } from '../peers/links.ts';
 

@@ -1,9 +1,9 @@
 import type { Command } from '../../core/commands/command.ts';
-import type { Machine } from '../../core/machine.ts';
 import type { Raft } from '../../core/raft/raft.ts';
+import type { Machine } from '../../core/state-machine.ts';
 import type { DiskSpace } from '../background/disk-space.ts';
 import type { Quota } from '../background/quota.ts';
-import type { LeaderTracker } from '../leadership.ts';
+import type { LeaderTracker } from '../leader-tracker.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
 import type { Outcome } from '../proposals.ts';

@@ -1,7 +1,7 @@
-import type { Cancel } from '../../ports.ts';
+import type { Cancel } from '../../io-interfaces.ts';
 import { ReplaceMemberError } from '../../storage/errors.ts';
 import type { PeerInfo } from '../peers/frame.ts';
-import { probePeerInfo, probesMax, type ProbeIo } from './peer-survey.ts';
+import { type ProbeIo, probePeerInfo, probesMax } from './probe-peer-clusters.ts';
 
 const probeIntervalMs = 2_000;
 /** A foreign peer is forgotten after this long without a rejected link to or from it. */

@@ -1,10 +1,11 @@
 import { decodeChange, isJoint, isMember } from '../../core/raft/membership.ts';
 import { RemovedMemberError, ReplaceMemberError } from '../../storage/errors.ts';
-import type { EventLogger } from '../event-reports.ts';
+import type { EventLogger } from '../event-logger.ts';
 import type { PeerFrame } from '../peers/frame.ts';
 import type { IncomingLink } from '../peers/incoming-link.ts';
 import { removedMessage } from '../peers/links.ts';
-import type { Peer } from '../peers/peer.ts';
+import type { Peer } from '../peers/outgoing-link.ts';
+import { MembershipChanges, transferLeadership } from './change-queue.ts';
 import {
   type ChangeOutcome,
   type ChangeRequest,
@@ -13,7 +14,6 @@ import {
   encodeOutcome,
 } from './change-request.ts';
 import { type ClusterView, decidePromotion, quorumOf } from './change-rules.ts';
-import { MembershipChanges, transferLeadership } from './changes.ts';
 import type { MembershipContext } from './context.ts';
 
 export class MembershipKeeper {
@@ -131,7 +131,9 @@ class RemovalDetector {
     readonly asOf: number;
   }): void {
     if (isKnown) this.#knownAsOf = Math.max(this.#knownAsOf, asOf);
-    else if (asOf > Math.max(this.#knownAsOf, this.#isListedLocally ? this.#member.appliedIndex : 0)) {
+    else if (
+      asOf > Math.max(this.#knownAsOf, this.#isListedLocally ? this.#member.appliedIndex : 0)
+    ) {
       this.#isReportedRemoved = true;
     }
   }

@@ -1,10 +1,10 @@
 import { DecodeError, Reader, Writer } from '../../core/base/codec.ts';
 import type { VersionRange } from '../../core/cluster/cluster-version.ts';
 import type { MemberRecord } from '../../core/cluster/member-table.ts';
-import type { Machine } from '../../core/machine.ts';
 import type { Message } from '../../core/raft/message.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
-import type { RequestTotals } from '../../metrics/readings.ts';
+import type { Machine } from '../../core/state-machine.ts';
+import type { RequestTotals } from '../../metrics/metric-types.ts';
 import { listLength, readMessage, readMeta, writeMessage, writeMeta } from './message-codec.ts';
 
 /** Must be incremented when members of an older build can no longer decode the frames. */

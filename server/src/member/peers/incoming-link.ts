@@ -1,5 +1,5 @@
 import { DecodeError } from '../../core/base/codec.ts';
-import type { PeerLink, PeerLinkHandler } from '../../ports.ts';
+import type { PeerLink, PeerLinkHandler } from '../../io-interfaces.ts';
 import {
   decodeFrame,
   encodeFrame,
@@ -8,8 +8,8 @@ import {
   type PeerInfo,
   type RefusalKind,
 } from './frame.ts';
-import type { Source } from './source-probe.ts';
-import type { PeerTraffic } from './traffic.ts';
+import type { Source } from './stale-dns-probe.ts';
+import type { PeerTraffic } from './traffic-counters.ts';
 
 export interface Refusal {
   readonly kind: RefusalKind;

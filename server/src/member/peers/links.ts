@@ -1,12 +1,12 @@
 import { unsupportedReason } from '../../core/cluster/cluster-version.ts';
 import type { MemberTable } from '../../core/cluster/member-table.ts';
 import type { Message } from '../../core/raft/message.ts';
-import type { RequestTotals } from '../../metrics/readings.ts';
-import type { PeerNetwork } from '../../ports.ts';
+import type { PeerNetwork } from '../../io-interfaces.ts';
+import type { RequestTotals } from '../../metrics/metric-types.ts';
 import { type HandshakeInfo, type PeerFrame, type PeerInfo, peerProtocolVersion } from './frame.ts';
 import { IncomingLink, type Refusal } from './incoming-link.ts';
 import { checkMessage, checkSnapshotMeta } from './message-check.ts';
-import { Peer } from './peer.ts';
+import { Peer } from './outgoing-link.ts';
 
 const incomingLinksMax = 64;
 
@@ -253,7 +253,11 @@ export class Links {
    * reported by a member in the table with the right data directory, because any process can dial. In all
    * other cases one of the members may lag, and the link is retried.
    */
-  #versionProblem(self: HandshakeInfo, other: HandshakeInfo, isMember: boolean): Refusal | undefined {
+  #versionProblem(
+    self: HandshakeInfo,
+    other: HandshakeInfo,
+    isMember: boolean,
+  ): Refusal | undefined {
     let sentence: string | undefined;
     if (other.versions.highest < self.clusterVersion) sentence = unsupportedVersion(other, self);
     else if (self.versions.highest < other.clusterVersion) {

@@ -1,6 +1,6 @@
 import { TableError } from '@lockstep/client/protocol';
-import { MachineImage, type MachineTables } from '../../core/machine-image.ts';
-import { EtcdSnapshotWriter } from '../../etcd/file/etcd-writer.ts';
+import { MachineImage, type MachineTables } from '../../core/state-snapshot.ts';
+import { EtcdSnapshotWriter } from '../../etcd/file/snapshot-writer.ts';
 import { SnapshotEncoder } from '../../storage/snapshots/snapshot-encoder.ts';
 import { backupPadding } from '../../storage/snapshots/snapshot-format.ts';
 import type { SnapshotStream, Stamp } from '../../store.ts';
@@ -49,7 +49,8 @@ class Backup implements SnapshotStream {
     this.#tables = tables;
     const { options } = member;
     const position = member.position();
-    if (format === 'etcd') this.#etcdWriter = new EtcdSnapshotWriter({ tables, position, ...options });
+    if (format === 'etcd')
+      this.#etcdWriter = new EtcdSnapshotWriter({ tables, position, ...options });
     this.#parts =
       this.#etcdWriter?.parts() ??
       partsOf(new MachineImage(tables), new SnapshotEncoder(options, position));

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { testIdentity } from '../../../test/support/logs.ts';
 import { SimDisk } from '../../../testing/sim-disk.ts';
 import { thisBuild } from '../../core/cluster/cluster-version.ts';
-import { Machine } from '../../core/machine.ts';
+import { Machine } from '../../core/state-machine.ts';
 import { SnapshotFiles } from '../../storage/snapshots/snapshot-files.ts';
 import type { IncomingLink } from '../peers/incoming-link.ts';
 import { Snapshots, type SnapshotsEvents, type SnapshotsSetup } from './snapshots.ts';

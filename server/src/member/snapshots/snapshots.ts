@@ -1,11 +1,11 @@
 import { assert } from '../../core/base/assert.ts';
 import { DecodeError } from '../../core/base/codec.ts';
 import { type Build, ClusterVersionError } from '../../core/cluster/cluster-version.ts';
-import { Machine } from '../../core/machine.ts';
-import type { MachineImage } from '../../core/machine-image.ts';
-import { MachineRestorer } from '../../core/machine-restorer.ts';
 import type { InstallSnapshot } from '../../core/raft/message.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
+import { Machine } from '../../core/state-machine.ts';
+import { MachineRestorer } from '../../core/state-restorer.ts';
+import type { MachineImage } from '../../core/state-snapshot.ts';
 import { exponentialBuckets, Histogram } from '../../metrics/histogram.ts';
 import {
   chunkBytesMax,
@@ -14,7 +14,7 @@ import {
 } from '../../storage/snapshots/snapshot-files.ts';
 import type { PeerFrame } from '../peers/frame.ts';
 import type { IncomingLink } from '../peers/incoming-link.ts';
-import type { Peer } from '../peers/peer.ts';
+import type { Peer } from '../peers/outgoing-link.ts';
 
 export interface SnapshotsSetup {
   readonly files: SnapshotFiles;

@@ -1,5 +1,5 @@
 import { limits, TableError } from '@lockstep/client/protocol';
-import type { Credentials } from '../../ports.ts';
+import type { Credentials } from '../../io-interfaces.ts';
 import type { AuthUser } from '../../store.ts';
 
 /** How many results are cached per outcome, to avoid running bcrypt for every request. */

@@ -6,7 +6,7 @@ import { parentPort, Worker } from 'node:worker_threads';
 import { limits } from '@lockstep/client/protocol';
 import { printableText } from '@lockstep/editing/printable';
 import { embeddedFile } from '../../io/embedded-files.ts';
-import type { AsyncSchemaValidator, SchemaJob, ValidationResult } from './schema-job.ts';
+import type { AsyncSchemaValidator, SchemaJob, ValidationResult } from './validate-folder.ts';
 
 /** A folder counts as slow once a check takes this long, and until one finishes faster. */
 const slowMs = 500;

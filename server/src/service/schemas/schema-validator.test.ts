@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkJob } from './schema-job.ts';
 import { SchemaValidator } from './schema-validator.ts';
+import { checkJob } from './validate-folder.ts';
 
 test('a folder whose stored schema describes divided names stays writable and checked', async () => {
   const db = { properties: { port: { type: 'integer' } } };

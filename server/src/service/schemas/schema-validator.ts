@@ -3,14 +3,14 @@ import { arrayFromBytes, type ByteString, bytesFromText, limits } from '@lockste
 import { printableText } from '@lockstep/editing/printable';
 import {
   mayHaveSlashNames,
+  type NestingMode,
   type Problem,
   problemsMax,
-  type NestingMode,
   Schema,
   SchemaError,
 } from '@lockstep/editing/schema';
-import { CpuBudget, type Outcome, InThreadRunner } from './cpu-budget.ts';
-import { type SchemaJob, type ValidationResult, valuesAfter } from './schema-job.ts';
+import { CpuBudget, InThreadRunner, type Outcome } from './cpu-budget.ts';
+import { type SchemaJob, type ValidationResult, valuesAfter } from './validate-folder.ts';
 
 /** Limits the total length of cached compiled schemas, counting an extra 1 KiB for each. */
 const compiledBytesMax = 4 * 1024 * 1024;

@@ -10,7 +10,7 @@ import {
 } from '../../core/schema-keys.ts';
 import type { RequestOf, Store, StoreMethod, TxnOperation } from '../../store.ts';
 import type { Caller } from '../caller.ts';
-import { type AsyncSchemaValidator, checkJob, type SchemaJob } from './schema-job.ts';
+import { type AsyncSchemaValidator, checkJob, type SchemaJob } from './validate-folder.ts';
 import { previewWrite } from './write-preview.ts';
 
 /** Writes that may await validation per member. A folder's first write gets a higher limit. */

@@ -5,14 +5,14 @@ import { mergeSpans, spanAt, spanOf } from '../../core/key-spans.ts';
 import { rangeMessage } from '../../core/messages/requests.ts';
 import {
   canHaveSchema,
-  validationRanges,
   prefixesToCheck,
   schemaKeyStart,
   schemaKeys,
   schemaPrefixOf,
+  validationRanges,
 } from '../../core/schema-keys.ts';
 import type { KeyRange, Store, TxnOperation, TxnReply, TxnRequest } from '../../store.ts';
-import { type SchemaJob, tooLarge } from './schema-job.ts';
+import { type SchemaJob, tooLarge } from './validate-folder.ts';
 
 export interface WritePreview {
   /** The keys were read at this revision or later. */
@@ -33,7 +33,10 @@ export async function previewWrite(store: Store, write: TxnOperation): Promise<W
   const schemas = new Map(kvs.map(({ key, value }) => [key, value]));
   const schemaPrefixes = kvs.map(({ key }) => schemaPrefixOf(key) ?? '').filter(canHaveSchema);
   const request: TxnRequest = { compares: [], success: [write], failure: [] };
-  const writes = operationsToRun(request, await store.run('kv.txn', onlyConditions(request), local));
+  const writes = operationsToRun(
+    request,
+    await store.run('kv.txn', onlyConditions(request), local),
+  );
   const stored = new Map(schemas);
   for (const [key, value] of writtenIn(schemas, [schemaKeys], writes)) {
     if (value === undefined) schemas.delete(key);

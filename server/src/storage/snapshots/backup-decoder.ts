@@ -1,13 +1,13 @@
 import { crc32c } from '../../core/base/crc32c.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
+import { type StorageIdentity, storageFormat } from '../directory-identity.ts';
 import { BackupError } from '../errors.ts';
 import { type Frame, frameBytes, frameHeaderBytes, readFrame, viewOf } from '../frame.ts';
-import { type StorageIdentity, storageFormat } from '../identity.ts';
 import {
   backupDigestBytes,
   backupPadding,
-  frameCrcBytes,
   chunkBytesMax,
+  frameCrcBytes,
   headerBytesMax,
   snapshotKind,
 } from './snapshot-format.ts';

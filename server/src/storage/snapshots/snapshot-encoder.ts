@@ -1,9 +1,9 @@
 import { assert } from '../../core/base/assert.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
+import { type StorageIdentity, storageFormat } from '../directory-identity.ts';
 import { frameBytes, viewOf, writeFrame } from '../frame.ts';
-import { type StorageIdentity, storageFormat } from '../identity.ts';
-import { frameCrcBytes, chunkBytesMax, snapshotKind } from './snapshot-format.ts';
+import { chunkBytesMax, frameCrcBytes, snapshotKind } from './snapshot-format.ts';
 
 const encoder = new TextEncoder();
 

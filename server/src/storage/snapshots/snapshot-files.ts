@@ -1,7 +1,7 @@
 import type { SnapshotMeta } from '../../core/raft/types.ts';
-import type { Disk, Done } from '../../ports.ts';
+import type { Disk, Done } from '../../io-interfaces.ts';
+import type { StorageIdentity } from '../directory-identity.ts';
 import { CorruptionError } from '../errors.ts';
-import type { StorageIdentity } from '../identity.ts';
 import { parseSnapshotName } from './snapshot-format.ts';
 import { readSnapshot, type SnapshotReader, snapshotNamesNewestFirst } from './snapshot-reader.ts';
 import { SnapshotWriter } from './snapshot-writer.ts';

@@ -1,12 +1,12 @@
 import { crc32c } from '../../core/base/crc32c.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
-import type { Disk, DiskFile } from '../../ports.ts';
+import type { Disk, DiskFile } from '../../io-interfaces.ts';
+import { describeMismatch, type StorageIdentity, storageFormat } from '../directory-identity.ts';
 import { CorruptionError, DataDirectoryError } from '../errors.ts';
 import { type Frame, frameBytes, frameHeaderBytes, readFrame, viewOf } from '../frame.ts';
-import { describeMismatch, type StorageIdentity, storageFormat } from '../identity.ts';
 import {
-  frameCrcBytes,
   chunkBytesMax,
+  frameCrcBytes,
   headerBytesMax,
   parseSnapshotName,
   snapshotKind,

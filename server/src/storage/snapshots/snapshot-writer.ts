@@ -1,7 +1,7 @@
 import { assert } from '../../core/base/assert.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
-import type { Disk, DiskFile, Done } from '../../ports.ts';
-import type { StorageIdentity } from '../identity.ts';
+import type { Disk, DiskFile, Done } from '../../io-interfaces.ts';
+import type { StorageIdentity } from '../directory-identity.ts';
 import { SnapshotEncoder } from './snapshot-encoder.ts';
 import { snapshotName } from './snapshot-format.ts';
 

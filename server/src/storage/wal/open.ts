@@ -1,11 +1,11 @@
 import type { Entry, HardState } from '../../core/raft/types.ts';
-import type { Disk, Done } from '../../ports.ts';
+import type { Disk, Done } from '../../io-interfaces.ts';
+import type { StorageIdentity } from '../directory-identity.ts';
 import { CorruptionError, DataDirectoryError } from '../errors.ts';
-import type { StorageIdentity } from '../identity.ts';
 import type { LogPoint } from './batch.ts';
 import { type Recovery, recoverLog } from './recovery.ts';
 import { segmentName, sequenceOf } from './segment.ts';
-import { SegmentPreallocator } from './segment-filler.ts';
+import { SegmentPreallocator } from './segment-preallocator.ts';
 import { segmentBytesDefault, Wal, type WalOptions } from './wal.ts';
 
 export interface RecoveredLog {

@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { viewOf } from '../frame.ts';
-import { durablePositionAt, batchRecordBytes, checksumSeed, isBefore, writeBatchRecord } from './record.ts';
+import {
+  batchRecordBytes,
+  checksumSeed,
+  durablePositionAt,
+  isBefore,
+  writeBatchRecord,
+} from './record.ts';
 
 const seed = checksumSeed({ clusterId: '1', memberId: '2', directoryId: 'one' });
 const durable = { sequence: 3, offset: 2 ** 33 };

@@ -1,7 +1,7 @@
 import { crc32c } from '../../core/base/crc32c.ts';
 import type { Entry, HardState } from '../../core/raft/types.ts';
+import type { StorageIdentity } from '../directory-identity.ts';
 import { type Frame, type FrameTarget, readFrame, viewOf, writeFrame } from '../frame.ts';
-import type { StorageIdentity } from '../identity.ts';
 
 /** The type of a log record. 0 is not used, so that zeros are never a valid record. */
 export const recordKind = {

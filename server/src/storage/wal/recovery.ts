@@ -1,8 +1,8 @@
 import type { Entry, HardState } from '../../core/raft/types.ts';
-import type { Disk } from '../../ports.ts';
+import type { Disk } from '../../io-interfaces.ts';
+import { describeMismatch, type StorageIdentity } from '../directory-identity.ts';
 import { CorruptionError, DataDirectoryError, IncompleteDataError } from '../errors.ts';
 import { endOfContent, type Frame } from '../frame.ts';
-import { describeMismatch, type StorageIdentity } from '../identity.ts';
 import type { LogPoint } from './batch.ts';
 import {
   checksumSeed,

@@ -1,5 +1,6 @@
 import { assert } from '../../core/base/assert.ts';
 import type { HardState } from '../../core/raft/types.ts';
+import { type StorageIdentity, storageFormat } from '../directory-identity.ts';
 import { DataDirectoryError } from '../errors.ts';
 import {
   type Frame,
@@ -11,7 +12,6 @@ import {
   viewOf,
   writeFrame,
 } from '../frame.ts';
-import { type StorageIdentity, storageFormat } from '../identity.ts';
 import { durablePositionAt, isBefore, type Position, recordKind } from './record.ts';
 
 /**

@@ -1,15 +1,15 @@
 import { assert } from '../../core/base/assert.ts';
 import type { Entry, HardState } from '../../core/raft/types.ts';
+import type { Disk, DiskFile, Done } from '../../io-interfaces.ts';
 import { exponentialBuckets, Histogram, type HistogramReading } from '../../metrics/histogram.ts';
-import type { Disk, DiskFile, Done } from '../../ports.ts';
+import type { StorageIdentity } from '../directory-identity.ts';
 import { type DiskCapacity, measureDisk } from '../disk-capacity.ts';
 import { frameBytes } from '../frame.ts';
-import type { StorageIdentity } from '../identity.ts';
 import { Batch, type LogPoint } from './batch.ts';
 import { checksumSeed, type Position } from './record.ts';
 import type { SegmentInfo } from './recovery.ts';
 import { segmentHeaderBytes, segmentName } from './segment.ts';
-import { SegmentPreallocator } from './segment-filler.ts';
+import { SegmentPreallocator } from './segment-preallocator.ts';
 
 export interface WalOptions {
   /** Size of a segment file if the disk is large enough; default 64 MiB. */
@@ -137,7 +137,9 @@ export class Wal {
     this.#lastWritten = start.last;
     this.#durable = { sequence: active.sequence, offset: active.end };
     this.#appendedBytes = start.older.length * segmentBytes + active.end;
-    this.#preallocator = new SegmentPreallocator(disk, segmentBytes, () => this.#onPreallocatorChange());
+    this.#preallocator = new SegmentPreallocator(disk, segmentBytes, () =>
+      this.#onPreallocatorChange(),
+    );
     if (start.nextPrepared) this.#preallocator.adopt(active.sequence + 1);
     else this.#preallocator.prepare(active.sequence + 1);
   }
@@ -314,7 +316,10 @@ export class Wal {
 
   #openBatch(bytes: number): Batch {
     const open = this.#queue.at(-1);
-    const bytesMax = Math.min(this.#batchBytesMax, this.#preallocator.segmentBytes - segmentHeaderBytes);
+    const bytesMax = Math.min(
+      this.#batchBytesMax,
+      this.#preallocator.segmentBytes - segmentHeaderBytes,
+    );
     if (open !== undefined && (open.isEmpty || open.length + bytes <= bytesMax)) {
       return open;
     }

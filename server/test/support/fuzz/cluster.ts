@@ -3,6 +3,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 import { Random } from '../../../src/core/base/random.ts';
 import type { MemberRecord } from '../../../src/core/cluster/member-table.ts';
 import type { Entry } from '../../../src/core/raft/types.ts';
+import type { PeerLink, PeerNetwork } from '../../../src/io-interfaces.ts';
 import { openDirectory } from '../../../src/member/bootstrap.ts';
 import { Member } from '../../../src/member/member.ts';
 import {
@@ -11,7 +12,6 @@ import {
   type HandshakeInfo,
   peerProtocolVersion,
 } from '../../../src/member/peers/frame.ts';
-import type { PeerLink, PeerNetwork } from '../../../src/ports.ts';
 import { SimDisk } from '../../../testing/sim-disk.ts';
 import { SimNetwork } from '../../../testing/sim-network.ts';
 import { SimClock, SimTime } from '../../../testing/sim-time.ts';

@@ -4,9 +4,7 @@ import { authVersion } from '../../../src/core/cluster/cluster-version.ts';
 import type { Command as MachineCommand, Origin } from '../../../src/core/commands/command.ts';
 import { encodeCommand } from '../../../src/core/commands/command-codec.ts';
 import type { Reply } from '../../../src/core/commands/reply.ts';
-import { LeaseClock } from '../../../src/core/lease/lease-clock.ts';
-import { Machine } from '../../../src/core/machine.ts';
-import { MachineRestorer } from '../../../src/core/machine-restorer.ts';
+import { LeaseClock } from '../../../src/core/lease/lease-expiry-clock.ts';
 import {
   type AuthInfo,
   type KeyValue,
@@ -14,7 +12,12 @@ import {
   type RangeRequest,
   type TxnRequest,
 } from '../../../src/core/model.ts';
-import { type ConnectionWatches, WatchDispatcher } from '../../../src/core/watch/watch-hub.ts';
+import { Machine } from '../../../src/core/state-machine.ts';
+import { MachineRestorer } from '../../../src/core/state-restorer.ts';
+import {
+  type ConnectionWatches,
+  WatchDispatcher,
+} from '../../../src/core/watch/watch-dispatcher.ts';
 import { range } from '../store-requests.ts';
 import { describePairs, describeReply } from './describe-replies.ts';
 import { permissionsOf } from './permissions.ts';

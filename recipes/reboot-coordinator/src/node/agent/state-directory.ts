@@ -39,11 +39,7 @@ export class StateDirectory {
     const lock = await lockDirectory(directory);
     try {
       await writeFile(join(directory, pidFile), `${process.pid}\n`, { mode: 0o600 });
-      return new StateDirectory(
-        directory,
-        credentialOf(await readOrCreateSecret(directory)),
-        lock,
-      );
+      return new StateDirectory(directory, credentialOf(await readOrCreateSecret(directory)), lock);
     } catch (error) {
       lock?.close();
       throw error;

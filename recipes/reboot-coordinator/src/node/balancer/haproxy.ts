@@ -1,11 +1,10 @@
 /** Tracks HAProxy's state through its stats pages. */
 import { formatAddress } from '@lockstep/client/internal';
 import type { Backend, Backends, CheckResult, OnWait, Rotation } from '../../agent/host.ts';
-import { maskPassword } from '../../policy/records/settings.ts';
-import type { CheckContext } from '../host/checks.ts';
+import { maskPassword } from '../../policy/records/policy-settings.ts';
 import { namesText } from '../host/format-text.ts';
+import type { CheckContext } from '../host/health-checks.ts';
 import { type Balancer, type OpenRequest, type PollClock, pollUntil } from './balancer.ts';
-import { type Connection, isLoopback } from './connections.ts';
 import { type PageResult, portOfPage, type ServerRow } from './stats-page.ts';
 import {
   capacityOf,
@@ -17,6 +16,7 @@ import {
   rowText,
   stateOfRow,
 } from './stats-rows.ts';
+import { type Connection, isLoopback } from './tcp-connections.ts';
 
 /**
  * How the host takes itself out of rotation. `other` means a drain command or the health port,

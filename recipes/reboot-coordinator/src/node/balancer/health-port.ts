@@ -7,9 +7,9 @@ import { createServer, type ServerResponse } from 'node:http';
 import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import { type Balancer, type PollClock, pollUntil } from './balancer.ts';
-import { plainAddress } from './connections.ts';
 import { NginxConfirmations, type Poll } from './nginx-confirmations.ts';
 import { type HealthAnswer, parseReport, reportHeader } from './nginx-report.ts';
+import { plainAddress } from './tcp-connections.ts';
 
 /**
  * The default for `--balancer-delay`: the longest that a common load balancer takes to react with

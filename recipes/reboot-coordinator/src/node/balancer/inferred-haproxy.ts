@@ -6,10 +6,10 @@
 import { formatAddress } from '@lockstep/client/internal';
 import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
-import { type CheckContext, parseCheck, runChecks } from '../host/checks.ts';
-import { type AgentCheck, probedWithinMs } from './agent-check.ts';
+import { type CheckContext, parseCheck, runChecks } from '../host/health-checks.ts';
 import { type Balancer, type PollClock, pollUntil } from './balancer.ts';
-import { type Connection, isLoopback } from './connections.ts';
+import { type AgentCheck, probedWithinMs } from './haproxy-agent-check.ts';
+import { type Connection, isLoopback } from './tcp-connections.ts';
 
 /** Flags that survive agent restarts and reboots. */
 export interface PersistentFlags {

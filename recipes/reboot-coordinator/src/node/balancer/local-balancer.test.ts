@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { onLinux } from '../../../../../test/support/on-linux.ts';
-import { isListening } from './connections.ts';
 import { otherBalancers, resolveName, whyOnlyBalancer } from './local-balancer.ts';
+import { isListening } from './tcp-connections.ts';
 
 const [own, other] = ['10.0.1.1', '10.0.1.2'];
 const page = (name) => `http://${name}:8404/`;

@@ -6,9 +6,9 @@
 import { lookup } from 'node:dns/promises';
 import type { Backend } from '../../agent/host.ts';
 import { balancerSetName } from '../../policy/rules/balancer-turns.ts';
-import { isLoopback } from './connections.ts';
 import type { HaproxyOptions } from './haproxy.ts';
 import { hostOfPage, portOfPage } from './stats-page.ts';
+import { isLoopback } from './tcp-connections.ts';
 
 const advice = 'at a convenient time, run: lockstep reboot now HOST';
 

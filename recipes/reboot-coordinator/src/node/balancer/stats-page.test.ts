@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
-import { pageUrl, readPage, parseServers } from './stats-page.ts';
+import { pageUrl, parseServers, readPage } from './stats-page.ts';
 
 const head = '# pxname,svname,qcur,scur,status,weight,type,last_chk,check_status,addr,\n';
 const csv = `${head}web,FRONTEND,,9,OPEN,,0,,,,\nweb,a,1,2,DOWN,1,2,"no ""ok"", but 500",* L7STS,[fd00::1]:80,\n`;

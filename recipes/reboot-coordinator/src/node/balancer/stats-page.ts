@@ -4,10 +4,10 @@
 import { unescape as unescapeQuery } from 'node:querystring';
 import { LinkedController, parseAddress } from '@lockstep/client/internal';
 import { PolicyError } from '../../policy/policy-error.ts';
-import { maskPassword } from '../../policy/records/settings.ts';
+import { maskPassword } from '../../policy/records/policy-settings.ts';
 import { oneLine } from '../host/format-text.ts';
 import { httpRequest, isSuccess, reasonOf, textOf } from '../http-request.ts';
-import { plainAddress } from './connections.ts';
+import { plainAddress } from './tcp-connections.ts';
 
 export interface ServerRow {
   readonly backend: string;

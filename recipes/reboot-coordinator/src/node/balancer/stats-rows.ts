@@ -1,7 +1,7 @@
 /** Finds and interprets this host's rows on a stats page. */
 import type { Backend } from '../../agent/host.ts';
-import { isLoopback } from './connections.ts';
 import type { ServerRow } from './stats-page.ts';
+import { isLoopback } from './tcp-connections.ts';
 
 export interface HostIdentity {
   /** The name of the host in the fleet. */

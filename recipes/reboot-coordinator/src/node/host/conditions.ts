@@ -1,7 +1,7 @@
 import type { Client } from '@lockstep/client';
 import type { ConditionCheck } from '../../coordinator/conditions.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
-import { type Check, parseCheck, parseStoredCheck, runChecks } from './checks.ts';
+import { type Check, parseCheck, parseStoredCheck, runChecks } from './health-checks.ts';
 import type { LinuxHostOptions } from './host-options.ts';
 
 const timeoutMs = 10_000;

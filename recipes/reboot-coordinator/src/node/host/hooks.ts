@@ -1,10 +1,10 @@
 import type { HookFacts, HookResult, OnWait } from '../../agent/host.ts';
 import { namesText, oneLine } from './format-text.ts';
 import type { Durations, LinuxHostOptions } from './host-options.ts';
-import { whyInhibited } from './inhibitors.ts';
+import { whyInhibited } from './inhibitor-locks.ts';
+import { awaitUsers, loggedInUsers } from './logged-in-users.ts';
 import { type CommandResult, failureOf, runProgram, runShell } from './shell-command.ts';
 import type { SystemContext } from './systemd.ts';
-import { awaitUsers, loggedInUsers } from './users.ts';
 
 type HookPhase = 'drain' | 'undrain' | 'reboot';
 

@@ -1,9 +1,9 @@
 import { LinkedController, systemClock } from '@lockstep/client/internal';
 import type { CheckResult, HookFacts, HookResult, OnWait } from '../../agent/host.ts';
-import type { BalancedService } from '../balancer/service.ts';
+import type { BalancedService } from '../balancer/balanced-service.ts';
 import { done, type Hooks } from './hooks.ts';
 import type { LinuxHostOptions } from './host-options.ts';
-import { whyInhibited } from './inhibitors.ts';
+import { whyInhibited } from './inhibitor-locks.ts';
 import { drainedFile, readyFile, type StateFiles } from './state-files.ts';
 import { hasSystemd, isStopping, type SystemContext } from './systemd.ts';
 

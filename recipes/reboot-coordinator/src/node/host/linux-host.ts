@@ -19,23 +19,23 @@ import {
   unknownVersion,
 } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
+import { BalancedService, type ServiceOptions } from '../balancer/balanced-service.ts';
 import { servedAddress } from '../balancer/served-address.ts';
-import { BalancedService, type ServiceOptions } from '../balancer/service.ts';
 import { DetachedJob } from '../install/detached-job.ts';
 import { InstalledVersions } from '../install/installed-versions.ts';
 import { LinuxInstaller, parseSystem } from '../install/linux-installer.ts';
 import { RunInbox } from '../runs/run-inbox.ts';
 import { GrubTrials } from '../trial-boot/grub-trials.ts';
-import { disabledUnitWarning } from './agent-unit.ts';
+import { disabledUnitWarning } from './agent-systemd-unit.ts';
+import { findConflictingUpdaters } from './conflicting-updaters.ts';
+import { oneLine } from './format-text.ts';
 import {
   type Check,
   type CheckContext,
   parseCheck,
   parseStoredCheck,
   runChecks,
-} from './checks.ts';
-import { findConflictingUpdaters } from './conflicting-updaters.ts';
-import { oneLine } from './format-text.ts';
+} from './health-checks.ts';
 import { Hooks } from './hooks.ts';
 import { HostDrain } from './host-drain.ts';
 import { hasPath } from './host-files.ts';
@@ -46,12 +46,11 @@ import {
   type Durations,
   type LinuxHostOptions,
 } from './host-options.ts';
-import { runningKernel } from './kernels.ts';
+import { runningKernel } from './installed-kernels.ts';
 import { readBootId, readHardwareIds, readUptimeMs } from './machine-id.ts';
 import { hasNeedrestart } from './needrestart.ts';
-import { packageFiles, packageObstacle } from './packages.ts';
-import { RebootNeedDetector } from './reboot-need.ts';
-import { checkServices, runningServices } from './services.ts';
+import { packageFiles, packageObstacle } from './package-manager-state.ts';
+import { RebootNeedDetector } from './reboot-required.ts';
 import {
   failureOf,
   firstLine,
@@ -61,6 +60,7 @@ import {
 } from './shell-command.ts';
 import { drainedFile, StateFiles, stoppedFile } from './state-files.ts';
 import { hasSystemd, reachesSystemd, type SystemContext, whyBooting } from './systemd.ts';
+import { checkServices, runningServices } from './systemd-services-check.ts';
 import { watchFiles } from './watch-files.ts';
 
 const never = new AbortController().signal;

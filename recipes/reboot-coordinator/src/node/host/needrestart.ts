@@ -2,9 +2,9 @@
 import type { Need } from '../../agent/host.ts';
 import { namesText } from './format-text.ts';
 import { hasPath, listFolder } from './host-files.ts';
-import { isSinceBoot, packageObstacle, packagesChangedAt } from './packages.ts';
+import { isSinceBoot, packageObstacle, packagesChangedAt } from './package-manager-state.ts';
+import type { Source, SourceContext } from './reboot-source.ts';
 import { failureOf, isOnPath, runProgram } from './shell-command.ts';
-import type { Source, SourceContext } from './source.ts';
 
 export const needrestartName = 'needrestart';
 

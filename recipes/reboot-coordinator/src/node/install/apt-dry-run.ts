@@ -48,7 +48,11 @@ export function readDryRun(end: CommandResult): DryRun {
     const what = `unattended-upgrade --dry-run reported no version for ${namesText(unknown)}`;
     throw new Error(`${what}: ${failureOf(end)}`);
   }
-  return { upgrades, additions, kept: parseKeptBack(output).filter((name) => !names.includes(name)) };
+  return {
+    upgrades,
+    additions,
+    kept: parseKeptBack(output).filter((name) => !names.includes(name)),
+  };
 }
 
 function parseUnpacked(output: string): Omit<DryRun, 'kept'> {

@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Rollbacks } from '../../agent/host.ts';
-import { policyDefaults } from '../../policy/records/settings.ts';
+import { policyDefaults } from '../../policy/records/policy-settings.ts';
 import { resolveInRoot } from '../host/resolve-in-root.ts';
 import { runProgram } from '../host/shell-command.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';

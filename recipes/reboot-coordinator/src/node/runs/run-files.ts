@@ -13,13 +13,13 @@ import {
   count,
   type FieldsOf,
   flag,
+  openEnum,
   optional,
   type Reader,
   reader,
   record,
   text,
-  openEnum,
-} from '../../policy/records/fields.ts';
+} from '../../policy/records/field-validators.ts';
 import { readBootId } from '../host/machine-id.ts';
 import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
 

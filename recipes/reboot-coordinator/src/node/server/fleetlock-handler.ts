@@ -3,11 +3,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 import { LinkedController } from '@lockstep/client/internal';
 import type { FleetLock, FleetLockAnswer } from '../../fleetlock/fleet-lock.ts';
-import type { GroupPolicy } from '../../policy/records/settings.ts';
+import type { GroupPolicy } from '../../policy/records/policy-settings.ts';
 import {
   bodyBytesMax,
-  parseEndpoint,
   type FleetLockEndpoint,
+  parseEndpoint,
   parseParams,
   readBody,
 } from './fleetlock-request.ts';

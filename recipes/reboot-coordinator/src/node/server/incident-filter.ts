@@ -10,9 +10,9 @@ import {
   reader,
   record,
   text,
-} from '../../policy/records/fields.ts';
+} from '../../policy/records/field-validators.ts';
 import { FleetKeys } from '../../policy/records/keys.ts';
-import type { HistoryEntry, HistoryKind } from '../../policy/records/records.ts';
+import type { HistoryEntry, HistoryKind } from '../../policy/records/record-types.ts';
 import { readFleet } from '../../policy/records/stored-policies.ts';
 import type { FleetStatus } from '../../policy/status.ts';
 import { recordText } from '../../store/fleet-feed.ts';

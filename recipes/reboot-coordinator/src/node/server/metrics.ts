@@ -1,11 +1,15 @@
 import { metricHeader, metricLabels, metricSample } from '@lockstep/client/internal';
 import type { Fleet } from '../../policy/fleet.ts';
+import {
+  diagnoseGroups,
+  fleetProblems,
+  type GroupDiagnosis,
+} from '../../policy/group-and-fleet-problems.ts';
 import { doubtKinds, firstOf, type HostProblem } from '../../policy/host-problems.ts';
 import { type Incident, incidentsIn } from '../../policy/incidents.ts';
-import { diagnoseGroups, fleetProblems, type GroupDiagnosis } from '../../policy/problems.ts';
-import { stateOf } from '../../policy/records/phases.ts';
-import { hostStates } from '../../policy/records/records.ts';
-import { policyDefaults } from '../../policy/records/settings.ts';
+import { stateOf } from '../../policy/records/host-phases.ts';
+import { policyDefaults } from '../../policy/records/policy-settings.ts';
+import { hostStates } from '../../policy/records/record-types.ts';
 import type { FleetLockAnswered } from './fleetlock-handler.ts';
 
 /** The values of the metrics. Metrics without a value are omitted. */

@@ -1,5 +1,5 @@
-import { historySentence } from '../../description/history.ts';
-import type { HistoryEntry, HistoryKind } from '../../policy/records/records.ts';
+import { historySentence } from '../../description/format-history.ts';
+import type { HistoryEntry, HistoryKind } from '../../policy/records/record-types.ts';
 
 /** The default value of `NotifierOptions.kinds`. */
 export const notifiedKinds: readonly HistoryKind[] = [

@@ -1,7 +1,7 @@
 import type { Client } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { FleetKeys } from '../../policy/records/keys.ts';
-import type { HistoryKind } from '../../policy/records/records.ts';
+import type { HistoryKind } from '../../policy/records/record-types.ts';
 import type { NotificationCounts } from './metrics.ts';
 import { notifiedKinds } from './notification.ts';
 import { totalCounts, Webhook, webhookDefaults } from './webhook.ts';

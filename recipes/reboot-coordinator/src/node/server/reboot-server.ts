@@ -18,10 +18,10 @@ import { FleetLock } from '../../fleetlock/fleet-lock.ts';
 import { FleetView } from '../../store/fleet-view.ts';
 import { conditionCheck } from '../host/conditions.ts';
 import { fleetLockHandler } from './fleetlock-handler.ts';
-import { Messenger } from './messenger.ts';
 import { FleetLockCounts, fleetMetrics } from './metrics.ts';
 import { Notifier } from './notifier.ts';
 import { totalCounts } from './webhook.ts';
+import { Messenger } from './webhook-messenger.ts';
 
 export interface RebootServerOptions {
   /** The address as host:port, with IPv6 as `[::1]:3333`. Port 0 selects a free port. */

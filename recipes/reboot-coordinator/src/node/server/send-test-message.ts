@@ -2,9 +2,9 @@ import { hostname } from 'node:os';
 import type { Client } from '@lockstep/client';
 import { LinkedController, systemClock } from '@lockstep/client/internal';
 import { FleetKeys } from '../../policy/records/keys.ts';
-import { readWebhooks, webhookUrl } from '../../store/webhooks.ts';
-import { DeliveryRecord } from './delivery-record.ts';
+import { readWebhooks, webhookUrl } from '../../store/webhook-urls.ts';
 import { notificationOf } from './notification.ts';
+import { DeliveryRecord } from './webhook-delivery-record.ts';
 import { httpPost, type PostFailure } from './webhook-post.ts';
 
 const answerMsMax = 15_000;

@@ -3,16 +3,16 @@ import { backoffMs, LinkedController } from '@lockstep/client/internal';
 import { type ElectedOptions, whileElected } from '../../coordinator/while-elected.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import type { FleetKeys } from '../../policy/records/keys.ts';
-import type { HistoryKind } from '../../policy/records/records.ts';
+import type { HistoryKind } from '../../policy/records/record-types.ts';
 import { FleetClock } from '../../store/fleet-clock.ts';
 import { recordText } from '../../store/fleet-feed.ts';
-import { parseEntry, parseCursor } from '../../store/history.ts';
-import { webhookUrl } from '../../store/webhooks.ts';
-import { Deduplicator } from './deduplicator.ts';
-import { DeliveryRecord, hashOf } from './delivery-record.ts';
+import { parseCursor, parseEntry } from '../../store/reboot-history.ts';
+import { webhookUrl } from '../../store/webhook-urls.ts';
 import { IncidentFilter, resolutionCheckMs } from './incident-filter.ts';
 import type { NotificationCounts } from './metrics.ts';
 import { type Notification, notificationOf } from './notification.ts';
+import { Deduplicator } from './notification-deduplicator.ts';
+import { DeliveryRecord, hashOf } from './webhook-delivery-record.ts';
 import { httpPost, type Post, type PostFailure } from './webhook-post.ts';
 
 export interface WebhookSettings {

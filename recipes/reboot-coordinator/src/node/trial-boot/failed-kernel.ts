@@ -1,10 +1,10 @@
 /** Keeps GRUB from booting a failed or blocked kernel after trial boots are disabled. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { entryOf, grubKernel, kernelOfEntry, readConfig } from '../host/grub.ts';
+import { entryOf, grubKernel, kernelOfEntry, readConfig } from '../host/grub-menu.ts';
 import { textOf } from '../host/host-files.ts';
+import { runningKernel } from '../host/installed-kernels.ts';
 import { compareKernels } from '../host/kernel-versions.ts';
-import { runningKernel } from '../host/kernels.ts';
 import { writeSmallFile } from '../host/small-file.ts';
 import { environmentPath, type GrubVariables, readEnvironment } from './grub-environment.ts';
 

@@ -5,9 +5,9 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { configBytesMax, defaultEntryOf, entryOf } from '../host/grub.ts';
+import { configBytesMax, defaultEntryOf, entryOf } from '../host/grub-menu.ts';
 import { hasPath, textOf } from '../host/host-files.ts';
-import { runningKernel } from '../host/kernels.ts';
+import { runningKernel } from '../host/installed-kernels.ts';
 import { failureOf, runProgram } from '../host/shell-command.ts';
 import { writeSmallFile } from '../host/small-file.ts';
 import type { SystemContext } from '../host/systemd.ts';

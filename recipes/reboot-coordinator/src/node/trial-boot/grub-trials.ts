@@ -9,10 +9,10 @@
  */
 import { join } from 'node:path';
 import type { HookResult, Obstacle, TrialBoot } from '../../agent/host.ts';
-import { entryOf, kernelOfPath, kernelOfEntry, readConfig } from '../host/grub.ts';
+import { entryOf, kernelOfEntry, kernelOfPath, readConfig } from '../host/grub-menu.ts';
 import { listFolder } from '../host/host-files.ts';
+import { readKernels, runningKernel } from '../host/installed-kernels.ts';
 import { compareKernels } from '../host/kernel-versions.ts';
-import { readKernels, runningKernel } from '../host/kernels.ts';
 import { failedTrialKernel } from './failed-kernel.ts';
 import {
   changeEnvironment,

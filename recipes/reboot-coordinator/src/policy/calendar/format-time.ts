@@ -1,4 +1,4 @@
-import type { Calendar } from '../records/settings.ts';
+import type { Calendar } from '../records/policy-settings.ts';
 import { weekdayNames } from './days.ts';
 import { parseWindow } from './window.ts';
 import { Zone } from './zone-time.ts';

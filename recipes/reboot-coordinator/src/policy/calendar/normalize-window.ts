@@ -1,5 +1,5 @@
 import { PolicyError } from '../policy-error.ts';
-import type { Calendar } from '../records/settings.ts';
+import type { Calendar } from '../records/policy-settings.ts';
 import { weekdayNames } from './days.ts';
 import { readWindow } from './window.ts';
 

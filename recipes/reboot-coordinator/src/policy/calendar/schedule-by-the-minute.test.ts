@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { Calendar } from '../records/settings.ts';
+import type { Calendar } from '../records/policy-settings.ts';
 import { composeSchedules, Schedule } from './schedule.ts';
 
 /**

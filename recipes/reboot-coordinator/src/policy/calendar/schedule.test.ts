@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PolicyError } from '../policy-error.ts';
-import type { Calendar } from '../records/settings.ts';
+import type { Calendar } from '../records/policy-settings.ts';
 import { composeSchedules, type Opening, Schedule } from './schedule.ts';
 
 /** 2026-03-29 is a Sunday. Times without a zone are UTC. */
@@ -218,7 +218,9 @@ test('a composed schedule closes when either schedule closes, and opens when bot
     'window until 2026-07-08T00:00',
     'blackout until 2026-07-08T00:00',
   ]);
-  assert.deepEqual(answers(composeSchedules(group), '2026-06-24T01:00'), ['open until 2026-06-24T04:00']);
+  assert.deepEqual(answers(composeSchedules(group), '2026-06-24T01:00'), [
+    'open until 2026-06-24T04:00',
+  ]);
   assert.deepEqual(answers(composeSchedules(), '2026-06-24T01:00'), ['open until never']);
 });
 

@@ -1,4 +1,4 @@
-import type { Calendar } from '../records/settings.ts';
+import type { Calendar } from '../records/policy-settings.ts';
 import { readWindow } from './window.ts';
 import { Recurrence, type Span, WindowSet } from './window-set.ts';
 import { dayMs, Zone } from './zone-time.ts';

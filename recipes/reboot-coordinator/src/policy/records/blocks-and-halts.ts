@@ -6,9 +6,9 @@
  */
 
 import { ifValid } from '../policy-error.ts';
-import { kernelsAmong } from './packages.ts';
-import type { FailureRecord, Order, Stop, VersionPauseRecord } from './records.ts';
-import { readStop } from './stored-records.ts';
+import { kernelsAmong } from './package-lists.ts';
+import type { FailureRecord, Order, Stop, VersionPauseRecord } from './record-types.ts';
+import { readStop } from './record-validators.ts';
 import { decodeUpdate } from './update.ts';
 
 const storedFailuresMax = 10;

@@ -1,5 +1,5 @@
 import { PolicyError } from '../policy-error.ts';
-import type { Limit } from './settings.ts';
+import type { Limit } from './policy-settings.ts';
 
 /**
  * Parses how many hosts may be down at the same time: `2`, `"2"`, or `"20%"` of the registered

@@ -21,7 +21,7 @@ import {
   type SoakState,
   soakStateOf,
   stateOf,
-} from './phases.ts';
+} from './host-phases.ts';
 import {
   type Failure,
   type Grant,
@@ -30,7 +30,7 @@ import {
   orderText,
   type RebootRequest,
   reasonOrDefault,
-} from './records.ts';
+} from './record-types.ts';
 
 type StoredPhase = Pick<HostRecord, PhaseField>;
 type StoredHealth = Pick<HostRecord, HealthField>;

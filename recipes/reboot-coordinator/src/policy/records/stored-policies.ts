@@ -13,7 +13,7 @@ import {
   text,
   texts,
   time,
-} from './fields.ts';
+} from './field-validators.ts';
 import { parseLimit } from './limit.ts';
 import {
   type FleetPolicy,
@@ -24,8 +24,8 @@ import {
   type PastLimits,
   type Rows,
   type SettingKind,
-} from './settings.ts';
-import { order } from './stored-records.ts';
+} from './policy-settings.ts';
+import { order } from './record-validators.ts';
 
 /** Validates a stored limit. Lets `parseLimit` throw, because it has better error messages. */
 function limit(value: unknown): value is Limit {

@@ -1,6 +1,6 @@
 /** What an update is, and how requests, canary periods, failures and passes store it. */
-import { updateName } from './packages.ts';
-import type { CanaryPass, FailureRecord, RebootRequest } from './records.ts';
+import { updateName } from './package-lists.ts';
+import type { CanaryPass, FailureRecord, RebootRequest } from './record-types.ts';
 
 type Packages = readonly string[];
 

@@ -1,8 +1,8 @@
 /** Keeps one host serving in each load balancer backend. The coordinator and the agents share this rule. */
 
 import type { FleetHost } from '../fleet-host.ts';
-import { holdsSlot, type Phase, requestOf, slotOf } from '../records/phases.ts';
-import type { BackendReport, HostRecord, SharedBackend } from '../records/records.ts';
+import { holdsSlot, type Phase, requestOf, slotOf } from '../records/host-phases.ts';
+import type { BackendReport, HostRecord, SharedBackend } from '../records/record-types.ts';
 import { fullGroup, ignoredBy } from './limit-rules.ts';
 import type { HostContext } from './rule-context.ts';
 import { type Block, lastingReason } from './wait-reason.ts';

@@ -4,7 +4,7 @@
  */
 import { type FleetHost, nameOf } from '../fleet-host.ts';
 import type { FleetState } from '../fleet-state.ts';
-import { requestOf } from '../records/phases.ts';
+import { requestOf } from '../records/host-phases.ts';
 import type { HostContext } from './rule-context.ts';
 import type { Block } from './wait-reason.ts';
 

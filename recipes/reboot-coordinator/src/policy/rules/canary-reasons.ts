@@ -1,7 +1,7 @@
 import { hasLeft } from '../departed-hosts.ts';
 import { availabilityOf, type FleetHost, nameOf } from '../fleet-host.ts';
 import { downSentence } from '../host-text.ts';
-import { holdsSlot } from '../records/phases.ts';
+import { holdsSlot } from '../records/host-phases.ts';
 import { type Block, lastingReason } from './wait-reason.ts';
 
 export function canaryWait(message: string, until?: number): Block {

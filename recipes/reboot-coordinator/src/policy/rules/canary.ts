@@ -5,10 +5,10 @@
 
 import { healthyMsOf, passesOf } from '../canary-passes.ts';
 import { availabilityOf, type FleetHost, isConnected, nameOf } from '../fleet-host.ts';
-import { kernelsAmong } from '../records/packages.ts';
-import { holdsSlot, isRun, requestOf } from '../records/phases.ts';
-import type { CanaryPass, HostRecord } from '../records/records.ts';
-import { policyDefaults } from '../records/settings.ts';
+import { holdsSlot, isRun, requestOf } from '../records/host-phases.ts';
+import { kernelsAmong } from '../records/package-lists.ts';
+import { policyDefaults } from '../records/policy-settings.ts';
+import type { CanaryPass, HostRecord } from '../records/record-types.ts';
 import { withoutRun } from '../records/stored-host.ts';
 import { kernelUpdate, passedUpdate, requestedUpdate, type Update } from '../records/update.ts';
 import { canaryDownReason, canaryWait, waitForCanary } from './canary-reasons.ts';

@@ -5,8 +5,8 @@
 import { canaryPeriodsOf, healthyMsOf, passesOf } from '../canary-passes.ts';
 import { hasLeft } from '../departed-hosts.ts';
 import { type FleetHost, nameOf } from '../fleet-host.ts';
-import { kernelsAmong } from '../records/packages.ts';
-import { holdsSlot, isPastReboot, type SlotPhase, slotOf } from '../records/phases.ts';
+import { holdsSlot, isPastReboot, type SlotPhase, slotOf } from '../records/host-phases.ts';
+import { kernelsAmong } from '../records/package-lists.ts';
 import { decodeUpdate, type Update } from '../records/update.ts';
 import { canaryWait, waitForCanary } from './canary-reasons.ts';
 import type { HostContext } from './rule-context.ts';

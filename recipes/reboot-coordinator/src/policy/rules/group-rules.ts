@@ -5,9 +5,9 @@ import { failuresText, groupRemedy, resumeGroupRemedy } from '../failure-text.ts
 import { nameOf } from '../fleet-host.ts';
 import type { FleetState } from '../fleet-state.ts';
 import { summarizeFailures } from '../records/blocks-and-halts.ts';
-import { stateOf } from '../records/phases.ts';
-import type { PaceRecord, UnmetCondition } from '../records/records.ts';
-import { policyDefaults } from '../records/settings.ts';
+import { stateOf } from '../records/host-phases.ts';
+import { policyDefaults } from '../records/policy-settings.ts';
+import type { PaceRecord, UnmetCondition } from '../records/record-types.ts';
 import type { FleetContext, GroupContext } from './rule-context.ts';
 import { type Block, lastingReason, pausedReason } from './wait-reason.ts';
 

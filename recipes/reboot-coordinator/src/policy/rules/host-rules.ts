@@ -15,10 +15,10 @@ import {
 import type { FleetState } from '../fleet-state.ts';
 import { hostWord, quarantineTexts } from '../host-text.ts';
 import { blockedPackagesOf, isOnlyForNewKernel } from '../records/blocks-and-halts.ts';
-import { packagesText } from '../records/packages.ts';
-import { requestOf } from '../records/phases.ts';
-import { quoteVersion } from '../records/records.ts';
-import { type GroupPolicy, policyDefaults } from '../records/settings.ts';
+import { requestOf } from '../records/host-phases.ts';
+import { packagesText } from '../records/package-lists.ts';
+import { type GroupPolicy, policyDefaults } from '../records/policy-settings.ts';
+import { quoteVersion } from '../records/record-types.ts';
 import { obstacleOf } from '../steps/patch-issues.ts';
 import type { HostContext, HostOnlyContext } from './rule-context.ts';
 import { type Block, lastingReason, pausedReason, withRemedy } from './wait-reason.ts';

@@ -2,10 +2,10 @@
 
 import type { Fleet } from '../fleet.ts';
 import { type FleetHost, isRerunRequested } from '../fleet-host.ts';
-import { holdsSlot } from '../records/phases.ts';
-import type { Verdict } from '../records/records.ts';
+import { holdsSlot } from '../records/host-phases.ts';
+import type { Verdict } from '../records/record-types.ts';
 import type { IgnoredHosts } from '../slot-usage.ts';
-import type { Circumstances } from './circumstances.ts';
+import type { Circumstances } from './decision-inputs.ts';
 import { budgetAtRisk, budgetsOf, ignoredBy, pendingRerunsText } from './limit-rules.ts';
 import { waitReasonsOf } from './rules.ts';
 

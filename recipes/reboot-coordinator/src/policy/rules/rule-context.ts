@@ -4,7 +4,7 @@ import type { FleetGroup } from '../fleet-group.ts';
 import type { FleetHost } from '../fleet-host.ts';
 import type { FleetState } from '../fleet-state.ts';
 import type { IgnoredHosts } from '../slot-usage.ts';
-import type { Circumstances } from './circumstances.ts';
+import type { Circumstances } from './decision-inputs.ts';
 import type { Block } from './wait-reason.ts';
 
 export interface FleetContext extends Circumstances {

@@ -4,7 +4,7 @@
  */
 
 import { ignoresWindows } from '../fleet-host.ts';
-import { isRun } from '../records/phases.ts';
+import { isRun } from '../records/host-phases.ts';
 import { lastServerReason } from './backends.ts';
 import { balancerTurn } from './balancer-turns.ts';
 import { canaryWaitReason } from './canary.ts';

@@ -1,6 +1,6 @@
 /** The rules that only concern `lockstep reboot run`. */
 import { nameOf } from '../fleet-host.ts';
-import { isRun, type RegisteredHost, requestOf, slotOf } from '../records/phases.ts';
+import { isRun, type RegisteredHost, requestOf, slotOf } from '../records/host-phases.ts';
 import { pausedFleet } from './group-rules.ts';
 import type { FleetContext, HostContext } from './rule-context.ts';
 import type { Block } from './wait-reason.ts';

@@ -1,6 +1,6 @@
 import { localTimeText } from '../calendar/format-time.ts';
 import { waitersText } from '../host-text.ts';
-import { type Order, orderText } from '../records/records.ts';
+import { type Order, orderText } from '../records/record-types.ts';
 
 /** The kind of wait reason. Also used as a metric label, so the set must stay small. */
 export type BlockKind =

@@ -1,6 +1,5 @@
 /** Decides whether something that happened to a host is evidence against an update, and against which one. */
 
-import { kernelsAmong, packagesText } from '../records/packages.ts';
 import {
   holdsSlot,
   isPastReboot,
@@ -8,8 +7,9 @@ import {
   type RegisteredHost,
   type SlotPhase,
   slotOf,
-} from '../records/phases.ts';
-import { policyDefaults } from '../records/settings.ts';
+} from '../records/host-phases.ts';
+import { kernelsAmong, packagesText } from '../records/package-lists.ts';
+import { policyDefaults } from '../records/policy-settings.ts';
 import {
   decodeUpdate,
   encodeUpdate,

@@ -3,8 +3,8 @@
  * `canaryForMs`. During that time, a persistently failing check is blamed on the update.
  */
 
-import { packagesMax } from '../records/packages.ts';
-import type { RegisteredHost, Slot, SlotPhase } from '../records/phases.ts';
+import type { RegisteredHost, Slot, SlotPhase } from '../records/host-phases.ts';
+import { packagesMax } from '../records/package-lists.ts';
 import {
   decodeUpdate,
   encodeUpdate,

@@ -1,6 +1,6 @@
 import { PolicyError } from '../policy-error.ts';
-import type { RegisteredHost } from '../records/phases.ts';
-import type { RefusedMachine } from '../records/records.ts';
+import type { RegisteredHost } from '../records/host-phases.ts';
+import type { RefusedMachine } from '../records/record-types.ts';
 import { cloneAdvice, cloneSilenceMs, type HostFacts, whyOtherMachine } from './registration.ts';
 import type { Step } from './step.ts';
 

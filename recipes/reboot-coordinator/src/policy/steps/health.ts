@@ -8,7 +8,7 @@ import {
   type RegisteredHost,
   type SoakState,
   soakStateOf,
-} from '../records/phases.ts';
+} from '../records/host-phases.ts';
 import { withFailingSince } from './canary-period.ts';
 import {
   isClockPaused,

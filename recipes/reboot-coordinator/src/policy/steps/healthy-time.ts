@@ -2,7 +2,7 @@
  * Measures how long a host has been healthy on its current version. Failures reset this clock,
  * while routine work only pauses it.
  */
-import type { RegisteredHost } from '../records/phases.ts';
+import type { RegisteredHost } from '../records/host-phases.ts';
 
 const earlierVersionsMax = 10;
 
@@ -59,7 +59,9 @@ export function withVersion(
   if (was === undefined || was === version) return withClockRestarted({ ...host, version }, at);
   // A version keeps its place, so that the list stays in the order of first boots.
   const isListed = earlier.some((one) => one.version === was);
-  const all = isListed ? earlier : [{ version: was, ms: 0 }, ...earlier].slice(0, earlierVersionsMax);
+  const all = isListed
+    ? earlier
+    : [{ version: was, ms: 0 }, ...earlier].slice(0, earlierVersionsMax);
   return withClockRestarted({ ...host, version, earlier: all, trying: undefined }, at);
 }
 

@@ -1,6 +1,6 @@
 /** The reasons why a host may be unpatched, stored as `unknownNeed`, and how each is handled. */
-import type { RegisteredHost } from '../records/phases.ts';
-import type { HostRecord, PatchIssueCause } from '../records/records.ts';
+import type { RegisteredHost } from '../records/host-phases.ts';
+import type { HostRecord, PatchIssueCause } from '../records/record-types.ts';
 import type { Step } from './step.ts';
 
 type StoredPatchIssue = NonNullable<HostRecord['unknownNeed']>;

@@ -1,9 +1,9 @@
 /** The steps by which a host joins the fleet, reports its properties and leaves. */
 
 import { PolicyError } from '../policy-error.ts';
+import { holdsSlot, type RegisteredHost, slotOf } from '../records/host-phases.ts';
 import type { Labels } from '../records/labels.ts';
-import { holdsSlot, type RegisteredHost, slotOf } from '../records/phases.ts';
-import type { HostRecord, RefusedMachine } from '../records/records.ts';
+import type { HostRecord, RefusedMachine } from '../records/record-types.ts';
 import { blame, type EventContext, type StartEvent } from './blame.ts';
 import { withUpdateRetest } from './canary-period.ts';
 import {
@@ -111,7 +111,8 @@ export function registerHost(
   const failure = blame(host, event, { at, isPaused });
   if (!hasRebooted || isPlanned) return { host: withVersion(next, version, at), failure };
   const hasNoSlot = !holdsSlot(host.phase);
-  const back = isGraceful && hasNoSlot ? withUpdateRetest(next, at) : withHealthyTimeReset(next, at);
+  const back =
+    isGraceful && hasNoSlot ? withUpdateRetest(next, at) : withHealthyTimeReset(next, at);
   return {
     host: withVersion(back, version, at),
     kind: 'unplanned reboot',

@@ -9,12 +9,12 @@ import {
   type Request,
   requestOf,
   slotOf,
-} from '../records/phases.ts';
-import type { BackendReport, LastRun, RunRequest } from '../records/records.ts';
+} from '../records/host-phases.ts';
+import type { BackendReport, LastRun, RunRequest } from '../records/record-types.ts';
 import { encodeRequest, runReasonPrefix, withoutRun } from '../records/stored-host.ts';
 import { withClockResumed } from './healthy-time.ts';
-import { reportToStore } from './requests.ts';
-import { nextPhase, requireApproval, requireSlot } from './slots.ts';
+import { reportToStore } from './reboot-requests.ts';
+import { nextPhase, requireApproval, requireSlot } from './slot-transitions.ts';
 import type { Step } from './step.ts';
 
 export interface RunIdentity {

@@ -1,5 +1,5 @@
-import type { RegisteredHost, Slot } from '../records/phases.ts';
-import type { FailureRecord, HistoryKind } from '../records/records.ts';
+import type { RegisteredHost, Slot } from '../records/host-phases.ts';
+import type { FailureRecord, HistoryKind } from '../records/record-types.ts';
 
 /** A change to a host, written in one transaction that is conditional on its record's revision. */
 export interface Step {

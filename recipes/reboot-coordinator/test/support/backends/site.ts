@@ -1,7 +1,7 @@
 /** Simulated machines that run the real `Service` behind models of HAProxy. */
 import { pause } from '@lockstep/client';
 import type { Version } from '../../../../../test/support/versions.ts';
-import { type Dependencies, BalancedService } from '../../../src/node/balancer/service.ts';
+import { BalancedService, type Dependencies } from '../../../src/node/balancer/balanced-service.ts';
 import { parseServers } from '../../../src/node/balancer/stats-page.ts';
 import type { Machine, TestFleet } from '../fleet.ts';
 import { HaproxyModel, type ServerLine } from './haproxy-model.ts';

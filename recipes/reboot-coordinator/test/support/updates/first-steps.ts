@@ -1,6 +1,6 @@
 /** The policy that `reboot init` writes, and the options that `reboot join` writes. */
 import { initialPolicy, joinedSettings } from '../../../../../test/support/reboot-setup.ts';
-import { policyDefaults } from '../../../src/policy/records/settings.ts';
+import { policyDefaults } from '../../../src/policy/records/policy-settings.ts';
 import type { Setup } from './server.ts';
 
 export const group = 'web';

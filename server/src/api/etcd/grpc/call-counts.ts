@@ -1,7 +1,7 @@
-import { codeNames } from '../../../etcd/messages/status.ts';
+import { codeNames } from '../../../etcd/messages/grpc-status.ts';
 import { Histogram } from '../../../metrics/histogram.ts';
-import type { GrpcReadings } from '../../../metrics/readings.ts';
-import type { Method } from './method.ts';
+import type { GrpcReadings } from '../../../metrics/metric-types.ts';
+import type { Method } from './method-handlers.ts';
 
 /** Bucket bounds in seconds: the Prometheus defaults, which gRPC dashboards expect. */
 const seconds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];

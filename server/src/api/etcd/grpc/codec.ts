@@ -7,7 +7,7 @@ import {
 } from '@bufbuild/protobuf';
 import { messageOf } from '@lockstep/client/internal/base';
 import { limits } from '@lockstep/client/protocol';
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { EncodedResponse, frameOf } from './encoded-response.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 
 const unitsMs = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 0.001, n: 0.000_001 } as const;
 /** Maximum delay of setTimeout. Longer deadlines are ignored. */

@@ -1,4 +1,4 @@
-import { prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.ts';
+import { prefixBytes, writePrefix } from '../../../etcd/messages/grpc-framing.ts';
 
 /**
  * Encodes a large response over many event loop iterations, so that other requests run in between.
@@ -69,7 +69,8 @@ export function joinFrames(frames: readonly Buffer[]): Buffer {
   const [only] = frames;
   if (frames.length === 1 && only !== undefined) return only;
   const isSame =
-    lastJoin?.frames.length === frames.length && lastJoin.frames.every((frame, at) => frame === frames[at]);
+    lastJoin?.frames.length === frames.length &&
+    lastJoin.frames.every((frame, at) => frame === frames[at]);
   if (lastJoin === undefined || !isSame) lastJoin = { frames, joined: Buffer.concat(frames) };
   return lastJoin.joined;
 }

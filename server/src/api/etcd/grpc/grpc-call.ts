@@ -1,13 +1,13 @@
 import { encodeHeaders } from '../../../etcd/http2/header-encoder.ts';
 import type { Http2Stream, StreamReader } from '../../../etcd/http2/http2-stream.ts';
-import { MessageReader } from '../../../etcd/messages/message-reader.ts';
-import { encodeMessage, GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { MessageReader } from '../../../etcd/messages/grpc-framing.ts';
+import { encodeMessage, GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import { headerValue } from '../../http-headers.ts';
 import type { CallCounts, CallRecorder } from './call-counts.ts';
 import { decodeRequest } from './codec.ts';
 import { timeoutMsOf } from './deadline.ts';
-import type { Call, Method } from './method.ts';
+import type { Call, Method } from './method-handlers.ts';
 import type { Indexed, OpenCalls } from './open-calls.ts';
 import type { ReceiveQuota } from './receive-quota.ts';
 import type { SendQuota } from './send-quota.ts';

@@ -1,4 +1,4 @@
-import type { SendBudget } from '../../unread-bytes.ts';
+import type { SendBudget } from '../../send-budget.ts';
 
 export interface SendQuotaOptions {
   /**

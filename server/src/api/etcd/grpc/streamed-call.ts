@@ -1,10 +1,10 @@
-import { MessageReader, prefixBytes, writePrefix } from '../../../etcd/messages/message-reader.ts';
-import { grpcCodes } from '../../../etcd/messages/status.ts';
+import { MessageReader, prefixBytes, writePrefix } from '../../../etcd/messages/grpc-framing.ts';
+import { grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { GrowableBuffer } from '../../../io/growable-buffer.ts';
 import { decodeRequest, encodeAnswer } from './codec.ts';
 import { joinFrames, sizeOf } from './encoded-response.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
-import type { Method, RequestHandler, ResponseSink } from './method.ts';
+import type { Method, RequestHandler, ResponseSink } from './method-handlers.ts';
 
 /** Unread response bytes above which a call pauses. */
 const unreadBytesMax = 64 * 1024;

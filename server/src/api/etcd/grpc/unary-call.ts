@@ -1,10 +1,10 @@
 import { TableError } from '@lockstep/client/protocol';
-import { grpcCodes } from '../../../etcd/messages/status.ts';
-import { largeBytes } from '../../unread-bytes.ts';
+import { grpcCodes } from '../../../etcd/messages/grpc-status.ts';
+import { largeBytes } from '../../send-budget.ts';
 import { encodeAnswer } from './codec.ts';
 import { EncodedResponse } from './encoded-response.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
-import type { Method } from './method.ts';
+import type { Method } from './method-handlers.ts';
 
 /**
  * Responses are written in chunks of this size. Each completed write shows that the client is

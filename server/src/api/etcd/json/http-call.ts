@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { closeAfterwards, droppedBytesMax, streamHeaders } from '../../http-headers.ts';
-import { SendBudgetShare } from '../../unread-bytes.ts';
-import type { Method } from '../grpc/method.ts';
-import { type CallSink, JsonCall, type JsonCallSetup } from './gateway-call.ts';
+import { SendBudgetShare } from '../../send-budget.ts';
+import type { Method } from '../grpc/method-handlers.ts';
 import { errorBody, errorLine, httpStatusOf } from './http-status.ts';
+import { type CallSink, JsonCall, type JsonCallSetup } from './json-call.ts';
 import { type JsonLimits, JsonReader } from './json-reader.ts';
 
 /** Interval of TCP keep-alive probes while a call waits, in milliseconds. */

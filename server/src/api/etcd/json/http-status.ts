@@ -1,5 +1,5 @@
 import { STATUS_CODES } from 'node:http';
-import { type GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { type GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 
 /** HTTP status for each gRPC code, as in etcd 3.4's JSON gateway. */
 const statuses: ReadonlyMap<number, number> = new Map([

@@ -21,9 +21,9 @@ import {
 } from '../../../etcd/gen/rpc_pb.ts';
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import { frameOf } from '../grpc/encoded-response.ts';
-import { headerOf } from '../messages/header.ts';
-import { encodeLeaseKeysInChunks, encodeLeasesInChunks } from '../messages/long-lists.ts';
+import { encodeLeaseKeysInChunks, encodeLeasesInChunks } from '../messages/incremental-encoders.ts';
 import { encodeRange } from '../messages/replies.ts';
+import { headerOf } from '../messages/response-header.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
 function decode(schema: DescMessage, json: unknown): Record<string, unknown> {

@@ -21,7 +21,7 @@ import {
 } from '@bufbuild/protobuf/reflect';
 import { isObject, messageOf } from '@lockstep/client/internal/base';
 import { closingQuote, jsonRefusal } from '@lockstep/client/protocol';
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { recursionLimit } from '../grpc/codec.ts';
 import { EncodedResponse } from '../grpc/encoded-response.ts';
 

@@ -1,4 +1,4 @@
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { GrowableBuffer } from '../../../io/growable-buffer.ts';
 import type { ByteBudget } from '../../byte-budget.ts';
 

@@ -27,9 +27,9 @@ import {
 } from '../../../etcd/gen/rpc_pb.ts';
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import type { KeyValue, TxnOperationReply, TxnReply, WatchEvent } from '../../../store.ts';
-import { headerField, headerOf } from './header.ts';
-import { encodeRangeInChunks } from './long-lists.ts';
+import { encodeRangeInChunks } from './incremental-encoders.ts';
 import { encodeRange, encodeReply } from './replies.ts';
+import { headerField, headerOf } from './response-header.ts';
 import { batchResponse, encodeEvents, encodeFragments } from './watch-encoder.ts';
 
 const count = fc.oneof(fc.constant(0), fc.nat(300), fc.maxSafeNat());

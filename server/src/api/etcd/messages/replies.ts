@@ -10,10 +10,10 @@ import {
 import { writeFields, writeNested } from '../../../etcd/messages/proto-codec.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, RangeReply, TxnReply } from '../../../store.ts';
-import { largeBytes } from '../../unread-bytes.ts';
+import { largeBytes } from '../../send-budget.ts';
 import { EncodedResponse } from '../grpc/encoded-response.ts';
-import { writeHeader } from './header.ts';
-import { encodeRangeInChunks } from './long-lists.ts';
+import { encodeRangeInChunks } from './incremental-encoders.ts';
+import { writeHeader } from './response-header.ts';
 
 export function encodeReply<Type extends OperationType>(
   type: Type,

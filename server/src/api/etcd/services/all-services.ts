@@ -6,10 +6,10 @@ import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../../etcd/gen/
 import { Election } from '../../../etcd/gen/v3election_pb.ts';
 import { Lock } from '../../../etcd/gen/v3lock_pb.ts';
 import type { Service } from '../../../service/service.ts';
-import { type Handlers, type Method, methodsOf } from '../grpc/method.ts';
+import { type Handlers, type Method, methodsOf } from '../grpc/method-handlers.ts';
+import { deriveHandlers } from './admin-handlers.ts';
 import { authHandlers } from './auth.ts';
 import { clusterHandlers, type MemberUrls } from './cluster.ts';
-import { deriveHandlers } from './derived-handlers.ts';
 import { electionHandlers } from './election.ts';
 import { healthHandlers } from './health.ts';
 import { kvHandlers } from './kv.ts';

@@ -2,14 +2,14 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { type ByteString, TableError } from '@lockstep/client/protocol';
 import { Permission_Type as Kind, type PermissionSchema } from '../../../etcd/gen/auth_pb.ts';
 import type { Auth } from '../../../etcd/gen/rpc_pb.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import { anyone } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { AuthPermission, KeyRange, NewPassword, Stamped } from '../../../store.ts';
-import type { CustomHandlers } from '../grpc/method.ts';
-import { headerOf } from '../messages/header.ts';
+import type { CustomHandlers } from '../grpc/method-handlers.ts';
 import { rangeOf } from '../messages/requests.ts';
+import { headerOf } from '../messages/response-header.ts';
 
 export function authHandlers(service: Service): CustomHandlers<typeof Auth> {
   const changed = ({ stamp }: Stamped<object>) => ({ header: headerOf(service.header(stamp)) });

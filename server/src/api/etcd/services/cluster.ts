@@ -3,8 +3,8 @@ import { type MemberInfo, TableError } from '@lockstep/client/protocol';
 import type { Cluster, MemberSchema } from '../../../etcd/gen/rpc_pb.ts';
 import type { Service } from '../../../service/service.ts';
 import type { MemberChanged, Stamped } from '../../../store.ts';
-import type { CustomHandlers } from '../grpc/method.ts';
-import { headerOf } from '../messages/header.ts';
+import type { CustomHandlers } from '../grpc/method-handlers.ts';
+import { headerOf } from '../messages/response-header.ts';
 
 export type Scheme = 'http' | 'https';
 

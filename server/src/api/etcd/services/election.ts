@@ -1,10 +1,10 @@
 import type { Election, LeaderKey, LeaderRequest } from '../../../etcd/gen/v3election_pb.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { arrayOf, bytesOf, numberOf } from '../../../etcd/messages/scalars.ts';
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Service } from '../../../service/service.ts';
-import type { Call, Handlers } from '../grpc/method.ts';
-import { headerOf } from '../messages/header.ts';
+import type { Call, Handlers } from '../grpc/method-handlers.ts';
 import { encodeLeader } from '../messages/replies.ts';
+import { headerOf } from '../messages/response-header.ts';
 import { withoutErrorCodes } from './errors.ts';
 import { WaitQueue } from './wait-queue.ts';
 

@@ -1,5 +1,5 @@
 import { TableError } from '@lockstep/client/protocol';
-import { GrpcError, grpcCodes, grpcErrorOf } from '../../../etcd/messages/status.ts';
+import { GrpcError, grpcCodes, grpcErrorOf } from '../../../etcd/messages/grpc-status.ts';
 import type { WatchEnd } from '../../../store.ts';
 
 /** Returns the error status of a call whose watch was ended by the member. */

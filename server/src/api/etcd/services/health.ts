@@ -2,9 +2,9 @@ import {
   type Health,
   HealthCheckResponse_ServingStatus as Status,
 } from '../../../etcd/gen/health_pb.ts';
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Service } from '../../../service/service.ts';
-import type { Call, Handlers } from '../grpc/method.ts';
+import type { Call, Handlers } from '../grpc/method-handlers.ts';
 
 /** Interval at which a health watch checks the status; milliseconds. */
 const pollIntervalMs = 1_000;

@@ -5,13 +5,12 @@ import {
   type RangeRequest as RangeMessage,
   RangeRequest_SortTarget as Target,
 } from '../../../etcd/gen/rpc_pb.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { countOf } from '../../../etcd/messages/scalars.ts';
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { ReadOptions, ScanReply, Stamped } from '../../../store.ts';
-import type { Handlers } from '../grpc/method.ts';
-import { headerOf } from '../messages/header.ts';
+import type { Handlers } from '../grpc/method-handlers.ts';
 import { encodeRange, encodeRangePart, encodeReply } from '../messages/replies.ts';
 import {
   deleteRangeRequestOf,
@@ -20,6 +19,7 @@ import {
   rangeRequestOf,
   txnRequestOf,
 } from '../messages/requests.ts';
+import { headerOf } from '../messages/response-header.ts';
 
 /** Chunk size of a streamed range, in bytes of keys and values. */
 const chunkBytes = 256 * 1024;

@@ -4,7 +4,7 @@ import type { LeaseKeepAliveRequest } from '../../../etcd/gen/rpc_pb.ts';
 import { anyone } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { LeaseRequest } from '../../../store.ts';
-import type { Call, ResponseSink } from '../grpc/method.ts';
+import type { Call, ResponseSink } from '../grpc/method-handlers.ts';
 import { leaseHandlers } from './lease.ts';
 
 const header = { clusterId: '1', memberId: '1', revision: 1, term: 1 };

@@ -8,9 +8,9 @@ import { arrayOf, countOf } from '../../../etcd/messages/scalars.ts';
 import { type Caller, withoutExpiry } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import { EncodedResponse } from '../grpc/encoded-response.ts';
-import type { Handlers, RequestHandler, ResponseSink } from '../grpc/method.ts';
-import { headerOf } from '../messages/header.ts';
-import { encodeLeaseKeysInChunks, encodeLeasesInChunks } from '../messages/long-lists.ts';
+import type { Handlers, RequestHandler, ResponseSink } from '../grpc/method-handlers.ts';
+import { encodeLeaseKeysInChunks, encodeLeasesInChunks } from '../messages/incremental-encoders.ts';
+import { headerOf } from '../messages/response-header.ts';
 
 /** Concurrent renewals per stream. At this limit, no further renewal is read until all are answered. */
 const renewalsMax = 1_000;

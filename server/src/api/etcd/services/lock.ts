@@ -3,8 +3,8 @@ import { deleteRangeMessage } from '../../../core/messages/requests.ts';
 import type { Lock } from '../../../etcd/gen/v3lock_pb.ts';
 import { arrayOf, bytesOf } from '../../../etcd/messages/scalars.ts';
 import type { Service } from '../../../service/service.ts';
-import type { Handlers } from '../grpc/method.ts';
-import { headerOf } from '../messages/header.ts';
+import type { Handlers } from '../grpc/method-handlers.ts';
+import { headerOf } from '../messages/response-header.ts';
 import { withoutErrorCodes } from './errors.ts';
 import { WaitQueue } from './wait-queue.ts';
 

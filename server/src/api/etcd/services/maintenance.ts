@@ -5,13 +5,13 @@ import {
   AlarmType,
   type Maintenance,
 } from '../../../etcd/gen/rpc_pb.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { alarmEntry, unhealthyEntry } from '../../../etcd/messages/member-health.ts';
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { Alarms, Stamped, StoreStatus } from '../../../store.ts';
-import type { CustomHandlers } from '../grpc/method.ts';
-import { headerOf } from '../messages/header.ts';
+import type { CustomHandlers } from '../grpc/method-handlers.ts';
+import { headerOf } from '../messages/response-header.ts';
 import { apiVersion, storageVersion } from '../version.ts';
 import type { MemberUrls } from './cluster.ts';
 

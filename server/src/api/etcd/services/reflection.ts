@@ -4,8 +4,8 @@ import type {
   ServerReflection,
   ServerReflectionRequest,
 } from '../../../etcd/gen/reflection-v1_pb.ts';
-import { grpcCodes } from '../../../etcd/messages/status.ts';
-import type { Handlers } from '../grpc/method.ts';
+import { grpcCodes } from '../../../etcd/messages/grpc-status.ts';
+import type { Handlers } from '../grpc/method-handlers.ts';
 
 /** gRPC's reflection protocol, in both versions: lists the services and returns the files that describe them. */
 export function reflectionHandlers(

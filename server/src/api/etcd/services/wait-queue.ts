@@ -7,9 +7,9 @@ import {
   watchMessage,
 } from '../../../core/messages/requests.ts';
 import type { Place } from '../../../core/queue-position.ts';
-import { GrpcError, grpcCodes } from '../../../etcd/messages/status.ts';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Caller } from '../../../service/caller.ts';
-import { LockWaiters, type WakeCallback } from '../../../service/lock-turns.ts';
+import { LockWaiters, type WakeCallback } from '../../../service/lock-waiters.ts';
 import type { Service } from '../../../service/service.ts';
 import type {
   Compare,
@@ -22,7 +22,7 @@ import type {
   TxnReply,
   TxnRequest,
 } from '../../../store.ts';
-import type { Call } from '../grpc/method.ts';
+import type { Call } from '../grpc/method-handlers.ts';
 import { watchEndError } from './errors.ts';
 
 /** TTL in seconds of the lease that is granted if a request has no lease (etcd, concurrency.NewSession). */

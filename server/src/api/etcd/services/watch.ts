@@ -8,22 +8,22 @@ import {
   type WatchRequest,
   type WatchResponseSchema,
 } from '../../../etcd/gen/rpc_pb.ts';
+import { codeNames } from '../../../etcd/messages/grpc-status.ts';
 import { messageOf } from '../../../etcd/messages/proto-codec.ts';
 import { numberOf } from '../../../etcd/messages/scalars.ts';
-import { codeNames } from '../../../etcd/messages/status.ts';
 import type { Service } from '../../../service/service.ts';
 import type { Watches } from '../../../service/watches.ts';
 import type { KeyRange, WatchBatch, WatchEnd, WatchSink } from '../../../store.ts';
-import { RevisionAssembler } from '../../revision-parts.ts';
+import { RevisionAssembler } from '../../revision-assembler.ts';
 import { messageBytesMax } from '../grpc/codec.ts';
-import type { Call, Handlers, ResponseSink } from '../grpc/method.ts';
-import { headerField } from '../messages/header.ts';
+import type { Call, Handlers, ResponseSink } from '../grpc/method-handlers.ts';
 import { rangeOf } from '../messages/requests.ts';
+import { headerField } from '../messages/response-header.ts';
 import {
-  encodeWatchFields,
   batchResponse,
   encodeEvents,
   encodeFragments,
+  encodeWatchFields,
   type WatchAnswer,
 } from '../messages/watch-encoder.ts';
 import { watchEndError } from './errors.ts';
@@ -206,7 +206,8 @@ class CallWatches implements WatchSink {
   #sendCompacted(watchId: number, compactRevision: number): void {
     this.#compactedIds.add(watchId);
     const [oldest] = this.#compactedIds;
-    if (this.#compactedIds.size > compactedMax && oldest !== undefined) this.#compactedIds.delete(oldest);
+    if (this.#compactedIds.size > compactedMax && oldest !== undefined)
+      this.#compactedIds.delete(oldest);
     this.#send({ watchId, canceled: true, compactRevision }, 0);
   }
 

@@ -7,7 +7,7 @@ import {
   wireFromBytes,
 } from '@lockstep/client/protocol';
 import type { JsonApi } from '../json-api.ts';
-import type { CallContext } from '../methods/method.ts';
+import type { CallContext } from '../methods/method-types.ts';
 import { decodePercent, type RequestTarget } from './url.ts';
 
 export const electionPath = '/v1/election/';

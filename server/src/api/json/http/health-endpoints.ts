@@ -1,7 +1,7 @@
 import { describeUnhealthy, messageOf } from '@lockstep/client/internal/base';
 import { type Alarm, errorTable, TableError } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
-import { blocksProgress } from '../../../unhealthy.ts';
+import { blocksProgress } from '../../../unhealthy-reasons.ts';
 import { decodeQuery, type RequestTarget } from './url.ts';
 
 export interface HealthAnswer {

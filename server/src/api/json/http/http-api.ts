@@ -16,25 +16,25 @@ import type { Service } from '../../../service/service.ts';
 import type { SnapshotStream } from '../../../store.ts';
 import { Heartbeats } from '../../heartbeats.ts';
 import { closeAfterwards } from '../../http-headers.ts';
-import type { ReceiveBudget } from '../../received-bytes.ts';
+import type { ReceiveBudget } from '../../receive-budget.ts';
+import { longResultJson } from '../incremental-json.ts';
 import type { JsonApi } from '../json-api.ts';
-import { longResultJson } from '../long-lists.ts';
-import {
-  type StaticResponse,
-  pathsHint,
-  sendError,
-  sendStatic,
-  sendJson,
-  sendText,
-} from './answers.ts';
-import { jsonText, readBody } from './body.ts';
 import { electionPath, readLeader } from './election-route.ts';
 import { HealthEndpoints } from './health-endpoints.ts';
 import { HttpCall } from './http-call.ts';
 import { KeyRoutes, keyPath } from './key-routes.ts';
+import { jsonText, readBody } from './request-body.ts';
+import {
+  pathsHint,
+  type StaticResponse,
+  sendError,
+  sendJson,
+  sendStatic,
+  sendText,
+} from './send-response.ts';
+import { WatchStreamResponse } from './sse-watch.ts';
 import { type RequestTarget, splitTarget } from './url.ts';
 import { parseWatchQuery, selectorsOf } from './watch-query.ts';
-import { WatchStreamResponse } from './watch-stream.ts';
 
 export interface HttpApiOptions {
   readonly api: JsonApi;

@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import test from 'node:test';
 import { anyone } from '../../../service/caller.ts';
-import { SendBudget } from '../../unread-bytes.ts';
+import { SendBudget } from '../../send-budget.ts';
 import { HttpCall } from './http-call.ts';
 
 test('when the response budget is exhausted, large reads are refused, but completed writes are answered', async () => {

@@ -1,8 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import { TableError } from '@lockstep/client/protocol';
 import type { Caller } from '../../../service/caller.ts';
-import { largeBytes, type SendBudget, SendBudgetShare } from '../../unread-bytes.ts';
-import type { CallContext } from '../methods/method.ts';
+import { largeBytes, type SendBudget, SendBudgetShare } from '../../send-budget.ts';
+import type { CallContext } from '../methods/method-types.ts';
 
 /** A call over HTTP, whose answer is buffered until the client has read it. */
 export class HttpCall implements CallContext {

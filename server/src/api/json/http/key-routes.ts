@@ -16,12 +16,12 @@ import {
   wireFromBytes,
 } from '@lockstep/client/protocol';
 import { matchesEtag } from '../../http-headers.ts';
-import type { ReceiveBudget } from '../../received-bytes.ts';
+import type { ReceiveBudget } from '../../receive-budget.ts';
 import type { JsonApi } from '../json-api.ts';
-import type { CallContext } from '../methods/method.ts';
-import { sendStatic, sendJson, sendText } from './answers.ts';
-import { readBody } from './body.ts';
+import type { CallContext } from '../methods/method-types.ts';
 import { extractLongPoll, LongPolls } from './long-polls.ts';
+import { readBody } from './request-body.ts';
+import { sendJson, sendStatic, sendText } from './send-response.ts';
 import { decodePercent, queryNames, queryParams, type RequestTarget } from './url.ts';
 import { selectorsOf } from './watch-query.ts';
 
@@ -115,7 +115,12 @@ export class KeyRoutes {
     if (wait !== undefined) {
       const { serializable = false } = params;
       const [selector = {}] = selectorsOf(params);
-      await this.#longPolls.changed(request, response, { ...wait, selector, serializable }, context);
+      await this.#longPolls.changed(
+        request,
+        response,
+        { ...wait, selector, serializable },
+        context,
+      );
       if (response.destroyed) return;
     }
     const result = await this.#api.call('kv.range', params, context);

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { type KeySelector, limits, TableError } from '@lockstep/client/protocol';
 import type { JsonApi } from '../json-api.ts';
-import type { CallContext } from '../methods/method.ts';
+import type { CallContext } from '../methods/method-types.ts';
 import type { ConnectionWatches } from '../watches.ts';
 
 /** The default long poll duration, chosen to stay below nginx's 60 s response timeout. */

@@ -7,8 +7,8 @@ import {
 } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { AuthPermission, NewPassword, Stamped } from '../../../store.ts';
-import { decodeRange } from '../keys.ts';
-import type { MethodGroup } from './method.ts';
+import { decodeRange } from '../key-value-codec.ts';
+import type { MethodGroup } from './method-types.ts';
 
 export function authMethods(service: Service): MethodGroup<'auth.'> {
   const changed = ({ stamp }: Stamped<object>): AuthChangeResult => ({

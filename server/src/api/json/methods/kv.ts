@@ -1,19 +1,25 @@
 import { limits, type ScanResult } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { ScanReply, Stamped } from '../../../store.ts';
-import { estimateBytes, pairOverheadBytes, decodeAfter, decodeRange, wirePairs } from '../keys.ts';
 import {
-  validateOnce,
+  decodeAfter,
+  decodeRange,
+  estimateBytes,
+  pairOverheadBytes,
+  wirePairs,
+} from '../key-value-codec.ts';
+import {
   deleteRangeRequest,
   putRequest,
   rangeRequest,
   readOptions,
+  validateOnce,
 } from '../requests.ts';
 import { buildWhenWritable, type ResultBuilder, resultBuilder } from '../result-builder.ts';
-import { countQueue } from './count-queue.ts';
-import { historyMethods } from './history.ts';
-import type { MethodGroup } from './method.ts';
-import { scanQueue } from './scan-queue.ts';
+import { countQueue } from './count-lock-queue.ts';
+import { historyMethods } from './key-history.ts';
+import type { MethodGroup } from './method-types.ts';
+import { scanQueue } from './scan-lock-queue.ts';
 import { txnMethod } from './txn.ts';
 
 /**

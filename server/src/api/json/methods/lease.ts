@@ -1,8 +1,8 @@
 import { noLease, wireFromBytes } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
-import { mapInSlices } from '../long-lists.ts';
+import { mapInSlices } from '../incremental-json.ts';
 import { validateOnce } from '../requests.ts';
-import type { MethodGroup } from './method.ts';
+import type { MethodGroup } from './method-types.ts';
 
 export function leaseMethods(service: Service): MethodGroup<'lease.'> {
   return {

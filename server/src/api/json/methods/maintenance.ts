@@ -1,7 +1,7 @@
 import { type StatusResult, TableError } from '@lockstep/client/protocol';
 import type { Service } from '../../../service/service.ts';
-import { decodeRange } from '../keys.ts';
-import type { MethodGroup } from './method.ts';
+import { decodeRange } from '../key-value-codec.ts';
+import type { MethodGroup } from './method-types.ts';
 
 export function maintenanceMethods(service: Service): MethodGroup<'maintenance.'> {
   return {

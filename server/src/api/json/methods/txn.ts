@@ -4,7 +4,7 @@ import { isReadOnly } from '../../../store.ts';
 import { validateOnce } from '../requests.ts';
 import { buildWhenWritable, resultBuilder } from '../result-builder.ts';
 import { txnRequest } from '../txn-request.ts';
-import type { Method } from './method.ts';
+import type { Method } from './method-types.ts';
 
 export function txnMethod(service: Service): Method<'kv.txn'> {
   return (params, store, context) => {

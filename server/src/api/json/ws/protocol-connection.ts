@@ -21,11 +21,11 @@ import {
   type WatchEndParams,
 } from '@lockstep/client/protocol';
 import { afterLogin, anyone, type Caller } from '../../../service/caller.ts';
-import { unavailableError } from '../../../unhealthy.ts';
+import { unavailableError } from '../../../unhealthy-reasons.ts';
+import { longResultJson } from '../incremental-json.ts';
 import type { JsonApi } from '../json-api.ts';
-import { ConnectionTurns } from '../lock-turns.ts';
-import { longResultJson } from '../long-lists.ts';
-import type { CallContext } from '../methods/method.ts';
+import { ConnectionTurns } from '../lock-turn-notifications.ts';
+import type { CallContext } from '../methods/method-types.ts';
 import type { ConnectionWatches } from '../watches.ts';
 
 export interface ProtocolTransport {

@@ -15,11 +15,11 @@ import { Heartbeats } from '../../heartbeats.ts';
 import {
   type IncompleteMessageLimits,
   limitIncompleteMessages,
-} from '../../incomplete-messages.ts';
+} from '../../websocket-message-limits.ts';
 import type { JsonApi } from '../json-api.ts';
-import { UnhealthyNotifier } from './health-notices.ts';
 import { FlushScheduler, Outbox } from './outbox.ts';
 import { ProtocolConnection } from './protocol-connection.ts';
+import { UnhealthyNotifier } from './unhealthy-notifier.ts';
 
 export interface WebSocketApiOptions extends IncompleteMessageLimits {
   readonly api: JsonApi;

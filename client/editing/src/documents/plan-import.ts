@@ -1,0 +1,223 @@
+/** Finds the entries of a folder after an import. Unchanged values keep their bytes. */
+
+import {
+  DocumentError,
+  type DocumentObject,
+  type DocumentValue,
+  describedFolder,
+  isAlwaysText,
+  isDocumentObject,
+  isSame,
+  jsonText,
+  kindOf,
+  storedText,
+  stringIn,
+  unknownKind,
+  valueIn,
+} from '@lockstep/client/internal';
+import {
+  byName,
+  type Entries,
+  type Entry,
+  type FileStyle,
+  type FolderContent,
+  filterEntries,
+  isSameKind,
+  mergeEntries,
+  reorderedSections,
+  sectionsOf,
+  typedValue,
+} from '../entries/entries.ts';
+import type { Folder } from '../entries/read-entries.ts';
+import type { DocumentFormat } from './formats.ts';
+import type { FileContent } from './read-document.ts';
+
+export interface ImportRequest {
+  readonly content: FileContent;
+  readonly format: DocumentFormat;
+  readonly deletes: boolean;
+}
+
+export interface ImportPlan extends FolderContent {
+  /** The entries that the file has. */
+  readonly imported: Entries;
+  /** Entries that are missing from the file but are kept, because exports never include them. */
+  readonly unseen: Entries;
+}
+
+/** @throws DocumentError */
+export function planImport(
+  request: ImportRequest,
+  now: Folder,
+  createRevisionOf: (entry: Entry) => number,
+): ImportPlan {
+  const { format, deletes } = request;
+  const { exported } = now;
+  const isOlder = (one: Entry, other: Entry): boolean =>
+    createRevisionOf(one) < createRevisionOf(other);
+  const { imported, equal } = entriesOf(request, now);
+  const unseen = filterEntries(now.entries, (entry) => {
+    if (exported.has(entry.name) || imported.has(entry.name)) return false;
+    const outer = sectionsOf(entry.name).flatMap((name) => now.entries.get(name) ?? []);
+    // Keep an entry that exports omit, unless it is left over from a section that an import
+    // replaced with a value. That section must not reappear later.
+    return outer
+      .filter(({ name }) => exported.has(name))
+      .every(
+        (one) => imported.has(one.name) && !(one.document !== undefined && isOlder(entry, one)),
+      );
+  });
+  const staying = filterEntries(now.entries, ({ name }) => {
+    if (imported.has(name) || unseen.has(name)) return true;
+    // When an object stored as a single key changes, it absorbs the keys below it.
+    const whole = sectionsOf(name).find(
+      (one) => imported.has(one) && isNonEmptyObject(exported.get(one)),
+    );
+    return whole === undefined ? !deletes : equal.has(whole);
+  });
+  const reshapes = changesStructure(request, now, imported);
+  const changed = [...imported.values()].filter(({ name }) => !equal.has(name));
+  const needsKind = ({ name, kind }: Entry): boolean =>
+    now.hidden.length > 0 || !isSameKind(now.entries.get(name)?.kind ?? kind, kind);
+  if (!reshapes && !(format !== 'env' && changed.some(needsKind))) {
+    const entries = [...staying.values()].map((old) => ({
+      ...old,
+      text: (imported.get(old.name) ?? old).text,
+    }));
+    return { entries: byName(entries), forms: now.forms, imported, unseen };
+  }
+  // Exported `.env` files are sorted, so ignore the file's order for names that already have a
+  // position.
+  const placed = filterEntries(
+    staying,
+    ({ name, document }) => imported.has(name) && document !== undefined,
+  );
+  const ordered = format === 'env' ? new Map([...placed, ...imported]) : imported;
+  const forms = new Map(now.forms).set('', styleAfterImport(request, now, reshapes));
+  return { entries: mergeEntries(staying, ordered), forms, imported, unseen };
+}
+
+/**
+ * Returns an entry for each leaf value, and the names of the unchanged ones. A list counts as one
+ * value, because users edit it as a whole, as does an object that is already stored as a single
+ * key.
+ */
+function entriesOf(
+  { content, format }: ImportRequest,
+  now: Folder,
+): { readonly imported: Entries; readonly equal: ReadonlySet<string> } {
+  const { exported } = now;
+  const imported = new Map<string, Entry>();
+  const equal = new Set<string>();
+  const entryOf = (name: string, path: readonly string[], value: DocumentValue): Entry => {
+    const entry = { name, path, text: storedText(value), kind: kindOf(value), document: '' };
+    const [old, shown] = [now.entries.get(name), exported.get(name)];
+    if (old === undefined) return entry;
+    // A `.env` file has no types, so it changes none.
+    if (format === 'env') return { ...entry, kind: old.kind };
+    if (shown === undefined || !isEqualIn(format, shown, value)) return entry;
+    equal.add(name);
+    // The file may be an export in which this user got the wrong type.
+    const isGuess = old.kind === unknownKind && now.hidden.length > 0 && !isAlwaysText(old.text);
+    const takesKind = !isGuess && isSame(valueIn(old.text, entry.kind), shown);
+    return { ...entry, text: old.text, kind: takesKind ? entry.kind : old.kind };
+  };
+  const add = (object: DocumentObject, before: readonly string[]): void => {
+    for (const [last, value] of object) {
+      const path = [...before, last];
+      const name = path.join('/');
+      if (isNonEmptyObject(value) && !isNonEmptyObject(exported.get(name))) add(value, path);
+      else if (imported.has(name))
+        throw new DocumentError(`two values map to the same key, ${name}`);
+      else if (describedFolder(name) !== undefined)
+        throw new DocumentError(`the name ${name} is reserved`);
+      else imported.set(name, entryOf(name, path, value));
+    }
+  };
+  add(content.value, []);
+  return { imported, equal };
+}
+
+/**
+ * Compares two values as the format sees them. Only YAML distinguishes quoted from unquoted
+ * strings.
+ */
+function isEqualIn(format: DocumentFormat, one: DocumentValue, other: DocumentValue): boolean {
+  return format === 'yaml' ? isSame(one, other) : jsonText(one) === jsonText(other);
+}
+
+/**
+ * Returns whether writing the values alone would fail to reproduce the file's names, types and
+ * order.
+ */
+function changesStructure(
+  { content, format }: ImportRequest,
+  now: Folder,
+  imported: Entries,
+): boolean {
+  for (const entry of imported.values()) {
+    const old = now.entries.get(entry.name);
+    if (old === undefined) return true;
+    if (isSameKind(old.kind, entry.kind)) continue;
+    if (!isSame(valueIn(entry.text, old.kind), typedValue(entry))) return true;
+  }
+  if (format === 'env') return false;
+  const stored = [now.form, ...now.forms.values()].flatMap((form) => form?.plainNames ?? []);
+  if (format === 'yaml' && !hasSameQuoting(content, [...new Set(stored)])) return true;
+  return reorderedSections(now.entries, imported).length > 0;
+}
+
+function styleAfterImport(
+  { content, format, deletes }: ImportRequest,
+  now: Folder,
+  reshapes: boolean,
+): FileStyle {
+  const own = now.forms.get('');
+  const old = own?.plainNames ?? [];
+  const others = deletes ? [] : withoutNamesOf(content.value, old);
+  const staysFlat =
+    !reshapes || format === 'env' || (now.entries.size > 0 && isFlatList(content.value));
+  return {
+    indent: format === 'env' ? (own?.indent ?? content.indent) : content.indent,
+    plainNames: content.plainNames === undefined ? old : [...content.plainNames, ...others],
+    isFlat: now.form?.isFlat !== false && staysFlat,
+  };
+}
+
+/**
+ * Returns true for the flat format that `lockstep files` uses for keys that aren't part of a
+ * document.
+ */
+function isFlatList(document: DocumentObject): boolean {
+  return [...document.values()].every((value) => stringIn(value) !== undefined);
+}
+
+function isNonEmptyObject(value: DocumentValue | undefined): value is DocumentObject {
+  return value !== undefined && isDocumentObject(value) && value.size > 0;
+}
+
+/** Returns whether an export would leave the same names unquoted as the file does. */
+function hasSameQuoting(
+  { value, plainNames = [] }: FileContent,
+  stored: readonly string[],
+): boolean {
+  const absent = new Set(withoutNamesOf(value, stored));
+  return (
+    stored
+      .filter((name) => !absent.has(name))
+      .sort()
+      .join() === plainNames.toSorted().join()
+  );
+}
+
+function withoutNamesOf(document: DocumentObject, names: readonly string[]): string[] {
+  const used = names.length === 0 ? undefined : collectNames(document, new Set());
+  return names.filter((name) => !used?.has(name));
+}
+
+function collectNames(value: DocumentValue, names: Set<string>): Set<string> {
+  if (isDocumentObject(value)) for (const name of value.keys()) names.add(name);
+  if (isDocumentObject(value) || Array.isArray(value))
+    for (const item of value.values()) collectNames(item, names);
+  return names;
+}

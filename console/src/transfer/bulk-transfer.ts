@@ -1,0 +1,223 @@
+import type { Client } from '@lockstep/client';
+import { pause, systemClock } from '@lockstep/client/internal';
+import {
+  type Comparison,
+  type Difference,
+  GuardedWrite,
+  isMetadataChange,
+  type Plan as KeyPlan,
+  planOf,
+} from '@lockstep/editing';
+import { formatOf } from '@lockstep/editing/formats';
+import { ForgottenError } from '@lockstep/editing/moves';
+import { textOfFile } from '@lockstep/editing/read';
+import { bytesText, countOf, countText, failureText } from '../page/format.ts';
+import { maskedText } from '../values/mask-secrets.ts';
+import {
+  type BulkOperation,
+  comparisonOf,
+  type TransferChoices,
+  targetOf,
+  undoComparison,
+} from './bulk-comparisons.ts';
+import { fileBytesMax } from './export.ts';
+
+/** Values are kept in memory for only this many differences. */
+const shownMax = 200;
+const debounceMs = 250;
+
+export interface Plan extends KeyPlan {
+  readonly shown: readonly Difference[];
+  readonly notes: readonly string[];
+}
+
+export interface TransferResult {
+  readonly count: number;
+  readonly verb: 'deleted' | 'changed';
+  readonly undo: Comparison;
+}
+
+/** A copy, rename, import, deletion, restore or undo of many keys. It shows the differences first, and writes only those. */
+export class Transfer {
+  readonly job: BulkOperation;
+  readonly #client: Client;
+  readonly #changed: () => void;
+  #choices: TransferChoices;
+  #plan: Plan | undefined;
+  #state: 'idle' | 'comparing' | 'writing' = 'idle';
+  #fault: string | undefined;
+  #hasMissingHistory = false;
+  #hidesText = false;
+  #stop = new AbortController();
+
+  constructor(client: Client, job: BulkOperation, changed: () => void) {
+    this.job = job;
+    this.#client = client;
+    this.#changed = changed;
+    const isDuplicate = job.kind === 'copy' && job.exact === true;
+    const to = job.kind === 'undo' ? '' : isDuplicate ? `${job.from}-copy` : job.from;
+    this.#choices = {
+      to,
+      deletes: false,
+      text: '',
+      format: 'json',
+      time: undefined,
+      isPartial: false,
+    };
+    this.compare();
+  }
+
+  get choices(): TransferChoices {
+    return this.#choices;
+  }
+
+  get target(): string {
+    return targetOf(this.job, this.#choices);
+  }
+
+  /**
+   * The changes to write. While the state is `comparing`, they still reflect the user's previous
+   * input.
+   */
+  get plan(): Plan | undefined {
+    return this.#plan;
+  }
+
+  get state(): 'idle' | 'comparing' | 'writing' {
+    return this.#state;
+  }
+
+  get canWrite(): boolean {
+    return this.#state === 'idle' && (this.#plan?.changes.length ?? 0) > 0;
+  }
+
+  get fault(): string | undefined {
+    return this.#fault;
+  }
+
+  /** True if the history of some keys no longer reaches back to a selected restore time. */
+  get hasForgotten(): boolean {
+    return this.#hasMissingHistory;
+  }
+
+  /**
+   * Whether the imported file's text is hidden, because it has secrets that the user hasn't
+   * revealed.
+   */
+  get hidesText(): boolean {
+    return this.#hidesText;
+  }
+
+  showText(): void {
+    this.#hidesText = false;
+    this.#changed();
+  }
+
+  choose(choices: Partial<TransferChoices>): void {
+    if (this.#state === 'writing') return;
+    this.#choices = { ...this.#choices, ...choices };
+    this.compare(debounceMs);
+  }
+
+  /** Takes the text and the format from a file. Never rejects. */
+  async open(file: File): Promise<void> {
+    try {
+      if (file.size > fileBytesMax) {
+        throw new Error(
+          `it is larger than ${bytesText(fileBytesMax)}; import it with "lockstep import FILE PREFIX"`,
+        );
+      }
+      const text = textOfFile(new Uint8Array(await file.arrayBuffer()));
+      this.#hidesText = maskedText(text).secrets.length > 0;
+      this.choose({ text, format: formatOf(file.name) ?? this.#choices.format });
+    } catch (error) {
+      this.#stop.abort();
+      this.#end(undefined, `Could not read ${file.name}. ${failureText(error)}`);
+    }
+  }
+
+  /** Recomputes the plan after a delay. @param fault an error to keep showing. */
+  compare(afterMs = 0, fault?: string): void {
+    this.#stop.abort();
+    this.#stop = new AbortController();
+    const { signal } = this.#stop;
+    this.#state = 'comparing';
+    this.#fault = fault;
+    this.#changed();
+    pause(systemClock, afterMs, signal)
+      .then(() => this.#newPlan(signal))
+      .then(
+        (plan) => signal.aborted || this.#end(plan, fault),
+        (error: unknown) => {
+          if (signal.aborted) return;
+          this.#hasMissingHistory ||= error instanceof ForgottenError;
+          this.#end(undefined, fault ?? failureText(error, 'read these keys'));
+        },
+      );
+  }
+
+  /**
+   * Writes the plan. On failure, returns undefined and shows the remaining changes. Never rejects.
+   */
+  async write(): Promise<TransferResult | undefined> {
+    if (this.#plan === undefined || !this.canWrite) return undefined;
+    const { changes, comparison } = this.#plan;
+    this.#state = 'writing';
+    this.#changed();
+    const writing = new GuardedWrite(this.#client, this.#plan);
+    try {
+      await writing.run();
+      const count =
+        changes.filter((change) => !isMetadataChange(change)).length +
+        this.#plan.retyped.filter(({ keepsText }) => keepsText).length;
+      const deleted = changes.filter(
+        (one) => one.type === 'delete' && !isMetadataChange(one),
+      ).length;
+      return {
+        count,
+        verb: count > 0 && deleted === count ? 'deleted' : 'changed',
+        undo: undoComparison(this.#client, comparison, changes, writing.revisions),
+      };
+    } catch (error) {
+      const count = writing.written;
+      const done =
+        count === 0
+          ? ''
+          : ` ${countText(count)} of ${countOf(changes.length, 'key')} had already been written.`;
+      this.compare(0, failureText(error, 'change these keys') + done);
+      return undefined;
+    }
+  }
+
+  close(): void {
+    this.#stop.abort();
+  }
+
+  #end(plan: Plan | undefined, fault: string | undefined): void {
+    this.#plan = plan;
+    this.#fault = fault;
+    this.#state = 'idle';
+    this.#changed();
+  }
+
+  async #newPlan(signal: AbortSignal): Promise<Plan | undefined> {
+    signal.throwIfAborted();
+    const notes = new Set<string>();
+    const comparison = await comparisonOf(this.#client, this.job, this.#choices, (note) =>
+      notes.add(note),
+    );
+    if (comparison === undefined) return undefined;
+    const first: Difference[] = [];
+    const byType: Record<Difference['type'], Difference[]> = { delete: [], change: [], add: [] };
+    let count = 0;
+    const plan = await planOf(this.#client, comparison, (difference) => {
+      signal.throwIfAborted();
+      count++;
+      for (const list of [first, byType[difference.type]])
+        if (list.length < shownMax) list.push(difference);
+    });
+    // If there are too many differences to show, list additions last, because they destroy no data.
+    const shown = count <= shownMax ? first : Object.values(byType).flat().slice(0, shownMax);
+    return { ...plan, shown, notes: [...notes] };
+  }
+}

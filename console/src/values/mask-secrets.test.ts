@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { dots, maskedText } from './mask-secrets.ts';
+
+test('a value is hidden whole if the name of its key tells of a secret', () => {
+  const names = [
+    'db/password',
+    'DB_PASS',
+    'stripe/apiKey',
+    'tls.key',
+    'app/secrets/a',
+    'token',
+    'dbPass',
+    'password-copy',
+  ];
+  for (const key of names) assert.equal(maskedText('12345', key).text, dots, key);
+  for (const key of ['token-ttl', 'bypass', 'password/min-length', 'sort-key']) {
+    assert.equal(maskedText('12345', key).text, '12345', key);
+  }
+  assert.equal(maskedText('true', 'require-password').text, 'true');
+});
+
+test('only the secret parts of other values are hidden', () => {
+  for (const [text, shown] of [
+    ['postgres://app:p@ss@db:5432/shop', 'postgres://app:•@db:5432/shop'],
+    ['{"user":"a","dbPassword": "x\\"y","port":1}', '{"user":"a","dbPassword": "•","port":1}'],
+    ['{"tokens":["a","b"],"pwd":1234}', '{"tokens":•,"pwd":•}'],
+    ['postgres://app:ab/cd@db', 'postgres://app:•@db'],
+    ['{"secrets":{"a":"}","b":{"c":[1]}},"port":1}', '{"secrets":•,"port":1}'],
+    ['{"text":"{\\"password\\":\\"x\\"}"}', '{"text":"{\\"password\\":\\"•\\"}"}'],
+    ['[{"name":"DB_PASSWORD", "value":"x"}]', '[{"name":"DB_PASSWORD", "value":"•"}]'],
+    [
+      '- name: DB_PASSWORD\n  value: x\n- name: A\n  value: b',
+      '- name: DB_PASSWORD\n  value: •\n- name: A\n  value: b',
+    ],
+    ['secrets:\n  a: x\n  b: y\nport: 1', 'secrets:•\nport: 1'],
+    ['secrets:\n  a: x\n\n  b: y\n\nport: 1', 'secrets:•\n\nport: 1'],
+    ['password: | # note\n  x\nport: 1', 'password: |•\nport: 1'],
+    ['secrets:  # note\n  a: x\n# more\n  b: y\nport: 1', 'secrets:  # note•\nport: 1'],
+    ['app:\n  tokens:\n  - x\n  - y\n  port: 1', 'app:\n  tokens:•\n  port: 1'],
+    ['db: {user: a, password: two words, port: 1}', 'db: {user: a, password: •, port: 1}'],
+    ['<user>a</user><password>b</password>', '<user>a</user><password>•</password>'],
+    ['user: a\npassword: two words\nport: 1', 'user: a\npassword: •\nport: 1'],
+    ['db:\n  secret: |\n    one\n    two\n  port: 1', 'db:\n  secret: |•\n  port: 1'],
+    ["HOST=a\nAPI_KEY='abc'", 'HOST=a\nAPI_KEY=•'],
+    ['Server=db;Password=abc;Port=1', 'Server=db;Password=•;Port=1'],
+    ['-----BEGIN PRIVATE KEY-----\nAAAA\n-----END', '-----BEGIN PRIVATE KEY-----•-----END'],
+    [`use ghp_${'a'.repeat(36)}`, 'use •'],
+    ['https://example.com:8443/a@b', 'https://example.com:8443/a@b'],
+  ] as const) {
+    assert.equal(maskedText(text).text, shown.replaceAll('•', dots));
+  }
+});

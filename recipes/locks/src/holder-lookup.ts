@@ -1,0 +1,54 @@
+/** Small reads that show why an entry is still waiting. */
+import { type KeyValue, type Operation, op, type RangeOptions } from '@lockstep/client';
+import { holderOf } from './holder-info.ts';
+import type { LockSpec } from './lock-spec.ts';
+import { queueOfEntry } from './name.ts';
+import { permitIn } from './permit-queue.ts';
+import type { QueueEntry } from './queue-entry.ts';
+
+export type KeyRead = Operation<readonly KeyValue[]>;
+
+/**
+ * Returns a read of the keys older than an entry. It fetches a few, because unrelated keys may be
+ * stored below a lock's name.
+ */
+function olderKeys(prefix: string, { token }: QueueEntry, order: RangeOptions): KeyRead {
+  const older = { maxCreateRevision: token - 1, sortTarget: 'create', limit: 4 } as const;
+  return op.range({ prefix }, { ...older, ...order }).map(({ kvs }) => kvs);
+}
+
+export function oldestKeys({ kind, name, scope }: LockSpec, entry: QueueEntry): KeyRead {
+  // Search both queues of a read-write lock. A reader waits only for writers, but they may be
+  // waiting for another reader.
+  return olderKeys(kind === 'rwlock' ? `${name}/` : scope, entry, { sortOrder: 'ascend' });
+}
+
+export function nearestKeys({ scope }: LockSpec, entry: QueueEntry): KeyRead {
+  return olderKeys(scope, entry, { sortOrder: 'descend', keysOnly: true });
+}
+
+/** Describes the oldest holder, if it is among the {@link oldestKeys}. */
+export function describeHolder(
+  { name, kind }: LockSpec,
+  oldest: readonly KeyValue[],
+  wallMs: number,
+): string | undefined {
+  const kv = oldest.find((one) => {
+    const queue = queueOfEntry(one);
+    return queue?.name === name && (queue.kind ?? 'mutex') === kind;
+  });
+  const isPermit = kind === 'semaphore';
+  if (kv === undefined || (isPermit && !permitIn(kv).isHeld)) return undefined;
+  const { identity, process, lease, since } = holderOf(kv);
+  const details = [...(identity && process ? [JSON.stringify(process)] : []), `lease ${lease}`];
+  const who = identity || process ? JSON.stringify(identity || process) : 'another program';
+  const heldMs = wallMs - (since?.getTime() ?? Infinity);
+  // Only a permit records when it was granted. Other entries record when they were requested.
+  const duration = heldMs >= 0 ? ` for ${isPermit ? '' : 'up to '}${formatDuration(heldMs)}` : '';
+  const held = `${isPermit ? 'a permit of ' : ''}${JSON.stringify(name)}`;
+  return `${who} (${details.join(', ')}) had held ${held}${duration}`;
+}
+
+function formatDuration(ms: number): string {
+  return ms < 1_000 ? `${Math.ceil(ms)} ms` : `${(ms / 1_000).toFixed(1)} s`;
+}

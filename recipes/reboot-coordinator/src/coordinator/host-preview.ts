@@ -1,0 +1,56 @@
+import type { Fleet } from '../policy/fleet.ts';
+import { PolicyError } from '../policy/policy-error.ts';
+import type { RebootRequest } from '../policy/records/record-types.ts';
+import { encodeHost } from '../policy/records/stored-host.ts';
+import type { Circumstances } from '../policy/rules/decision-inputs.ts';
+import { type HostStatus, statusOf } from '../policy/status.ts';
+import { recordCheck } from '../policy/steps/health.ts';
+import { type PatchIssue, setPatchIssue } from '../policy/steps/patch-issues.ts';
+import { requestReboot, withQueuePlace } from '../policy/steps/reboot-requests.ts';
+import { type HostFacts, registerHost } from '../policy/steps/registration.ts';
+import { HostRefusedError } from '../store/errors.ts';
+
+export interface HostPreview {
+  readonly facts: HostFacts;
+  /** The reboot request; undefined if the host does not need a reboot. */
+  readonly wish?: Pick<RebootRequest, 'reason' | 'target' | 'targetFault' | 'isLast'> | undefined;
+  /** The reason this host cannot reboot yet, if any. */
+  readonly obstacle?: PatchIssue | undefined;
+  /** Why the host's checks are failing, if they are. */
+  readonly red?: string | undefined;
+}
+
+/**
+ * Returns the status that the host would have after registering and requesting a reboot. Modifies `fleet`: pass a copy.
+ * @throws HostRefusedError when the host would be refused.
+ */
+export function previewHost(
+  fleet: Fleet,
+  { facts, wish, obstacle, red }: HostPreview,
+  what: Circumstances,
+): HostStatus {
+  const { id } = facts;
+  const host = fleet.hosts.get(id);
+  // Use the highest possible revision, so that a new request sorts to the end of the queue.
+  const revision = Number.MAX_SAFE_INTEGER;
+  try {
+    const joined = registerHost(host?.decoded, facts, what.now);
+    const seen =
+      red === undefined ? joined : recordCheck(joined.host, { cause: 'check', why: red });
+    const known = setPatchIssue(seen.host, obstacle, what.now) ?? seen;
+    const place = host?.revision ?? revision;
+    const next = wish && requestReboot(known.host, { ...wish, origin: 'source' }, what.now);
+    const record = encodeHost(
+      (next === undefined ? known : withQueuePlace(host?.phase, place, next)).host,
+    );
+    const key = fleet.keys.host(id);
+    fleet.apply(key, JSON.stringify(record), next === undefined ? place : revision);
+    const alive = { bootId: facts.bootId ?? 'unknown', instance: 'preview', tellsFaults: true };
+    fleet.apply(fleet.keys.alive(id), JSON.stringify(alive), revision);
+  } catch (error) {
+    throw error instanceof PolicyError ? new HostRefusedError(error.message) : error;
+  }
+  const found = statusOf(fleet, what).hosts.find((one) => one.id === id);
+  if (found === undefined) throw new HostRefusedError(`the record for host ${id} is invalid`);
+  return found;
+}

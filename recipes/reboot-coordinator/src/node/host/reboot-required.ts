@@ -1,0 +1,81 @@
+/** Tells whether a host needs a reboot, and which kernel the reboot would start. */
+import type { Need } from '../../agent/host.ts';
+import type { GrubTrials } from '../trial-boot/grub-trials.ts';
+import {
+  askAll,
+  autoSources,
+  debianPackages,
+  debianSource,
+  type Source,
+  type SourceContext,
+} from './builtin-reboot-sources.ts';
+import { type Kernels, olderKernelText, readKernels } from './installed-kernels.ts';
+import { needrestartName, needrestartSource } from './needrestart.ts';
+
+export interface NeedOptions extends Omit<SourceContext, 'signal'> {
+  /** The sources to poll. Defaults to the result of `autoSources`. */
+  readonly sources: readonly Source[] | undefined;
+  readonly trials: GrubTrials | undefined;
+  /** Whether the boot ID changes without a reboot of this machine. */
+  readonly isSimulatedBoot: boolean;
+}
+
+const mutedSource: Source = { name: debianSource.name, ask: async () => ({ needed: 'no' }) };
+
+export class RebootNeedDetector {
+  readonly #options: NeedOptions;
+  /** One needrestart source for all polls, because it caches its last result. */
+  readonly #needrestart: Source = needrestartSource();
+
+  constructor(options: NeedOptions) {
+    this.#options = options;
+  }
+
+  async sources(): Promise<readonly Source[]> {
+    if (this.#options.sources !== undefined) return this.#options.sources;
+    const found = await autoSources(this.#options);
+    return found.map((source) => (source.name === needrestartName ? this.#needrestart : source));
+  }
+
+  /** Returns whether a reboot is needed, without the target version. */
+  async ask(signal: AbortSignal): Promise<Need> {
+    const { root, env, timeoutMs, trials } = this.#options;
+    const heldBack = await trials?.heldBack();
+    const sources = await this.sources();
+    const mutesDebian = heldBack !== undefined && (await this.#isOnlyForBlockedKernels());
+    const asked = sources.map((one) =>
+      mutesDebian && one.name === debianSource.name ? mutedSource : one,
+    );
+    const need = await askAll(asked, { root, env, timeoutMs, signal });
+    if (signal.aborted) return { needed: 'unknown', why: 'aborted' };
+    if (need.needed === 'yes') return need;
+    // Request a reboot for an untested kernel, because nothing else would ever boot it.
+    const untried = await trials?.untried();
+    if (untried !== undefined)
+      return { needed: 'yes', reason: `the kernel ${untried} is installed` };
+    if (need.needed === 'unknown') return need;
+    if (heldBack !== undefined) {
+      const outdated = `kernel ${heldBack} is installed but blocked or paused, so the host is waiting for a newer one`;
+      return { needed: 'no', outdated, skipped: [heldBack] };
+    }
+    const kernels = await this.kernels();
+    const outdated = kernels && olderKernelText(kernels);
+    return outdated === undefined ? need : { needed: 'no', outdated };
+  }
+
+  /** Returns whether `/run/reboot-required` exists for kernels that a reboot would not start. */
+  async #isOnlyForBlockedKernels(): Promise<boolean> {
+    const { root, trials } = this.#options;
+    // Ignore `linux-base`, which Ubuntu lists along with each kernel.
+    const names = (await debianPackages(root)).filter((name) => name !== 'linux-base');
+    const isStopped = (name: string): boolean =>
+      trials?.isStopped(/^linux-\D+-(\d.*?)(?:-unsigned)?$/.exec(name)?.[1]) === true;
+    return names.length > 0 && names.every(isStopped);
+  }
+
+  async kernels(): Promise<Kernels | undefined> {
+    const { root, trials, isSimulatedBoot } = this.#options;
+    const kernels = isSimulatedBoot ? undefined : await readKernels(root);
+    return kernels && { ...kernels, next: (await trials?.untried()) ?? kernels.next };
+  }
+}

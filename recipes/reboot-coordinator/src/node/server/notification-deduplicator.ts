@@ -1,0 +1,49 @@
+import type { HistoryEntry, HistoryKind } from '../../policy/records/record-types.ts';
+
+const repeatAfterMs = 24 * 3_600_000;
+const entriesMax = 20_000;
+const resolvingKinds: readonly HistoryKind[] = [
+  'done',
+  'released',
+  'resumed',
+  'ordered',
+  'decommissioned',
+  'confirmed',
+  'resolved',
+];
+
+/**
+ * Detects history rows that repeat one from the last 24 hours, such as those of a host whose drain
+ * always fails.
+ */
+export class Deduplicator {
+  readonly #sent = new Map<string, HistoryEntry>();
+
+  isRepeated(entry: HistoryEntry): boolean {
+    const last = this.#sent.get(keyOf(entry));
+    return last !== undefined && entry.at - last.at < repeatAfterMs;
+  }
+
+  /** Records a row that has been sent. */
+  add(entry: HistoryEntry): void {
+    if (resolvingKinds.includes(entry.kind)) return this.resetAfter(entry);
+    if (this.#sent.size >= entriesMax) this.#sent.clear();
+    this.#sent.set(keyOf(entry), entry);
+  }
+
+  /** A row that ends a reboot or a problem resets deduplication for its host, group or fleet. */
+  resetAfter({ kind, host, group }: HistoryEntry): void {
+    if (!resolvingKinds.includes(kind)) return;
+    for (const [name, sent] of this.#sent) {
+      const isOther =
+        host === undefined ? group !== undefined && sent.group !== group : sent.host !== host;
+      if (!isOther) this.#sent.delete(name);
+    }
+  }
+}
+
+function keyOf({ kind, host, group, version, reason }: HistoryEntry): string {
+  // Ignore numbers in drain errors, which often contain a timestamp or a process ID.
+  const cause = kind === 'given back' ? reason?.replace(/\b\d+\b/g, '') : reason;
+  return JSON.stringify([kind, host, group, version, cause]);
+}

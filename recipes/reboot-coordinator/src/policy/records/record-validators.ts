@@ -1,0 +1,294 @@
+/**
+ * Validates a fleet's records. The compiler requires a validator for every field of each record
+ * type.
+ */
+
+import { isObject } from '@lockstep/client/internal/base';
+import { PolicyError } from '../policy-error.ts';
+import {
+  anyText,
+  count,
+  duration,
+  type Field,
+  type FieldsOf,
+  flag,
+  listOf,
+  oneOf,
+  openEnum,
+  optional,
+  type Reader,
+  reader,
+  record,
+  text,
+  texts,
+  time,
+} from './field-validators.ts';
+import type { Labels } from './labels.ts';
+import type { LastRun, RunRequest } from './record-types.ts';
+import {
+  type AliveRecord,
+  type CanaryPass,
+  type DeliveryFailure,
+  type Failure,
+  type FailureRecord,
+  type Grant,
+  type HistoryEntry,
+  type HostRecord,
+  hostStates,
+  type Order,
+  type PaceRecord,
+  type PassesRecord,
+  type PatchIssueCause,
+  type RebootRequest,
+  type RefusedMachine,
+  type SharedBackend,
+  type Stop,
+  type UnmetCondition,
+  type Verdict,
+  type VersionPauseRecord,
+} from './record-types.ts';
+
+const labels: Field<Labels> = (value): value is Labels =>
+  isObject(value) && Object.values(value).every(text);
+
+const sharedBackend: FieldsOf<SharedBackend> = {
+  name: text,
+  spares: count,
+  isUsed: flag,
+  isOfBalancers: optional(flag),
+};
+
+const failure: FieldsOf<Failure> = {
+  at: time,
+  reason: anyText,
+  version: optional(text),
+};
+
+const runRequest: FieldsOf<RunRequest> = {
+  id: text,
+  session: text,
+  hotfix: optional(openEnum()),
+  waitingSince: optional(time),
+  deferred: optional((value): value is RebootRequest => record(rebootRequest)(value)),
+  failure: optional(record({ ...failure, version: optional(anyText) })),
+};
+
+const lastRun: FieldsOf<LastRun> = {
+  id: text,
+  grant: text,
+  error: optional(anyText),
+  isHealthy: optional(flag),
+  failedAt: optional(time),
+};
+
+const rebootRequest: FieldsOf<RebootRequest> = {
+  run: optional(record(runRequest)),
+  at: time,
+  place: optional(count),
+  reason: anyText,
+  isOfSource: optional(flag),
+  target: optional(text),
+  targetFault: optional(text),
+  packages: optional(texts),
+  backends: optional(record({ session: text, at: time, shared: listOf(record(sharedBackend)) })),
+  isLast: optional(flag),
+  isAsking: flag,
+  notBefore: optional(time),
+  gaveBack: optional(anyText),
+  suspects: optional(texts),
+};
+
+const verdict: FieldsOf<Verdict> = {
+  at: time,
+  whyNot: optional(text),
+  suspects: optional(texts),
+};
+
+const grant: FieldsOf<Grant> = {
+  id: text,
+  at: time,
+  startBy: time,
+  rebootBy: optional(time),
+  bootId: optional(anyText),
+  version: optional(anyText),
+  wasRed: optional(flag),
+  needsVerdict: optional(flag),
+  drained: optional(record({ at: time, isRed: flag })),
+  verdict: optional(record(verdict)),
+  services: optional(texts),
+  backends: optional(texts),
+  installed: optional(texts),
+  isInstalling: optional(flag),
+  isRunning: optional(flag),
+  isFallingBack: optional(flag),
+  wait: optional(record({ what: text, until: time, isRed: optional(flag) })),
+};
+
+const refusedMachine: FieldsOf<RefusedMachine> = {
+  at: time,
+  why: text,
+  bootId: text,
+  credential: optional(text),
+  hardware: optional(text),
+  clone: optional(record({ name: text, seenAt: time })),
+};
+
+const host: FieldsOf<HostRecord> = {
+  id: text,
+  group: text,
+  zone: optional(text),
+  name: optional(text),
+  labels: optional(labels),
+  via: oneOf(['agent', 'fleetlock']),
+  state: oneOf(hostStates),
+  since: time,
+  bootId: optional(text),
+  version: optional(text),
+  running: optional(record({ version: text, since: time, pausedAt: optional(time) })),
+  credential: optional(text),
+  hardware: optional(text),
+  member: optional(text),
+  request: optional(record(rebootRequest)),
+  grant: optional(record(grant)),
+  overdueIn: optional(openEnum()),
+  isDrained: optional(flag),
+  refusedAt: optional(time),
+  refused: optional(listOf(record(refusedMachine))),
+  seenAt: optional(time),
+  leftAt: optional(time),
+  stoppedAt: optional(time),
+  lostAt: optional(time),
+  unfit: optional(text),
+  unfitSince: optional(time),
+  unfitCause: optional(openEnum()),
+  provenIn: optional(text),
+  askedIn: optional(text),
+  unknownNeed: optional(
+    record({
+      since: time,
+      why: text,
+      cause: optional(openEnum<PatchIssueCause>()),
+      skipped: optional(texts),
+    }),
+  ),
+  updatedAt: optional(time),
+  kernelChangedAt: optional(time),
+  installed: optional(record({ at: time, packages: texts })),
+  trying: optional(
+    record({
+      version: text,
+      packages: optional(texts),
+      isNewKernel: optional(flag),
+      forMs: duration,
+      redSince: optional(time),
+      isSuspect: optional(flag),
+    }),
+  ),
+  newKernels: optional(texts),
+  retesting: optional(record({ since: time, packages: texts })),
+  services: optional(texts),
+  earlier: optional(listOf(record({ version: text, ms: duration }))),
+  failure: optional(record({ ...failure, version: optional(anyText) })),
+  lastRun: optional(record(lastRun)),
+  loop: optional(record({ cause: anyText, boots: count })),
+  repeats: optional(record({ since: time, boots: count })),
+};
+export const readHost: Reader<HostRecord> = reader('host record', host);
+
+/** Parses a host's record. @throws PolicyError if it is invalid or has another host's ID. */
+export function readHostOf(id: string, json: string): HostRecord {
+  const found = readHost(json);
+  if (found.id === id) return found;
+  throw new PolicyError(`the host record has a different ID: ${JSON.stringify(found.id)}`);
+}
+
+const alive: FieldsOf<AliveRecord> = {
+  bootId: text,
+  instance: text,
+  session: optional(text),
+  tellsFaults: optional(flag),
+  knowsTarget: optional(flag),
+  hasChecks: optional(flag),
+  refusesCommands: optional(flag),
+  knowsNewKernel: optional(flag),
+  askedBy: optional(openEnum()),
+};
+export const readAlive: Reader<AliveRecord> = reader('agent session record', alive);
+
+export const order: FieldsOf<Order> = {
+  by: text,
+  reason: anyText,
+  at: time,
+  until: optional(time),
+  ignoresWindows: optional(flag),
+  isForRedHost: optional(flag),
+  isForGroup: optional(flag),
+};
+export const readOrder: Reader<Order> = reader('order', order);
+
+const failureRecord: FieldsOf<FailureRecord> = {
+  ...failure,
+  host: text,
+  group: text,
+  isCrash: optional(flag),
+  isFallback: optional(flag),
+  isNewKernel: optional(flag),
+  packages: optional(texts),
+};
+export const readFailure: Reader<FailureRecord> = reader('failure', failureRecord);
+
+const stop: FieldsOf<Stop> = {
+  at: time,
+  reason: text,
+  failures: optional(listOf(record(failureRecord))),
+};
+export const readStop: Reader<Stop> = reader('stop', stop);
+
+const versionPause: FieldsOf<VersionPauseRecord> = {
+  ...order,
+  stop: optional(record({ ...stop, pause: optional(record(order)) })),
+};
+export const readVersionPause: Reader<VersionPauseRecord> = reader('order', versionPause);
+
+const pass: FieldsOf<CanaryPass> = {
+  version: optional(text),
+  packages: optional(texts),
+  updatedAt: time,
+  healthyMs: duration,
+};
+const passes: FieldsOf<PassesRecord> = { passes: listOf(record(pass)) };
+export const readPasses: Reader<PassesRecord> = reader('canary record', passes);
+
+const pace: FieldsOf<PaceRecord> = {
+  grantedAt: optional(time),
+  releasedAt: optional(time),
+};
+export const readPace: Reader<PaceRecord> = reader('pace', pace);
+
+const unmet: FieldsOf<UnmetCondition> = {
+  at: time,
+  why: text,
+};
+export const readUnmet: Reader<UnmetCondition> = reader('condition result', unmet);
+
+const undelivered: FieldsOf<DeliveryFailure> = {
+  to: text,
+  from: anyText,
+  since: time,
+  why: anyText,
+  isDropped: flag,
+};
+export const readUndelivered: Reader<DeliveryFailure> = reader('webhook state', undelivered);
+
+const entry: FieldsOf<HistoryEntry> = {
+  kind: openEnum(),
+  at: time,
+  by: anyText,
+  host: optional(anyText),
+  name: optional(anyText),
+  group: optional(anyText),
+  grant: optional(anyText),
+  version: optional(anyText),
+  reason: optional(anyText),
+};
+export const readEntry: Reader<HistoryEntry> = reader('history entry', entry);

@@ -1,0 +1,228 @@
+import { messageOf } from '@lockstep/client/internal/base';
+import { TableError } from '@lockstep/client/protocol';
+import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
+import type { Caller } from '../../../service/caller.ts';
+import { largeBytes, type SendBudget } from '../../send-budget.ts';
+import type { CallCounts, CallRecorder } from '../grpc/call-counts.ts';
+import { timeoutMsOf } from '../grpc/deadline.ts';
+import { EncodedResponse, sizeOf } from '../grpc/encoded-response.ts';
+import type { Call, Method, RequestHandler, ResponseSink } from '../grpc/method-handlers.ts';
+import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
+
+export interface CallSink {
+  /** False while the client must read responses before more are written. */
+  readonly canSend: boolean;
+  /** Sends the only response of a unary call. */
+  answer(json: string): void;
+  /** Sends one response of a stream. */
+  result(json: string): void;
+  end(): void;
+  fail(error: GrpcError): void;
+}
+
+export interface JsonCallSetup {
+  /** The unread bytes of all clients. */
+  readonly unread: SendBudget;
+  /** Identifies the caller. @throws TableError for an invalid token. */
+  callerOf(call: Call): Caller;
+  readonly metadata: (name: string) => string | undefined;
+  failure(thrown: unknown): GrpcError;
+  readonly counts: CallCounts;
+}
+
+/**
+ * Runs one gRPC method with JSON messages, over HTTP or a WebSocket. Never throws; errors go to
+ * {@link CallSink.fail}.
+ */
+export class JsonCall implements Call {
+  readonly metadata: (name: string) => string | undefined;
+  readonly #method: Method;
+  readonly #setup: JsonCallSetup;
+  readonly #sink: CallSink;
+  readonly #recorder: CallRecorder;
+  #requests: RequestHandler<never> | undefined;
+  #answers: ResponseSink<unknown> | undefined;
+  #abort: AbortController | undefined;
+  #deadline: NodeJS.Timeout | undefined;
+  #onWritable: (() => void)[] = [];
+  #hasRun = false;
+  #isOver = false;
+  #caller: Caller | undefined;
+
+  constructor(method: Method, setup: JsonCallSetup, sink: CallSink) {
+    this.#method = method;
+    this.#setup = setup;
+    this.#sink = sink;
+    this.metadata = setup.metadata;
+    this.#recorder = setup.counts.start(method);
+  }
+
+  get caller(): Caller {
+    this.#caller ??= this.#setup.callerOf(this);
+    return this.#caller;
+  }
+
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  get signal(): AbortSignal {
+    this.#abort ??= new AbortController();
+    if (this.#isOver) this.#abort.abort();
+    return this.#abort.signal;
+  }
+
+  /** Starts the call. Must be called once, before the other methods. */
+  begin(): void {
+    try {
+      const ms = timeoutMs(this.metadata('grpc-timeout'));
+      if (ms !== undefined) this.#deadline = setTimeout(() => this.fail(deadlineError()), ms);
+      if (this.#method.kind === 'duplex') this.#runDuplex(this.#method);
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Handles one request. Resolves when the next request may be passed. A unary call ignores further requests. */
+  async take(text: string): Promise<void> {
+    if (this.#isOver) return;
+    try {
+      const method = this.#method;
+      this.#setup.counts.receivedBytes += text.length;
+      if (method.kind === 'duplex') {
+        // Handle no further request until the client has read its responses.
+        if (!this.#sink.canSend) await this.#waitForDrain();
+        await this.#requests?.take(decodeJson(method.input, text));
+      } else if (!this.#hasRun) {
+        this.#hasRun = true;
+        const request = decodeJson(method.input, text);
+        if (method.kind === 'unary') await this.#answer(await method.run(request, this));
+        else await this.#runStreaming(method, request);
+      }
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Called after the last request. A unary call without a request runs with an empty message, as in etcd. */
+  async ended(): Promise<void> {
+    if (this.#method.kind !== 'duplex') return this.take('{}');
+    if (!this.#isOver) this.#requests?.ended();
+  }
+
+  closed(): void {
+    this.#finish(grpcCodes.canceled);
+  }
+
+  /** Called when {@link CallSink.canSend} is true again. */
+  drained(): void {
+    for (const go of this.#onWritable.splice(0)) go();
+    if (!this.#isOver) this.#answers?.onWritable();
+  }
+
+  fail(thrown: unknown): void {
+    if (this.#isOver) return;
+    const error = thrown instanceof GrpcError ? thrown : this.#setup.failure(thrown);
+    this.#finish(error.code);
+    this.#sink.fail(error);
+  }
+
+  #finish(code: number): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#recorder.ended(code);
+    clearTimeout(this.#deadline);
+    this.#abort?.abort();
+    this.#requests?.closed();
+    for (const go of this.#onWritable.splice(0)) go();
+  }
+
+  async #answer(answer: unknown): Promise<void> {
+    const { unread } = this.#setup;
+    const size = sizeOf(answer);
+    if (unread.isUsedUp && size >= largeBytes) throw new TableError('too_many_requests');
+    await unread.capacity(size);
+    if (this.#isOver) return;
+    const incremental = answer instanceof EncodedResponse ? answer.incremental : undefined;
+    const json = incremental ? await incremental.json() : encodeJson(this.#method.output, answer);
+    if (this.#isOver) return;
+    this.#finish(grpcCodes.ok);
+    this.#setup.counts.sentBytes += json.length;
+    this.#sink.answer(json);
+  }
+
+  #sendResult(json: string): void {
+    if (this.#isOver) return;
+    this.#setup.counts.sentBytes += json.length;
+    this.#sink.result(json);
+  }
+
+  #end(): void {
+    if (this.#isOver) return;
+    this.#finish(grpcCodes.ok);
+    this.#sink.end();
+  }
+
+  async #runStreaming(method: Method & { kind: 'streaming' }, request: never): Promise<void> {
+    for await (const answer of method.run(request, this)) {
+      await this.#setup.unread.capacity(sizeOf(answer));
+      // Returning from the loop also closes the generator.
+      if (this.#isOver) return;
+      this.#sendResult(encodeJson(method.output, answer));
+      if (!this.#sink.canSend) await this.#waitForDrain();
+    }
+    this.#end();
+  }
+
+  #runDuplex(method: Method & { kind: 'duplex' }): void {
+    const sink = this.#sink;
+    const send = (encode: () => string): void => {
+      try {
+        if (!this.#isOver) this.#sendResult(encode());
+      } catch (error) {
+        this.fail(error);
+      }
+    };
+    const { unread } = this.#setup;
+    const resume = (): void => {
+      if (!this.#isOver) answers.onWritable();
+    };
+    const answers: ResponseSink<unknown> = {
+      canSend: () => sink.canSend && unread.canSend(resume),
+      onWritable: () => {},
+      send: (answer) => send(() => encodeJson(method.output, answer)),
+      sendEncoded: (...parts) => send(() => jsonOfBytes(method.output, Buffer.concat(parts))),
+      end: (error) => (error === undefined ? this.#end() : this.fail(error)),
+    };
+    this.#answers = answers;
+    const requests = method.run(this, answers);
+    if (this.#isOver) requests.closed();
+    else this.#requests = requests;
+  }
+
+  /** Resolves when more responses can be written, or when the call is over. */
+  #waitForDrain(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#isOver) resolve();
+      else this.#onWritable.push(resolve);
+    });
+  }
+}
+
+function deadlineError(): GrpcError {
+  return new GrpcError(grpcCodes.deadlineExceeded, 'context deadline exceeded');
+}
+
+/**
+ * Parses the `grpc-timeout` header.
+ * @throws GrpcError `invalidArgument` instead of `internal`, since HTTP clients set the header by
+ * hand.
+ */
+function timeoutMs(header: string | undefined): number | undefined {
+  try {
+    return timeoutMsOf(header);
+  } catch (error) {
+    const message = messageOf(error);
+    throw new GrpcError(grpcCodes.invalidArgument, message);
+  }
+}

@@ -1,0 +1,77 @@
+import { type WireKeyValue, wireFromBytes } from '@lockstep/client/protocol';
+import { isTombstone, type KeyValue } from '../core/model.ts';
+import { decodeChange } from '../core/raft/membership.ts';
+import { lockDirectory } from '../io/directory-lock.ts';
+import { SystemDisk } from '../io/system-disk.ts';
+import { buildOf, restoreMachine } from '../member/bootstrap.ts';
+import { readDataDirectory } from '../storage/data-directory.ts';
+import type { StorageIdentity } from '../storage/directory-identity.ts';
+import {
+  readSnapshot,
+  type SnapshotReader,
+  snapshotNamesNewestFirst,
+} from '../storage/snapshots/snapshot-reader.ts';
+import { recoverLog } from '../storage/wal/recovery.ts';
+import { existingDirectory } from './recover.ts';
+
+/** The writes of a log entry. */
+export interface LogWrites {
+  /** The log index. */
+  readonly entry: number;
+  readonly revision: number;
+  readonly events: readonly { readonly type: 'put' | 'delete'; readonly kv: WireKeyValue }[];
+}
+
+export interface WritesInLog {
+  readonly writes: readonly LogWrites[];
+  /** The first entry that the log still has. Earlier ones are part of a snapshot, and cannot be listed. */
+  readonly firstEntry: number;
+}
+
+/**
+ * Reads the writes in a stopped member's log, starting at entry `from` and including those not
+ * known to be committed. Modifies nothing.
+ * @throws Error if the directory is in use or not a data directory; CorruptionError.
+ */
+export async function readLogWrites(dataDir: string, from: number): Promise<WritesInLog> {
+  const location = existingDirectory(dataDir);
+  const disk = new SystemDisk(location, 'read');
+  const identity = readDataDirectory(disk)?.identity;
+  if (identity === undefined) {
+    throw new Error(`${location} is not a member's data directory; specify one with --data-dir`);
+  }
+  const lock = await lockDirectory(location);
+  try {
+    const snapshot = snapshotBefore(disk, identity, from);
+    const machine = restoreMachine(snapshot, buildOf({}));
+    const { entries } = recoverLog(disk, identity, snapshot.meta.index);
+    const writes: LogWrites[] = [];
+    for (const { index, kind, payload } of entries) {
+      if (index <= snapshot.meta.index) continue;
+      if (kind === 'membership') machine.applyMembership(decodeChange(payload));
+      if (kind === 'membership' || payload.length === 0) continue;
+      const { revision, events } = machine.apply(payload, index);
+      if (index < from || events.length === 0) continue;
+      writes.push({ entry: index, revision, events: events.map(wireEvent) });
+    }
+    return { writes, firstEntry: snapshot.meta.index + 1 };
+  } finally {
+    await lock.release();
+  }
+}
+
+/** Returns the newest snapshot before the entry `from`, or the oldest one. */
+function snapshotBefore(disk: SystemDisk, identity: StorageIdentity, from: number): SnapshotReader {
+  const all = snapshotNamesNewestFirst(disk).map((name) => readSnapshot(disk, name, identity));
+  const found = all.find(({ meta }) => meta.index < from) ?? all.at(-1);
+  if (found === undefined) throw new Error(`${disk.location} does not contain a snapshot`);
+  return found;
+}
+
+function wireEvent(kv: KeyValue): LogWrites['events'][number] {
+  const { key, value, ...numbers } = kv;
+  return {
+    type: isTombstone(kv) ? 'delete' : 'put',
+    kv: { key: wireFromBytes(key), value: wireFromBytes(value), ...numbers },
+  };
+}
