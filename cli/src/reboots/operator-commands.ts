@@ -95,7 +95,7 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
           await operator.resume(scope, reason);
           warnAfterResume(context.io, scope, { before, after: await status() });
         },
-        onLabelled: (hosts) => warnOfOtherPauses(context.io, hosts),
+        onLabeled: (hosts) => warnOfOtherPauses(context.io, hosts),
         done: 'is resumed',
       }),
   }),
@@ -247,14 +247,14 @@ interface TargetRequest {
   readonly order: string;
   readonly send: (operator: Operator, scope: Scope, reason: string) => Promise<void>;
   /** Called after the request with the hosts that match `--label`, in their previous state. */
-  readonly onLabelled?: (hosts: readonly HostStatus[]) => void;
+  readonly onLabeled?: (hosts: readonly HostStatus[]) => void;
   readonly done: string;
 }
 
 async function sendToTarget(
   context: Context,
   options: OptionsOf<typeof targetOptions>,
-  { order, send, onLabelled, done }: TargetRequest,
+  { order, send, onLabeled, done }: TargetRequest,
 ): Promise<Answer> {
   const { all = false, group, host, osVersion: version, label, reason = '' } = options;
   const { hostsWith, labelsOf } = await import('./labels.ts');
@@ -273,7 +273,7 @@ async function sendToTarget(
       const status = await operator.status();
       const found = hostsWith(status.hosts, labels);
       for (const { id } of found) await send(operator, { host: id }, reason);
-      onLabelled?.(found);
+      onLabeled?.(found);
       return found.map(({ id }) => id);
     });
     const title = hosts.length === 1 ? '1 host' : `each of ${hosts.length} hosts`;

@@ -45,7 +45,7 @@ function listenForExit(): Service['unfinished'][] {
 }
 
 /** Returns whether Node writes a report or a heap snapshot at SIGUSR2. */
-function dumpsAtSigusr2(): boolean {
+function dumpsOnSigusr2(): boolean {
   const { report, execArgv, env } = process;
   if (report?.reportOnSignal && report.signal === 'SIGUSR2') return true;
   return /--heapsnapshot[-_]signal[= ]"?SIGUSR2/.test([env.NODE_OPTIONS, ...execArgv].join(' '));
@@ -58,7 +58,7 @@ function listen(): Stop[] {
   const stops: Stop[] = [];
   let isStopping = false;
   const onSignal = (signal: Signal): void => {
-    if (isStopping || (signal === 'SIGUSR2' && dumpsAtSigusr2())) return;
+    if (isStopping || (signal === 'SIGUSR2' && dumpsOnSigusr2())) return;
     isStopping = true;
     void stopAll(stops, signal);
   };

@@ -9,7 +9,7 @@ import {
   archiveSince,
   type Build,
   checkSupported,
-  epochsSince,
+  epochsVersionMin,
   leaseUserSince,
   longCommandsSince,
   perUserEvictionSince,
@@ -121,7 +121,7 @@ export class Machine {
    * the entry.
    */
   reachTerm(term: number): void {
-    if (this.#clusterVersion < epochsSince) return;
+    if (this.#clusterVersion < epochsVersionMin) return;
     this.history = withTerm(this.history, term, this.store.writtenRevision + 1);
   }
 
@@ -157,7 +157,7 @@ export class Machine {
     const { reply, events, revision = this.store.writtenRevision } = ran;
     this.#schemas.written(events);
     const time = events[0]?.writtenAt ?? 0;
-    if (time > this.marks.time && this.#clusterVersion >= epochsSince)
+    if (time > this.marks.time && this.#clusterVersion >= epochsVersionMin)
       this.marks = { ...this.marks, time };
     return { origin, reply, revision, events };
   }

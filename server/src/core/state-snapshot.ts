@@ -5,7 +5,7 @@ import { Writer } from './base/codec.ts';
 import {
   archiveSince,
   authVersion,
-  epochsSince,
+  epochsVersionMin,
   historyVersion,
   leaseUserSince,
   promotionsSince,
@@ -65,7 +65,10 @@ export const leaseMessage: Message<LeaseRecord> = new Message({
 export const historyMessage: Message<History> = new Message({
   id: text(),
   formerClusterIds: texts(),
-  epochs: since(epochsSince, list(0, new Message<Epoch>({ term: count(), revision: count() }))),
+  epochs: since(
+    epochsVersionMin,
+    list(0, new Message<Epoch>({ term: count(), revision: count() })),
+  ),
 });
 
 export const watermarksMessage = new Message({
@@ -141,7 +144,7 @@ export class MachineImage {
     if (clusterVersion >= historyVersion) {
       yield* listChunks(sections.history, [history], write(historyMessage));
     }
-    if (clusterVersion >= epochsSince) {
+    if (clusterVersion >= epochsVersionMin) {
       yield* listChunks(sections.marks, [this.#tables.marks], write(watermarksMessage));
     }
     yield* listChunks(sections.leases, leases.records(), write(leaseMessage));

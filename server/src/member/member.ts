@@ -159,7 +159,7 @@ export class Member {
     this.hub = new WatchDispatcher(this.#machine.store);
     this.proposals = new Proposals(options, {
       machine: () => this.#machine,
-      highestForAll: () => this.#highestVersion(),
+      highestCommonVersion: () => this.#highestVersion(),
       onProposedAgain: (count) => reports.proposedAgain(count),
       seconds: () => this.time.seconds(),
     });
@@ -170,15 +170,7 @@ export class Member {
     this.quota = new Quota(this);
     this.foreignPeers = new ForeignPeers(ports, this);
     this.#notices = new CommitNotices(this.links, this.#clock);
-    const { voters } = this.raft.membership;
-    const isInMemberTable = () => this.#machine.members.get(options.memberId) !== undefined;
-    const hasPast = this.raft.term > genesisTerm || this.raft.lastIndex > genesisIndex;
-    this.#joining = new EmptyDiskVoteGuard(
-      this.links,
-      voters,
-      { ...options, hasPast },
-      isInMemberTable,
-    );
+    this.#joining = this.#createVoteGuard(options);
     this.membership = new MembershipKeeper(this, reports);
     const { files, snapshotBytes: lastBytes } = recovered;
     const { build } = recovered.machine;
@@ -217,6 +209,13 @@ export class Member {
       stopServing: () => this.hub.endAll('corrupt'),
       fail: (error) => this.fail(error),
     });
+  }
+
+  #createVoteGuard(options: MemberOptions): EmptyDiskVoteGuard {
+    const { voters } = this.raft.membership;
+    const isInMemberTable = () => this.#machine.members.get(options.memberId) !== undefined;
+    const hasPast = this.raft.term > genesisTerm || this.raft.lastIndex > genesisIndex;
+    return new EmptyDiskVoteGuard(this.links, voters, { ...options, hasPast }, isInMemberTable);
   }
 
   get machine(): Machine {
@@ -696,7 +695,7 @@ export class Member {
       leads: () => this.raft.role === 'leader',
       propose: (command, done) => this.propose(command, done),
       seconds: () => this.time.seconds(),
-      highestForAll: () => this.#highestVersion(),
+      highestCommonVersion: () => this.#highestVersion(),
       watchProgress: () => this.hub.progressDue(),
       compacted: () => this.hub.compacted(),
       corrupt: () => this.hub.endAll('corrupt'),

@@ -10,7 +10,7 @@ function proposalsAt(clusterVersion: number): Proposals {
     { incarnation: 1, raft: { uncommittedBytesMax: 1000, electionTicks: 10 } },
     {
       machine: () => ({ build: thisBuild, clusterVersion }),
-      highestForAll: () => undefined,
+      highestCommonVersion: () => undefined,
       onProposedAgain: () => {},
       seconds: () => 0,
     },

@@ -105,7 +105,7 @@ export class Proposals {
        * The highest cluster version that all members support; undefined until each member has reported its
        * versions.
        */
-      highestForAll: () => number | undefined;
+      highestCommonVersion: () => number | undefined;
       /** Called with the number of commands that are proposed again after a leader change. */
       onProposedAgain: (count: number) => void;
       /** Returns the time in seconds since 1970. */
@@ -118,7 +118,7 @@ export class Proposals {
     // more helpful `cluster_too_old`.
     this.#upgradeWaitTicksMax = 3 * raft.electionTicks;
     this.#machine = events.machine;
-    this.#highestCommonVersion = events.highestForAll;
+    this.#highestCommonVersion = events.highestCommonVersion;
     this.#onProposedAgain = events.onProposedAgain;
     this.#seconds = events.seconds;
     this.#lastBatch = firstRequestNumber(incarnation);

@@ -64,7 +64,7 @@ export class AuthorizedStore implements CallerStore {
       rule.authorize(caller, prepared, this.#store);
       try {
         const reply = await this.#store.run(name, prepared, withAuthInfo(options, caller.authInfo));
-        rule.authorizeReply?.(access.withCurrentRights(caller), reply, prepared);
+        rule.authorizeReply?.(access.withCurrentPermissions(caller), reply, prepared);
         return reply;
       } catch (error) {
         if (needsSchemaCheck(error) && options.checkedRevision === undefined) {
@@ -72,7 +72,7 @@ export class AuthorizedStore implements CallerStore {
         }
         const isOld = error instanceof TableError && error.code === 'auth_revision_old';
         if (!isOld || triesLeft <= 1) throw error;
-        caller = access.withCurrentRights(caller);
+        caller = access.withCurrentPermissions(caller);
       } finally {
         // Reauthorize a read even if it failed, since its error may reveal something about the
         // data.
@@ -120,7 +120,7 @@ export class AuthorizedStore implements CallerStore {
     request: Request,
   ): void {
     if (this.#store.auth() === view) return;
-    authorize(this.#setup.access.withCurrentRights(this.#caller), request, this.#store);
+    authorize(this.#setup.access.withCurrentPermissions(this.#caller), request, this.#store);
   }
 }
 

@@ -20,7 +20,7 @@ export class AccessControl {
    * @throws TableError `user_name_empty` for a caller without an identity; `invalid_auth_token` if its token
    * has expired or was issued before a password change; `no_leader` while authentication must be enabled first.
    */
-  withCurrentRights(caller: Caller): Caller {
+  withCurrentPermissions(caller: Caller): Caller {
     const view = this.#store.auth();
     if (!view.enabled && this.needsAuth) {
       throw new TableError('no_leader', 'etcdserver: no leader; authentication is not enabled yet');

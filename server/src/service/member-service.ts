@@ -60,7 +60,7 @@ export class MemberService extends Service {
   storeFor(method: CountedMethod, caller: Caller): CallerStore {
     const authenticated = anonymousMethods.has(method)
       ? caller
-      : this.#access.withCurrentRights(caller);
+      : this.#access.withCurrentPermissions(caller);
     return new AuthorizedStore(this.#setup, authenticated);
   }
 
@@ -69,7 +69,7 @@ export class MemberService extends Service {
   }
 
   longLivedCaller(caller: Caller): Caller {
-    return withoutExpiry(this.#access.withCurrentRights(caller));
+    return withoutExpiry(this.#access.withCurrentPermissions(caller));
   }
 
   queuePosition(
@@ -77,7 +77,7 @@ export class MemberService extends Service {
     caller: Caller,
     linearizable: boolean,
   ): Promise<Stamped<QueuePosition>> {
-    const current = this.#access.withCurrentRights(caller);
+    const current = this.#access.withCurrentPermissions(caller);
     authorize(current, 'read', { key: place.key, rangeEnd: emptyBytes });
     for (const queue of place.queues) authorize(current, 'read', queue);
     if (!linearizable) return this.#store.queuePosition(place);

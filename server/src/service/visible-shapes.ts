@@ -42,7 +42,7 @@ export class VisibleShapes {
       throw new TableError('invalid_params', 'set either params.revision or params.time');
     const { kv, isLater, stamp } = await this.#version(key, revision, time);
     // Permissions may have changed during the read.
-    const current = this.#access.withCurrentRights(caller);
+    const current = this.#access.withCurrentPermissions(caller);
     const text = kv && this.#visibleText(folder, kv, current);
     if (kv === undefined || text === undefined) return { stamp };
     return { stamp, shape: { text, modRevision: kv.modRevision, isLater } };

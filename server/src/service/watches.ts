@@ -269,7 +269,7 @@ export class WatchPermissions {
 
   /** @throws TableError if the caller may not read the ranges. */
   authorize(caller: Caller, ranges: readonly KeyRange[]): void {
-    const authenticated = this.#access.withCurrentRights(caller);
+    const authenticated = this.#access.withCurrentPermissions(caller);
     for (const range of ranges) authorize(authenticated, 'read', range);
   }
 

@@ -114,7 +114,7 @@ export const jobBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${jobs}/job-record.ts`,
-        find: 'if (!isBeside || marked === undefined) return undefined;',
+        find: 'if (!overlaps || marked === undefined) return undefined;',
         replace: 'if (run.number > 0) return undefined;',
       },
     ],
@@ -125,7 +125,11 @@ export const jobBugs: readonly PlantedBug[] = [
   {
     name: 'job-retries-used-by-a-deploy',
     edits: [
-      { file: `${jobs}/job-step.ts`, find: 'const stopsMax = 10;', replace: 'const stopsMax = 0;' },
+      {
+        file: `${jobs}/job-step.ts`,
+        find: 'const freeRetriesMax = 10;',
+        replace: 'const freeRetriesMax = 0;',
+      },
     ],
     effect: 'A rolling deploy uses up the retries of a run.',
     world: 'jobs',

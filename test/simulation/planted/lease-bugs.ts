@@ -45,7 +45,7 @@ export const leaseBugs: readonly PlantedBug[] = [
     name: 'lease-keys-left-after-revoke',
     edits: [
       {
-        file: `${core}/machine.ts`,
+        file: `${core}/state-machine.ts`,
         find: 'for (const key of keys) yield*',
         replace: 'for (const key of keys.slice(1)) yield*',
       },

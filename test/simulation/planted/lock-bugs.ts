@@ -118,7 +118,7 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'client/src/recipe-support/lock-queue-calls.ts',
-        find: 'if (notice === undefined) this.#askAllAgain();',
+        find: 'if (notice === undefined) this.#invalidateAll();',
         replace: 'if (notice === undefined) return;',
       },
     ],

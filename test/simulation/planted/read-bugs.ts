@@ -9,7 +9,7 @@ export const readBugs: readonly PlantedBug[] = [
     name: 'read-context-reused',
     edits: [
       {
-        file: `${member}/reads.ts`,
+        file: `${member}/linearizable-reads.ts`,
         find: 'const context = this.#nextContext++;',
         replace: 'const context = this.#nextContext;',
       },
@@ -58,7 +58,7 @@ export const readBugs: readonly PlantedBug[] = [
     name: 'follower-reads-before-it-applied',
     edits: [
       {
-        file: `${member}/reads.ts`,
+        file: `${member}/linearizable-reads.ts`,
         find: `const ready = this.#confirmed.filter((round) => round.index <= index);
     if (ready.length === 0) return;
     this.#confirmed = this.#confirmed.filter((round) => round.index > index);`,

@@ -132,7 +132,7 @@ export const stateBugs: readonly PlantedBug[] = [
     name: 'repeated-mutation-gets-current-revision',
     edits: [
       {
-        file: `${core}/machine.ts`,
+        file: `${core}/state-machine.ts`,
         find: 'if (mayRead(this.auth.state, envelope, known.reply)) return { ...known, events: noEvents };',
         replace:
           'if (mayRead(this.auth.state, envelope, known.reply)) return { reply: known.reply, events: noEvents };',
@@ -145,7 +145,7 @@ export const stateBugs: readonly PlantedBug[] = [
     name: 'alarm-ignored',
     edits: [
       {
-        file: `${core}/machine.ts`,
+        file: `${core}/state-machine.ts`,
         find: "if (needsSpace(command) && this.alarms.has('nospace')) {",
         replace: "if (needsSpace(command) && this.alarms.has('corrupt')) {",
       },

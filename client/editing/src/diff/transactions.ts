@@ -90,10 +90,10 @@ export async function transactionsFor(
       },
     );
   const success = [op.delete(first.key)];
-  const fitsLarge =
+  const fitsLargeTransaction =
     changes.length <= limits.largeTxnWritesMax &&
     changes.reduce((sum, { wireBytes }) => sum + wireBytes, 0) <= largeBytesMax;
-  if (fitsLarge && (await accepts({ success, large: true })))
+  if (fitsLargeTransaction && (await accepts({ success, large: true })))
     return { transactions: [ranked], capacity };
   const reads = ranked
     .slice(1, limits.txnOperationsMax)

@@ -55,7 +55,7 @@ export const archiveSince = 5;
 export const schemasSince = 5;
 
 /** Introduced the list of recent terms, and monotonic write timestamps. */
-export const epochsSince = 6;
+export const epochsVersionMin = 6;
 
 /** Introduced the commands that erase earlier values. */
 export const erasureSince = 6;

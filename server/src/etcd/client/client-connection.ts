@@ -30,7 +30,7 @@ import {
 } from './client-stream.ts';
 import { ConnectionSendWindow } from './connection-send-window.ts';
 import { FrameWriter } from './frame-writer.ts';
-import { type CheckedConnection, LivenessCheck, TimeoutBackoff } from './liveness-check.ts';
+import { LivenessCheck, TimeoutBackoff } from './liveness-check.ts';
 import { withLengthPrefix } from './message-codec.ts';
 import { OpenStreams } from './open-streams.ts';
 
@@ -272,8 +272,8 @@ export class ClientConnection {
   #retire(why: string, lastId: number): void {
     this.#isRetired = true;
     this.#isEnding = true;
-    const noopListener = this.#streams.all().filter(({ id }) => id > lastId);
-    for (const stream of [...noopListener, ...this.#waiting]) {
+    const unprocessed = this.#streams.all().filter(({ id }) => id > lastId);
+    for (const stream of [...unprocessed, ...this.#waiting]) {
       stream.close(new NotSentError(grpcCodes.unavailable, why));
     }
     this.end();

@@ -16,7 +16,7 @@ const watchProgressMs = 10_000;
 
 export interface BackgroundEvents extends CompactionEvents {
   /** The highest cluster version that every member supports; undefined until all members have reported theirs. */
-  highestForAll(): number | undefined;
+  highestCommonVersion(): number | undefined;
   /** Called when progress notifications of watches are due. */
   watchProgress(): void;
   compacted(): void;
@@ -160,7 +160,7 @@ export class BackgroundTasks {
 
   #raiseClusterVersion(): void {
     if (this.#events.machine().build.versions.highest <= this.#clusterVersion) return;
-    const version = this.#events.highestForAll();
+    const version = this.#events.highestCommonVersion();
     if (version === undefined || version <= this.#clusterVersion) return;
     this.#proposeOnce({ type: 'raiseClusterVersion', version });
   }

@@ -60,16 +60,9 @@ export function apt(baseEnv: NodeJS.ProcessEnv, folder: string): PackageSystem {
       outputBytesMax: listBytesMax,
     });
 
-  const save = async (name: string, text: string): Promise<string> => {
-    const path = join(folder, name);
-    await mkdir(folder, { recursive: true, mode: 0o700 });
-    await writeSmallFile(path, text);
-    return path;
-  };
-
   const dryRun = async (skipped: readonly string[], signal: AbortSignal): Promise<Plan> => {
     const settings = settingsFor(skipped, baseEnv.APT_CONFIG) + dryRunSettings;
-    const more = { APT_CONFIG: await save('dry-run.conf', settings) };
+    const more = { APT_CONFIG: await save(folder, 'dry-run.conf', settings) };
     const line = 'unattended-upgrade --dry-run --debug --no-minimal-upgrade-steps';
     const end = await run(line, signal, more);
     // Repeat the dry run without any packages that have a conffile prompt. Without minimal steps,
@@ -93,7 +86,7 @@ export function apt(baseEnv: NodeJS.ProcessEnv, folder: string): PackageSystem {
       skipped.push(...blockedIn(plan, blocked).filter((one) => !skipped.includes(one)));
       plan = await dryRun(skipped, signal);
     }
-    await save(skippedFile, [...skipped, ...plan.prompting].join('\n'));
+    await save(folder, skippedFile, [...skipped, ...plan.prompting].join('\n'));
     const kept = plan.kept.filter((name) => !skipped.map(packageName).includes(name));
     const heldBack = heldBackText(kept, skipped, blocked);
     // An update that is kept back only because it depends on a blocked one needs no operator.
@@ -124,7 +117,7 @@ export function apt(baseEnv: NodeJS.ProcessEnv, folder: string): PackageSystem {
         ...packages.filter((one) => blocked.includes(one)),
       ];
       const more = skipped.length > 0 && {
-        APT_CONFIG: await save('apt.conf', settingsFor(skipped, baseEnv.APT_CONFIG)),
+        APT_CONFIG: await save(folder, 'apt.conf', settingsFor(skipped, baseEnv.APT_CONFIG)),
       };
       return { words: ['sh', '-c', installScript], env: { ...nonInteractiveEnv, ...more } };
     },
@@ -189,4 +182,12 @@ function heldBackText(
   const blocked = blockedPackages.filter((one) => kept.includes(packageName(one)));
   const warning = blocked.length === 0 ? '' : `, but not to the blocked ${namesText(blocked)}`;
   return `${ofKept}; upgrade manually${warning}`;
+}
+
+/** Writes a file in a private folder, and returns its path. */
+async function save(folder: string, name: string, text: string): Promise<string> {
+  const path = join(folder, name);
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await writeSmallFile(path, text);
+  return path;
 }

@@ -67,7 +67,7 @@ export function blame(
 function failureFor(host: RegisteredHost, event: HostEvent, at: number): Blame {
   switch (event.kind) {
     case 'started':
-      return blameStart(host, event, at);
+      return blameOnAgentStart(host, event, at);
     case 'slot-failed':
       return blameSlot(host, event.reason, at);
     case 'trial-failed': {
@@ -158,7 +158,7 @@ function blameDowngrade({ id }: RegisteredHost, packages: readonly string[], at:
   return { id: `rollback-${at}-${id}`, at, reason, ...fallbackFrom(packageUpdate(packages)) };
 }
 
-function blameStart(host: RegisteredHost, event: StartEvent, at: number): Blame {
+function blameOnAgentStart(host: RegisteredHost, event: StartEvent, at: number): Blame {
   const { id, version, phase, earlier = [] } = host;
   const { booted, reboot, trialBoot } = event;
   const slot = slotOf(phase);
