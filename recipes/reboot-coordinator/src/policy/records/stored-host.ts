@@ -56,8 +56,11 @@ export function encodeHost({ phase, health, ...rest }: RegisteredHost): HostReco
 export function decodePhase(record: StoredPhase): Phase {
   const { state, since, grant, failure } = record;
   if (grant !== undefined) {
-    const { wait, drained, verdict, isInstalling, isFallingBack, ...slot } = grant;
-    return { ...decodeStep(record, grant), since, request: decodeRequest(record), slot };
+    const { wait, drained, verdict, isInstalling, isFallingBack, ...stored } = grant;
+    const request = decodeRequest(record);
+    const { installed, ...withoutPackages } = stored;
+    const slot = request.origin === 'run' ? withoutPackages : stored;
+    return { ...decodeStep(record, grant), since, request, slot };
   }
   if (state === 'waiting') return { kind: state, since, request: decodeRequest(record) };
   if (state === 'failed') return { kind: state, since, failure: decodeFailure(record) };
@@ -110,6 +113,10 @@ function encodePhase(phase: Phase): StoredPhase {
 }
 
 function encodeGrant(phase: SlotPhase): Grant {
+  // Without a reboot, a 1.4 agent can finish verifying only after an installation.
+  const step = phase.kind === 'overdue' ? phase.step : phase.kind;
+  if (phase.request.origin === 'run' && step === 'verifying')
+    return { ...phase.slot, installed: [] };
   switch (phase.kind) {
     case 'draining':
     case 'installed':
