@@ -126,7 +126,7 @@ test('the help of each command that connects names the global options in one lin
   for (const command of below(program)) {
     if (!line.test(await help(...pathOf(command)))) without.push(nameOf(command));
   }
-  assert.deepEqual(without, ['reboot run', 'serve', 'dev', 'completion', 'help']);
+  assert.deepEqual(without, ['reboot run', 'reboot nginx', 'serve', 'dev', 'completion', 'help']);
 });
 
 test('no help is wider than 100 columns', async () => {

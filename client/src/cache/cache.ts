@@ -27,7 +27,7 @@ import { describeFailures, type Failures, unavailable } from '../transport/conne
 import { type LockFilterOption, lockFilter } from '../watch/lock-filter.ts';
 import { RevisionWaiters } from '../watch/revision-waiters.ts';
 import { Watch, type WatchEvent } from '../watch/watch.ts';
-import type { OpenWatch } from '../watch/watch-manager.ts';
+import type { OpenWatch } from '../watch/watch-registry.ts';
 import {
   createDefaultsMapper,
   type DefaultsMapper,

@@ -28,7 +28,7 @@ import {
   type TransportEnd,
 } from '../transport/transport.ts';
 import type { WatchOptions } from '../watch/watch.ts';
-import { type OpenWatch, type WatchLink, WatchManager } from '../watch/watch-manager.ts';
+import { type OpenWatch, type WatchLink, WatchRegistry } from '../watch/watch-registry.ts';
 import type { WatchObserver } from '../watch/watch-state.ts';
 import type { ClientOptions } from './client-options.ts';
 
@@ -41,7 +41,7 @@ const beatsPerMemberList = 10;
 /**
  * The internals of a client:
  *
- *     Client -> Requests, WatchManager -> Link -> Transport
+ *     Client -> Requests, WatchRegistry -> Link -> Transport
  *                     ^                     |
  *                     +------ incoming <----+
  */
@@ -49,7 +49,7 @@ export class Wire {
   readonly clock: Clock;
   readonly life = new LifeCycle();
   readonly requests: Requests;
-  readonly watcher: WatchManager;
+  readonly watcher: WatchRegistry;
   readonly statuses = new ConnectionStatuses();
   readonly options: ClientOptions;
   readonly #machine: ConnectionMachine;
@@ -126,7 +126,7 @@ export class Wire {
       waitingCallsMax: options.waitingCallsMax ?? 10_000,
       exactlyOnce: options.exactlyOnce ?? true,
     });
-    this.watcher = new WatchManager(shared, this.requests, clock, this.store);
+    this.watcher = new WatchRegistry(shared, this.requests, clock, this.store);
     this.#receiver = {
       reply: (id, result, error) => {
         if (error === undefined) this.#noteResult(result);

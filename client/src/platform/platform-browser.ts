@@ -38,7 +38,7 @@ export function checkDomain(endpoint: string): void {
   throw invalid(`"${endpoint}" works only in Node; list the members instead`);
 }
 
-export function withVariables(): never {
+export function withEnvOptions(): never {
   throw invalid('Client.fromEnv() works only in Node');
 }
 

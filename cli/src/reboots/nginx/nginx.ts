@@ -12,7 +12,7 @@ export const nginx = defineCommand({
   help: `
 Each file must be included in an upstream block, and lists up to 1000 servers, one per line:
   server 10.0.1.1:8080 weight=2;
-You can edit the files at any time. Parameters and comments are preserved, including your own "down".`,
+You can edit the files at any time. Parameters and comments are kept, including your own "down".`,
   examples: `
 lockstep reboot nginx /etc/nginx/lockstep.servers`,
   async run(context, options) {

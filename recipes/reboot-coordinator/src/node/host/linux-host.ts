@@ -49,7 +49,7 @@ import {
 import { runningKernel } from './installed-kernels.ts';
 import { readBootId, readHardwareIds, readUptimeMs } from './machine-id.ts';
 import { hasNeedrestart } from './needrestart.ts';
-import { packageFiles, packageObstacle } from './package-manager-state.ts';
+import { packageFiles, packageObstacle } from './package-state.ts';
 import { RebootNeedDetector } from './reboot-required.ts';
 import {
   failureOf,

@@ -2,7 +2,7 @@
 import type { Need } from '../../agent/host.ts';
 import { namesText } from './format-text.ts';
 import { hasPath, listFolder } from './host-files.ts';
-import { isSinceBoot, packageObstacle, packagesChangedAt } from './package-manager-state.ts';
+import { isSinceBoot, packageObstacle, packagesChangedAt } from './package-state.ts';
 import type { Source, SourceContext } from './reboot-source.ts';
 import { failureOf, isOnPath, runProgram } from './shell-command.ts';
 

@@ -9,7 +9,7 @@ import type {
 import { durationText } from '../../policy/duration-text.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
 import { restartServices } from '../host/needrestart.ts';
-import { isSinceBoot, packageObstacle } from '../host/package-manager-state.ts';
+import { isSinceBoot, packageObstacle } from '../host/package-state.ts';
 import { apt } from './apt.ts';
 import type { DetachedJob } from './detached-job.ts';
 import { installCommand } from './install-command.ts';

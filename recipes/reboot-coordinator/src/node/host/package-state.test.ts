@@ -5,7 +5,7 @@ import { mkdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
-import { packageObstacle } from './package-manager-state.ts';
+import { packageObstacle } from './package-state.ts';
 
 const noLocks =
   (process.platform !== 'linux' || spawnSync('python3', ['--version']).status !== 0) &&

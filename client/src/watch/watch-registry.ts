@@ -64,7 +64,7 @@ export interface OpenWatch extends WatchSource {
   select(ranges: readonly KeySelector[]): void;
 }
 
-export class WatchManager {
+export class WatchRegistry {
   readonly #link: WatchLink;
   readonly #requests: Requests;
   readonly #clock: Clock;
