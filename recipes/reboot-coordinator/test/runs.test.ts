@@ -201,3 +201,26 @@ test('runs on one host take turns, and never quarantine it', async (t) => {
   first.need({ needed: 'yes', reason: 'libc' });
   await fleet.inState('web-1', 'rebooting');
 });
+
+test('a host that has finished its run does not reboot ahead of waiting runs', async (t) => {
+  const { fleet, machines } = await start(t);
+  await fleet.run(fleet.operator.pause('fleet', 'until the runs are waiting'));
+  for (const machine of machines) machine.habits.installed = 'v2';
+  for (const id of ['web-1', 'web-2', 'web-3']) await fleet.inState(id, 'waiting');
+  const boots = [];
+  for (const { runs, habits } of machines) {
+    const { checks } = habits;
+    const does = () => {
+      boots.push(machines.map((machine) => machine.boots));
+      // This host is now the last to respond when the coordinator asks for fresh results.
+      habits.checks = () =>
+        new Promise((resolve) => fleet.cluster.clock.after(1_000, resolve)).then(checks);
+    };
+    runs.start({ ms: 20_000, does });
+  }
+  await fleet.pass(5_000);
+  await fleet.run(fleet.operator.resume('fleet'));
+  await fleet.pass(8 * minuteMs);
+  assert.deepEqual(boots, Array(3).fill([1, 1, 1]));
+  assert.ok(machines.every(({ running }) => running === 'v2'));
+});

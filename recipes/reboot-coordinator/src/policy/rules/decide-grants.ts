@@ -166,6 +166,8 @@ function firstEligible(
         // The remaining hosts are also up, so there is no free slot for them either.
         break;
       }
+      // The host may be rerunning its checks for a run, which its reboot must not overtake.
+      if (availabilityOf(host) === 'asked' && hasWaitingRun(fleet)) continue;
       const blocks = neighborWaitReasons({ ...what, fleet, group, host, canaryResults });
       for (const { until } of blocks) what.wake(until);
       if (blocks.length > 0) continue;
@@ -188,6 +190,10 @@ function hasFreeSlot(fleet: Fleet, host: FleetHost): boolean {
     usage.isFull(limit, writeOff, ignored),
   );
   return !isFull && budgetAtRisk(budgets, ignored) === undefined;
+}
+
+function hasWaitingRun({ groups }: Fleet): boolean {
+  return [...groups.values()].some(({ runs }) => runs.size > 0);
 }
 
 function goesBefore(a: GrantCandidate, b: GrantCandidate): boolean {
