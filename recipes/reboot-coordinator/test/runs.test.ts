@@ -224,3 +224,30 @@ test('a host that has finished its run does not reboot ahead of waiting runs', a
   assert.deepEqual(boots, Array(3).fill([1, 1, 1]));
   assert.ok(machines.every(({ running }) => running === 'v2'));
 });
+
+test('a reboot follows a run without giving back its slot', async (t) => {
+  const { fleet, first } = await start(t);
+  first.runs.start({ ms: 20_300, does: () => Object.assign(first.habits, { installed: 'v2' }) });
+  await fleet.pass(2 * minuteMs);
+  assert.equal(first.running, 'v2');
+  assert.deepEqual(
+    first.said.filter((line) => line.includes('returning the slot')),
+    [],
+  );
+});
+
+test('runs that keep interrupting a drain raise no problem and cause no backoff', async (t) => {
+  const { fleet, first } = await start(t);
+  const { drains } = first.habits;
+  first.habits.drains = (...args) =>
+    new Promise((resolve) => fleet.cluster.clock.after(5_300, resolve)).then(() => drains(...args));
+  first.habits.installed = 'v2';
+  for (let round = 0; round < 3; round++) {
+    await fleet.inState('web-1', 'draining');
+    const caller = first.runs.start();
+    await fleet.until(() => caller.reply?.kind === 'done');
+    assert.deepEqual([first.boots, (await fleet.host('web-1')).problems], [1, []]);
+  }
+  await fleet.pass(minuteMs);
+  assert.equal(first.running, 'v2');
+});

@@ -11,7 +11,7 @@ import {
 } from '../policy/records/host-phases.ts';
 import type { Order, Verdict } from '../policy/records/record-types.ts';
 import { manualReason } from '../policy/records/stored-host.ts';
-import { withdrawRun } from '../policy/steps/runs.ts';
+import { withdrawRun, yieldToRun } from '../policy/steps/runs.ts';
 import { expireUnusedSlot } from '../policy/steps/slot-deadlines.ts';
 import {
   markDrained,
@@ -57,7 +57,7 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
   if (isRun(own.phase)) {
     if ((await whyRunCanceled(own, context)) !== undefined)
       return void (await advance(own, context, withdrawRun));
-  } else if (await waitForObstacle(own, context)) return;
+  } else if ((await deferToRuns(own, context)) || (await waitForObstacle(own, context))) return;
   const services = await settings.host.services(until);
   const { report, fault, shortage } = await checkBeforeDrain(own, context);
   if (until.aborted) return;
@@ -85,6 +85,16 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
       report,
     ),
   );
+}
+
+/** Returns true if a run goes first, or has yet to report its outcome to its caller. */
+async function deferToRuns(own: SlotHolder, context: AgentContext): Promise<boolean> {
+  const { settings, record } = context;
+  const [run] = await settings.host.runs.list();
+  if (run === undefined) return false;
+  if (run.stage !== 'waiting') await record.nextChange(settings.checkEveryMs);
+  else await advance(own, context, (host, at) => yieldToRun(host, own.phase.slot.id, run, at));
+  return true;
 }
 
 /**

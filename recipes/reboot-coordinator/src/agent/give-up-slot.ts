@@ -6,6 +6,7 @@ import type { SlotHolder } from '../policy/records/host-phases.ts';
 import { policyDefaults } from '../policy/records/policy-settings.ts';
 import type { BackendReport, Order, Verdict } from '../policy/records/record-types.ts';
 import { requestRerun } from '../policy/steps/health.ts';
+import { yieldToRun } from '../policy/steps/runs.ts';
 import {
   markFailed,
   markVerifying,
@@ -60,11 +61,13 @@ export async function giveUp(
   const fault = await undrainAndCheck(own, cause, context);
   if (until.aborted) return;
   const order = await manualRebootOf(own.id, context);
+  const mayYield = cause === 'objection' && request.run === undefined;
+  const [run] = mayYield ? await settings.host.runs.list() : [];
   // Skip the retry delay after a first objection, because whatever ruled out the reboot already
   // keeps the host waiting.
   const skipsPause =
     cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
-  const pauseMs = skipsPause || request.run !== undefined ? 0 : retryPause.next(order?.at);
+  const pauseMs = skipsPause || (request.run ?? run) !== undefined ? 0 : retryPause.next(order?.at);
   if (fault !== undefined || cause === 'overdue') {
     const why = cause === 'overdue' ? reason : `${reason}; then ${fault}`;
     const isInService = fault === undefined;
@@ -77,7 +80,7 @@ export async function giveUp(
   const at = nowAfter(order, context);
   const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
   await advance(own, context, (host) => {
-    const step = returnSlot(host, back);
+    const step = run === undefined ? returnSlot(host, back) : yieldToRun(host, grant, run, at);
     return cause === 'fault'
       ? step
       : { ...step, ...requestRerun(step.host, identity.session.leaseId) };

@@ -73,7 +73,10 @@ export class RunAdmission {
     if (!holdsSlot(phase))
       return (await this.#request(hotfix, context)) ?? waitReply(own, fleet, context);
     if (!canRunInOwnSlot(own) || phase.slot.isRunning)
-      return { kind: 'waiting', why: `this host is ${stateOf(phase)}: ${phase.request.reason}` };
+      return {
+        kind: 'waiting',
+        why: `this host is ${stateOf(phase)}: ${healthFailureOf(own.health)?.why ?? phase.request.reason}`,
+      };
     await changeRecord(context, (host, at) =>
       canRunInOwnSlot(host) && !slotOf(host.phase)?.isRunning
         ? markRunning(host, phase.slot.id, this.#run, at)

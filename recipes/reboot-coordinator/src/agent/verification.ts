@@ -290,6 +290,6 @@ export class Verification {
 
 function healthText(found: HealthFailure | undefined): string {
   if (found === undefined) return 'all checks are passing again';
-  const what = found.cause === 'check' ? 'a check is failing after the reboot' : 'keeping the slot';
+  const what = found.cause === 'check' ? 'a check is failing' : 'keeping the slot';
   return `${what}: ${found.why}`;
 }

@@ -213,7 +213,9 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
       const hasYielded = before?.state === 'granted' && record?.request?.backends !== undefined;
       // After a run, the host returns to the state that it had set aside.
       const hasRun = before?.request?.run !== undefined && !before.grant?.isRunning;
-      if (!isRelease(record) && !hasYielded && !hasRun) {
+      const isBeforeReboot = before?.state === 'granted' || before?.state === 'draining';
+      const isDeferred = isBeforeReboot && record?.request?.run?.deferred !== undefined;
+      if (!isRelease(record) && !hasYielded && !hasRun && !isDeferred) {
         this.#violations.push(`the slot ${was} of ${id} disappeared in state ${record?.state}`);
       }
       this.#checkReturn(was, record);

@@ -61,6 +61,23 @@ export function requestRun(host: RegisteredHost, wanted: WantedRun): Step | unde
   return { host: { ...host, phase: { kind: 'waiting', since, request } } };
 }
 
+/**
+ * Gives back a reboot's slot and queues a run in the same write, so that the reboot can't be granted
+ * again first. This is not a failed attempt. The request has no session until the run is admitted.
+ */
+export function yieldToRun(
+  host: RegisteredHost,
+  grant: string,
+  run: RunIdentity,
+  at: number,
+): Step {
+  const { slot, request } = requireSlot(host, grant);
+  const waiting = { ...host, phase: { kind: 'waiting', since: at, request } } as const;
+  const queued = requestRun(waiting, { ...run, session: '0', since: at, backends: undefined });
+  const reason = `${run.label} runs first`;
+  return { host: waiting, ...queued, kind: 'given back', reason, releases: slot };
+}
+
 /** Withdraws a run that has not started to drain. */
 export function withdrawRun(host: RegisteredHost): Step {
   const releases = slotOf(host.phase);
