@@ -25,6 +25,7 @@ import {
   doubtKinds,
   firstOf,
   type HostProblem,
+  missingCanaryOf,
   problemText,
   showLimit,
 } from '@lockstep/reboot-coordinator/internal/policy';
@@ -142,10 +143,13 @@ function groupLines(
   ];
   const lines = [`${colors.bold(printableText(group.name))}: ${parts.join(', ')}`];
   if (group.heldBack !== undefined) lines.push(colors.yellow(printableText(`  ${group.heldBack}`)));
-  const hints = group.problems?.filter(
-    ({ kind }) => kind === 'unseen-balancer' || kind === 'no-canary',
-  );
-  for (const hint of hints ?? []) lines.push(printableText(`  ${problemText(hint)}`));
+  const policies = status.groups.map(({ policy }) => policy);
+  const hints = [
+    group.problems?.find(({ kind }) => kind === 'unseen-balancer'),
+    // FleetLock clients report no versions, so a canary would not protect them.
+    hosts.some(({ via }) => via === 'agent') && missingCanaryOf(group.name, group.policy, policies),
+  ];
+  for (const hint of hints) if (hint) lines.push(printableText(`  ${problemText(hint)}`));
   lines.push(...waitReasonLines(group.blocks, hosts, at, view));
   lines.push(...alignColumns(holders.map((host) => holderCells(host, at, lead))));
   const waiting = hosts.filter(({ state }) => state === 'waiting');

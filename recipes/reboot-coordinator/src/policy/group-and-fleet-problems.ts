@@ -17,7 +17,7 @@ import { type BlockKind, waitSentence } from './rules/wait-reason.ts';
 import { type StallCause, stallCauseOf, standstillsOf } from './stalled-rollout.ts';
 
 export interface GroupProblem
-  extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer' | 'no-canary'>,
+  extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer'>,
     StallCause {
   /** The ID and name of the host that this problem has delayed the longest. */
   readonly host?: string | undefined;
@@ -60,14 +60,6 @@ export function groupProblems(
     ...standstills,
     undeclaredOf(group),
     unseenBalancerOf(group),
-    // FleetLock clients report no versions.
-    group.usage.agents === 0
-      ? undefined
-      : missingCanaryOf(
-          group.name,
-          group.policy,
-          Array.from(fleet.groups.values(), ({ policy }) => policy),
-        ),
   ].filter((one) => one !== undefined);
 }
 
@@ -99,7 +91,7 @@ export function missingCanaryOf(
   name: string,
   policy: GroupPolicy | undefined,
   all: readonly (GroupPolicy | undefined)[],
-): GroupProblem | undefined {
+): Problem<'no-canary'> | undefined {
   if (policy === undefined || policy.canary !== undefined) return undefined;
   const canaries = all.flatMap((other) => other?.canary ?? []);
   if (canaries.length === 0 || canaries.includes(name)) return undefined;
