@@ -39,14 +39,17 @@ test('an invalid update keeps the last valid value, even an unread one, and warn
   await put('port', '8o');
   assert.match(warnings[0], /last valid value .*"app\/port": .*expected number/);
   const seen = [];
-  live.subscribe(() => seen.push(live.value));
+  live.subscribe(() => seen.push({ ...live.value, isStale: live.isStale }));
   await put('tag', '8');
-  assert.deepEqual([live.value, live.isStale, warnings.length], [{ port: 81, tag: '7' }, false, 1]);
+  assert.deepEqual([live.value, live.isStale, warnings.length], [{ port: 81, tag: '7' }, true, 1]);
   await put('port', '82');
   await put('hosts', '[1]');
   assert.match(warnings[1], /"app\/hosts": /);
   await put('url', 'not a URL');
-  assert.deepEqual([seen, warnings.length], [[{ port: 82, tag: '8' }], 3]);
+  assert.deepEqual(
+    [seen, warnings.length],
+    [[false, true].map((isStale) => ({ port: 82, tag: '8', isStale })), 3],
+  );
   assert.ok(Object.isFrozen(live.value));
 });
 

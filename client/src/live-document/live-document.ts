@@ -196,12 +196,12 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   }
 
   /**
-   * Like {@link LiveCache.isStale}, but also true while `value` is the fallback, and after the
-   * store loses its data. In that case, `value` retains each lost key until it is written again or
-   * its folder is imported. An invalid update does not make the document stale.
+   * Like {@link LiveCache.isStale}, but also true while `value` is the fallback, while the schema
+   * rejects the folder, and after the store loses its data. In that case, `value` retains each lost
+   * key until it is written again or its folder is imported.
    */
   get isStale(): boolean {
-    return this.#cache.isStale || this.#valid.isFallback || this.#lost.keys.size > 0;
+    return this.#cache.isStale || this.#valid.isStale || this.#lost.keys.size > 0;
   }
 
   /**

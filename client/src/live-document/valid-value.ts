@@ -29,6 +29,11 @@ export class ValidValue<Value> {
     return this.#source?.kind === 'fallback';
   }
 
+  /** Whether the value in use is not the store's latest document. */
+  get isStale(): boolean {
+    return this.isFallback || this.#problem !== undefined;
+  }
+
   /** Undefined once the store has supplied a valid value. */
   get fallback(): Value | undefined {
     return this.isFallback ? this.#source?.value : undefined;
