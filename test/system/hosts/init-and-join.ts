@@ -8,6 +8,7 @@ import { temporaryDirectory } from '../../support/processes.ts';
 import { codeOf } from '../manual/blocks.ts';
 import { SetupHost } from '../support/setup-host.ts';
 import type { Fleet } from './fleet.ts';
+import type { Guest } from './guest.ts';
 import { endpoint, statisticsPage } from './manual.ts';
 import { outside } from './network.ts';
 
@@ -16,7 +17,7 @@ const [initLine = ''] = codeOf('docs/reboots/rolling-reboots.md: Set up a fleet'
 /** What the webhook has received. */
 export const messages: { kind: string; name?: string; id: string }[] = [];
 
-const webhook = `http://${outside}:9000/hook`;
+export const webhook = `http://${outside}:9000/hook`;
 const joinLinePattern = /echo (\S+) \| lockstep reboot join .*/;
 
 /** Runs `init` on the first guest, and `join` on all. */
@@ -24,6 +25,12 @@ export async function setUpInGuests(fleet: Fleet): Promise<void> {
   await startWebhook(fleet);
   const first = fleet.guest(1);
   const printed = await first.run(initLine.replace(/https:\S+/, webhook));
+  await useStoreOf(fleet, first);
+  await joinAll(fleet, printed, '');
+}
+
+/** Points the operator's commands at the store that this guest has created. */
+export async function useStoreOf(fleet: Fleet, first: Guest): Promise<void> {
   const password = await first.run('cat /etc/lockstep/root.password');
   const folder = temporaryDirectory();
   write(folder, { 'ca.pem': await first.run('cat /etc/lockstep/ca.pem') });
@@ -32,7 +39,6 @@ export async function setUpInGuests(fleet: Fleet): Promise<void> {
     LOCKSTEP_CACERT: join(folder, 'ca.pem'),
     LOCKSTEP_USER: `root:${password}`,
   });
-  await joinAll(fleet, printed, '');
 }
 
 /**
@@ -67,7 +73,7 @@ async function joinAll(fleet: Fleet, printed: string, options: string): Promise<
   for (const joined of await Promise.all(joins)) fleet.print(joined);
 }
 
-async function startWebhook(fleet: Fleet): Promise<void> {
+export async function startWebhook(fleet: Fleet): Promise<void> {
   const receiver = createServer(async (request, response) => {
     const message = JSON.parse(Buffer.concat(await request.toArray()).toString());
     messages.push(message);

@@ -70,3 +70,14 @@ export async function removePort(number: number): Promise<void> {
 function portName(number: number): string {
   return `guest${number}`;
 }
+
+/** Adds or deletes a floating address on behalf of the container at `address`, and clears stale ARP entries. */
+export async function floatAddress(
+  command: 'add' | 'delete',
+  floating: string,
+  address: string,
+): Promise<void> {
+  await ip(`-netns ${namespaces.get(address)} address ${command} ${floating}/32 dev eth0`);
+  await ip(`neighbor flush to ${floating}`);
+  for (const name of namespaces.values()) await ip(`-netns ${name} neighbor flush to ${floating}`);
+}

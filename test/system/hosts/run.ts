@@ -109,7 +109,10 @@ async function playAll(runs: readonly Run[], guestsMax: number): Promise<Run[]> 
 
 async function main(): Promise<boolean> {
   const { guestsPerCore, whyUnavailable } = platforms[platform];
-  const chosen = names.length === 0 ? scenarios[platform] : [...new Set(names)].map(scenarioNamed);
+  const chosen =
+    names.length === 0
+      ? scenarios[platform].filter(({ onlyByName }) => !onlyByName)
+      : [...new Set(names)].map(scenarioNamed);
   const releases = chosenCodenames();
   const given = values.package && resolve(process.env.INIT_CWD ?? '', values.package);
   if (given !== undefined && !existsSync(given)) reject(`there is no package "${given}"`);

@@ -4,7 +4,10 @@ import { deadService, endlessBootJob, pinnedKernel } from './bad-boots.ts';
 import { brokenSshd, correctedKernel, missingModule, replacedLibrary } from './bad-updates.ts';
 import { behindCaddy } from './behind-caddy.ts';
 import { nginxUpdates } from './behind-nginx.ts';
+import { deployGuide } from './deploy-guide.ts';
+import { badDeploy, rollingDeploys } from './deploys.ts';
 import { failedUpdates, updateInSlot } from './installations.ts';
+import { interruptedRuns } from './interrupted-runs.ts';
 import { restartingWorkers } from './restarting-workers.ts';
 import { rollout } from './rollout.ts';
 import { routineMonth } from './routine-month.ts';
@@ -13,12 +16,19 @@ import { threeMembers } from './three-members.ts';
 import { threeSteps } from './three-steps.ts';
 import { badKernels, failingService, powerCuts } from './trial-boots.ts';
 import { pausedVersion, slowDpkg, upgradedAgent } from './updates.ts';
+import { wholeFleet } from './whole-fleet.ts';
 
 /** Scenarios start in this order: the longest first, so that no core is idle at the end. */
 export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
   containers: [
     routineMonth,
+    wholeFleet,
     nginxUpdates,
+    deployGuide,
+    ...[rollingDeploys, interruptedRuns, badDeploy].flatMap((behind) => [
+      behind('HAProxy'),
+      behind('nginx'),
+    ]),
     threeMembers,
     threeSteps,
     storeRepairs,
