@@ -345,6 +345,7 @@ const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
     'production.test.ts types them',
   ],
   [/^docs\/reboots\/(agent|updates)\.md/, 'needs systemd'],
+  [/^docs\/reboots\/deploys\.md/, 'the deploy scenarios on container hosts run these'],
   [/^docs\/extras\/kubernetes\.md/, 'needs Kubernetes'],
   [/policies\.md: Conditions/, 'names servers of the reader'],
   [/migrate\.md: Move (the keys|back)/, 'migration.test.ts types them'],
