@@ -25,7 +25,7 @@ export class RunCaller {
       const { runningPid } = await StateDirectory.inspect(stateDirectory);
       throw new Error(
         runningPid === undefined
-          ? `no reboot agent is running with state directory ${stateDirectory}; start it, or add this host to a fleet with "lockstep reboot join"`
+          ? `no reboot agent is running with state directory ${stateDirectory}; try again if this host is still booting, or else start the agent or add this host to a fleet with "lockstep reboot join TOKEN"`
           : 'the reboot agent on this host is still starting, or is older than 1.5; after an upgrade, run: systemctl restart lockstep-reboot-agent',
       );
     }
