@@ -2,10 +2,17 @@
  * One host in the whole fleet tests a new kernel first. Before a host becomes its own group's
  * canary, it therefore waits for a canary in another group that already has the same kernel.
  */
+
 import { canaryPeriodsOf, healthyMsOf, passesOf } from '../canary-passes.ts';
 import { hasLeft } from '../departed-hosts.ts';
 import { type FleetHost, nameOf } from '../fleet-host.ts';
-import { holdsSlot, isPastReboot, type SlotPhase, slotOf } from '../records/host-phases.ts';
+import {
+  holdsSlot,
+  isPastReboot,
+  requestOf,
+  type SlotPhase,
+  slotOf,
+} from '../records/host-phases.ts';
 import { kernelsAmong } from '../records/package-lists.ts';
 import { decodeUpdate, type Update } from '../records/update.ts';
 import { canaryWait, waitForCanary } from './canary-reasons.ts';
@@ -55,10 +62,15 @@ function kernelOf({ fleet }: HostContext, update: Update): Kernel | undefined {
   const packages = kernelsAmong(update.packages);
   if (packages === undefined) return undefined;
   const unbooted = { version: undefined, packages };
-  for (const { record } of fleet.hosts.values()) {
+  for (const { record, phase } of fleet.hosts.values()) {
     const tested = record.trying && decodeUpdate(record.trying);
     if (tested?.kind === 'kernel' && isSameKernel(unbooted, tested))
       return { version: tested.name, packages };
+    // A host may have installed the kernel in an earlier slot, for example before a fallback.
+    const target = requestOf(phase)?.target;
+    const isNew = target !== undefined && target !== (slotOf(phase)?.version ?? record.version);
+    if (isNew && isSameKernel(unbooted, { packages: record.newKernels }))
+      return { version: target, packages };
   }
   return unbooted;
 }
