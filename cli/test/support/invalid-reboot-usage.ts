@@ -7,7 +7,7 @@ export const invalidRebootUsage: Readonly<Record<string, readonly InvalidUsage[]
     ['', /^Usage: lockstep reboot [\s\S]*decommission <host> +remove a host/],
     [
       'web-1',
-      /unknown command 'web-1'\n {2}common commands are init, join, status, pause, resume, now\n {2}"lockstep help commands" lists all/,
+      /unknown command 'web-1'\n {2}common commands are init, join, status, run, pause, resume, now\n {2}"lockstep help commands" lists all/,
     ],
   ],
   'reboot status': [
@@ -119,6 +119,11 @@ export const invalidRebootUsage: Readonly<Record<string, readonly InvalidUsage[]
     ['--label rack=r7', /no host has the label rack=r7/],
     ['--all --for soon', '--for is "soon"; it must be a duration such as 5s, 500ms or 1m'],
     ['--all -w table', '"reboot pause" does not support --output table; use simple or json'],
+  ],
+  'reboot run': [
+    ['', /specify a command after "--"/],
+    ['web-1 -- true', /specify a command after "--"/],
+    ['--wait soon -- true', /--wait is "soon"/],
   ],
   'reboot resume': [
     ['', 'missing target; specify one of --host, --label, --group, --os-version or --all'],
