@@ -31,7 +31,7 @@ for (const [seed, rule, what] of [
   });
 }
 
-for (const seed of seedsToRun([3, 6])) {
+for (const seed of seedsToRun([3, 6, 93])) {
   test(`in a whole fleet, one host tests each kernel first (seed ${seed})`, async (t) => {
     noUnhandledRejections(t);
     assert.deepEqual((await rollouts(seed, new Random(seed), undefined, true)).violations, []);

@@ -46,7 +46,9 @@ export function firstCanaryWaitReason(
       const until =
         now + periodMs - ((isRunning ? healthyMsOf(tester, 0, now) : undefined) ?? -Infinity);
       if (until <= now) return undefined;
-      if (tester.paused !== undefined || hasLeftHealthy(tester)) continue;
+      // A canary that needed a reboot to recover is probably paused for a rollback.
+      const isExcused = tester.paused !== undefined && tester.record.trying?.isSuspect !== true;
+      if (isExcused || hasLeftHealthy(tester)) continue;
       if (!isRunning && !holdsEarlierSlot(tester, kernel, host)) continue;
       if (first === undefined || until < first.until) first = { host: tester, until };
     }
