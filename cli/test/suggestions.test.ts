@@ -85,7 +85,7 @@ test('help text may omit arguments, but messages may not', async () => {
 
 /** These run until they are stopped, or need files, other members, agents or a webhook. They have tests of their own. */
 const needsMore =
-  /^lockstep (serve|dev|watch|files|import|export|completion|get .*--watch|member (init|invite|join|writes|recover|add|update|promote|replace|remove)|snapshot|reboot (serve|agent |confirm|init))|--cacert|--notify/;
+  /^lockstep (serve|dev|watch|files|import|export|completion|get .*--watch|member (init|invite|join|writes|recover|add|update|promote|replace|remove)|snapshot|reboot (serve|agent |confirm|init|join|run))|--cacert|--notify/;
 
 /** Every name in a command is `x`: a key, a user, a role, a group and a host of the store. */
 async function startStore(t: TestContext, line: string): Promise<CommandOptions> {
