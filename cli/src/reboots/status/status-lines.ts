@@ -145,7 +145,7 @@ function groupLines(
   if (group.heldBack !== undefined) lines.push(colors.yellow(printableText(`  ${group.heldBack}`)));
   const policies = status.groups.map(({ policy }) => policy);
   const hints = [
-    group.problems?.find(({ kind }) => kind === 'unseen-balancer'),
+    firstOf(group.problems, 'unseen-balancer'),
     // FleetLock clients report no versions, so a canary would not protect them.
     hosts.some(({ via }) => via === 'agent') && missingCanaryOf(group.name, group.policy, policies),
   ];
