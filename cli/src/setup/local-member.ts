@@ -1,32 +1,20 @@
-/** The member that `init` runs on its host, with the same files as a manual setup. */
-import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { hostname } from 'node:os';
-import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
-import { bootstrapCluster, hasMemberData } from '@lockstep/server/internal/start';
-import { createAuthority, type IssuedCertificate } from '../certificates/certificate.ts';
-import { type Context, isUnanswered, UsageError, withClient } from '../framework/index.ts';
+import { hasMemberData } from '@lockstep/server/internal/start';
+import { UsageError } from '../framework/index.ts';
 import { tryListen } from '../framework/try-listen.ts';
-import { singleMemberConfig } from '../snapshots/restore.ts';
-import { adminAccess, adminFile, loadAuthority, stalePasswordError } from './admin-credentials.ts';
-import { dataDirOf, listDataFiles, prepareDataDir } from './data-directory.ts';
-import { assignment, hasSetupMarker, markerIn, markerOf } from './env-file.ts';
+import { adminAccess, adminFile, loadAuthority } from './admin-credentials.ts';
+import { dataDirOf, listDataFiles } from './data-directory.ts';
+import { hasSetupMarker, markerIn } from './env-file.ts';
 import {
-  type HostChanges,
-  type PlannedFile,
-  publicMode,
-  readIfAny,
-  secretMode,
-} from './host-changes.ts';
-import {
-  checkPorts,
-  detectHostAddress,
-  type MemberAddress,
-  parseMemberAddress,
-} from './member-address.ts';
+  authorityFiles,
+  credentialFiles,
+  firstMemberSettings,
+  newAdminFile,
+  newAuthority,
+  newRootPassword,
+} from './first-member-files.ts';
+import { type PlannedFile, readIfAny } from './host-changes.ts';
+import { freeAddress, type MemberAddress, parseMemberAddress } from './member-address.ts';
 import {
   addedNames,
   certificateFiles,
@@ -34,27 +22,12 @@ import {
   installedCertificate,
   memberCertificate,
   parseTlsSans,
-  untilServed,
 } from './member-certificate.ts';
-import {
-  addressIn,
-  hasCustomSettings,
-  nameIn,
-  ownedByMember,
-  settingsFile,
-} from './member-yaml.ts';
+import { addressIn, hasCustomSettings } from './member-yaml.ts';
 import { newMembershipRecord, pastMembership } from './membership-record.ts';
 import type { Paths } from './paths.ts';
-import { contextOf, type StoreAccess } from './store-access.ts';
-import {
-  hasExited,
-  isActive,
-  logOf,
-  type Machine,
-  memberUnit,
-  startUnit,
-  stopUnit,
-} from './systemd-host.ts';
+import type { StoreAccess } from './store-access.ts';
+import { isActive, type Machine, memberUnit, stopUnit } from './systemd-host.ts';
 
 export interface MemberOptions {
   readonly address?: string | undefined;
@@ -62,6 +35,8 @@ export interface MemberOptions {
 }
 
 export interface LocalMember {
+  /** `existing` if an earlier `init` has set it up. */
+  readonly kind: 'new' | 'existing';
   /** How root reaches the member. */
   readonly access: StoreAccess;
   /** The files to write. Empty if an earlier `init` already wrote them. */
@@ -71,13 +46,7 @@ export interface LocalMember {
   readonly hasData: boolean;
 }
 
-/**
- * Certificates last ten years, because nothing renews them, and a fleet that can't reach its store
- * stays unpatched.
- */
-const certificateLifetimeMs = 3_650 * 24 * 3_600_000;
-const startMsMax = 90_000;
-const rejoinHint =
+export const rejoinHint =
   'if other members are running, rejoin this one with "lockstep member invite ADDRESS | lockstep member join -"';
 
 /**
@@ -106,7 +75,13 @@ export async function planMember(
     const hasData = hasMemberData(dataDir) || (await isActive(machine, memberUnit));
     if (!hasData) await checkNeverHadPeers(paths, settings);
     await checkSameAddress(paths, access, given);
-    return { access, files: [], extension: await planAddedSans(paths, names), hasData };
+    return {
+      kind: 'existing',
+      access,
+      files: [],
+      extension: await planAddedSans(paths, names),
+      hasData,
+    };
   }
   if (markerIn(settings) === 'member join')
     throw new Error(
@@ -175,7 +150,7 @@ export async function planRestoredMember(
     await adminFile(paths, endpoints),
     firstMemberSettings(paths, address, settings),
   ];
-  return { access: { ...kept, endpoints }, files, extension: [], hasData: false };
+  return { kind: 'new', access: { ...kept, endpoints }, files, extension: [], hasData: false };
 }
 
 /** Returns the address in the settings, unless they were copied from another host. */
@@ -184,12 +159,6 @@ async function formerAddress(settings: string | undefined): Promise<string | und
   if (address === undefined) return undefined;
   const { bound } = parseMemberAddress(address, 'the address in member.yaml');
   return (await tryListen(bound, 0)) === undefined ? address : undefined;
-}
-
-async function freeAddress(given: string | undefined, ifTaken: string): Promise<MemberAddress> {
-  const address = parseMemberAddress(given ?? (await detectHostAddress()), '--address');
-  await checkPorts(address, `choose another port with --address HOST:PORT; ${ifTaken}`);
-  return address;
 }
 
 /** Returns whether these endpoints name the member that an earlier `init` has started here. */
@@ -219,127 +188,20 @@ function newMember(
   names: readonly string[],
   settings: string | undefined,
 ): LocalMember {
-  const ca = createAuthority('Lockstep members', new Date(Date.now() + certificateLifetimeMs));
-  const password = randomBytes(16).toString('hex');
-  const variables = {
-    LOCKSTEP_ENDPOINTS: address.client,
-    LOCKSTEP_CACERT: paths.ca,
-    LOCKSTEP_USER: 'root',
-    LOCKSTEP_PASSWORD: password,
-  };
-  const admin = Object.entries(variables).map((pair) => `export ${assignment(...pair)}`);
+  const [ca, password] = [newAuthority(), newRootPassword()];
   const files = [
     firstMemberSettings(paths, address, settings),
-    { path: paths.ca, text: ca.cert, mode: publicMode },
-    { path: paths.caKey, text: ca.key, mode: secretMode },
+    ...authorityFiles(paths, ca),
     ...credentialFiles(paths, memberCertificate(ca, address, names), password),
     newMembershipRecord(paths),
-    { path: paths.admin, text: withMarker(admin), mode: secretMode },
+    newAdminFile(paths, address, password),
   ];
   const login = { name: 'root', password };
   return {
+    kind: 'new',
     access: { endpoints: [address.client], ca: ca.cert, login },
     files,
     extension: [],
     hasData: false,
   };
-}
-
-function firstMemberSettings(
-  paths: Paths,
-  address: MemberAddress,
-  earlier: string | undefined,
-): PlannedFile {
-  const name = nameIn(earlier) ?? (hostname().split('.')[0] || 'a');
-  return settingsFile(paths, { name, address }, earlier);
-}
-
-/** Returns the files that the member and root use to authenticate each other. */
-function credentialFiles(
-  paths: Paths,
-  certificate: IssuedCertificate,
-  password: string,
-): PlannedFile[] {
-  const dropIn = [
-    '# A new store requires this password from its first request.',
-    '[Service]',
-    `Environment=ETCD_ROOT_PASSWORD_FILE=${paths.rootPassword}`,
-  ];
-  return [
-    ...certificateFiles(paths, certificate),
-    { path: paths.rootPassword, text: `${password}\n`, ...ownedByMember },
-    { path: paths.dropIn, text: withMarker(dropIn), mode: publicMode },
-  ];
-}
-
-function withMarker(lines: readonly string[]): string {
-  return [markerOf('member init'), ...lines, ''].join('\n');
-}
-
-interface StartOptions {
-  readonly machine: Machine;
-  readonly changes: HostChanges;
-  /** The path of a backup that replaces the empty store of a new cluster. */
-  readonly restore?: string | undefined;
-}
-
-/**
- * Initializes the data directory for a new cluster, either empty or from a backup. The service
- * itself never creates a cluster on this host.
- */
-async function createCluster({ io }: Context, machine: Machine, file: string | undefined) {
-  const dataDir = await dataDirOf(machine.paths);
-  await prepareDataDir(machine, dataDir);
-  // Resolve the settings with an empty environment, because the service won't inherit this shell's.
-  const config = await singleMemberConfig(
-    { ...io, env: {} },
-    { config: machine.paths.member, dataDir },
-  );
-  if (file === undefined) return bootstrapCluster(config);
-  const { restoreBackup } = await import('@lockstep/server/backup');
-  const { walSegmentBytes: segmentBytes } = config;
-  await restoreBackup({ ...config, file, segmentBytes, revisionBump: 'clock', inPlace: true });
-}
-
-/** Writes the files, starts the service, and resolves when the member answers. */
-export async function startMember(
-  context: Context,
-  { access, files, extension, hasData }: LocalMember,
-  { machine, changes, restore }: StartOptions,
-): Promise<void> {
-  const data = await dataDirOf(machine.paths);
-  if (files.length > 0) changes.onFailure(() => machine.run('systemctl', 'daemon-reload'));
-  if (!hasData) await stopUnit(machine, memberUnit);
-  for (const file of [...files, ...extension]) await changes.write(file);
-  if (files.length > 0 && !hasData) {
-    changes.onFailure(async () => {
-      await machine.run('systemctl', 'disable', '--now', memberUnit);
-      for (const name of await listDataFiles(data)) await rm(join(data, name), { recursive: true });
-    });
-  }
-  if (!hasData) await createCluster(context, machine, restore);
-  await startUnit(machine, memberUnit);
-  const end = Date.now() + startMsMax;
-  for (;;) {
-    try {
-      // List the users as a readiness check: a new member responds only once it has enabled
-      // authentication.
-      await withClient(contextOf(context, access), (client) => new Auth(client).users(), {
-        enablesAuth: true,
-      });
-      break;
-    } catch (error) {
-      if (error instanceof UnauthenticatedError) throw stalePasswordError(machine.paths, error);
-      if (!(error instanceof LockstepError) || !(error.retryable || isUnanswered(error)))
-        throw error;
-      if (Date.now() >= end || (await hasExited(machine, memberUnit))) {
-        const log = await logOf(machine, memberUnit);
-        throw new Error(
-          `the member is not responding at ${access.endpoints}: ${error.message}${log}${files.length > 0 ? '' : `\n  ${rejoinHint}`}`,
-        );
-      }
-      await sleep(500);
-    }
-  }
-  if (extension.length > 0) await untilServed(machine.paths, access.endpoints[0] ?? '');
 }

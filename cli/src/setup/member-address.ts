@@ -72,3 +72,13 @@ export async function checkPorts({ bound, port }: MemberAddress, ifTaken: string
     throw new Error(reasons[fault.code ?? ''] ?? fault.message);
   }
 }
+
+/** Returns the `--address`, or else this host's address, after checking that its ports are free. */
+export async function freeAddress(
+  given: string | undefined,
+  ifTaken: string,
+): Promise<MemberAddress> {
+  const address = parseMemberAddress(given ?? (await detectHostAddress()), '--address');
+  await checkPorts(address, `choose another port with --address HOST:PORT; ${ifTaken}`);
+  return address;
+}

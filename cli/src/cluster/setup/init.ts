@@ -9,8 +9,8 @@ import {
   type MemberOptions,
   planMember,
   planRestoredMember,
-  startMember,
 } from '../../setup/local-member.ts';
+import { startMember } from '../../setup/start-member.ts';
 import { contextOf } from '../../setup/store-access.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/systemd-host.ts';
 import { faultToleranceOf, statusAt } from './fault-tolerance.ts';

@@ -1,5 +1,6 @@
 /** What a host needs to run a member. Valid for as long as that member is in the member list. */
-import type { IssuedCertificate } from '../../certificates/certificate.ts';
+import { createHmac } from 'node:crypto';
+import type { Authority, IssuedCertificate } from '../../certificates/certificate.ts';
 import { type Io, UsageError } from '../../framework/index.ts';
 import {
   decodeSecret,
@@ -26,6 +27,13 @@ export interface Invitation {
 }
 
 const prefix = 'lockstep-invitation-';
+
+/** The password is derived from the CA key, so it is never stored and is the same in every invitation. */
+export function inviteeLogin({ privateKey }: Authority): Invitation['login'] {
+  const name = 'invited-hosts';
+  const key = privateKey.export({ type: 'pkcs8', format: 'der' });
+  return { name, password: createHmac('sha256', key).update(name).digest('hex').slice(0, 32) };
+}
 
 export function encodeInvitation(invitation: Invitation): string {
   return encodeSecret(prefix, invitation);

@@ -1,8 +1,3 @@
-/**
- * `lockstep member invite`: reserves an entry in the member list for a host, and issues its
- * certificate.
- */
-import { createHmac } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   Auth,
@@ -37,7 +32,7 @@ import {
 import { contextOf } from '../../setup/store-access.ts';
 import { type Machine, requireRoot } from '../../setup/systemd-host.ts';
 import { statusOf } from './fault-tolerance.ts';
-import { encodeInvitation, type Invitation } from './invitation.ts';
+import { encodeInvitation, type Invitation, inviteeLogin } from './invitation.ts';
 
 interface Reservation {
   /**
@@ -154,17 +149,12 @@ function listMembers({ endpoints }: Context, client: Client): Promise<readonly M
   });
 }
 
-/**
- * Returns the credentials for invited hosts, creating their user if necessary. The password is
- * derived from the CA key, so it is never stored and is the same in every invitation.
- */
+/** Returns the credentials for invited hosts, creating their user if necessary. */
 async function inviteeCredentials(
   client: Client,
-  { privateKey }: Authority,
+  authority: Authority,
 ): Promise<Invitation['login']> {
-  const name = 'invited-hosts';
-  const key = privateKey.export({ type: 'pkcs8', format: 'der' });
-  const password = createHmac('sha256', key).update(name).digest('hex').slice(0, 32);
+  const { name, password } = inviteeLogin(authority);
   const auth = new Auth(client);
   if (!(await auth.users()).includes(name)) await auth.addUser(name, password);
   return { name, password };

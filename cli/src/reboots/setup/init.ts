@@ -22,13 +22,9 @@ import {
 import { adminFile } from '../../setup/admin-credentials.ts';
 import { hasSetupMarker, markerIn, markerOf, variablesIn } from '../../setup/env-file.ts';
 import { HostChanges, type PlannedFile, readIfAny, secretMode } from '../../setup/host-changes.ts';
-import {
-  isLocalMember,
-  type LocalMember,
-  planMember,
-  startMember,
-} from '../../setup/local-member.ts';
+import { isLocalMember, type LocalMember, planMember } from '../../setup/local-member.ts';
 import type { Paths } from '../../setup/paths.ts';
+import { startMember } from '../../setup/start-member.ts';
 import { contextOf, type StoreAccess } from '../../setup/store-access.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/systemd-host.ts';
 import { haproxyLines, statsPageWarnings } from '../haproxy-setup.ts';
@@ -165,7 +161,7 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
         'to add a fleet to an existing store, specify its --endpoints',
       );
   // A new member has a new CA, so an earlier token is of no use.
-  const text = member?.files.length ? undefined : await readIfAny(paths.token);
+  const text = member?.kind === 'new' ? undefined : await readIfAny(paths.token);
   const earlier = decodeToken(text ?? '');
   if (earlier !== undefined && !isSameStore(earlier, member?.access ?? storeOf(context))) {
     throw new Error(
@@ -174,7 +170,8 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
   }
   await refuseOtherFleet(paths, member?.access ?? storeOf(context));
   const group = checkedGroup(options.group ?? earlier?.group ?? 'web');
-  const past = member?.files.length ? undefined : await earlierFleetOf(paths, { member, earlier });
+  const past =
+    member?.kind === 'new' ? undefined : await earlierFleetOf(paths, { member, earlier });
   return { options, machine, group, member, earlier, past };
 }
 

@@ -1,0 +1,84 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
+import { bootstrapCluster } from '@lockstep/server/internal/start';
+import { type Context, isUnanswered, withClient } from '../framework/index.ts';
+import { singleMemberConfig } from '../snapshots/restore.ts';
+import { stalePasswordError } from './admin-credentials.ts';
+import { dataDirOf, listDataFiles, prepareDataDir } from './data-directory.ts';
+import type { HostChanges } from './host-changes.ts';
+import { type LocalMember, rejoinHint } from './local-member.ts';
+import { untilServed } from './member-certificate.ts';
+import { contextOf } from './store-access.ts';
+import { hasExited, logOf, type Machine, memberUnit, startUnit, stopUnit } from './systemd-host.ts';
+
+const startMsMax = 90_000;
+
+interface StartOptions {
+  readonly machine: Machine;
+  readonly changes: HostChanges;
+  /** The path of a backup that replaces the empty store of a new cluster. */
+  readonly restore?: string | undefined;
+}
+
+/**
+ * Initializes the data directory for a new cluster, either empty or from a backup. The service
+ * itself never creates a cluster on this host.
+ */
+async function createCluster({ io }: Context, machine: Machine, file: string | undefined) {
+  const dataDir = await dataDirOf(machine.paths);
+  await prepareDataDir(machine, dataDir);
+  // Resolve the settings with an empty environment, because the service won't inherit this shell's.
+  const config = await singleMemberConfig(
+    { ...io, env: {} },
+    { config: machine.paths.member, dataDir },
+  );
+  if (file === undefined) return bootstrapCluster(config);
+  const { restoreBackup } = await import('@lockstep/server/backup');
+  const { walSegmentBytes: segmentBytes } = config;
+  await restoreBackup({ ...config, file, segmentBytes, revisionBump: 'clock', inPlace: true });
+}
+
+/** Writes the files, starts the service, and resolves when the member answers. */
+export async function startMember(
+  context: Context,
+  { kind, access, files, extension, hasData }: LocalMember,
+  { machine, changes, restore }: StartOptions,
+): Promise<void> {
+  const data = await dataDirOf(machine.paths);
+  if (kind === 'new') changes.onFailure(() => machine.run('systemctl', 'daemon-reload'));
+  if (!hasData) await stopUnit(machine, memberUnit);
+  for (const file of [...files, ...extension]) await changes.write(file);
+  if (kind === 'new') {
+    changes.onFailure(async () => {
+      await machine.run('systemctl', 'disable', '--now', memberUnit);
+      for (const name of await listDataFiles(data)) await rm(join(data, name), { recursive: true });
+    });
+  }
+  if (!hasData) await createCluster(context, machine, restore);
+  await startUnit(machine, memberUnit);
+  const end = Date.now() + startMsMax;
+  for (;;) {
+    try {
+      // List the users as a readiness check: a new member responds only once it has enabled
+      // authentication.
+      await withClient(contextOf(context, access), (client) => new Auth(client).users(), {
+        enablesAuth: true,
+      });
+      break;
+    } catch (error) {
+      if (error instanceof UnauthenticatedError) throw stalePasswordError(machine.paths, error);
+      if (!(error instanceof LockstepError) || !(error.retryable || isUnanswered(error)))
+        throw error;
+      if (Date.now() >= end || (await hasExited(machine, memberUnit))) {
+        const log = await logOf(machine, memberUnit);
+        throw new Error(
+          `the member is not responding at ${access.endpoints}: ${error.message}${log}${kind === 'new' ? '' : `\n  ${rejoinHint}`}`,
+        );
+      }
+      await sleep(500);
+    }
+  }
+  if (extension.length > 0) await untilServed(machine.paths, access.endpoints[0] ?? '');
+}
