@@ -69,7 +69,17 @@ export function createAuthority(
   validTo: Date,
   validFrom = backdatedNow(),
 ): Authority {
-  const { publicKey, privateKey } = newKeyPair();
+  return selfSign(newKeyPair().privateKey, name, validTo, validFrom);
+}
+
+/** Like {@link createAuthority}, for an existing key. */
+export function selfSign(
+  privateKey: KeyObject,
+  name: string,
+  validTo: Date,
+  validFrom = backdatedNow(),
+): Authority {
+  const publicKey = createPublicKey(privateKey);
   const spki = publicKey.export({ type: 'spki', format: 'der' });
   const keyId = keyIdOf(publicKey);
   const cert = signFields(privateKey, [

@@ -55,7 +55,7 @@ export async function forgetEndpoint(machine: Machine, peerAddress: string): Pro
 
 export function missingInitFileError(missing: string, { settings }: Paths): Error {
   return new Error(
-    `this host does not have ${missing}, which "lockstep member init" creates: run invite on the host where you ran init, or restore your copy of its ${settings} here`,
+    `this host does not have ${missing}, which "lockstep member init" creates: run this command on the host where you ran init, or restore your copy of its ${settings} here`,
   );
 }
 
@@ -71,6 +71,6 @@ export async function loadAuthority(paths: Paths): Promise<Authority> {
 }
 
 export function stalePasswordError({ admin }: Paths, cause: Error): Error {
-  const message = `the store rejected the credentials: put the root password for this store (or the restored backup) in ${admin}, then source that file again`;
+  const message = `the store rejected the credentials: put the root password for this store in ${admin}, then source that file again`;
   return new Error(message, { cause });
 }

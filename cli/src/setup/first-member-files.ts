@@ -1,8 +1,8 @@
 /** Generates the secrets and files of a cluster's first member. */
-import { randomBytes } from 'node:crypto';
+import { type KeyObject, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Authority } from '../certificates/certificate.ts';
-import { createAuthority, type IssuedCertificate } from '../certificates/certificate.ts';
+import { createAuthority, type IssuedCertificate, selfSign } from '../certificates/certificate.ts';
 import { assignment, markerOf } from './env-file.ts';
 import { type PlannedFile, publicMode, secretMode } from './host-changes.ts';
 import type { MemberAddress } from './member-address.ts';
@@ -16,8 +16,10 @@ import type { Paths } from './paths.ts';
  */
 const certificateLifetimeMs = 3_650 * 24 * 3_600_000;
 
-export function newAuthority(): Authority {
-  return createAuthority('Lockstep members', new Date(Date.now() + certificateLifetimeMs));
+/** With the key of an earlier CA, the result is interchangeable with that CA's certificate. */
+export function newAuthority(key?: KeyObject): Authority {
+  const [name, validTo] = ['Lockstep members', new Date(Date.now() + certificateLifetimeMs)];
+  return key === undefined ? createAuthority(name, validTo) : selfSign(key, name, validTo);
 }
 
 export function newRootPassword(): string {

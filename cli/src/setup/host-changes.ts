@@ -1,4 +1,4 @@
-import { mkdir, readFile, rm, stat } from 'node:fs/promises';
+import { chmod, mkdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import { replaceFile } from '@lockstep/client/internal/node';
@@ -62,7 +62,7 @@ export class HostChanges {
   async write(file: PlannedFile): Promise<void> {
     const { path } = file;
     const was = await readIfAny(path);
-    if (was === file.text) return;
+    if (was === file.text) return this.#ensureReadable(file);
     if (was === undefined) {
       this.onFailure(() => rm(path, { force: true }));
     } else {
@@ -71,6 +71,12 @@ export class HostChanges {
     }
     await this.#replace(file);
     if (!this.written.includes(path)) this.written.push(path);
+  }
+
+  /** A file restored from a saved copy may be readable only by root. */
+  async #ensureReadable({ path, mode, owner }: PlannedFile): Promise<void> {
+    if (owner !== undefined) await this.#machine.run('chown', owner, path);
+    else if (mode === publicMode) await chmod(path, mode);
   }
 
   async #replace({ path, text, mode, owner }: PlannedFile): Promise<void> {

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
+import type { Login } from '@lockstep/server/internal/backup';
 import { hasMemberData } from '@lockstep/server/internal/start';
 import { UsageError } from '../framework/index.ts';
-import { tryListen } from '../framework/try-listen.ts';
-import { adminAccess, adminFile, loadAuthority } from './admin-credentials.ts';
+import { adminAccess, loadAuthority } from './admin-credentials.ts';
 import { dataDirOf, listDataFiles } from './data-directory.ts';
 import { hasSetupMarker, markerIn } from './env-file.ts';
 import {
@@ -14,20 +14,19 @@ import {
   newRootPassword,
 } from './first-member-files.ts';
 import { type PlannedFile, readIfAny } from './host-changes.ts';
-import { freeAddress, type MemberAddress, parseMemberAddress } from './member-address.ts';
+import { freeAddress, type MemberAddress } from './member-address.ts';
 import {
-  addedNames,
   certificateFiles,
   extendedCertificate,
   installedCertificate,
   memberCertificate,
   parseTlsSans,
 } from './member-certificate.ts';
-import { addressIn, hasCustomSettings } from './member-yaml.ts';
+import { hasCustomSettings } from './member-yaml.ts';
 import { newMembershipRecord, pastMembership } from './membership-record.ts';
 import type { Paths } from './paths.ts';
 import type { StoreAccess } from './store-access.ts';
-import { isActive, type Machine, memberUnit, stopUnit } from './systemd-host.ts';
+import { isActive, type Machine, memberUnit } from './systemd-host.ts';
 
 export interface MemberOptions {
   readonly address?: string | undefined;
@@ -44,6 +43,8 @@ export interface LocalMember {
   /** The reissued certificate to write, if --tls-san adds names to an existing member. */
   readonly extension: readonly PlannedFile[];
   readonly hasData: boolean;
+  /** The backup that a new member starts from, and the logins that must work in it. */
+  readonly restore?: { readonly file: string; readonly logins: readonly Login[] };
 }
 
 export const rejoinHint =
@@ -124,41 +125,6 @@ async function checkNeverHadPeers(paths: Paths, settings: string | undefined): P
       : `if it never had other members, write "single" to ${paths.membership} and rerun init`,
   ];
   throw new Error(lines.join('\n  '));
-}
-
-/**
- * Plans a member that restores a lost cluster from a backup. It reuses that cluster's CA, which
- * clients already trust.
- */
-export async function planRestoredMember(
-  machine: Machine,
-  { address: given, tlsSan }: MemberOptions,
-  kept: StoreAccess,
-): Promise<LocalMember> {
-  const { paths } = machine;
-  const names = [...(await addedNames(paths)), ...parseTlsSans(tlsSan)];
-  const ca = await loadAuthority(paths);
-  await stopUnit(machine, memberUnit);
-  const settings = await readIfAny(paths.member);
-  const address = await freeAddress(
-    given ?? (await formerAddress(settings)),
-    'alternatively, stop that program',
-  );
-  const endpoints = [address.client];
-  const files = [
-    ...credentialFiles(paths, memberCertificate(ca, address, names), kept.login?.password ?? ''),
-    await adminFile(paths, endpoints),
-    firstMemberSettings(paths, address, settings),
-  ];
-  return { kind: 'new', access: { ...kept, endpoints }, files, extension: [], hasData: false };
-}
-
-/** Returns the address in the settings, unless they were copied from another host. */
-async function formerAddress(settings: string | undefined): Promise<string | undefined> {
-  const address = hasSetupMarker(settings) ? addressIn(settings) : undefined;
-  if (address === undefined) return undefined;
-  const { bound } = parseMemberAddress(address, 'the address in member.yaml');
-  return (await tryListen(bound, 0)) === undefined ? address : undefined;
 }
 
 /** Returns whether these endpoints name the member that an earlier `init` has started here. */

@@ -2,7 +2,7 @@
  * Issues and inspects the certificate of the member that lockstep.service runs, including its
  * subject alternative names.
  */
-import { X509Certificate } from 'node:crypto';
+import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -72,12 +72,30 @@ function optionsFor(ca: Authority, names: readonly string[]): CertificateOptions
   };
 }
 
+/** @param key the member's existing private key, if it has one. */
 export function memberCertificate(
   ca: Authority,
   { host }: MemberAddress,
   names: readonly string[],
+  key?: string,
 ): IssuedCertificate {
-  return issue(ca, optionsFor(ca, [normalizeSan(host) ?? host, ...names]));
+  const options = optionsFor(ca, [normalizeSan(host) ?? host, ...names]);
+  return key === undefined
+    ? issue(ca, options)
+    : { cert: certify(ca, createPublicKey(key), options), key };
+}
+
+/** Returns the PEM text of a private key, or undefined if the file is missing. @throws Error if it is corrupt. */
+export async function readKeyIfAny(path: string): Promise<string | undefined> {
+  const key = await readIfAny(path);
+  try {
+    if (key !== undefined) createPrivateKey(key);
+    return key;
+  } catch {
+    throw new Error(
+      `${path} is not a valid private key: restore it, or move it aside to get a new one`,
+    );
+  }
 }
 
 /**

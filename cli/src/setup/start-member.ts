@@ -18,15 +18,17 @@ const startMsMax = 90_000;
 interface StartOptions {
   readonly machine: Machine;
   readonly changes: HostChanges;
-  /** The path of a backup that replaces the empty store of a new cluster. */
-  readonly restore?: string | undefined;
 }
 
 /**
  * Initializes the data directory for a new cluster, either empty or from a backup. The service
  * itself never creates a cluster on this host.
  */
-async function createCluster({ io }: Context, machine: Machine, file: string | undefined) {
+async function createCluster(
+  { io }: Context,
+  machine: Machine,
+  restore: LocalMember['restore'],
+): Promise<void> {
   const dataDir = await dataDirOf(machine.paths);
   await prepareDataDir(machine, dataDir);
   // Resolve the settings with an empty environment, because the service won't inherit this shell's.
@@ -34,17 +36,21 @@ async function createCluster({ io }: Context, machine: Machine, file: string | u
     { ...io, env: {} },
     { config: machine.paths.member, dataDir },
   );
-  if (file === undefined) return bootstrapCluster(config);
-  const { restoreBackup } = await import('@lockstep/server/backup');
+  if (restore === undefined) return bootstrapCluster(config);
+  const { restoreWithLogins } = await import('@lockstep/server/internal/backup');
+  const { file, logins } = restore;
   const { walSegmentBytes: segmentBytes } = config;
-  await restoreBackup({ ...config, file, segmentBytes, revisionBump: 'clock', inPlace: true });
+  await restoreWithLogins(
+    { ...config, file, segmentBytes, revisionBump: 'clock', inPlace: true },
+    logins,
+  );
 }
 
 /** Writes the files, starts the service, and resolves when the member answers. */
 export async function startMember(
   context: Context,
-  { kind, access, files, extension, hasData }: LocalMember,
-  { machine, changes, restore }: StartOptions,
+  { kind, access, files, extension, hasData, restore }: LocalMember,
+  { machine, changes }: StartOptions,
 ): Promise<void> {
   const data = await dataDirOf(machine.paths);
   if (kind === 'new') changes.onFailure(() => machine.run('systemctl', 'daemon-reload'));

@@ -5,3 +5,6 @@ import './index.ts';
 
 export { BackupDecoder } from '../storage/snapshots/backup-decoder.ts';
 export { readLogWrites } from './read-log-writes.ts';
+export type { Login } from './reset-passwords.ts';
+export { restoreWithLogins } from './restore.ts';
+export { isServingAt, type SourceCluster, sourceClusterOf } from './source-cluster.ts';

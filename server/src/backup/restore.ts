@@ -32,6 +32,7 @@ import {
   restoreOwnership,
   syncDirectory,
 } from './replace-member-files.ts';
+import { type Login, resetPasswords } from './reset-passwords.ts';
 
 /**
  * The amount that a restore adds to the revision. As etcd recommends, it is large enough that none
@@ -76,11 +77,20 @@ export interface Restored {
  * @throws BackupError if the file is corrupt; Error if the directory is in use or not empty, or if `name`
  * is not in `initialCluster`.
  */
-export async function restoreBackup(options: RestoreOptions): Promise<Restored> {
+export function restoreBackup(options: RestoreOptions): Promise<Restored> {
+  return restoreWithLogins(options, []);
+}
+
+/** Like {@link restoreBackup}, but also makes the given logins work in the restored store. */
+export async function restoreWithLogins(
+  options: RestoreOptions,
+  logins: readonly Login[],
+): Promise<Restored> {
   const { inPlace = false } = options;
   const dataDir = resolve(options.dataDir);
   if (!inPlace) refuseNonEmpty(dataDir);
   const member = memberFromBackup(options);
+  if (logins.length > 0) await resetPasswords(member.machine.auth, logins);
   const isNew = !existsSync(dataDir);
   const disk = new SystemDisk(dataDir);
   const lock = await lockDirectory(dataDir);

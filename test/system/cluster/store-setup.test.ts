@@ -14,8 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { createServer } from 'node:net';
-import { describe, type TestContext, test } from 'node:test';
-import type { MemberInfo } from '@lockstep/client';
+import { describe, test } from 'node:test';
 import { decodeInvitation, encodeInvitation } from '../../../cli/src/cluster/setup/invitation.ts';
 import { knownMembersFile } from '../../../cli/src/reboots/agent/known-members.ts';
 import { localAccess } from '../../../cli/src/reboots/setup/local-credentials.ts';
@@ -28,52 +27,17 @@ import { lockstep } from '../../support/command.ts';
 import { write } from '../../support/installed-package.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { until } from '../../support/processes.ts';
-import { assertRefused, filesOf, SetupHost } from '../support/setup-host.ts';
-
-type Host = SetupHost & { readonly address: string };
-
-async function newHost(t: TestContext, address?: string): Promise<Host> {
-  const own = address ?? `127.0.0.1:${await freePortRun(2)}`;
-  return Object.assign(new SetupHost(t, `host-${own.split(':')[1]}`), { address: own });
-}
-
-async function firstHost(t: TestContext): Promise<Host> {
-  const host = await newHost(t);
-  await host.memberInit(host.address);
-  return host;
-}
-
-async function add(first: Host, host: Host): Promise<string> {
-  const { invitation } = await first.invite(host.address);
-  return String((await host.memberJoin(invitation)).text);
-}
-
-/** Runs a command in a shell that has read `admin.env`. */
-async function asRoot({ paths }: Host, ...words: string[]): Promise<string> {
-  const env = variablesIn(readFileSync(paths.admin, 'utf8'));
-  const { exitCode, stdout, stderr } = await lockstep(words, { env });
-  assert.equal(exitCode, 0, `${stdout}${stderr}`);
-  return stdout.toString();
-}
-
-async function membersAt(first: Host): Promise<MemberInfo[]> {
-  return JSON.parse(await asRoot(first, 'member', 'list', '--output', 'json'));
-}
-
-async function destroy(host: Host): Promise<void> {
-  for (const service of host.services.values()) {
-    service.kill('SIGKILL');
-    await service.ended();
-  }
-  host.services.clear();
-}
-
-function copySecrets(from: Host, to: Host): void {
-  for (const name of ['ca', 'caKey'] as const) cpSync(from.paths[name], to.paths[name]);
-  write(to.root, {
-    'etc/lockstep/admin.env': readFileSync(from.paths.admin, 'utf8').replaceAll(from.root, to.root),
-  });
-}
+import {
+  add,
+  asRoot,
+  copySecrets,
+  destroy,
+  firstHost,
+  type Host,
+  membersAt,
+  newHost,
+} from '../support/member-hosts.ts';
+import { assertRefused, filesOf } from '../support/setup-host.ts';
 
 describe('store setup', { concurrency: 2 }, () => {
   test('an invitation mentions the DNS names it lacks, and offers no revocation that could remove a voter', async (t) => {
@@ -133,7 +97,7 @@ describe('store setup', { concurrency: 2 }, () => {
     const repeated = (await a.invite(b.address)).invitation;
     assert.equal(decodeInvitation(repeated)?.certificate, undefined);
     await assertRefused(b, () => b.memberInit(b.address), /has already joined a cluster/);
-    await assertRefused(b, () => b.invite(c.address), /invite on the host where you ran init/);
+    await assertRefused(b, () => b.invite(c.address), /on the host where you ran init/);
     assert.deepEqual(await state(), before);
 
     const names = (await membersAt(a)).map(({ name }) => name).sort();
@@ -241,30 +205,6 @@ describe('store setup', { concurrency: 2 }, () => {
     writeFileSync(a.paths.member, handWritten);
     await a.run('systemctl', 'restart', memberUnit);
     await a.services.get(memberUnit)?.said(/ready to serve/);
-  });
-
-  test('the kept secrets and a backup bring back a store whose hosts are all lost', async (t) => {
-    const [a, next, b] = [await firstHost(t), await newHost(t), await newHost(t)];
-    await asRoot(a, 'put', 'color', 'blue');
-    const backup = a.path('backup.snap');
-    await asRoot(a, 'snapshot', 'save', backup);
-    copySecrets(a, next);
-    const restore = (file) => () => next.memberInit(next.address, file);
-    await assertRefused(next, restore(backup), /is still responding.*invite/);
-    await destroy(a);
-    await assertRefused(next, restore(undefined), /if other members are running.*init --restore/s);
-    await assertRefused(next, restore(a.path('missing.snap')), /missing\.snap/);
-    await next.interrupt('chown', restore(backup));
-    await restore(backup)();
-    await assertRefused(next, restore(backup), /already contains data/);
-    appendFileSync(next.paths.member, 'log-level: info\n');
-    const settings = readFileSync(next.paths.member, 'utf8');
-    await destroy(next);
-    rmSync(next.paths.data, { recursive: true });
-    await next.memberInit(undefined, backup);
-    assert.equal(readFileSync(next.paths.member, 'utf8'), settings);
-    assert.match(await add(next, b), /2 voters/);
-    assert.match(await asRoot(a, 'get', 'color', '--endpoints', b.address), /blue/);
   });
 
   test('init and invite notice a new password, and a store that asks for none', async (t) => {

@@ -17,7 +17,7 @@ export const setupCommands = [
         "HOST or HOST:PORT that other hosts use to reach this member (default: this host's address on the default route)",
       ...tlsSanOption,
       '--restore <file>':
-        'after losing all members, start from this backup and the secrets you saved from /etc/lockstep (put them back there first)',
+        'after losing all members, start from this backup; reuses any secrets in /etc/lockstep and creates the missing ones',
     },
     examples: 'lockstep member init --address 10.0.0.1',
     async run(context, options) {

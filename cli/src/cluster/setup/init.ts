@@ -1,19 +1,15 @@
 /** `lockstep member init`: starts the first member of a cluster. */
 import { Auth, type Client, type MemberInfo, Members } from '@lockstep/client';
 import { type Answer, type Context, withClient } from '../../framework/index.ts';
-import { adminAccess, missingInitFileError } from '../../setup/admin-credentials.ts';
-import { dataDirOf, listDataFiles } from '../../setup/data-directory.ts';
+import { agentSteps, clientSteps } from '../../reboots/setup/reconnect-steps.ts';
 import { HostChanges } from '../../setup/host-changes.ts';
-import {
-  type LocalMember,
-  type MemberOptions,
-  planMember,
-  planRestoredMember,
-} from '../../setup/local-member.ts';
+import { type LocalMember, type MemberOptions, planMember } from '../../setup/local-member.ts';
+import type { Paths } from '../../setup/paths.ts';
 import { startMember } from '../../setup/start-member.ts';
 import { contextOf } from '../../setup/store-access.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/systemd-host.ts';
-import { faultToleranceOf, statusAt } from './fault-tolerance.ts';
+import { faultToleranceOf } from './fault-tolerance.ts';
+import { type MemberPlan, planRestore } from './restore-plan.ts';
 
 export interface InitOptions extends MemberOptions {
   /** The path of a backup. */
@@ -28,12 +24,11 @@ export async function init(
   requireRoot(machine);
   await requireUnit(machine, memberUnit);
   const { paths } = machine;
-  const member = await planInit(given, options, machine);
+  const { member, warnings: planWarnings } = await planInit(given, options, machine);
   const endpoints = member.access.endpoints.slice(0, 1);
   const access = { ...member.access, endpoints };
   const written = await HostChanges.make(machine, async (changes) => {
-    const { restore } = options;
-    await startMember(given, { ...member, access }, { machine, changes, restore });
+    await startMember(given, { ...member, access }, { machine, changes });
     return changes.written;
   });
   const context = contextOf(given, access);
@@ -49,9 +44,10 @@ export async function init(
       'To add a host:  lockstep member invite HOST | ssh root@HOST lockstep member join -',
       `To log in here: . ${paths.admin}`,
       `Web console:    https://${endpoints}/ (import ${paths.ca} into your browser first)`,
-      `Keep a secure copy of ca.pem, ca-key.pem and admin.env from ${paths.settings}. You need them to invite hosts, and to rebuild the cluster if all hosts are lost.`,
+      `Keep a secure copy of ca.pem, ca-key.pem and admin.env from ${paths.settings}. You need them to invite hosts, and they let clients keep their settings after a restore.`,
+      ...(await reconnectSteps(context, paths, member)),
     ],
-    warnings,
+    warnings: [...planWarnings, ...warnings],
   };
 }
 
@@ -59,37 +55,27 @@ async function planInit(
   context: Context,
   options: InitOptions,
   machine: Machine,
-): Promise<LocalMember> {
-  const { paths } = machine;
-  if (options.restore === undefined) {
-    return planMember(
-      machine,
-      options,
-      'to add a member to a manually configured cluster, use "lockstep member add NAME --peer-address HOST:PORT"',
-    );
-  }
-  const dataDir = await dataDirOf(paths);
-  if ((await listDataFiles(dataDir)).length > 0) {
-    throw new Error(
-      `${dataDir} already contains data, so nothing was changed; to replace it, see "lockstep snapshot restore --help"`,
-    );
-  }
-  const kept = await adminAccess(paths);
-  if (kept === undefined) throw missingInitFileError(paths.admin, paths);
-  const statuses = await Promise.all(
-    kept.endpoints.map((endpoint) => statusAt(contextOf(context, kept), endpoint)),
-  );
-  const running = kept.endpoints.filter((_, at) => statuses[at] !== undefined);
-  if (running.length === 0) return planRestoredMember(machine, options, kept);
-  throw new Error(
-    `the cluster in ${paths.admin} is still responding at ${running}, so nothing was changed; to add this host, run "lockstep member invite ADDRESS | lockstep member join -"`,
-  );
+): Promise<MemberPlan> {
+  if (options.restore !== undefined) return planRestore(context, machine, options.restore, options);
+  const withOtherStore =
+    'to add a member to a manually configured cluster, use "lockstep member add NAME --peer-address HOST:PORT"';
+  return { member: await planMember(machine, options, withOtherStore), warnings: [] };
 }
 
-/**
- * Lists the members, but throws if authentication is disabled, which a restored backup or an
- * operator can cause.
- */
+async function reconnectSteps(
+  context: Context,
+  paths: Paths,
+  member: LocalMember,
+): Promise<string[]> {
+  const isRestored = member.restore !== undefined;
+  if (!isRestored) return [];
+  const forAgents = await withClient(context, (client) =>
+    agentSteps(client, paths, { isRestored }),
+  );
+  return ['', ...clientSteps(paths, context.endpoints), ...forAgents];
+}
+
+/** Lists the members, but throws if an operator has disabled authentication. */
 async function listMembersRequiringAuth(client: Client): Promise<readonly MemberInfo[]> {
   if ((await new Auth(client).status()).enabled) return new Members(client).list();
   throw new Error(

@@ -1,5 +1,3 @@
-/** Runs the invited member on this host. All possible checks run before any file is written. */
-import { chmod } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockstepError, type MemberInfo, Members } from '@lockstep/client';
 import {
@@ -11,7 +9,7 @@ import {
 } from '../../framework/index.ts';
 import { tryListen } from '../../framework/try-listen.ts';
 import { dataDirOf, prepareDataDir } from '../../setup/data-directory.ts';
-import { HostChanges, type PlannedFile, publicMode } from '../../setup/host-changes.ts';
+import { HostChanges, type PlannedFile } from '../../setup/host-changes.ts';
 import { checkPorts, type MemberAddress, parseMemberAddress } from '../../setup/member-address.ts';
 import { untilServed } from '../../setup/member-certificate.ts';
 import { contextOf } from '../../setup/store-access.ts';
@@ -178,8 +176,6 @@ async function prepareNewMember(
     await checkPorts(address, 'stop that program, or invite this host on another port (HOST:PORT)');
     await checkInbound(address, tls);
     for (const file of files) await changes.write(file);
-    // A file restored from a saved copy may be readable only by root.
-    await chmod(paths.ca, publicMode);
     await prepareDataDir(machine, await dataDirOf(paths));
     return changes.written;
   });

@@ -14,7 +14,7 @@ import {
 import { type PlannedFile, publicMode, readIfAny, secretMode } from '../../setup/host-changes.ts';
 import type { Paths } from '../../setup/paths.ts';
 import { type AgentOptions, agentOptions } from '../agent/agent-options.ts';
-import { isSameStore, type Token } from './join-token.ts';
+import type { Token } from './join-token.ts';
 
 export interface AgentFiles {
   readonly files: readonly PlannedFile[];
@@ -32,14 +32,14 @@ const inheritedNames = /^(LOCKSTEP_(CERT|KEY)|(HTTPS?|NO)_PROXY|(https?|no)_prox
 /**
  * Returns the files that `join` will write, without writing them. Keeps environment variables that
  * were added by hand.
- * @throws Error if the host has settings that `join` didn't write, or that are for another store.
+ * @throws Error if the host has settings that `join` didn't write.
  */
 export async function planAgentFiles(
   { childEnv }: Context,
   paths: Paths,
   { token, words: given }: { readonly token: Token; readonly words: readonly string[] },
 ): Promise<AgentFiles> {
-  const was = await earlierVariables(paths, token);
+  const was = await earlierVariables(paths);
   const earlier = was.LOCKSTEP_REBOOT_OPTIONS;
   const words = given.length === 0 && earlier !== undefined ? splitWords(earlier) : given;
   if (words.some((word) => /\p{C}/u.test(word)))
@@ -82,7 +82,7 @@ export async function planAgentFiles(
   };
 }
 
-async function earlierVariables(paths: Paths, token: Token): Promise<Record<string, string>> {
+async function earlierVariables(paths: Paths): Promise<Record<string, string>> {
   const text = await readIfAny(paths.agent);
   if (activeLines(text).length === 0) return {};
   if (!hasSetupMarker(text)) {
@@ -90,12 +90,7 @@ async function earlierVariables(paths: Paths, token: Token): Promise<Record<stri
       `${paths.agent} contains settings that were not written by join, so nothing was changed; to replace them, move that file aside`,
     );
   }
-  const variables = variablesIn(text);
-  const endpoints = variables.LOCKSTEP_ENDPOINTS?.split(',') ?? [];
-  if (isSameStore({ endpoints, ca: await readIfAny(paths.agentCa) }, token)) return variables;
-  throw new Error(
-    `this host already belongs to another fleet at ${endpoints}; stop its agent, decommission it from that fleet, and delete ${paths.agent}`,
-  );
+  return variablesIn(text);
 }
 
 /** Parses the options as the agent's service will. @throws UsageError */

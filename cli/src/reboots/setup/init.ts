@@ -32,6 +32,7 @@ import { orUsageError } from '../usage-errors.ts';
 import { operatorOf } from '../with-operator.ts';
 import { initialPolicy } from './initial-policy.ts';
 import { decodeToken, encodeToken, isSameStore, type Token } from './join-token.ts';
+import { refuseOtherFleet } from './other-fleet.ts';
 
 export interface InitOptions {
   /** The webhook URL, or false for `--no-notify`. */
@@ -95,14 +96,14 @@ export async function init(
   if (options.dryRun === true) {
     const found = isNew
       ? newStore
-      : await withClient(context, (client) => inspectStore(client, plan));
+      : await withClient(context, (client) => inspectStore(context, client, plan));
     await checkWebhook(plan, found);
     return dryRunAnswer(plan, found);
   }
   return HostChanges.make(machine, async (changes) => {
     if (member !== undefined) await startMember(given, member, { machine, changes });
     return withClient(context, async (client) => {
-      const found = await inspectStore(client, plan);
+      const found = await inspectStore(context, client, plan);
       if (!isNew) await checkWebhook(plan, found);
       const token = await tokenOf(context, client, { plan, found });
       const text = encodeToken(token);
@@ -168,7 +169,7 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
       `${paths.token} contains the token for another store at ${earlier.endpoints}; move that file aside first`,
     );
   }
-  await refuseOtherFleet(paths, member?.access ?? storeOf(context));
+  if (member?.hasData === false) await refuseOtherFleet(paths, member.access);
   const group = checkedGroup(options.group ?? earlier?.group ?? 'web');
   const past =
     member?.kind === 'new' ? undefined : await earlierFleetOf(paths, { member, earlier });
@@ -190,19 +191,6 @@ async function earlierFleetOf(
   return hasSetupMarker(agent) ? { hadLogin: 'LOCKSTEP_USER' in variablesIn(agent) } : undefined;
 }
 
-/** @throws Error if the agent of this host uses another store. Commands here would then go to the wrong fleet. */
-async function refuseOtherFleet(paths: Paths, store: StoreAccess): Promise<void> {
-  const { LOCKSTEP_ENDPOINTS: endpoints, LOCKSTEP_CACERT: caFile } = variablesIn(
-    (await readIfAny(paths.agent)) ?? '',
-  );
-  if (endpoints === undefined) return;
-  const ca = caFile === undefined ? undefined : await readIfAny(caFile);
-  if (isSameStore({ endpoints: endpoints.split(','), ca }, store)) return;
-  throw new Error(
-    `this host belongs to the fleet at ${endpoints}, so nothing was changed. To print that fleet's token, rerun init on the host where it first ran. To leave the fleet, stop the agent, decommission this host, and delete ${paths.agent}`,
-  );
-}
-
 function storeOf({ endpoints, tls }: Context): StoreAccess {
   // Extract only the certificates, because the CA file may also hold a private key.
   const certificates = String(tls()?.ca ?? '').match(
@@ -213,12 +201,15 @@ function storeOf({ endpoints, tls }: Context): StoreAccess {
 
 /**
  * Reads the store's users, groups and webhooks.
- * @throws Error if the agents' user exists but this host doesn't have its token.
+ * @throws Error if this host belongs to another fleet, or lacks the token of an existing one.
  */
 async function inspectStore(
+  context: Context,
   client: Client,
   { earlier, options, group, machine }: InitPlan,
 ): Promise<StoreState> {
+  const operator = await operatorOf(client);
+  await refuseOtherFleet(machine.paths, storeOf(context), operator);
   const [auth, keys] = [new Auth(client), new FleetKeys()];
   const isEnabled = await isAuthEnabled(auth);
   const users = isEnabled === false && earlier?.login === undefined ? [] : await auth.users();
@@ -230,7 +221,7 @@ async function inspectStore(
   const onUnreadable = (name: string, why: string): void => {
     if (name === group) throw new Error(printableText(`${name} cannot be read: ${why}`));
   };
-  const policies = await (await operatorOf(client)).groups({ onUnreadable });
+  const policies = await operator.groups({ onUnreadable });
   return {
     hasUsers: isEnabled ?? users.includes('root'),
     hasAgentsUser: users.includes(userName),

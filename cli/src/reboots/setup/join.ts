@@ -44,6 +44,7 @@ import { haproxyLines } from '../haproxy-setup.ts';
 import { operatorOf } from '../with-operator.ts';
 import { type AgentFiles, planAgentFiles } from './agent-files.ts';
 import type { Token } from './join-token.ts';
+import { refuseOtherFleet } from './other-fleet.ts';
 import { readToken } from './read-token.ts';
 
 export interface JoinOptions {
@@ -104,6 +105,8 @@ export async function join(
   return withClient(context, async (client) => {
     const joining = { context, machine, settings, client, operator: await operatorOf(client) };
     const policy = await policyOf(joining, token);
+    const paths = { ...machine.paths, agentState: planned.options.stateDir };
+    await refuseOtherFleet(paths, token, joining.operator);
     const wasRegistered = await checkIdentity(joining, planned.options.stateDir);
     return HostChanges.make(machine, async (changes) => {
       if (wasActive) changes.onFailure(() => machine.run('systemctl', 'restart', agentUnit));
