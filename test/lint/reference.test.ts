@@ -25,6 +25,16 @@ test('the reference pages are complete', () => {
   }
 });
 
+test('the reference lists every fleet metric that the packaged alerts and dashboard use', () => {
+  const used = ['alerts.yaml', 'dashboard.json'].flatMap(
+    (file) => read(`packaging/monitoring/${file}`).match(/lockstep_reboot_\w+/g) ?? [],
+  );
+  const text = pages.get('metrics.md') ?? '';
+  assert.ok(used.includes('lockstep_reboot_incidents'));
+  for (const name of used) assert.ok(text.includes(`| \`${name}\` |`), name);
+  assert.ok(text.includes('| `lockstep_reboot_hosts` | gauge | `group`, `state` |'));
+});
+
 test('the library reference has comments and members, but no legacy aliases or deprecated exports', () => {
   const text = `${pages.get('libraries/client.md')}${pages.get('libraries/locks.md')}`;
   assert.match(text, /^#### Mutex\.run\(\)$/m, 'an inherited method');

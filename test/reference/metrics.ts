@@ -1,20 +1,26 @@
 import { metricDescriptions } from '../../server/src/api/metrics/render-metrics.ts';
 import { memberEventKinds } from '../../server/src/member/log-events.ts';
 import { processEventKinds } from '../../server/src/start/logger.ts';
+import { fleetMetricsSection } from './fleet-metrics.ts';
 import { code, page, table } from './markdown.ts';
 
 export function metricsPage(): string {
   return page(
     '# Metrics',
     [
-      '`GET /metrics` returns the metrics below in the Prometheus text format. A member serves this path on its client port',
-      'and on every `--metrics-listen` address. Metrics prefixed with `etcd_` or `grpc_` have the same meaning as in etcd.',
+      '`GET /metrics` returns the metrics of a [member](#member-metrics) or a [fleet](#fleet-metrics) in the Prometheus text format.',
       '[Monitoring](../operate/monitoring.md) explains which metrics to watch, and [Log events](log-events.md) describes the log output.',
+    ].join('\n'),
+    '## Member metrics',
+    [
+      'A member serves these metrics on its client port and on every `--metrics-listen` address.',
+      'Those prefixed with `etcd_` or `grpc_` have the same meaning as in etcd.',
     ].join('\n'),
     table(
       ['Name', 'Type', 'Description'],
       metricDescriptions.map(({ name, type, help }) => [code(name), type, help]),
     ),
+    ...fleetMetricsSection(),
   );
 }
 
