@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { Login } from '@lockstep/server/internal/backup';
 import { hasMemberData } from '@lockstep/server/internal/start';
-import { UsageError } from '../framework/index.ts';
 import { adminAccess, loadAuthority } from './admin-credentials.ts';
 import { dataDirOf, listDataFiles } from './data-directory.ts';
 import { hasSetupMarker, markerIn } from './env-file.ts';
@@ -14,7 +13,12 @@ import {
   newRootPassword,
 } from './first-member-files.ts';
 import { type PlannedFile, readIfAny } from './host-changes.ts';
-import { freeAddress, type MemberAddress } from './member-address.ts';
+import {
+  freeAddress,
+  type MemberAddress,
+  parseMemberAddress,
+  requireOwnAddress,
+} from './member-address.ts';
 import {
   certificateFiles,
   extendedCertificate,
@@ -22,8 +26,9 @@ import {
   memberCertificate,
   parseTlsSans,
 } from './member-certificate.ts';
-import { hasCustomSettings } from './member-yaml.ts';
+import { addressIn, hasCustomSettings, listenAddressIn } from './member-yaml.ts';
 import { newMembershipRecord, pastMembership } from './membership-record.ts';
+import { type Move, planMovedFiles } from './move-member.ts';
 import type { Paths } from './paths.ts';
 import type { StoreAccess } from './store-access.ts';
 import { isActive, type Machine, memberUnit } from './systemd-host.ts';
@@ -38,11 +43,13 @@ export interface LocalMember {
   readonly kind: 'new' | 'existing';
   /** How root reaches the member. */
   readonly access: StoreAccess;
-  /** The files to write. Empty if an earlier `init` already wrote them. */
+  /** The files to write. Empty for an existing member, unless it moves. */
   readonly files: readonly PlannedFile[];
   /** The reissued certificate to write, if --tls-san adds names to an existing member. */
   readonly extension: readonly PlannedFile[];
   readonly hasData: boolean;
+  /** Set if an existing member changes its address. */
+  readonly move?: Move;
   /** The backup that a new member starts from, and the logins that must work in it. */
   readonly restore?: { readonly file: string; readonly logins: readonly Login[] };
 }
@@ -75,14 +82,7 @@ export async function planMember(
     }
     const hasData = hasMemberData(dataDir) || (await isActive(machine, memberUnit));
     if (!hasData) await checkNeverHadPeers(paths, settings);
-    await checkSameAddress(paths, access, given);
-    return {
-      kind: 'existing',
-      access,
-      files: [],
-      extension: await planAddedSans(paths, names),
-      hasData,
-    };
+    return planExistingMember(paths, { access, hasData }, given, names);
   }
   if (markerIn(settings) === 'member join')
     throw new Error(
@@ -101,6 +101,33 @@ export async function planMember(
     if (foreign !== undefined) refuse(`${foreign} is an existing file`);
   }
   return newMember(paths, await freeAddress(given, withOtherStore), names, settings);
+}
+
+async function planExistingMember(
+  paths: Paths,
+  { access, hasData }: Pick<LocalMember, 'access' | 'hasData'>,
+  given: string | undefined,
+  names: readonly string[],
+): Promise<LocalMember> {
+  const settings = await readIfAny(paths.member);
+  const configured = addressIn(settings);
+  // An admin.env that was copied from another member doesn't list this one first.
+  const current = access.endpoints.find((one) => one === configured) ?? access.endpoints[0];
+  const to = given === undefined ? undefined : parseMemberAddress(given, '--address');
+  if (to !== undefined && to.client !== current) {
+    const files = await planMovedFiles(paths, to, names);
+    const [moved, move] = [
+      { ...access, endpoints: [to.client] },
+      { from: access, to },
+    ];
+    return { kind: 'existing', access: moved, files, extension: [], hasData, move };
+  }
+  if (configured !== undefined && configured === listenAddressIn(settings)) {
+    const advice = 'to move the member and keep its data, rerun init with --address NEW';
+    await requireOwnAddress(parseMemberAddress(configured, paths.member), advice);
+  }
+  const extension = await planAddedSans(paths, names);
+  return { kind: 'existing', access, files: [], extension, hasData };
 }
 
 async function planAddedSans(paths: Paths, names: readonly string[]): Promise<PlannedFile[]> {
@@ -132,20 +159,6 @@ export async function isLocalMember(paths: Paths, endpoints: readonly string[]):
   // A dry run may lack permission to read the file.
   const access = await adminAccess(paths).catch(() => undefined);
   return access !== undefined && access.endpoints[0] === endpoints[0];
-}
-
-async function checkSameAddress(
-  paths: Paths,
-  { endpoints }: StoreAccess,
-  given: string | undefined,
-): Promise<void> {
-  const matchesOption = (endpoint: string): boolean =>
-    [endpoint, endpoint.replace(/^\[?(.*?)\]?:2379$/, '$1')].includes(given ?? endpoint);
-  if (!endpoints.some(matchesOption)) {
-    throw new UsageError(
-      `this host's member already has the address ${endpoints[0]}, and init cannot change it; to start over, stop ${memberUnit} and delete ${paths.admin} and ${await dataDirOf(paths)}`,
-    );
-  }
 }
 
 function newMember(

@@ -97,6 +97,10 @@ export function nameIn(settings: string | undefined): string | undefined {
   return valueIn(settings, 'name');
 }
 
+export function listenAddressIn(settings: string | undefined): string | undefined {
+  return valueIn(settings, 'listen');
+}
+
 /** Returns the member's address in the form of `--address`, if the settings name one. */
 export function addressIn(settings: string | undefined): string | undefined {
   const peer = parseAddress(

@@ -10,6 +10,7 @@ import { dataDirOf, listDataFiles, prepareDataDir } from './data-directory.ts';
 import type { HostChanges } from './host-changes.ts';
 import { type LocalMember, rejoinHint } from './local-member.ts';
 import { untilServed } from './member-certificate.ts';
+import { stopForMove, untilRegistered } from './move-member.ts';
 import { contextOf } from './store-access.ts';
 import { hasExited, logOf, type Machine, memberUnit, startUnit, stopUnit } from './systemd-host.ts';
 
@@ -49,12 +50,13 @@ async function createCluster(
 /** Writes the files, starts the service, and resolves when the member answers. */
 export async function startMember(
   context: Context,
-  { kind, access, files, extension, hasData, restore }: LocalMember,
+  { kind, access, files, extension, hasData, restore, move }: LocalMember,
   { machine, changes }: StartOptions,
 ): Promise<void> {
   const data = await dataDirOf(machine.paths);
   if (kind === 'new') changes.onFailure(() => machine.run('systemctl', 'daemon-reload'));
-  if (!hasData) await stopUnit(machine, memberUnit);
+  if (move !== undefined) await stopForMove(context, move, { machine, changes, hasData });
+  else if (!hasData) await stopUnit(machine, memberUnit);
   for (const file of [...files, ...extension]) await changes.write(file);
   if (kind === 'new') {
     changes.onFailure(async () => {
@@ -86,5 +88,6 @@ export async function startMember(
       await sleep(500);
     }
   }
+  if (move !== undefined) await untilRegistered(contextOf(context, access), move);
   if (extension.length > 0) await untilServed(machine.paths, access.endpoints[0] ?? '');
 }

@@ -14,7 +14,7 @@ export const setupCommands = [
       'service with TLS and authentication enabled. Must be run as root, and is safe to rerun.',
     options: {
       '--address <address>':
-        "HOST or HOST:PORT that other hosts use to reach this member (default: this host's address on the default route)",
+        "HOST or HOST:PORT that other hosts use to reach this member; a new address moves a sole member (default: this host's address on the default route)",
       ...tlsSanOption,
       '--restore <file>':
         'after losing all members, start from this backup; reuses any secrets in /etc/lockstep and creates the missing ones',

@@ -68,7 +68,7 @@ async function reconnectSteps(
   member: LocalMember,
 ): Promise<string[]> {
   const isRestored = member.restore !== undefined;
-  if (!isRestored) return [];
+  if (!isRestored && member.move === undefined) return [];
   const forAgents = await withClient(context, (client) =>
     agentSteps(client, paths, { isRestored }),
   );

@@ -33,6 +33,7 @@ import { operatorOf } from '../with-operator.ts';
 import { initialPolicy } from './initial-policy.ts';
 import { decodeToken, encodeToken, isSameStore, type Token } from './join-token.ts';
 import { refuseOtherFleet } from './other-fleet.ts';
+import { stepsAfterMove } from './reconnect-steps.ts';
 
 export interface InitOptions {
   /** The webhook URL, or false for `--no-notify`. */
@@ -145,7 +146,7 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
     context.endpointsFrom !== undefined && !(await isLocalMember(machine.paths, context.endpoints));
   if (hasStore && address !== undefined)
     throw new UsageError(
-      `--address only applies to a new member, but ${context.endpointsFrom} points to an existing store`,
+      `--address only applies to this host's member, but ${context.endpointsFrom} points to an existing store`,
     );
   if (hasStore && options.tlsSan !== undefined)
     throw new UsageError(
@@ -377,18 +378,9 @@ function answerOf(
       ...fleetLines(plan, found),
       ...pathList('wrote:', written),
       '',
-      'For nginx, Caddy, Traefik or a cloud load balancer, pass --health-port 8081 to join.',
-      'nginx also needs lockstep-nginx.service on its host; see "lockstep reboot nginx --help".',
-      'HAProxy needs these lines:',
-      ...haproxyLines(agentCheckPort, pages),
-      ...(pages.length === 0
-        ? [
-            `Then register the stats page: lockstep reboot groups set ${group} --balancer http://HAPROXY:8404/`,
-          ]
-        : []),
-      '',
-      "Run this as root on each host, using its service's health check URL. Keep the token secret.",
-      `  echo ${text} | lockstep reboot join - --serves http://127.0.0.1:8080/health`,
+      ...(plan.member?.move === undefined
+        ? joinSteps(group, pages, text)
+        : stepsAfterMove(plan.machine.paths, endpoints)),
       '',
       'Finally, check that no host is down: lockstep reboot status',
     ],
@@ -410,6 +402,23 @@ function answerOf(
         : []),
     ],
   };
+}
+
+function joinSteps(group: string, pages: readonly string[], token: string): string[] {
+  return [
+    'For nginx, Caddy, Traefik or a cloud load balancer, pass --health-port 8081 to join.',
+    'nginx also needs lockstep-nginx.service on its host; see "lockstep reboot nginx --help".',
+    'HAProxy needs these lines:',
+    ...haproxyLines(agentCheckPort, pages),
+    ...(pages.length === 0
+      ? [
+          `Then register the stats page: lockstep reboot groups set ${group} --balancer http://HAPROXY:8404/`,
+        ]
+      : []),
+    '',
+    "Run this as root on each host, using its service's health check URL. Keep the token secret.",
+    `  echo ${token} | lockstep reboot join - --serves http://127.0.0.1:8080/health`,
+  ];
 }
 
 function pathList(title: string, paths: readonly string[]): string[] {

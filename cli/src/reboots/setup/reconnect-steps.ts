@@ -13,7 +13,7 @@ export function clientSteps({ ca }: Paths, endpoints: readonly string[]): string
 }
 
 /** Without options, `join` keeps those that the agent already has. */
-export function rejoinCommand({ token }: Paths): string {
+function rejoinCommand({ token }: Paths): string {
   return `ssh root@HOST lockstep reboot join - < ${token}   # for each host`;
 }
 
@@ -37,5 +37,14 @@ export async function agentSteps(
           '  lockstep reboot resume --all',
         ]
       : []),
+  ];
+}
+
+/** For `reboot init`, which has already updated the join token. */
+export function stepsAfterMove(paths: Paths, endpoints: readonly string[]): string[] {
+  return [
+    ...clientSteps(paths, endpoints),
+    'Reconnect the reboot agents:',
+    `  ${rejoinCommand(paths)}`,
   ];
 }

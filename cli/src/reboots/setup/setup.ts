@@ -21,7 +21,7 @@ export const setupCommands = [
       },
       '--group <name>': 'group for the hosts (default: web)',
       '--address <address>':
-        "HOST or HOST:PORT that other hosts use to reach the new member (default: the default route's address)",
+        "HOST or HOST:PORT that other hosts use to reach this host's member; a new address moves a sole member (default: the default route's address)",
       ...tlsSanOption,
       '--new-token': 'replace the join token; all hosts must then rejoin',
       '--dry-run': 'print what would be done',
