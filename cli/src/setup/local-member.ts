@@ -154,13 +154,6 @@ async function checkNeverHadPeers(paths: Paths, settings: string | undefined): P
   throw new Error(lines.join('\n  '));
 }
 
-/** Returns whether these endpoints name the member that an earlier `init` has started here. */
-export async function isLocalMember(paths: Paths, endpoints: readonly string[]): Promise<boolean> {
-  // A dry run may lack permission to read the file.
-  const access = await adminAccess(paths).catch(() => undefined);
-  return access !== undefined && access.endpoints[0] === endpoints[0];
-}
-
 function newMember(
   paths: Paths,
   address: MemberAddress,

@@ -207,6 +207,22 @@ describe('store setup', { concurrency: 2 }, () => {
     await a.services.get(memberUnit)?.said(/ready to serve/);
   });
 
+  test('reboot init adds a fleet from the admin host, with or without sourcing admin.env', async (t) => {
+    const [a, admin] = [await firstHost(t), await newHost(t)];
+    copySecrets(a, admin);
+    const sourced = variablesIn(readFileSync(admin.paths.admin, 'utf8'));
+    const { token } = await admin.init({ notify: false }, sourced);
+    for (const env of [{}, { LOCKSTEP_ENDPOINTS: a.address }])
+      assert.equal((await admin.init({}, env)).token, token);
+    assert.match(await asRoot(a, 'reboot', 'groups', 'get', 'web'), /limit +1/);
+    assert.equal(admin.services.size, 0);
+    await assertRefused(
+      admin,
+      () => admin.init({ address: admin.address }),
+      /admin\.env points to/,
+    );
+  });
+
   test('init and invite notice a new password, and a store that asks for none', async (t) => {
     const [a, b] = [await firstHost(t), await newHost(t)];
     const env = variablesIn(readFileSync(a.paths.admin, 'utf8'));

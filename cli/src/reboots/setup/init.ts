@@ -22,7 +22,7 @@ import {
 import { adminFile } from '../../setup/admin-credentials.ts';
 import { hasSetupMarker, markerIn, markerOf, variablesIn } from '../../setup/env-file.ts';
 import { HostChanges, type PlannedFile, readIfAny, secretMode } from '../../setup/host-changes.ts';
-import { isLocalMember, type LocalMember, planMember } from '../../setup/local-member.ts';
+import { type LocalMember, planMember } from '../../setup/local-member.ts';
 import type { Paths } from '../../setup/paths.ts';
 import { startMember } from '../../setup/start-member.ts';
 import { contextOf, type StoreAccess } from '../../setup/store-access.ts';
@@ -34,6 +34,7 @@ import { initialPolicy } from './initial-policy.ts';
 import { decodeToken, encodeToken, isSameStore, type Token } from './join-token.ts';
 import { refuseOtherFleet } from './other-fleet.ts';
 import { stepsAfterMove } from './reconnect-steps.ts';
+import { remoteStoreOf } from './target-store.ts';
 
 export interface InitOptions {
   /** The webhook URL, or false for `--no-notify`. */
@@ -47,6 +48,8 @@ export interface InitOptions {
 }
 
 interface InitPlan {
+  /** Connects to the fleet's store. */
+  readonly context: Context;
   readonly options: InitOptions;
   readonly machine: Machine;
   readonly group: string;
@@ -89,22 +92,21 @@ export async function init(
   machine: Machine,
 ): Promise<Answer> {
   const plan = await planOf(given, options, machine);
-  const { member, group } = plan;
-  const context = member === undefined ? given : contextOf(given, member.access);
+  const { context, member, group } = plan;
   const isNew = member !== undefined && !member.hasData;
   // Test the webhook before creating a new store.
   if (isNew && options.dryRun !== true) await checkWebhook(plan, newStore);
   if (options.dryRun === true) {
     const found = isNew
       ? newStore
-      : await withClient(context, (client) => inspectStore(context, client, plan));
+      : await withClient(context, (client) => inspectStore(client, plan));
     await checkWebhook(plan, found);
     return dryRunAnswer(plan, found);
   }
   return HostChanges.make(machine, async (changes) => {
     if (member !== undefined) await startMember(given, member, { machine, changes });
     return withClient(context, async (client) => {
-      const found = await inspectStore(context, client, plan);
+      const found = await inspectStore(client, plan);
       if (!isNew) await checkWebhook(plan, found);
       const token = await tokenOf(context, client, { plan, found });
       const text = encodeToken(token);
@@ -136,22 +138,12 @@ async function fleetAdminFile(
   return { ...file, text: file.text.replace(markerOf('member init'), markerOf('reboot init')) };
 }
 
-async function planOf(context: Context, options: InitOptions, machine: Machine): Promise<InitPlan> {
-  const { notify, address, dryRun } = options;
+async function planOf(given: Context, options: InitOptions, machine: Machine): Promise<InitPlan> {
+  const { notify, dryRun } = options;
   if (typeof notify === 'string') webhookUrl(notify);
   for (const page of options.balancer ?? []) orUsageError(() => pageUrl(page), '--balancer');
-  // Endpoints that point to this host's own member don't count as an existing store, because the
-  // shell may just have sourced the admin file.
-  const hasStore =
-    context.endpointsFrom !== undefined && !(await isLocalMember(machine.paths, context.endpoints));
-  if (hasStore && address !== undefined)
-    throw new UsageError(
-      `--address only applies to this host's member, but ${context.endpointsFrom} points to an existing store`,
-    );
-  if (hasStore && options.tlsSan !== undefined)
-    throw new UsageError(
-      `--tls-san only applies to this host's member, but ${context.endpointsFrom} points to another store`,
-    );
+  const remote = await remoteStoreOf(given, machine.paths, options);
+  const hasStore = remote !== undefined;
   if (dryRun !== true) requireRoot(machine);
   if (!hasStore && dryRun !== true) await requireUnit(machine, memberUnit);
   const { paths } = machine;
@@ -162,6 +154,7 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
         options,
         'to add a fleet to an existing store, specify its --endpoints',
       );
+  const context = member === undefined ? (remote ?? given) : contextOf(given, member.access);
   // A new member has a new CA, so an earlier token is of no use.
   const text = member?.kind === 'new' ? undefined : await readIfAny(paths.token);
   const earlier = decodeToken(text ?? '');
@@ -174,7 +167,7 @@ async function planOf(context: Context, options: InitOptions, machine: Machine):
   const group = checkedGroup(options.group ?? earlier?.group ?? 'web');
   const past =
     member?.kind === 'new' ? undefined : await earlierFleetOf(paths, { member, earlier });
-  return { options, machine, group, member, earlier, past };
+  return { context, options, machine, group, member, earlier, past };
 }
 
 /**
@@ -205,9 +198,8 @@ function storeOf({ endpoints, tls }: Context): StoreAccess {
  * @throws Error if this host belongs to another fleet, or lacks the token of an existing one.
  */
 async function inspectStore(
-  context: Context,
   client: Client,
-  { earlier, options, group, machine }: InitPlan,
+  { context, earlier, options, group, machine }: InitPlan,
 ): Promise<StoreState> {
   const operator = await operatorOf(client);
   await refuseOtherFleet(machine.paths, storeOf(context), operator);
