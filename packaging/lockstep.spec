@@ -68,6 +68,6 @@ fi
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 if [ "$1" -eq 0 ]; then
   for data in /var/lib/lockstep /var/lib/lockstep-reboot-agent; do
-    if [ -d "$data" ]; then echo "The data in $data was kept. To delete it, run: rm -r $data"; fi
+    if [ -d "$data" ]; then echo "The data in $data was kept, because it may be the only copy."; fi
   done
 fi

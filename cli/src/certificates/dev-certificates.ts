@@ -92,7 +92,7 @@ async function refuseToReplace(dir: string, files: readonly PemFile[]): Promise<
   }
   if (existing.length === 0) return;
   throw new Error(
-    `${dir} already contains ${existing.join(', ')}: choose another --dir, or remove these files`,
+    `${dir} already contains ${existing.join(', ')}: choose another --dir, or move these files aside`,
   );
 }
 

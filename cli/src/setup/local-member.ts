@@ -77,7 +77,7 @@ export async function planMember(
   if (access !== undefined) {
     if (!hasSettings) {
       throw new Error(
-        `${paths.member} no longer contains the settings written by init: restore the file\n  ${rejoinHint}\n  if all members are lost, run "lockstep member init --restore BACKUP"\n  to start over, delete ${paths.settings} and ${dataDir}`,
+        `${paths.member} no longer contains the settings written by init: restore the file\n  ${rejoinHint}\n  if all members are lost, run "lockstep member init --restore BACKUP"\n  ${startOverHint(paths, dataDir)}`,
       );
     }
     const hasData = hasMemberData(dataDir) || (await isActive(machine, memberUnit));
@@ -101,6 +101,10 @@ export async function planMember(
     if (foreign !== undefined) refuse(`${foreign} is an existing file`);
   }
   return newMember(paths, await freeAddress(given, withOtherStore), names, settings);
+}
+
+function startOverHint({ settings }: Paths, dataDir: string): string {
+  return `to start over with a new, empty cluster, move ${settings} and ${dataDir} aside; they may hold the only copy of the CA key and the data`;
 }
 
 async function planExistingMember(
@@ -148,7 +152,7 @@ async function checkNeverHadPeers(paths: Paths, settings: string | undefined): P
     rejoinHint,
     'if all members are lost, run "lockstep member init --restore BACKUP"',
     past === 'multiple'
-      ? `to start over with a new CA, delete ${paths.admin} and ${await dataDirOf(paths)}`
+      ? startOverHint(paths, await dataDirOf(paths))
       : `if it never had other members, write "single" to ${paths.membership} and rerun init`,
   ];
   throw new Error(lines.join('\n  '));

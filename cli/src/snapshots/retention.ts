@@ -38,7 +38,7 @@ export async function deleteOld(
       .slice(0, Math.max(0, files.length - keep + 1));
   for (const file of surplus(others).filter((one) => unique.has(one))) {
     note(
-      `kept ${file}: it belongs to another cluster or contains writes that the store has lost; delete it manually if you no longer need it`,
+      `kept ${file}: it belongs to another cluster or contains writes that the store has lost, so it may be the only copy of that data`,
     );
   }
   const deleted = surplus(others.filter((file) => !unique.has(file)));

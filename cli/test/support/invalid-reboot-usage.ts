@@ -167,7 +167,7 @@ export const invalidRebootUsage: Readonly<Record<string, readonly InvalidUsage[]
     ['--notify chat.example', /"chat.example" is not a valid URL/],
     [
       '--no-notify --address 10.0.0.1',
-      '--address only applies to a new member, but LOCKSTEP_ENDPOINTS points to an existing store',
+      "--address only applies to this host's member, but LOCKSTEP_ENDPOINTS points to an existing store",
     ],
     ['--no-notify --dry-run --group a/b', /invalid group "a\/b"/],
   ],

@@ -125,13 +125,13 @@ function checkFinished(disk: SystemDisk): void {
     throw new Error(
       `recovery of the member in ${location} was interrupted, and its original files are ` +
         `in ${oldDirectoryOf(location)}. Run "lockstep member recover" again, or the restore (either ` +
-        'one moves the files back first), or remove both directories to start with no data',
+        'one moves the files back first)',
     );
   }
   const found = readDataDirectory(disk);
   if (found?.complete !== false || found.identity.origin === undefined) return;
   throw new Error(
     `a snapshot restore into ${location} was interrupted. Run "lockstep ` +
-      'snapshot restore" again, or empty the directory to start with no data',
+      'snapshot restore" again, or choose a different --data-dir to start with no data',
   );
 }

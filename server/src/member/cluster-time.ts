@@ -100,7 +100,7 @@ export class ClusterTime {
     return (
       `an earlier write has a timestamp ${formatDuration(aheadMs)} in the future, and new writes inherit ` +
       'that timestamp. Fix the clocks, and use revisions instead of times. If the clocks are ' +
-      'already correct, compact at the current revision to discard the history with the bad timestamps'
+      'already correct, save a backup and compact at the current revision to discard the history with the bad timestamps'
     );
   }
 }

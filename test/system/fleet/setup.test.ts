@@ -287,7 +287,7 @@ describe('fleet setup', { concurrency: 3 }, () => {
     await assertRefused(
       first,
       () => first.init(options),
-      /no longer contains the settings.*start over/s,
+      /no longer contains the settings.*start over.*aside/s,
     );
     for (const path of [settings, data]) rmSync(path, { recursive: true });
     await first.init(options);

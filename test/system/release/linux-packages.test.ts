@@ -121,7 +121,10 @@ exit 1
     assert.match(await says('prerm', ['remove'], agent), /lockstep reboot decommission \S+\n/);
     assert.equal(await says('prerm', ['remove']), '');
     assert.equal(await says('postrm', ['remove']), '');
-    assert.match(await says('postrm', ['purge']), /: rm -r \/var\/lib\/lockstep-reboot-agent\n$/);
+    assert.match(
+      await says('postrm', ['purge']),
+      /lockstep-reboot-agent was kept, because it may be the only copy\.\n$/,
+    );
     // The removal has disabled the agent.
     assert.match(await says('postinst', ['configure', version]), /reboot init --notify URL\n$/);
   });

@@ -134,7 +134,7 @@ function stateOf({ key, value }: KeyValue): MarkerValue {
     return { from: String(from), raisedTo: Number(raisedTo) || 0, request: String(request) };
   } catch {
     throw new MigrationError(
-      `the key ${JSON.stringify(Buffer.from(key).toString())} on the target was not written by a migration; delete it and try again`,
+      `the key ${JSON.stringify(Buffer.from(key).toString())} on the target was not written by a migration; rename it and try again`,
     );
   }
 }

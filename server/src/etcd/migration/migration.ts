@@ -192,7 +192,7 @@ export class Migration {
     const key = quoteKey(found.key);
     throw new MigrationError(
       `the target already has keys under this prefix, such as ${key}, and any that do not ` +
-        'exist on the source would be deleted. Delete them yourself, or pass --overwrite',
+        'exist on the source would be deleted. Back up the target, then pass --overwrite',
     );
   }
 

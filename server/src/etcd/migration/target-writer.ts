@@ -129,7 +129,7 @@ function isTooLarge(error: unknown): boolean {
 function tooLarge({ key, value }: Pair): MigrationError {
   return new MigrationError(
     `${quoteKey(key)} is too large for the target (its value is ` +
-      `${value.length} bytes). Shrink or delete it on the source`,
+      `${value.length} bytes). Shrink it on the source, or store it elsewhere`,
   );
 }
 

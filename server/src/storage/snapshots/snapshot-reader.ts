@@ -73,7 +73,7 @@ function metaOf(
   if (difference !== undefined) {
     throw new DataDirectoryError(
       `${filePath} does not match this data directory: ${difference}. Restore the files that belong to this member, or ` +
-        'start with an empty directory.',
+        'choose a different --data-dir.',
     );
   }
   const named = parseSnapshotName(name);

@@ -169,7 +169,7 @@ class LogReader {
     if (difference !== undefined) {
       throw new DataDirectoryError(
         `${this.#disk.location}/${segmentName(sequence)} does not match this data directory: ${difference}. ` +
-          'Restore the files that belong to this member, or start with an empty directory.',
+          'Restore the files that belong to this member, or choose a different --data-dir.',
       );
     }
     if (header.sequence !== sequence) {
