@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { messageOf } from '@lockstep/client/internal/base';
-import { moveToOldDirectory, refuseUnfinished } from './backup/replace-member-files.ts';
+import { refuseUnfinished, setAsideForReplacement } from './backup/replace-member-files.ts';
 import {
   ConfigError,
   type LogLevel,
@@ -143,7 +143,6 @@ async function openMember(
   const lock = await lockDirectory(config.dataDir).catch(rethrowWithAdvice(disk));
   const closers: Closers = [() => lock.release(), () => credentials.close()];
   try {
-    refuseUnfinished(disk);
     return await serveMember(config, { log, disk, credentials, closers, managed });
   } catch (error) {
     await closeAll(closers);
@@ -167,7 +166,8 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     network,
     log,
     walFailed: (error) => member?.fail(error),
-    setAside: () => moveToOldDirectory(config.dataDir),
+    refuseUnfinished: () => refuseUnfinished(disk),
+    setAside: () => setAsideForReplacement(config.dataDir),
     bound: (address) => withPort(address, boundPeerAddress),
     whyNoBootstrap: managed?.whyNoBootstrap,
   };

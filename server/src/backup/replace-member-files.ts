@@ -15,7 +15,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { rethrowWithAdvice, SystemDisk } from '../io/system-disk.ts';
 import { clearUnfinished, identityFile, readDataDirectory } from '../storage/data-directory.ts';
-import { IncompleteDataError } from '../storage/errors.ts';
+import { IncompleteDataError, ReplaceMemberError } from '../storage/errors.ts';
 import { supersededFile } from '../storage/superseded-marker.ts';
 
 export function oldDirectoryOf(dataDir: string): string {
@@ -49,6 +49,17 @@ export function moveToOldDirectory(dataDir: string): string | undefined {
   move(identity, dataDir, old);
   move(filesExceptIdentity(dataDir), dataDir, old);
   return old;
+}
+
+/** Like {@link moveToOldDirectory}, but first reunites the files of an interrupted attempt. */
+export function setAsideForReplacement(dataDir: string): string | undefined {
+  try {
+    if (isBeingReplaced(dataDir)) restoreOldFiles(dataDir);
+  } catch (error) {
+    // A corrupt identity file is one of the reasons to replace a member.
+    if (!(error instanceof IncompleteDataError)) throw error;
+  }
+  return moveToOldDirectory(dataDir);
 }
 
 /** Reverts {@link moveToOldDirectory} and removes the new files. */
@@ -122,10 +133,11 @@ export function refuseUnfinished(disk: SystemDisk): void {
 function checkFinished(disk: SystemDisk): void {
   const { location } = disk;
   if (isBeingReplaced(location)) {
-    throw new Error(
-      `recovery of the member in ${location} was interrupted, and its original files are ` +
-        `in ${oldDirectoryOf(location)}. Run "lockstep member recover" again, or the restore (either ` +
-        'one moves the files back first)',
+    throw new ReplaceMemberError(
+      `the recovery or replacement of the member in ${location} was interrupted, and its original ` +
+        `files are in ${oldDirectoryOf(location)}. If the other members are running, run "lockstep ` +
+        'member replace NAME" against them and restart this one. Otherwise, run "lockstep member ' +
+        'recover" or the restore again, which moves the files back first',
     );
   }
   const found = readDataDirectory(disk);

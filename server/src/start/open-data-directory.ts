@@ -18,6 +18,8 @@ import { type ProbeContext, probePeers } from './peer-probe.ts';
 export interface StartupContext extends ProbeContext {
   readonly log: Log;
   readonly walFailed: (error: Error) => void;
+  /** Throws if a restore, recovery or replacement was interrupted in the data directory. */
+  readonly refuseUnfinished?: () => void;
   /** Empties the data directory. Returns where its files are kept, if it had any. */
   readonly setAside: () => string | undefined;
 }
@@ -29,6 +31,7 @@ export interface OpenedData {
 
 /** @throws Error if the directory cannot be used, or the cluster to join does not answer. */
 export async function openData(config: MemberConfig, host: StartupContext): Promise<OpenedData> {
+  host.refuseUnfinished?.();
   const { discoverySrv } = config;
   if (discoverySrv === undefined) return openWithPeerList(config, host);
   const assigned = existingMember(host.disk);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import {
   cpSync,
   existsSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -147,6 +148,27 @@ test('a member with a damaged log rejoins automatically after it was replaced', 
   await run(others, 'member', 'replace', member.name);
   await restart(member);
   assert.ok(existsSync(join(dataDir, 'old', log)));
+  assert.equal(await run([member], 'get', 'k', '--count-only'), '1\n');
+});
+
+test('a member that was stopped while moving its old files finishes its replacement', async (t) => {
+  const cluster = await startCluster(t, 3);
+  const { leader } = await cluster.leader();
+  const [member] = cluster.others(leader);
+  await put(leader, 'k', 'x');
+  await member.kill();
+  const { dataDir } = member.plan;
+  const log = readdirSync(dataDir).find((name) => /^wal-.*\.log$/.test(name));
+  mkdirSync(join(dataDir, 'old'));
+  renameSync(join(dataDir, 'identity.json'), join(dataDir, 'old', 'identity.json'));
+
+  member.start();
+  assert.equal((await member.program.ended()).code, 1);
+  assert.match(member.program.stderr, /was interrupted.*lockstep member replace/);
+  await run(cluster.others(member), 'member', 'replace', member.name);
+  await restart(member);
+  for (const name of ['identity.json', log])
+    assert.ok(existsSync(join(dataDir, 'old', name)), name);
   assert.equal(await run([member], 'get', 'k', '--count-only'), '1\n');
 });
 
