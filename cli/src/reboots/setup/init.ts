@@ -97,11 +97,14 @@ export async function init(
   // Test the webhook before creating a new store.
   if (isNew && options.dryRun !== true) await checkWebhook(plan, newStore);
   if (options.dryRun === true) {
+    // A member that has to move usually can't be reached, so its fleet can't be inspected.
+    if (member?.move !== undefined)
+      return dryRunAnswer(plan, [`member   would move to ${member.move.to.client}`]);
     const found = isNew
       ? newStore
       : await withClient(context, (client) => inspectStore(client, plan));
     await checkWebhook(plan, found);
-    return dryRunAnswer(plan, found);
+    return dryRunAnswer(plan, fleetLines(plan, found));
   }
   return HostChanges.make(machine, async (changes) => {
     if (member !== undefined) await startMember(given, member, { machine, changes });
@@ -336,13 +339,13 @@ function fleetLines(plan: InitPlan, found: StoreState): string[] {
   ];
 }
 
-function dryRunAnswer(plan: InitPlan, found: StoreState): Answer {
+function dryRunAnswer(plan: InitPlan, summary: readonly string[]): Answer {
   const memberFiles =
     plan.member === undefined ? [] : [...plan.member.files, ...plan.member.extension];
   const files = [...memberFiles.map(({ path }) => path), plan.machine.paths.token];
   return {
     json: { dryRun: true, group: plan.group, files },
-    text: [...fleetLines(plan, found), ...pathList('would write:', files), 'Nothing was changed.'],
+    text: [...summary, ...pathList('would write:', files), 'Nothing was changed.'],
   };
 }
 
