@@ -19,7 +19,7 @@ import type { SystemCredentials } from './io/passwords-and-tokens.ts';
 import { SystemClock } from './io/system-clock.ts';
 import { rethrowWithAdvice, SystemDisk } from './io/system-disk.ts';
 import { TcpPeerNetwork } from './io/tcp-peer-network.ts';
-import { latestMembers } from './member/bootstrap.ts';
+import { latestMembers, type Recovered } from './member/bootstrap.ts';
 import type { MemberEvent, MemberEvents } from './member/log-events.ts';
 import { Member } from './member/member.ts';
 import { handOver } from './member/membership/leader-handover.ts';
@@ -193,9 +193,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const running = new Member(options, { clock, network }, recovered);
   member = running;
   const { memberId } = recovered.identity;
-  managed?.recordMembership(hasPeers(latestMembers(recovered), memberId));
-  lifecycle.onMembersChanged = () =>
-    managed?.recordMembership(hasPeers(running.machine.members.list(), memberId));
+  if (managed !== undefined) trackMembership(managed, running, recovered, lifecycle);
   const closeMember = (): Promise<void> => new Promise((resolve) => running.close(resolve));
   lifecycle.beforeClosing = async (error) => {
     await closeMember();
@@ -240,6 +238,18 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+function trackMembership(
+  host: ManagedHost,
+  member: Member,
+  recovered: Recovered,
+  lifecycle: MemberLifecycle,
+): void {
+  const { memberId } = recovered.identity;
+  host.recordMembership(hasPeers(latestMembers(recovered), memberId));
+  lifecycle.onMembersChanged = () =>
+    host.recordMembership(hasPeers(member.machine.members.list(), memberId));
 }
 
 /** Tracks a member from startup until it fails or shuts down. */
