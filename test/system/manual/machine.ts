@@ -27,6 +27,7 @@ const standIns = {
   lockstep: lockstepScript(),
   apt: `[ "$*" = "install ./lockstep_${JSON.parse(read('package.json')).version}_amd64.deb" ]
     cp '${root}/packaging/linux/member.yaml' "$HOME/etc/lockstep"`,
+  logger: 'cat >> "$HOME/syslog"',
   chown: 'shift; cat "$@" > /dev/null',
   scp: `for target; do :; done
     host=\${target#root@}

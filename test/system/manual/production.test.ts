@@ -94,6 +94,7 @@ async function assertCronSavesBackup(admin: Machine): Promise<void> {
   const cron = admin.start(job);
   assert.equal(await cron.exit, '0', cron.describe());
   assert.equal(backups().length, 2);
+  assert.match(readFileSync(join(admin.folder, 'syslog'), 'utf8'), /^Saved revision/);
 }
 
 async function assertPrometheusFindsMembers(admin: Machine): Promise<void> {
