@@ -11,6 +11,7 @@ import { interruptedRuns } from './interrupted-runs.ts';
 import { restartingWorkers } from './restarting-workers.ts';
 import { rollout } from './rollout.ts';
 import { routineMonth } from './routine-month.ts';
+import { storeMove, storeRestore } from './store-relocation.ts';
 import { storeFrom13, storeRepairs } from './store-repairs.ts';
 import { threeMembers } from './three-members.ts';
 import { threeSteps } from './three-steps.ts';
@@ -33,6 +34,8 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     threeSteps,
     storeRepairs,
     storeFrom13,
+    storeRestore,
+    storeMove,
     behindCaddy,
     failedUpdates,
     updateInSlot,

@@ -1,0 +1,102 @@
+/** A store comes back at another address, and its agents follow by the steps that `init` prints. */
+import assert from 'node:assert/strict';
+import type { Fleet } from '../fleet.ts';
+import type { Guest } from '../guest.ts';
+import { useStoreOf } from '../init-and-join.ts';
+import { floatAddress } from '../network.ts';
+import { type Scenario, untilDone, untilRebooted } from '../scenario.ts';
+import { attempt } from '../store-cluster.ts';
+
+const asRoot = '. /etc/lockstep/admin.env; lockstep';
+const [oldAddress, newAddress] = ['10.0.2.1', '10.0.2.2'];
+
+/** The guests have no SSH keys, so the scenario carries the invitations and tokens. */
+async function addMembers(first: Guest, others: readonly Guest[]): Promise<void> {
+  let output = '';
+  for (const guest of others) {
+    const invitation = await first.run(`lockstep member invite ${guest.address} 2>/dev/null`);
+    output = await guest.run(`echo ${invitation} | lockstep member join -`);
+  }
+  assert.match(output, /3 voters and can tolerate the loss of 1 host/);
+}
+
+async function joinAgents(fleet: Fleet, store: Guest, agents: readonly Guest[], options = '') {
+  await useStoreOf(fleet, store);
+  const token = await store.run('cat /etc/lockstep/join-token');
+  const join = `echo ${token} | lockstep reboot join - ${options}`;
+  for (const output of await Promise.all(agents.map((guest) => guest.run(join))))
+    fleet.print(output);
+}
+
+async function startFleet(fleet: Fleet, agents: readonly Guest[]): Promise<void> {
+  const store = fleet.guest(1);
+  await store.run(`lockstep reboot init --no-notify --address ${oldAddress}
+    ${asRoot} reboot groups set web --soak 1s; lockstep put color blue`);
+  await joinAgents(fleet, store, agents, '--serves http://127.0.0.1:8080/health');
+}
+
+async function assertReboots(fleet: Fleet, guest: Guest): Promise<void> {
+  await fleet.order('now', guest.name);
+  await untilRebooted(fleet, guest);
+  await untilDone(fleet, guest);
+}
+
+export const storeRestore: Scenario = {
+  name: 'store-restore',
+  title: 'three members are restored from only a backup file, and an agent follows',
+  guests: 4,
+  withoutAgents: true,
+
+  async play(fleet) {
+    const [lost, agent] = [fleet.guest(1), fleet.guest(4)];
+    await floatAddress('add', oldAddress, lost.address);
+    await startFleet(fleet, [agent]);
+    await addMembers(lost, [fleet.guest(2), fleet.guest(3)]);
+    const backup = await lost.run(
+      `${asRoot} snapshot save /tmp/b >/dev/null; gzip </tmp/b | base64 -w0`,
+    );
+
+    const first = await fleet.replace(1);
+    await first.run(`echo ${backup} | base64 -d | gunzip >/tmp/backup.snap`);
+    const restore = 'lockstep member init --restore /tmp/backup.snap';
+    assert.match((await attempt(first, restore)).output, /old cluster is still responding/);
+    const others = [await fleet.replace(2), await fleet.replace(3)];
+    const printed = await first.run(`${restore} 2>&1`);
+    fleet.print(printed);
+    await addMembers(first, others);
+    assert.match(
+      await first.run(`${asRoot} get color --endpoints ${others[1].address}:2379`),
+      /blue/,
+    );
+
+    await first.run(/^ +(.*lockstep reboot init.*)/m.exec(printed)[1]);
+    await joinAgents(fleet, first, [agent]);
+    await first.run(/^ +(lockstep reboot resume.*)/m.exec(printed)[1]);
+    await assertReboots(fleet, agent);
+  },
+};
+
+export const storeMove: Scenario = {
+  name: 'store-move',
+  title: 'a sole member moves to a new address, and its agents follow',
+  guests: 2,
+  withoutAgents: true,
+
+  async play(fleet) {
+    const store = fleet.guest(1);
+    await floatAddress('add', oldAddress, store.address);
+    await startFleet(fleet, fleet.guests);
+    await floatAddress('delete', oldAddress, store.address);
+    await floatAddress('add', newAddress, store.address);
+    await store.run('systemctl restart --no-block lockstep');
+    assert.match(
+      (await attempt(store, 'lockstep reboot init')).output,
+      /rerun init with --address/,
+    );
+
+    fleet.print(await store.run(`lockstep reboot init --address ${newAddress}`));
+    await joinAgents(fleet, store, fleet.guests);
+    assert.match(await store.run(`${asRoot} get color`), /blue/);
+    await assertReboots(fleet, fleet.guest(2));
+  },
+};
