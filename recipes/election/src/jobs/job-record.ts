@@ -145,7 +145,10 @@ export function withEnd(record: JobRecord, run: Attempt, end: AttemptEnd): JobRe
   return {
     ...record,
     phase: { kind: 'ended', run, end },
-    lastMissedAt: end.state === 'interrupted' ? run.scheduledAt : record.lastMissedAt,
+    lastMissedAt:
+      end.state === 'interrupted'
+        ? Math.max(run.scheduledAt, record.lastMissedAt ?? 0)
+        : record.lastMissedAt,
     results: withResult(record.results, resultOf(run, end)),
   };
 }
