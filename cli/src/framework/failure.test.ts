@@ -66,7 +66,7 @@ test('describeFailure returns exit code 2 for a timeout, 3 for an unknown outcom
   assert.equal(describeFailure(new DeadlineError('late'), at).exitCode, 2);
   const ambiguous = describeFailure(new AmbiguousError('lost'), at);
   assert.equal(ambiguous.exitCode, 3);
-  assert.match(ambiguous.message, /read the key before you retry/);
+  assert.match(ambiguous.message, /if you were changing data, check it before you retry/);
   assert.deepEqual(describeFailure(new LockstepError('empty_key', 'no key'), at), {
     message:
       "no key\n  a key must not be empty; to select all keys, add --prefix, as in: lockstep get '' --prefix",

@@ -78,7 +78,7 @@ export function describeFailure(error: unknown, origin: RequestOrigin): Failure 
   }
   if (ambiguous === true) {
     return {
-      message: `${message}\n  read the key before you retry`,
+      message: `${message}\n  if you were changing data, check it before you retry`,
       exitCode: exitCodes.unknownOutcome,
     };
   }
