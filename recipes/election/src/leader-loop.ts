@@ -157,7 +157,8 @@ export async function runTerms<Value>(
     const triesAgain = metOutage && restart === 'always' && !isStopped();
     if (!wasLost && !triesAgain) {
       if (failed) throw outcome.error;
-      const isShort = clock.now() - startedMs < shortTermMs;
+      // A job ends its terms on purpose, so only a plain election's short term is suspicious.
+      const isShort = workName !== undefined && clock.now() - startedMs < shortTermMs;
       if (isShort && !isStopped() && !stopping.aborted) warnOfShortTerm();
       return;
     }

@@ -18,6 +18,7 @@ import {
   type RunDetails,
   textOf,
 } from './job-error-reporter.ts';
+import { handOverToStandby } from './job-handover.ts';
 import { JobKeyReader, type JobKeys } from './job-key-reader.ts';
 import { watchForOverlap } from './job-overlap.ts';
 import { pauseSuffix } from './job-pause.ts';
@@ -266,6 +267,8 @@ export class JobRunner {
     // Don't wait for the store if an outage ended the term.
     if (called.state !== 'interrupted' || this.#term.remainingMs() > 0 || hold.isClaimed())
       await this.#recordEnd(keys);
+    if (called.state === 'failed')
+      await handOverToStandby(this.#job.name, this.#term, this.#halt.signal);
   }
 
   /** Calls the task, and remembers and reports how it has ended. */

@@ -272,8 +272,7 @@ export class PeriodicJob {
       context.perform(() => new JobRunner(replica, term, stop).lead());
     const campaign = async (): Promise<void> => {
       const onError = (error: unknown): void => reports.error(error);
-      // Campaign again if the task resigned or transferred leadership, which makes `election.run`
-      // resolve.
+      // Campaign again after a resignation or a transfer, which makes `election.run` resolve.
       do await this.#election.run(lead, { ...options, signal, onError });
       while (!signal.aborted && !client.closing.aborted);
     };

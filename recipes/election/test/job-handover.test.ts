@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { PeriodicJob } from '@lockstep/election';
+import { startCluster } from '../../../test/support/contenders.ts';
+
+const succeed = () => {};
+const fail = () => Promise.reject(new Error('no database'));
+const hang = ({ signal }) => once(signal, 'abort').then(() => signal.throwIfAborted());
+
+/** Starts the replicas in order, and returns who made each attempt of the first two runs. */
+async function attemptsOf(t, replicas): Promise<string> {
+  const cluster = await startCluster(t, 1);
+  const warnings = t.mock.method(process, 'emitWarning', () => {});
+  const [end, attempts] = [new AbortController(), []];
+  t.after(() => end.abort());
+  for (const [name, { task, ...options }] of Object.entries(replicas)) {
+    const job = new PeriodicJob(cluster.client(), 'report', {
+      cron: '* * * * *',
+      retries: 1,
+      retryDelayMs: 100,
+      maxMs: 2_000,
+      ...options,
+      task: (context, { number }) => {
+        attempts.push(`${name}${number}`);
+        return task(context);
+      },
+    });
+    job.run({ signal: end.signal, onError: () => {} }).catch(() => {});
+    await cluster.advance(1_000);
+  }
+  await cluster.advance(140_000);
+  assert.equal(warnings.mock.callCount(), 0);
+  return attempts.join(' ');
+}
+
+const cases = [
+  ['a retry leaves a replica that fails', { task: fail }, succeed, 'a1 b1 b2'],
+  ['a retry leaves a replica that times out', { task: hang }, succeed, 'a1 b1 b2'],
+  ['without retries, the next run moves', { task: fail, retries: 0 }, succeed, 'a1 b2'],
+  ['a task that fails everywhere gets no extra attempts', { task: fail }, fail, 'a1 b1 a2 b2'],
+  ['a healthy leader keeps the job', { task: succeed }, succeed, 'a1 a2'],
+  ['a preferred replica keeps the job', { task: fail, priority: 1 }, succeed, 'a1 a1 a2 a2'],
+];
+
+for (const [title, a, task, expected] of cases) {
+  test(title, async (t) => assert.equal(await attemptsOf(t, { a, b: { task } }), expected));
+}
