@@ -1,0 +1,240 @@
+/**
+ * Members, services and reboot agents are upgraded from a release while all of them work.
+ * An upgrade from a release with the current cluster version is also rolled back.
+ */
+import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Client } from '@lockstep/client';
+import { commandOf } from '../../released/build.ts';
+import { type Release, releasesSince } from '../../released/releases.ts';
+import type { Libraries, ReleasedVersion } from '../../released/version.ts';
+import { withVersions } from '../../released/with-versions.ts';
+import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { startCluster } from '../../support/real-cluster.ts';
+import { present } from '../../support/versions.ts';
+
+/** What the services have done, recorded outside the store. */
+class Work extends EventEmitter {
+  holders = 0;
+  holdersMax = 0;
+  readonly tokens: number[] = [];
+  readonly written: string[] = [];
+  /** The scheduled time of each run of the job. */
+  readonly runs: number[] = [];
+  readonly errors: unknown[] = [];
+}
+
+/** Counts under a lock, writes new keys, and runs a job each second. Returns a function that stops the service. */
+function startService(
+  libraries: Pick<Libraries, 'client' | 'locks' | 'election'>,
+  endpoints: readonly string[],
+  work: Work,
+): () => Promise<void> {
+  const client = new libraries.client.Client({ endpoints, callTimeoutMs: 30_000 });
+  const mutex = new libraries.locks.Mutex(client, 'counting');
+  const job = new libraries.election.PeriodicJob(client, 'each-second', {
+    cron: '* * * * * *',
+    missed: 'each',
+    task: (_, { scheduledAt }) => {
+      work.runs.push(scheduledAt.getTime());
+      work.emit('run');
+    },
+  });
+  const count = () =>
+    mutex.run(async ({ token }) => {
+      work.holdersMax = Math.max(work.holdersMax, ++work.holders);
+      work.tokens.push(token);
+      await client.put('count', String(Number((await client.get('count'))?.value ?? 0) + 1));
+      work.holders--;
+    });
+  const write = async () => {
+    const key = `written/${crypto.randomUUID()}`;
+    await client.put(key, '');
+    work.written.push(key);
+  };
+  let isOver = false;
+  const repeat = async (step: () => Promise<void>) => {
+    for (; !isOver; await sleep(20)) await step();
+  };
+  const onError = (error: unknown) => void work.errors.push(error);
+  const ended = Promise.all([repeat(count), repeat(write), job.run({ onError })]).catch(onError);
+  return async () => {
+    isOver = true;
+    job.stop();
+    await ended;
+    await client.close();
+  };
+}
+
+/** A host that needs a reboot again after each one. Its hooks append to a file that all hosts share. */
+class Host {
+  /** The program of the agent at its next start. */
+  command: string | undefined;
+  readonly #args: readonly string[];
+  readonly #directory = temporaryDirectory();
+  #agent: Program | undefined;
+  #boots = 0;
+  #isOver = false;
+  readonly #running: Promise<void>;
+
+  constructor(name: string, endpoints: readonly string[], steps: string, command: string) {
+    this.command = command;
+    const note = (step: string) => `echo ${step} ${name} >> ${steps}`;
+    this.#args = [
+      ...['reboot', 'agent', '--endpoints', endpoints.join(), '--group', 'web'],
+      ...['--id', name, '--name', name, '--state-dir', 'state', '--boot-id-file', 'boot-id'],
+      ...['--source', `file:${this.#path('needed')}`, '--poll', '500ms'],
+      ...['--drain', note('out'), '--undrain', note('in')],
+      ...['--reboot-command', `${note('reboot')}; touch went`],
+    ];
+    this.#running = this.#run();
+  }
+
+  describe = (): string => this.#agent?.describe() ?? '';
+
+  needReboot(): void {
+    writeFileSync(this.#path('needed'), `kernel ${this.#boots}`);
+  }
+
+  /** Restarts the agent without a reboot, with this checkout's program unless `command` is given. */
+  install(command?: string): void {
+    this.command = command;
+    writeFileSync(this.#path('restart'), '');
+  }
+
+  stop(): Promise<void> {
+    this.#isOver = true;
+    return this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const has = (name: string) => existsSync(this.#path(name));
+    while (!this.#isOver) {
+      writeFileSync(this.#path('boot-id'), `boot-${this.#boots}`);
+      this.#agent = new Program(this.#args, { command: this.command, directory: this.#directory });
+      while (!(this.#isOver || has('went') || has('restart'))) await sleep(20);
+      this.#agent.kill('SIGTERM');
+      await this.#agent.ended();
+      rmSync(this.#path('restart'), { force: true });
+      if (!has('went')) continue;
+      for (const name of ['went', 'needed']) rmSync(this.#path(name));
+      this.#boots++;
+      await sleep(500);
+    }
+  }
+
+  #path(name: string): string {
+    return join(this.#directory, name);
+  }
+}
+
+async function upgrade(
+  t: TestContext,
+  released: ReleasedVersion,
+  first: 'members' | 'clients',
+): Promise<void> {
+  const command = await commandOf(released.name);
+  const cluster = await startCluster(t, 3, [], command);
+  const { endpoints } = cluster;
+  const group = ['web', '--limit', '1', '--soak', '1s', '--boots-max', '100'];
+  const options = { command, variables: { LOCKSTEP_ENDPOINTS: endpoints.join() } };
+  assert.equal((await lockstep(['reboot', 'groups', 'set', ...group], options)).code, 0);
+  const file = join(temporaryDirectory(), 'steps');
+  writeFileSync(file, '');
+  const steps = () => readFileSync(file, 'utf8').split('\n').slice(0, -1);
+  const reboots = () => steps().filter((step) => step.startsWith('reboot')).length;
+  const hosts = ['web-1', 'web-2', 'web-3'].map((name) => new Host(name, endpoints, file, command));
+  const work = new Work();
+  const stops = hosts.map(() => startService(released, endpoints, work));
+  const stopAll = () =>
+    Promise.all([...hosts.map((host) => host.stop()), ...stops.map((s) => s())]);
+  t.after(stopAll);
+
+  const progress = () => [work.tokens.length, work.written.length, work.runs.length, reboots()];
+  const allWorkGoesOn = async () => {
+    const before = progress();
+    for (const host of hosts) host.needReboot();
+    await until(
+      'locks, writes, the job and the rollout go on',
+      () => progress().every((count, at) => count > (before[at] ?? 0)),
+      { withinMs: 120_000, describe: () => hosts.map((host) => host.describe()).join('\n') },
+    );
+  };
+  const switchMembers = async (program?: string) => {
+    for (const member of cluster.members) {
+      await member.stop();
+      await member.run(program);
+      await allWorkGoesOn();
+    }
+  };
+  const switchClients = async (program?: string) => {
+    for (const [at, host] of hosts.entries()) {
+      host.install(program);
+      // Version 1.0 drops a run if it is stopped while it records the start of that run.
+      if (released.name === 'a5d7deb') await once(work, 'run');
+      await stops[at]?.();
+      stops[at] = startService(program === undefined ? present : released, endpoints, work);
+      await allWorkGoesOn();
+    }
+  };
+
+  await allWorkGoesOn();
+  const order = [switchMembers, switchClients];
+  for (const step of first === 'members' ? order : order.reverse()) await step();
+  if (releasesSince('19bf1c8').includes(released.name))
+    for (const step of order) await step(command);
+  await allWorkGoesOn();
+  await stopAll();
+
+  await checkWork(work, endpoints);
+  assert.equal(mostHostsOut(steps()), 1, steps().join('\n'));
+  const [locks, writes, runs] = progress();
+  t.diagnostic(`${locks} locks, ${writes} writes, ${runs} runs, ${reboots()} reboots`);
+}
+
+async function checkWork(work: Work, endpoints: readonly string[]): Promise<void> {
+  const { tokens, written, runs } = work;
+  assert.deepEqual(work.errors, []);
+  assert.equal(work.holdersMax, 1);
+  assert.deepEqual(
+    tokens,
+    [...new Set(tokens)].sort((a, b) => a - b),
+  );
+  assert.deepEqual(
+    runs,
+    runs.map((_, at) => (runs[0] ?? 0) + 1_000 * at),
+    'each second has one run',
+  );
+  await using reader = new Client({ endpoints });
+  assert.equal((await reader.get('count'))?.value, String(tokens.length));
+  const { kvs } = await reader.range({ prefix: 'written/' });
+  assert.deepEqual(
+    kvs.map(({ key, version }) => [key, version]),
+    written.sort().map((key) => [key, 1]),
+  );
+}
+
+function mostHostsOut(steps: readonly string[]): number {
+  const out = new Set<string | undefined>();
+  let most = 0;
+  for (const [step, host] of steps.map((line) => line.split(' '))) {
+    if (step === 'in') out.delete(host);
+    else most = Math.max(most, out.add(host).size);
+  }
+  return most;
+}
+
+export function testUpgradesFrom(releases: readonly Release[]): Promise<void> {
+  return withVersions(releases, (versions) => {
+    for (const released of versions) {
+      for (const first of ['members', 'clients'] as const) {
+        const name = `an upgrade from ${released.name} that begins with the ${first} loses no write, lock, run of a job or reboot slot`;
+        test(name, { timeout: 600_000 }, (t) => upgrade(t, released, first));
+      }
+    }
+  });
+}
