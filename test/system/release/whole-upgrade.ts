@@ -17,10 +17,14 @@ import { lockstep, Program, temporaryDirectory, until } from '../../support/proc
 import { startCluster } from '../../support/real-cluster.ts';
 import { present } from '../../support/versions.ts';
 
+const permits = 2;
+const workersPerService = 10;
+
 /** What the services have done, recorded outside the store. */
 class Work extends EventEmitter {
   holders = 0;
   holdersMax = 0;
+  readonly semaphore = { held: 0, heldMax: 0, served: 0 };
   readonly tokens: number[] = [];
   readonly written: string[] = [];
   /** The scheduled time of each run of the job. */
@@ -28,7 +32,7 @@ class Work extends EventEmitter {
   readonly errors: unknown[] = [];
 }
 
-/** Counts under a lock, writes new keys, and runs a job each second. Returns a function that stops the service. */
+/** Counts under a lock, keeps a semaphore backlogged, writes new keys, and runs a job each second. Returns a function that stops the service. */
 function startService(
   libraries: Pick<Libraries, 'client' | 'locks' | 'election'>,
   endpoints: readonly string[],
@@ -51,6 +55,15 @@ function startService(
       await client.put('count', String(Number((await client.get('count'))?.value ?? 0) + 1));
       work.holders--;
     });
+  const semaphore = new libraries.locks.Semaphore(client, 'backlog', { limit: permits });
+  const usePermit = () =>
+    semaphore.run(async () => {
+      const counts = work.semaphore;
+      counts.heldMax = Math.max(counts.heldMax, ++counts.held);
+      await sleep(50);
+      counts.held--;
+      counts.served++;
+    });
   const write = async () => {
     const key = `written/${crypto.randomUUID()}`;
     await client.put(key, '');
@@ -61,7 +74,8 @@ function startService(
     for (; !isOver; await sleep(20)) await step();
   };
   const onError = (error: unknown) => void work.errors.push(error);
-  const ended = Promise.all([repeat(count), repeat(write), job.run({ onError })]).catch(onError);
+  const steps = [count, write, ...Array(workersPerService).fill(usePermit)];
+  const ended = Promise.all([...steps.map(repeat), job.run({ onError })]).catch(onError);
   return async () => {
     isOver = true;
     job.stop();
@@ -154,7 +168,13 @@ async function upgrade(
     Promise.all([...hosts.map((host) => host.stop()), ...stops.map((s) => s())]);
   t.after(stopAll);
 
-  const progress = () => [work.tokens.length, work.written.length, work.runs.length, reboots()];
+  const progress = () => [
+    work.tokens.length,
+    work.written.length,
+    work.runs.length,
+    work.semaphore.served,
+    reboots(),
+  ];
   const allWorkGoesOn = async () => {
     const before = progress();
     for (const host of hosts) host.needReboot();
@@ -192,14 +212,17 @@ async function upgrade(
 
   await checkWork(work, endpoints);
   assert.equal(mostHostsOut(steps()), 1, steps().join('\n'));
-  const [locks, writes, runs] = progress();
-  t.diagnostic(`${locks} locks, ${writes} writes, ${runs} runs, ${reboots()} reboots`);
+  const [locks, writes, runs, served] = progress();
+  t.diagnostic(
+    `${locks} locks, ${served} permits, ${writes} writes, ${runs} runs, ${reboots()} reboots`,
+  );
 }
 
 async function checkWork(work: Work, endpoints: readonly string[]): Promise<void> {
   const { tokens, written, runs } = work;
   assert.deepEqual(work.errors, []);
   assert.equal(work.holdersMax, 1);
+  assert.equal(work.semaphore.heldMax, permits);
   assert.deepEqual(
     tokens,
     [...new Set(tokens)].sort((a, b) => a - b),
