@@ -5,6 +5,11 @@ import type { EtcdWorld } from '../gateways/etcd-world.ts';
 /** As in the manual's HAProxy configuration, where the interval is also the timeout of a check. */
 const intervalMs = 500;
 const failuresToFall = 2;
+/**
+ * How often in a row one client can be sent to the same member. Each connection to a frozen member
+ * costs a timeout, so an unbounded streak would exceed any time limit through no fault of the client.
+ */
+const streakMax = 4;
 
 export type ProxyCheck = (world: EtcdWorld, member: EtcdMember) => Promise<boolean>;
 
@@ -37,11 +42,16 @@ export class SimProxy {
     }
   }
 
-  /** Picks at random, which is how round robin looks to one of many clients. */
-  pick(preferred?: EtcdMember): EtcdMember | undefined {
+  /**
+   * Picks at random, which is how round robin looks to one of many clients.
+   * @param earlier the members that this client was sent to before.
+   */
+  pick(earlier: readonly EtcdMember[], preferred?: EtcdMember): EtcdMember | undefined {
     const { members, random } = this.#world;
     const up = members.filter((member) => (this.#failures.get(member) ?? 0) < failuresToFall);
     if (preferred !== undefined && up.includes(preferred)) return preferred;
-    return up.length === 0 ? undefined : random.pick(up);
+    const recent = earlier.slice(-streakMax);
+    const fair = up.filter((member) => recent.filter((one) => one === member).length < streakMax);
+    return fair.length === 0 ? up[0] : random.pick(fair);
   }
 }

@@ -116,11 +116,14 @@ function throughProxy(
   home: EtcdMember,
 ): ClientOptions & { dial: Dial } {
   const preferred = [home];
+  const earlier: EtcdMember[] = [];
   return {
     endpoints: proxyAddress,
     learnEndpoints: false,
     dial(url, handler) {
-      const address = proxy.pick(preferred.pop())?.host.address ?? proxyAddress;
+      const member = proxy.pick(earlier, preferred.pop());
+      if (member !== undefined) earlier.push(member);
+      const address = member?.host.address ?? proxyAddress;
       return dial(url.replace(proxyAddress, address), handler);
     },
   };
