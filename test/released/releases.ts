@@ -13,7 +13,7 @@ export const latestRelease: Release = '2d41321';
 
 export const earlierReleases: readonly Release[] = releases.filter((one) => one !== latestRelease);
 
-/** CI upgrades real clusters from these, so that it covers a rise of the cluster version. `release:check` does the rest. */
+/** CI upgrades real clusters from these, so that it covers a rise of the cluster version. `release:check --full` does the rest. */
 export const upgradedInCi: readonly Release[] = ['7b56f3a', latestRelease];
 
 /** For data that earlier releases could not write. */

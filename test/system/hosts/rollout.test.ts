@@ -1,4 +1,4 @@
-/** CI runs one scenario on containers. `npm run release:check` runs them all. */
+/** CI runs one scenario on containers. `npm run release:check -- --full` runs them all. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
