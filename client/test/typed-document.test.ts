@@ -87,3 +87,19 @@ for (const stored of [{}, { port: 81 }]) {
     assert.deepEqual(seen.at(-1), [stored, false]);
   });
 }
+
+test('revisions that arrive together are validated once, and isStale never lags', async (t) => {
+  const { cluster, open } = await start(t);
+  let validations = 0;
+  const live = await open({ schema: schema.refine(() => ++validations) });
+  const writer = cluster.client();
+  const puts = Array.from({ length: 100 }, (_, port) => writer.put('app/port', `${port}`));
+  await cluster.advanceUntil(Promise.all(puts));
+  await cluster.advance(100);
+  assert.equal(live.value.port, 99);
+  assert.ok(validations <= 5, `${validations} validations`);
+
+  const isStale = live.waitFor(live.revision + 1).then(() => live.isStale);
+  await cluster.advanceUntil(writer.put('app/port', '8o'));
+  assert.equal(await cluster.advanceUntil(isStale), true);
+});

@@ -144,9 +144,8 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     });
     try {
       const document = new LiveDocument(followed, lost, valid, folders, client.clock);
-      // Validate every revision, so that the last valid value doesn't depend on when it is read.
-      if (schema !== undefined || valid.isFallback)
-        followed.cache.subscribe(() => document.#fingerprint());
+      // Validate even while nobody reads, so that the last valid value is a recent one.
+      if (valid.canBeStale) document.subscribe(() => {});
       return document;
     } catch (error) {
       followed.cache.close();
@@ -201,7 +200,9 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
    * key until it is written again or its folder is imported.
    */
   get isStale(): boolean {
-    return this.#cache.isStale || this.#valid.isStale || this.#lost.keys.size > 0;
+    if (this.#cache.isStale || this.#lost.keys.size > 0) return true;
+    if (this.#valid.canBeStale) this.#current();
+    return this.#valid.isStale;
   }
 
   /**

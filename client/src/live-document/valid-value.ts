@@ -29,6 +29,10 @@ export class ValidValue<Value> {
     return this.#source?.kind === 'fallback';
   }
 
+  get canBeStale(): boolean {
+    return this.#schema !== undefined || this.isFallback;
+  }
+
   /** Whether the value in use is not the store's latest document. */
   get isStale(): boolean {
     return this.isFallback || this.#problem !== undefined;
