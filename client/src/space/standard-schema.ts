@@ -30,7 +30,10 @@ export function validate<Value>(
   if (!(result instanceof Promise)) return result;
   // The promise is not awaited; avoid an unhandled rejection.
   result.catch(() => {});
-  throw new TypeError('the schema is asynchronous; use a synchronous one');
+  // zod also returns a promise if a synchronous transform throws.
+  throw new TypeError(
+    'a transform threw an error, or the schema is asynchronous; use a synchronous one that reports issues',
+  );
 }
 
 export function pathOf({ path = [] }: SchemaIssue): string[] {

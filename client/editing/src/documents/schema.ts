@@ -290,9 +290,7 @@ function describeViolation(error: ErrorObject, prefix: string): string {
     case 'type': {
       const isScalar = typeof data !== 'object' || data === null;
       const hint =
-        params.type === 'string' && isScalar
-          ? ' (to store a string, import it from a file where it is quoted)'
-          : '';
+        params.type === 'string' && isScalar ? ' (to store a string, put it in double quotes)' : '';
       return `${key} must be ${`${params.type}`.replaceAll(',', ' or ')}, not ${typeOf(data)}${hint}`;
     }
     default:
