@@ -10,16 +10,13 @@ import {
 } from '../../core/schema-keys.ts';
 import type { RequestOf, Store, StoreMethod, TxnOperation } from '../../store.ts';
 import type { Caller } from '../caller.ts';
+import { FolderQueue, overloadError } from './folder-queue.ts';
 import { type AsyncSchemaValidator, checkJob, type SchemaJob } from './validate-folder.ts';
 import { previewWrite } from './write-preview.ts';
 
 /** Writes that may await validation per member. A folder's first write gets a higher limit. */
 const waitingMax = 1_000;
-/** A write that has waited longer is refused, because its client may have given up. */
-const waitMsMax = 3_000;
-/**
- * Like {@link waitMsMax}, but for a write that has passed validation and is about to be proposed.
- */
+/** A validated write that is older than this isn't proposed, because its client has given up. */
 const checkedMsMax = 10_000;
 /** Limit of attempts while other members write the same keys. */
 const attemptsMax = 16;
@@ -42,11 +39,8 @@ export class ValidatedWrites {
   readonly #store: Store;
   readonly #monotonicMs: () => number;
   #validator: AsyncSchemaValidator | undefined;
-  /**
-   * The last write to each outermost folder. Writes run serially, because each would make the
-   * others' validation stale.
-   */
-  readonly #lastWrites = new Map<string, Promise<unknown>>();
+  /** The queue of each outermost folder that has pending writes. */
+  readonly #queues = new Map<string, FolderQueue>();
   /** The latest folder lookup. Lookups are chained, so that writes stay in order. */
   #lastLookup: Promise<unknown> = Promise.resolve();
   #waiting = 0;
@@ -75,30 +69,24 @@ export class ValidatedWrites {
     // The cast is safe: only puts, deletes and transactions fail with `schema_check_old`.
     const write = { type: writeTypes[name], request } as TxnOperation;
     const sinceMs = this.#monotonicMs();
-    const refuseAfter = (msMax: number): void => {
-      if (this.#monotonicMs() - sinceMs <= msMax) return;
-      throw new TableError('too_many_requests', 'schema validation is currently taking too long');
-    };
     const lookup = this.#lastLookup.then(() => outermostFolder(this.#store, write));
     this.#lastLookup = lookup.catch(() => {});
     const folder = await lookup;
-    const capacity = waitingMax + (this.#lastWrites.has(folder) ? 0 : limits.schemasMax);
-    if (this.#waiting >= capacity) throw new TableError('too_many_requests');
-    this.#waiting++;
-    const done = (this.#lastWrites.get(folder) ?? Promise.resolve()).then(() => {
-      refuseAfter(waitMsMax);
-      return this.#runNow(write, caller, (revision) => {
-        refuseAfter(checkedMsMax);
-        return propose(revision);
-      });
-    });
-    const over = (): void => {
-      this.#waiting--;
-      if (this.#lastWrites.get(folder) === last) this.#lastWrites.delete(folder);
+    const queue = this.#queues.get(folder) ?? new FolderQueue(this.#monotonicMs);
+    if (this.#waiting >= waitingMax + (queue.isBusy ? 0 : limits.schemasMax))
+      throw new TableError('too_many_requests');
+    const proposeInTime = (revision: number): Promise<Reply> => {
+      if (this.#monotonicMs() - sinceMs > checkedMsMax) throw overloadError();
+      return propose(revision);
     };
-    const last = done.then(over, over);
-    this.#lastWrites.set(folder, last);
-    return done;
+    this.#queues.set(folder, queue);
+    this.#waiting++;
+    try {
+      return await queue.run(sinceMs, () => this.#runNow(write, caller, proposeInTime));
+    } finally {
+      this.#waiting--;
+      if (this.#queues.get(folder)?.isBusy === false) this.#queues.delete(folder);
+    }
   }
 
   async #runNow<Reply>(
