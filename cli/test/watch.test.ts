@@ -222,6 +222,16 @@ test('watch says why it does not continue at a member of another cluster', async
   assert.match(running.output(), /^lockstep: connection lost /);
 });
 
+test('watch says when its member has no leader, and when it has one again', async (t) => {
+  const running = await watching(t, 'a');
+  running.member.hasLeader = false;
+  running.member.heartbeat(false);
+  await running.said(/not receiving updates \(the member has no leader\)/);
+  running.member.hasLeader = true;
+  running.member.heartbeat(true);
+  await running.said(/the cluster is available again/);
+});
+
 test('watch -- CMD says that a replaced store may have lost keys without an event', async (t) => {
   const running = await watching(t, 'a', '--prefix', '--', 'sh', '-c', 'echo "got $LOCKSTEP_KEY"');
   for (const key of ['a1', 'a2', 'a3']) running.member.put(key, '1');

@@ -134,3 +134,9 @@ export function checkedClient(what: string, client: Client): Client {
   const hint = isSession ? ', not a Session: pass session.client' : '';
   throw invalid(`the first argument of ${what} must be a Client${hint}`);
 }
+
+/** Returns why the member that the client is connected to cannot serve, such as a lost quorum. */
+export function memberProblemOf(client: Client): string | undefined {
+  const { isUp, memberProblem } = wireOf(client);
+  return isUp ? memberProblem : undefined;
+}
