@@ -109,6 +109,28 @@ for (const [name, language, start] of [
     await until('the stream is logged', () => log().includes('"GET /lockstep/v1/watch"'));
     assert.ok(!log().includes('prefix='), 'queries can contain tickets');
   });
+
+  test(`${name} ends the event stream of a frozen member, long before its general timeout`, {
+    skip: noProxies,
+  }, async (t) => {
+    const [member] = (await startCluster(t, 1)).members;
+    const port = await freePortRun(1);
+    await start(t, documented(language, member.address, port), port);
+    const open = (path, init) => fetch(`http://127.0.0.1:${port}/lockstep${path}`, init);
+    // This stream has the general timeout. It is older, so it would win a tie.
+    const other = await open('/v3/watch', { method: 'POST', body: gatewayWatch[1] });
+    const stream = await open('/v1/watch?prefix=config/');
+    member.program.kill('SIGSTOP');
+    const ends = [other, stream].map((one) =>
+      one
+        .text()
+        .catch(() => {})
+        .then(() => one.url),
+    );
+    const first = await Promise.race(ends);
+    member.program.kill('SIGCONT');
+    assert.equal(first, stream.url);
+  });
 }
 
 test('the documented page has the current values after a restart of its member behind nginx', {
