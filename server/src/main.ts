@@ -140,7 +140,8 @@ async function openMember(
   refuseEtcdDirectory(config.dataDir);
   const credentials = await openCredentials(config);
   const disk = new SystemDisk(config.dataDir);
-  const lock = await lockDirectory(config.dataDir).catch(rethrowWithAdvice(disk));
+  const warn = (message: string): void => log.process('configured', message);
+  const lock = await lockDirectory(config.dataDir, warn).catch(rethrowWithAdvice(disk));
   const closers: Closers = [() => lock.release(), () => credentials.close()];
   try {
     refuseUnfinished(disk);

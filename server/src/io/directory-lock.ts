@@ -23,17 +23,22 @@ const lockInfoFile = 'lock.info';
 /** The longest socket path that all systems allow (sun_path has 104 to 108 bytes). */
 const socketPathBytesMax = 100;
 
-/** @throws Error that names the owner if another process uses the directory. */
-export async function lockDirectory(directory: string): Promise<DirectoryLock> {
+/**
+ * @param warn called if the lock cannot exclude processes in other containers.
+ * @throws Error that names the owner if another process uses the directory.
+ */
+export async function lockDirectory(
+  directory: string,
+  warn: (message: string) => void = process.emitWarning,
+): Promise<DirectoryLock> {
   const root = fs.realpathSync(directory);
   const servers: net.Server[] = [];
   const release = async () => {
-    // Closing a server removes its socket file, so the directory's descriptor must still be open.
     for (const server of servers.splice(0)) await close(server);
   };
   try {
     for (const name of abstractSocketNames(root)) servers.push(await listen(name));
-    const server = await listenInDirectory(root);
+    const server = await listenInDirectory(root, warn);
     if (server !== undefined) servers.push(server);
   } catch (error) {
     await release();
@@ -59,11 +64,12 @@ function abstractSocketNames(root: string): string[] {
   return [process.platform === 'linux' ? `\0${name}` : `\\\\.\\pipe\\${name}`];
 }
 
-async function listenInDirectory(root: string): Promise<net.Server | undefined> {
+async function listenInDirectory(
+  root: string,
+  warn: (message: string) => void,
+): Promise<net.Server | undefined> {
   if (process.platform === 'win32') return undefined;
   const file = path.join(root, lockFile);
-  if (Buffer.byteLength(file) > socketPathBytesMax && process.platform !== 'linux')
-    return undefined;
   const { address, done } = shortAddress(root);
   try {
     return await listen(address);
@@ -73,18 +79,29 @@ async function listenInDirectory(root: string): Promise<net.Server | undefined> 
       fs.rmSync(file, { force: true });
       return await listen(address);
     }
-    // Some file systems do not support sockets. On Linux, the abstract socket is sufficient.
-    if (process.platform === 'linux') return undefined;
-    throw error;
+    // Some file systems do not support sockets. On Linux, the abstract socket still applies.
+    if (process.platform !== 'linux') throw error;
+    warn(
+      `cannot create ${file} (${codeOf(error)}), so the data directory is not locked against other ` +
+        'containers; make sure that no other container uses it',
+    );
+    return undefined;
   } finally {
     done();
   }
 }
 
-/** If the path is too long, returns a shorter one through an open descriptor of the directory. */
+/** If the path is too long, returns a shorter one through a link to the directory. */
 function shortAddress(root: string): { address: string; done: () => void } {
   const file = path.join(root, lockFile);
   if (Buffer.byteLength(file) <= socketPathBytesMax) return { address: file, done: () => {} };
+  if (process.platform !== 'linux') {
+    // Not os.tmpdir(), which may itself be too long.
+    const link = `/tmp/lockstep-${crypto.randomUUID()}`;
+    fs.symlinkSync(root, link);
+    return { address: path.join(link, lockFile), done: () => fs.unlinkSync(link) };
+  }
+  // A container may have no writable /tmp.
   const descriptor = fs.openSync(root, 'r');
   return {
     address: `/proc/self/fd/${descriptor}/${lockFile}`,

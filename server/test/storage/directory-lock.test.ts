@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { Server } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { sourceFlags } from '../../../test/loader/flags.ts';
 import { diskTmpdir } from '../../../test/runner/environment.ts';
+import { onLinux } from '../../../test/support/on-linux.ts';
 import { lockDirectory } from '../../src/io/directory-lock.ts';
 
 const lockModule = new URL('../../src/io/directory-lock.ts', import.meta.url).href;
@@ -72,3 +74,37 @@ test('a released lock can be taken again, two directories have separate locks, a
       await other.release();
     }
   }));
+
+test('a directory with a long path is also locked on macOS', (t) =>
+  withDirectory(async (directory) => {
+    const platform = Object.getOwnPropertyDescriptor(process, 'platform') ?? {};
+    t.after(() => Object.defineProperty(process, 'platform', platform));
+    Object.defineProperty(process, 'platform', { value: 'darwin' });
+    const long = join(directory, 'd'.repeat(120));
+    mkdirSync(long);
+    for (let round = 0; round < 2; round++) {
+      const lock = await lockDirectory(long, assert.fail);
+      await assert.rejects(lockDirectory(long), /in use by another member/);
+      await lock.release();
+    }
+  }));
+
+test('a file system without sockets causes a warning', onLinux('abstract sockets'), (t) =>
+  withDirectory(async (directory) => {
+    await (await lockDirectory(directory, assert.fail)).release();
+    const { listen } = Server.prototype;
+    t.mock.method(
+      Server.prototype,
+      'listen',
+      function (this: Server, to: { path: string }, done: () => void) {
+        if (to.path.startsWith('\0')) return listen.call(this, to, done);
+        throw Object.assign(new Error('not supported'), { code: 'ENOTSUP' });
+      },
+    );
+    const warnings: string[] = [];
+    const lock = await lockDirectory(directory, (message) => warnings.push(message));
+    assert.match(warnings.join(), /\(ENOTSUP\), so .* is not locked against other containers/);
+    await assert.rejects(lockDirectory(directory), /in use by another member/);
+    await lock.release();
+  }),
+);
