@@ -2,21 +2,36 @@
  * Advertise addresses, which other hosts connect to. A port bound to a wildcard address needs one.
  */
 import { splitAddress } from './setting-kinds.ts';
-import type { SettingWording } from './settings.ts';
+import { type SettingWording, settingVariable } from './settings.ts';
+import { defaultVariable } from './sources.ts';
 
 const listenKeys = { advertise: 'listen', peerAdvertise: 'peerListen' } as const;
 
+type AdvertiseKey = keyof typeof listenKeys;
+type Addresses = { readonly [Key in AdvertiseKey | 'listen' | 'peerListen']?: string | undefined };
+
+/** Returns true if the user has left a port's addresses to the container image. */
+export function usesImageDefault(
+  key: AdvertiseKey,
+  given: Addresses,
+  nameOf: SettingWording,
+): boolean {
+  const source = listenKeys[key];
+  return given[key] === undefined && nameOf(source) === defaultVariable(source);
+}
+
 /** Returns an error message if other hosts could not connect to the advertised address. */
 export function wildcardProblem(
-  key: keyof typeof listenKeys,
-  given: {
-    readonly [Key in keyof typeof listenKeys | 'listen' | 'peerListen']?: string | undefined;
-  },
+  key: AdvertiseKey,
+  given: Addresses,
   nameOf: SettingWording,
 ): string | undefined {
   const source = listenKeys[key];
   const advertised = given[key];
   if (!isWildcard(advertised ?? given[source] ?? '')) return undefined;
+  if (usesImageDefault(key, given, nameOf)) {
+    return `in a container, ${settingVariable(key)} must be set to an address that other hosts can reach`;
+  }
   return advertised === undefined
     ? `${nameOf(source)} is a wildcard address, so ${nameOf(key)} must be set to an address that other hosts can reach`
     : `${nameOf(key)} is ${advertised}, which other hosts cannot connect to; use this host's own address`;

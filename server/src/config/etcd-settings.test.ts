@@ -115,6 +115,24 @@ test('LOCKSTEP_DEFAULT_* variables of an image are overridden by all other setti
   assert.deepEqual(settings({}, image, {}, file), ['/x', '0.0.0.0:2379']);
 });
 
+test("an image's wildcard addresses cause a warning only in a cluster", () => {
+  const warningsOf = (variables: Record<string, string>) => {
+    const image = {
+      LOCKSTEP_DEFAULT_LISTEN: '0.0.0.0:2379',
+      LOCKSTEP_DEFAULT_PEER_LISTEN: '0.0.0.0:2380',
+    };
+    const { raw, nameOf } = mergeSources({}, { ...image, ...variables });
+    return resolveConfig(raw, undefined, nameOf).warnings.join();
+  };
+  assert.equal(warningsOf({}), '');
+  assert.match(warningsOf({ LOCKSTEP_LISTEN: '0.0.0.0:2379' }), /^LOCKSTEP_LISTEN is a wildcard/);
+  assert.match(warningsOf({ LOCKSTEP_ADVERTISE: '0.0.0.0:2379' }), /other hosts cannot connect/);
+  assert.match(
+    warningsOf({ LOCKSTEP_NAME: 'a', LOCKSTEP_INITIAL_CLUSTER: 'a=a:2380,b=b:2380,c=c:2380' }),
+    /^in a container, LOCKSTEP_ADVERTISE must be set/,
+  );
+});
+
 test('a file of --config-file replaces the other settings of etcd, with a warning', () => {
   const file = { given: { name: 'a' }, where: 'etcd.yml', namedBy: 'ETCD_CONFIG_FILE' };
   const variables = { ETCD_NAME: 'b', ETCD_CONFIG_FILE: 'etcd.yml', LOCKSTEP_DATA_DIR: '/x' };

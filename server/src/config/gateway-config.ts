@@ -1,6 +1,11 @@
 /** The configuration of a gateway, which serves clients over an existing etcd cluster and stores nothing itself. */
 import { schemeProblems, tlsMetricsAddresses } from './address-schemes.ts';
-import { isWildcard, reachableAddress, wildcardProblem } from './advertise-address.ts';
+import {
+  isWildcard,
+  reachableAddress,
+  usesImageDefault,
+  wildcardProblem,
+} from './advertise-address.ts';
 import { ConfigError } from './config-error.ts';
 import type { Diagnostics } from './initial-cluster.ts';
 import type { MemberConfig } from './member.ts';
@@ -92,7 +97,8 @@ export function resolveGatewayConfig(
   const given = parseOrThrow(own, found);
   const advertise = reachableAddress(given.advertise ?? given.listen);
   const wildcard = wildcardProblem('advertise', given, nameOf);
-  if (wildcard !== undefined) warnings.push(`${wildcard} (using ${advertise} for now)`);
+  if (wildcard !== undefined && !usesImageDefault('advertise', given, nameOf))
+    warnings.push(`${wildcard} (using ${advertise} for now)`);
   const { clientTls } = tlsConfig(given, found);
   problems.push(...schemeProblems(own, nameOf));
   const upstream = upstreamOf(given, found);

@@ -7,6 +7,7 @@ import {
   isWildcard,
   portOf,
   reachableAddress,
+  usesImageDefault,
   wildcardProblem,
 } from './advertise-address.ts';
 import { ConfigError } from './config-error.ts';
@@ -296,7 +297,8 @@ function keepsAllHistory(
 
 /**
  * Reports wildcard advertise addresses. The peer address of a multi-member cluster is an error,
- * since members couldn't reach each other. Any other is a warning.
+ * since members couldn't reach each other. Any other is a warning, except for the image's defaults
+ * on a single member, whose address Lockstep's clients ignore.
  */
 function checkWildcards(
   given: Parameters<typeof wildcardProblem>[1],
@@ -306,7 +308,7 @@ function checkWildcards(
 ): void {
   for (const key of ['advertise', 'peerAdvertise'] as const) {
     const message = wildcardProblem(key, given, nameOf);
-    if (message === undefined) continue;
+    if (message === undefined || (isSingle && usesImageDefault(key, given, nameOf))) continue;
     if (key === 'peerAdvertise' && !isSingle) problems.push(message);
     else warnings.push(`${message} (using ${own[key]} for now)`);
   }

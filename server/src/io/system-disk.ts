@@ -12,12 +12,16 @@ const { O_WRONLY } = fs.constants;
 const O_DSYNC = process.platform === 'linux' ? fs.constants.O_DSYNC : undefined;
 const ownerOnly = { directory: 0o700, file: 0o600 } as const;
 
+/** Uses numeric IDs, because a container's user has no name on the host. */
+const permissionAdvice =
+  process.getuid === undefined
+    ? 'permission denied; give this user write access, or choose another directory'
+    : `permission denied; use "chown -R ${process.getuid()}:${process.getgid?.()}" to make this user its owner, or choose another directory`;
+
 const adviceByCode: Readonly<Record<string, string>> = {
   EROFS: 'the file system is read-only; remount it or choose another directory',
-  EACCES:
-    'permission denied; use "chown -R" to make the user that runs the member its owner, or choose another directory',
-  EPERM:
-    'permission denied; use "chown -R" to make the user that runs the member its owner, or choose another directory',
+  EACCES: permissionAdvice,
+  EPERM: permissionAdvice,
   ENOTDIR: 'the path or one of its parents is a file, not a directory; choose another path',
   EEXIST: 'the path is a file, not a directory; choose another path',
   ENOSPC: 'the disk is full; free up some space or choose another directory',
