@@ -33,14 +33,15 @@ done
 export class GuardianProcess {
   readonly #file: string | undefined;
   readonly #lines = new Map<string, string>();
-  #child: ChildProcess;
+  #child: ChildProcess | undefined;
   /** Resolves once all instructions so far are in the pipe, or with the error that prevented it. */
   #written: Promise<Error | undefined> = Promise.resolve(undefined);
 
   /** @param file the program for Node; undefined if the executable contains it. */
   constructor(file: string | undefined) {
     this.#file = file;
-    this.#child = this.#start();
+    // When PID 1 of a container dies, the kernel kills all its other processes, including a guardian.
+    if (process.pid !== 1) this.#child = this.#start();
   }
 
   /**
@@ -54,12 +55,12 @@ export class GuardianProcess {
       if (this.#lines.get(name) !== line) text += line;
       this.#lines.set(name, line);
     }
-    if (text !== '') this.#write(this.#child, text);
+    if (text !== '' && this.#child !== undefined) this.#write(this.#child, text);
     return this.#written;
   }
 
   dismiss(): void {
-    if (this.#child.pid === undefined) return;
+    if (this.#child?.pid === undefined) return;
     // Waits for the exit, so that no zombie is left in a container.
     this.#child.removeAllListeners('exit').ref();
     this.#child.kill('SIGKILL');

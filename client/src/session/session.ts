@@ -62,7 +62,9 @@ export interface LeaseOptions extends Pick<KeepAliveOption, 'keepAlive'> {
    *
    * The TTL still applies if:
    * - The host fails, or this process is merely suspended.
-   * - The helper is killed too, as when a container stops or systemd kills the whole service.
+   * - This is a container's main process, whose death stops the container. Use a shorter `ttl`
+   *   instead. As PID 1, the process starts no helper.
+   * - The helper is killed too, as when systemd kills the whole service.
    * - No member responds within 5 seconds.
    * - A child process is still running after 5 seconds. A process started later from the same
    *   terminal or supervisor can be mistaken for a child.
