@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createServer } from 'node:tls';
+import { onLinux } from '../../test/support/on-linux.ts';
 import {
   certify,
   createAuthority,
@@ -57,17 +58,21 @@ test('a name can be added to a certificate that the operator signed for an RSA k
   assert.ok(extended.checkPrivateKey(privateKey), 'the key has changed');
 });
 
-test("localhost in a certificate does not let it pass for another peer's address", async (t) => {
-  const reach = async (certificate: IssuedCertificate) => {
-    const server = createServer(certificate).listen(0, '127.0.0.2');
-    t.after(() => server.close());
-    await once(server, 'listening');
-    const { port } = server.address() as AddressInfo;
-    await checkOutbound(`127.0.0.2:${port}`, { ...certificateFor('127.0.0.4'), ca: ca.cert });
-  };
-  await reach(certificateFor('127.0.0.2'));
-  await assert.rejects(reach(certificateFor('127.0.0.3')), /does not match certificate/);
-});
+test(
+  "localhost in a certificate does not let it pass for another peer's address",
+  onLinux('127.0.0.2'),
+  async (t) => {
+    const reach = async (certificate: IssuedCertificate) => {
+      const server = createServer(certificate).listen(0, '127.0.0.2');
+      t.after(() => server.close());
+      await once(server, 'listening');
+      const { port } = server.address() as AddressInfo;
+      await checkOutbound(`127.0.0.2:${port}`, { ...certificateFor('127.0.0.4'), ca: ca.cert });
+    };
+    await reach(certificateFor('127.0.0.2'));
+    await assert.rejects(reach(certificateFor('127.0.0.3')), /does not match certificate/);
+  },
+);
 
 test('join drops no name without a warning', async (t) => {
   const installed = certificateFor('10.0.0.2', 'old.example');

@@ -1,4 +1,12 @@
-import { accessSync, chmodSync, constants, mkdtempSync, readFileSync, statfsSync } from 'node:fs';
+import {
+  accessSync,
+  chmodSync,
+  constants,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  statfsSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -9,10 +17,15 @@ const freeBytesMin = 6 * 1024 ** 3;
 /** Creates the temporary directory of a run, in memory if possible, so that no test waits for another's fsync. */
 export function createScratch(): string {
   // A short name, because the paths of Unix sockets are limited to about 100 bytes.
-  const scratch = mkdtempSync(join(isMemoryUsable() ? memory : tmpdir(), 'test-'));
+  const scratch = mkdtempSync(join(isMemoryUsable() ? memory : diskRoot(), 'test-'));
   // Like /tmp: some tests run programs as another user.
   chmodSync(scratch, 0o1777);
   return scratch;
+}
+
+/** The temporary directory on macOS has a long path, through a symbolic link that `process.cwd()` would resolve. */
+function diskRoot(): string {
+  return realpathSync(process.platform === 'darwin' ? '/tmp' : tmpdir());
 }
 
 /** Tests run scripts from their directories, and Docker mounts a small /dev/shm with `noexec`. */

@@ -12,7 +12,9 @@ function allowed(files: number, ports: number): number {
   return Number(execFileSync('sh', limited, { encoding: 'utf8' }));
 }
 
-test('connectionsPerPort reserves files for the member itself', () => {
+test('connectionsPerPort reserves files for the member itself', {
+  skip: process.platform !== 'linux' && 'needs Linux, for /proc',
+}, () => {
   assert.equal(allowed(1024, 1), 768);
   assert.equal(allowed(1024, 2), 384);
   assert.equal(allowed(100, 1), 50);

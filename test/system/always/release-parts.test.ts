@@ -14,9 +14,11 @@ import {
 import { mendLinks } from '../../../packaging/manual.js';
 import { repositoryUrl } from '../../../packaging/repository.js';
 import { run, write } from '../../support/installed-package.ts';
+import { onLinux } from '../../support/on-linux.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const repository = 'https://git.example/team/lockstep';
+const linuxOnly = onLinux('the Linux packages');
 const neither = ['--without', 'deb', '--without', 'rpm'];
 
 /** Returns the path of a program that prints this version, and contains this text. */
@@ -76,17 +78,21 @@ test('a link to a file that is not packaged leads to the repository, or becomes 
   assert.equal(await mended(repository), `${kept}[the log]${far} [\`wal.ts\`]${far}`);
 });
 
-test('before it builds anything, each script asks for an official Node instead of one that is a shared library', async () => {
-  const node = nodeOf('24.1.0', 'a small program that loads libnode.so');
-  const options = environmentWith('npm', 'dpkg-deb', 'rpmbuild');
-  for (const name of ['executable.js', 'deb.js', 'linux-packages.js']) {
-    await assert.rejects(run(process.execPath, [script(name), '--node', node], options), {
-      code: 1,
-      stdout: '',
-      stderr: `${node} cannot be used to build a single executable, which requires an official Node build.\n${officialBuilds}\n`,
-    });
-  }
-});
+test(
+  'before it builds anything, each script asks for an official Node instead of one that is a shared library',
+  linuxOnly,
+  async () => {
+    const node = nodeOf('24.1.0', 'a small program that loads libnode.so');
+    const options = environmentWith('npm', 'dpkg-deb', 'rpmbuild');
+    for (const name of ['executable.js', 'deb.js', 'linux-packages.js']) {
+      await assert.rejects(run(process.execPath, [script(name), '--node', node], options), {
+        code: 1,
+        stdout: '',
+        stderr: `${node} cannot be used to build a single executable, which requires an official Node build.\n${officialBuilds}\n`,
+      });
+    }
+  },
+);
 
 test('a package script reports a missing tool before it builds anything', async () => {
   for (const name of ['rpm.js', 'linux-packages.js']) {
@@ -101,20 +107,26 @@ test('a package script reports a missing tool before it builds anything', async 
   }
 });
 
-test('build:packages builds the project and the executable once, and gives it to each package', async () => {
-  const node = nodeOf('24.1.0');
-  const words = [script('linux-packages.js'), '--node', node];
-  const { stderr } = await run(
-    process.execPath,
-    words,
-    environmentWith('npm', 'dpkg-deb', 'rpmbuild'),
-  );
-  assert.deepEqual(stderr.trim().split('\n'), [
-    'build --',
-    `build:executable -- --node ${node}`,
-    ...['deb', 'rpm', 'archive'].map((kind) => `build:${kind} -- --executable ${builtExecutable}`),
-  ]);
-});
+test(
+  'build:packages builds the project and the executable once, and gives it to each package',
+  linuxOnly,
+  async () => {
+    const node = nodeOf('24.1.0');
+    const words = [script('linux-packages.js'), '--node', node];
+    const { stderr } = await run(
+      process.execPath,
+      words,
+      environmentWith('npm', 'dpkg-deb', 'rpmbuild'),
+    );
+    assert.deepEqual(stderr.trim().split('\n'), [
+      'build --',
+      `build:executable -- --node ${node}`,
+      ...['deb', 'rpm', 'archive'].map(
+        (kind) => `build:${kind} -- --executable ${builtExecutable}`,
+      ),
+    ]);
+  },
+);
 
 test('the bill of materials has Node and the libraries of all bundles, and none of the tests', async () => {
   const { components } = await billOfMaterials({ name: 'lockstep', version: '1.0.0' }, '24.1.0');
@@ -130,24 +142,28 @@ test('the bill of materials has Node and the libraries of all bundles, and none 
   );
 });
 
-test('a release with a wrong option or without a tool is refused before it deletes the build', async () => {
-  for (const [words, message] of [
-    [[], /^dpkg-deb is not installed; .* npm run release -- --without deb\n$/],
-    [['--without', 'npm'], /^--without is "npm"; it must be deb or rpm\n$/],
-    [
-      [...neither, '--node', '/dev/null'],
-      /^--node is "\/dev\/null", which is not a working Node executable\n$/,
-    ],
-    [
-      [...neither, '--node', nodeOf('24.1.0', 'libnode.so')],
-      /cannot be used to build a single executable/,
-    ],
-    [[...neither, '--repository', 'here'], /^--repository is "here"/],
-    [['--upload'], /^Unknown option '--upload'/],
-  ] as const) {
-    await assert.rejects(release(words), { code: 1, stdout: '', stderr: message });
-  }
-});
+test(
+  'a release with a wrong option or without a tool is refused before it deletes the build',
+  linuxOnly,
+  async () => {
+    for (const [words, message] of [
+      [[], /^dpkg-deb is not installed; .* npm run release -- --without deb\n$/],
+      [['--without', 'npm'], /^--without is "npm"; it must be deb or rpm\n$/],
+      [
+        [...neither, '--node', '/dev/null'],
+        /^--node is "\/dev\/null", which is not a working Node executable\n$/,
+      ],
+      [
+        [...neither, '--node', nodeOf('24.1.0', 'libnode.so')],
+        /cannot be used to build a single executable/,
+      ],
+      [[...neither, '--repository', 'here'], /^--repository is "here"/],
+      [['--upload'], /^Unknown option '--upload'/],
+    ] as const) {
+      await assert.rejects(release(words), { code: 1, stdout: '', stderr: message });
+    }
+  },
+);
 
 test('a Node is maintained until its end of life, and one without a known end is not', () => {
   const on = (day: string, version: string) => whyUnmaintained(version, new Date(`${day}T23:00Z`));
@@ -161,16 +177,20 @@ test('a Node is maintained until its end of life, and one without a known end is
   assert.match(on('2026-12-01', '99.0.0') ?? '', /has no end-of-life date in packaging\//);
 });
 
-test('a release refuses a Node after its end of life, unless it is told to accept it', async () => {
-  const words = [...neither, '--node', nodeOf('21.7.3')];
-  await assert.rejects(release(words), {
-    code: 1,
-    stdout: '',
-    stderr:
-      /^Node 21\.7\.3 reached end of life on 2024-06-01 and .*\n.* https:\/\/nodejs\.org\/dist\/.*\n {2}-- --node .*\n.* -- --unmaintained\n$/,
-  });
-  await assert.rejects(release([...words, '--unmaintained']), {
-    stdout: 'npm run clean\n',
-    stderr: '"npm run clean" failed\n',
-  });
-});
+test(
+  'a release refuses a Node after its end of life, unless it is told to accept it',
+  linuxOnly,
+  async () => {
+    const words = [...neither, '--node', nodeOf('21.7.3')];
+    await assert.rejects(release(words), {
+      code: 1,
+      stdout: '',
+      stderr:
+        /^Node 21\.7\.3 reached end of life on 2024-06-01 and .*\n.* https:\/\/nodejs\.org\/dist\/.*\n {2}-- --node .*\n.* -- --unmaintained\n$/,
+    });
+    await assert.rejects(release([...words, '--unmaintained']), {
+      stdout: 'npm run clean\n',
+      stderr: '"npm run clean" failed\n',
+    });
+  },
+);

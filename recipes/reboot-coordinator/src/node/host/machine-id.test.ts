@@ -66,7 +66,9 @@ test('readMachineId throws with a way to repair the file when it is missing or i
   }
 });
 
-test('readBootId reads the boot id from the kernel or from the given file', async (t) => {
+test('readBootId reads the boot id from the kernel or from the given file', {
+  skip: process.platform !== 'linux' && 'needs Linux, for /proc',
+}, async (t) => {
   const root = new FakeRoot(t);
   root.write('proc/sys/kernel/random/boot_id', 'b0a5c0de-0000-4000-8000-000000000001\n');
   root.write('other', 'boot-2\n');
