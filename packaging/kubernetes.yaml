@@ -1,5 +1,16 @@
-# A three-member cluster, using the image built from packaging/Dockerfile. Clients connect to lockstep:2379. Any pod that can
-# reach this port can read and write all keys, so restrict access with a NetworkPolicy or see docs/operate/security.md.
+# A three-member cluster; see docs/operate/containers.md. Any pod that can reach its ports can read and write all keys
+# until you enable authentication and TLS, or add a NetworkPolicy.
+
+# Clients connect to lockstep-client.NAMESPACE.svc:2379, which routes only to ready members.
+apiVersion: v1
+kind: Service
+metadata: { name: lockstep-client }
+spec:
+  selector: { app: lockstep }
+  ports:
+    - { name: clients, port: 2379 }
+---
+# Gives each member a stable DNS name.
 apiVersion: v1
 kind: Service
 metadata: { name: lockstep }
@@ -26,6 +37,7 @@ kind: StatefulSet
 metadata: { name: lockstep }
 spec:
   serviceName: lockstep
+  # Changing this number does not change the cluster's membership.
   replicas: 3
   # A new cluster cannot bootstrap until all of its members are running.
   podManagementPolicy: Parallel
@@ -58,18 +70,27 @@ spec:
       containers:
         - name: lockstep
           image: lockstep
+          # The default for an untagged image is Always, which ignores an image loaded into kind or minikube.
+          imagePullPolicy: IfNotPresent
+          # The memory limit determines the store's quota. There is no CPU limit, because throttling delays heartbeats.
+          resources:
+            requests: { cpu: 250m, memory: 1Gi }
+            limits: { memory: 1Gi }
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
           env:
             - name: LOCKSTEP_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - { name: LOCKSTEP_ADVERTISE, value: '$(LOCKSTEP_NAME).lockstep:2379' }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - { name: LOCKSTEP_ADVERTISE, value: '$(LOCKSTEP_NAME).lockstep.$(POD_NAMESPACE).svc:2379' }
             - { name: LOCKSTEP_PEER_ADVERTISE, value: '$(LOCKSTEP_NAME).lockstep:2380' }
             - name: LOCKSTEP_INITIAL_CLUSTER
               value: lockstep-0=lockstep-0.lockstep:2380,lockstep-1=lockstep-1.lockstep:2380,lockstep-2=lockstep-2.lockstep:2380
-            # Allows the Service name, which differs from each member's own address.
-            - { name: LOCKSTEP_ALLOW_ORIGIN, value: 'lockstep:2379' }
+            # If this Secret exists when the cluster first starts, authentication is enabled.
+            - name: ETCD_ROOT_PASSWORD
+              valueFrom: { secretKeyRef: { name: lockstep-root, key: password, optional: true } }
             # Lets probes and Prometheus connect even when client certificates are required.
             - { name: LOCKSTEP_METRICS_LISTEN, value: '0.0.0.0:2381' }
           ports:

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { parseAllDocuments } from 'yaml';
 import { FakeKubernetes } from '../../../recipes/reboot-coordinator/test/support/fake-kubernetes.ts';
 import { run, write } from '../../support/installed-package.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { lockstep, temporaryDirectory } from '../../support/processes.ts';
 
 const noKubectl =
   spawnSync('kubectl', ['help']).error === undefined
@@ -39,6 +39,31 @@ test('nodes can be drained without the loss of the majority of the members', () 
     nodeTaintsPolicy: 'Honor',
     labelSelector: { matchLabels: labels },
   });
+});
+
+test('a pod has valid settings, and advertises a name that resolves in other namespaces', async () => {
+  const { spec } = objectsOf('kubernetes.yaml').find(({ kind }) => kind === 'StatefulSet');
+  const fields: Record<string, string> = {
+    'metadata.name': 'lockstep-1',
+    'metadata.namespace': 'infra',
+  };
+  const variables: Record<string, string> = {
+    LOCKSTEP_DEFAULT_LISTEN: '0.0.0.0:2379',
+    LOCKSTEP_DEFAULT_PEER_LISTEN: '0.0.0.0:2380',
+  };
+  // Like the kubelet, expands only references to earlier variables.
+  const expand = (text: string) =>
+    text.replace(/\$\((\w+)\)/g, (all, name) => variables[name] ?? all);
+  for (const { name, value, valueFrom } of spec.template.spec.containers[0].env) {
+    if (valueFrom?.secretKeyRef?.optional) continue;
+    variables[name] = expand(value ?? fields[valueFrom.fieldRef.fieldPath]);
+  }
+  const { code, stdout, stderr } = await lockstep(['serve', '--check'], {
+    variables,
+    directory: temporaryDirectory(),
+  });
+  assert.deepEqual([code, stderr], [0, '']);
+  assert.ok(stdout.includes(`http://lockstep-1.${spec.serviceName}.infra.svc:2379`), stdout);
 });
 
 for (const name of ['kubernetes.yaml', 'kubernetes-reboot-agent.yaml']) {
