@@ -65,8 +65,7 @@ export function runScript(name, ...flags) {
   console.log(`npm run ${name}`);
   const args = ['run', '--silent', name, '--', ...flags];
   const { status, stdout, stderr } = spawnSync('npm', args, { cwd: root, encoding: 'utf8' });
-  // postject warns about each of Node's note sections, although it leaves them intact.
-  process.stderr.write((stderr ?? '').replace(/^.*Can't find string offset for section.*\n/gm, ''));
+  process.stderr.write(stderr ?? '');
   if (status !== 0) throw new Error(`${stdout ?? ''}"npm run ${name}" failed`);
   return stdout;
 }

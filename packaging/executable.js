@@ -103,6 +103,11 @@ await writeFile(configFile, JSON.stringify(config));
 execFileSync(values.node, ['--experimental-sea-config', configFile], { stdio: 'pipe' });
 await copyFile(values.node, output);
 await chmod(output, 0o755);
+// postject warns about each of Node's note sections, although it leaves them intact.
+const { warn } = console;
+console.warn = (text) => {
+  if (!/Can't find string offset for section/.test(text)) warn(text);
+};
 await inject(output, 'NODE_SEA_BLOB', await readFile(blob), { sentinelFuse });
 await writeFile(`${output}.licenses`, await licenses(values.node));
 console.log(output);

@@ -1,4 +1,4 @@
-# Reboot agent image for Kubernetes nodes. Adds kubectl and the drain scripts to the image built from packaging/Dockerfile.
+# Reboot agent image for Kubernetes nodes. Adds kubectl and the drain scripts to the Lockstep image.
 #   docker build --tag lockstep-reboot-agent --file packaging/reboot-agent.dockerfile .
 FROM lockstep
 

@@ -5,7 +5,7 @@ export function isGenerated(file: string): boolean {
 
 /** Names that tools or conventions prescribe. */
 const conventional =
-  /^(README|ARCHITECTURE|FLEETLOCK|INSTALL|CONTRIBUTING|SECURITY)\.md$|^(LICENSE|Dockerfile)$|^\.(gitattributes|gitignore|npmrc|ci|github|c8rc\.json)$|^tsconfig\.base\.json$/;
+  /^(README|ARCHITECTURE|FLEETLOCK|INSTALL|CONTRIBUTING|SECURITY)\.md$|^(LICENSE|Dockerfile)$|^\.(dockerignore|gitattributes|gitignore|npmrc|ci|github|c8rc\.json)$|^tsconfig\.base\.json$/;
 
 const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*(\.test)?(\.[a-z]+)?$/;
 

@@ -340,6 +340,7 @@ const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
     'the tests of the setup and the check on real kernels run these',
   ],
   [/^docs\/operate\/install\.md/, 'installs packages'],
+  [/^docs\/operate\/containers\.md/, 'release/containers.test.ts types the Compose commands'],
   [
     /^docs\/operate\/(production\.md|backup\.md: (Restore a|Disaster)|security\.md: Use your own CA)/,
     'production.test.ts types them',

@@ -249,7 +249,7 @@ exit 1
       const copies = readFileSync(join(folder, name), 'utf8').matchAll(
         /^COPY (?:--\S+ )?(.*) \S+$/gm,
       );
-      const sources = [...copies].map(([, paths]) => paths);
+      const sources = [...copies].map(([, paths = '']) => paths.replaceAll('/src/', ''));
       assert.notDeepEqual(sources, []);
       await run('sh', ['-c', `ls ${sources.join(' ')}`], { cwd: folder });
     }

@@ -1,10 +1,14 @@
-# Container image for a member: the standalone executable, the libraries that Node needs, and a shell. To build it:
-#   npm run build:image
-#   docker build --tag lockstep - < dist/packages/lockstep-VERSION-image-ARCH.tar.gz
+# Builds the image from a clone: docker build --tag lockstep .
+# The executable bundles this stage's Node, so the stage must run on the target's CPU architecture.
+FROM node:24-bookworm-slim AS build
+WORKDIR /src
+COPY . .
+RUN npm ci && npm run build:executable && rm -r node_modules
+
 FROM debian:12-slim
 
-COPY LICENSE dist/executable/lockstep.licenses /usr/share/doc/lockstep/
-COPY --chmod=0755 dist/executable/lockstep /usr/local/bin/lockstep
+COPY --from=build /src/LICENSE /src/dist/executable/lockstep.licenses /usr/share/doc/lockstep/
+COPY --from=build /src/dist/executable/lockstep /usr/local/bin/lockstep
 # Node 25 and later need libatomic, which is not in the base image.
 RUN if ldd /usr/local/bin/lockstep | grep -q libatomic; then \
       apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -r /var/lib/apt/lists/*; \
