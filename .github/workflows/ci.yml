@@ -41,6 +41,40 @@ jobs:
           init-shell: none
       - run: bash .ci/run
 
+  macos:
+    name: Quick tests (macOS)
+    runs-on: macos-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: npm ci
+      # With CI=true, skipping the tests that need Linux would be a failure.
+      - run: CI=false npm test
+
+  image:
+    name: Docker and Compose (${{ matrix.runner }})
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: docker build --tag lockstep .
+      - run: .github/scripts/smoke-test-image.sh lockstep
+      - run: docker compose up --wait
+      - run: docker run --rm --network host lockstep health --cluster
+      - if: failure()
+        run: docker compose logs
+
   tarballs:
     name: Build the npm tarballs
     runs-on: ubuntu-latest
@@ -51,7 +85,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: lts/*
+          node-version: 24
       - run: npm ci
       - run: npm run build:npm
       - uses: actions/upload-artifact@v6
@@ -76,7 +110,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: lts/*
+          node-version: 24
       - uses: actions/download-artifact@v7
         with:
           name: tarballs
@@ -93,6 +127,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: lts/*
+          node-version: 24
       # Includes development dependencies, because the console bundles some of them.
       - run: npm audit --audit-level=high

@@ -26,7 +26,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           # The Linux packages bundle this Node, so it needs the latest security fixes.
-          node-version: lts/*
+          node-version: 24
           check-latest: true
           package-manager-cache: false
       - run: .github/scripts/check-tag.sh "$GITHUB_REF_NAME"
@@ -35,6 +35,8 @@ jobs:
       - run: npm run release
       - run: node .github/scripts/smoke-test-npm.js dist/release
       - run: sudo .github/scripts/smoke-test-linux.sh dist/release "${GITHUB_REF_NAME#v}"
+      - run: docker build --tag lockstep - < "dist/release/lockstep-${GITHUB_REF_NAME#v}-image-${{ matrix.arch }}.tar.gz"
+      - run: .github/scripts/smoke-test-image.sh lockstep
       - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.arch }}

@@ -4,7 +4,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { parse } from 'yaml';
 import { run, write } from '../../support/installed-package.ts';
+import { onLinux } from '../../support/on-linux.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -37,18 +39,36 @@ test('a release tag must match the package version', async () => {
   }
 });
 
-test('a merged release has the packages of both architectures, and a checksum for each file', async () => {
-  const cwd = await merge(await releaseFor('x64'), await releaseFor('arm64'));
-  const { stdout } = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd });
-  assert.equal(stdout, 'a.cdx.json: OK\na.tgz: OK\narm64.deb: OK\nx64.deb: OK\n');
-  assert.equal(readFileSync(join(cwd, 'a.tgz'), 'utf8'), 'x64');
-});
+test(
+  'a merged release has the packages of both architectures, and a checksum for each file',
+  onLinux('GNU coreutils'),
+  async () => {
+    const cwd = await merge(await releaseFor('x64'), await releaseFor('arm64'));
+    const { stdout } = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd });
+    assert.equal(stdout, 'a.cdx.json: OK\na.tgz: OK\narm64.deb: OK\nx64.deb: OK\n');
+    assert.equal(readFileSync(join(cwd, 'a.tgz'), 'utf8'), 'x64');
+  },
+);
 
-test('a merge rejects a damaged file, and builds with different dependencies', async () => {
-  const [x64, damaged] = [await releaseFor('x64'), await releaseFor('arm64')];
-  write(damaged, { 'arm64.deb': '' });
-  await assert.rejects(merge(x64, damaged), { stdout: 'arm64.deb: FAILED\n' });
-  await assert.rejects(merge(x64, await releaseFor('arm64', '{"node": 2}')), {
-    stderr: /have different SBOMs/,
-  });
+test(
+  'a merge rejects a damaged file, and builds with different dependencies',
+  onLinux('GNU coreutils'),
+  async () => {
+    const [x64, damaged] = [await releaseFor('x64'), await releaseFor('arm64')];
+    write(damaged, { 'arm64.deb': '' });
+    await assert.rejects(merge(x64, damaged), { stdout: 'arm64.deb: FAILED\n' });
+    await assert.rejects(merge(x64, await releaseFor('arm64', '{"node": 2}')), {
+      stderr: /have different SBOMs/,
+    });
+  },
+);
+
+test('the release and the Dockerfile bundle the same major version of Node, which CI tests', () => {
+  const read = (file: string) => readFileSync(join(root, file), 'utf8');
+  const major = Number(/^FROM node:(\d+)-/m.exec(read('Dockerfile'))?.[1]);
+  assert.deepEqual(read('.github/workflows/release.yml').match(/node-version: .*/g), [
+    `node-version: ${major}`,
+  ]);
+  const { node } = parse(read('.github/workflows/ci.yml')).jobs.test.strategy.matrix;
+  assert.ok(node.includes(major), `CI tests only Node ${node}`);
 });
