@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
 import { canBuildExecutable } from '../../runner/executable.ts';
 import { builtCommand } from '../../support/built-command.ts';
-import { npm, run } from '../../support/installed-package.ts';
+import { npm, run, write } from '../../support/installed-package.ts';
 import { diskDirectory, type Program, until } from '../../support/processes.ts';
 import { codeOf } from '../manual/blocks.ts';
 import { hasMicromamba } from '../support/conda-forge.ts';
@@ -168,11 +168,18 @@ describe('in Podman', {
     );
   });
 
-  test("the image archive builds, and passes the workflows' smoke test", async () => {
-    await shell(`podman cp ${members[0]}:/usr/local/bin/lockstep ../prebuilt; touch ../prebuilt.licenses
-      archive=$(node '${root}/packaging/image.js' --executable ../prebuilt --output ..)
-      podman build --tag prebuilt - <"$archive"
-      DOCKER=podman .github/scripts/smoke-test-image.sh prebuilt`);
+  test("the image passes the workflows' smoke test", async () => {
+    const output = await shell('DOCKER=podman .github/scripts/smoke-test-image.sh lockstep');
+    assert.match(output, /passed: container image$/);
+  });
+
+  test('the image archive builds with its prebuilt executable', async () => {
+    // A script, because compressing the real executable is slow.
+    write(clone, { prebuilt: '#!/bin/sh\necho "prebuilt $1"', 'prebuilt.licenses': '' });
+    await shell(`chmod +x prebuilt
+      archive=$(node '${root}/packaging/image.js' --executable prebuilt --output .)
+      podman build --tag prebuilt - <"$archive"`);
+    assert.equal(await shell('podman run --rm prebuilt'), 'prebuilt serve');
   });
 
   test("the image's health check needs no certificate or user, and fails for a frozen member", async () => {
