@@ -40,3 +40,9 @@ test('a lock convoy clears while a replica spends minutes shutting down graceful
   const { deadlocks } = await contendInService(t, 155_879_183);
   assert.ok(deadlocks > 0, 'the convoy includes deadlocks');
 });
+
+test('a deadlock may be reported just after one of its clients has begun to close', async (t) => {
+  warningsOf(t);
+  const { deadlocks } = await contendInService(t, 295_077_920);
+  assert.ok(deadlocks > 0, 'the run includes deadlocks');
+});

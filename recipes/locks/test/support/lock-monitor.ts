@@ -18,6 +18,9 @@ export interface Flow {
 /** Clients may join a queue in a different order than they made their calls. */
 const orderMs = 100;
 
+/** How long the store can still show a wait that has failed: until its lease expires. */
+const lingerMsMax = 10_000;
+
 /** The calls of a wait, with the release and a write of the work, on average. */
 const callsPerWaitMax = 15;
 
@@ -30,6 +33,8 @@ export class LockMonitor {
   readonly #judged = new WeakSet<object>();
   /** When the client of a replica was closed. */
   readonly #closedAt = new Map<Replica, number>();
+  /** When each wait was last part of a cycle that a closing client or a lost lease then broke. */
+  readonly #stuckAt = new WeakMap<object, number>();
   deadlocks = 0;
   /** How often a flow has entered or left a lock. */
   transitions = 0;
@@ -122,6 +127,7 @@ export class LockMonitor {
   /** Checks that an error of a lock is true. */
   checkError(flow: Flow, name: string, error: unknown): void {
     if (!(error instanceof Error) || this.#judged.has(error)) return;
+    if (error.name !== 'DeadlockError') this.#recordCycles();
     this.#judged.add(error);
     const { process, identity } = flow.replica;
     if (process.isKilled) return;
@@ -140,7 +146,8 @@ export class LockMonitor {
     }
     if (kind === 'DeadlockError') {
       this.deadlocks++;
-      return this.#isStuck(flow) ? undefined : 'no other flow waits for its locks';
+      const wasStuck = now - (this.#stuckAt.get(flow.waits) ?? -Infinity) <= lingerMsMax;
+      return wasStuck || this.#isStuck(flow) ? undefined : 'no other flow waits for its locks';
     }
     if (touches(faults, flow.beganAt, now)) return undefined;
     const closedAt = this.#closedAt.get(flow.replica);
@@ -148,6 +155,12 @@ export class LockMonitor {
     if (now >= closedAt + drainMs) return undefined;
     const busy = this.of(flow.replica).filter(({ holds }) => holds.length > 0);
     return busy.length === 0 ? undefined : `work under [${busy.map(({ holds }) => holds)}] runs`;
+  }
+
+  #recordCycles(): void {
+    for (const flow of this.flows) {
+      if (this.#isStuck(flow)) this.#stuckAt.set(flow.waits, this.#replicas.now);
+    }
   }
 
   /** Returns whether a flow waits for itself, perhaps through others. */
