@@ -7,6 +7,14 @@ export function blocksProgress(reason: string | undefined): boolean {
 }
 
 /**
+ * Returns true if a quorum must not depend on a member that is unhealthy for this reason. A member
+ * that is connected to the leader gets over `no_leader` and `no_data` by itself.
+ */
+export function blocksReplication(reason: string | undefined): boolean {
+  return reason !== undefined && !['corrupt', 'no_leader', 'no_data'].includes(reason);
+}
+
+/**
  * Returns the error for a request to an unhealthy member. Its code is `no_leader`, which makes
  * every client retry or fail over.
  */

@@ -221,3 +221,19 @@ test('a write that arrives during a probe survives a power failure', async (t) =
   host.start();
   assert.equal((await world.advanceUntil(client.get('a')))?.value, '2');
 });
+
+for (const fault of ['hung disk', 'full disk', 'outbound links blocked']) {
+  test(`while a follower has ${fault}, only that member can be removed`, async (t) => {
+    const { stage, world, clientOf } = await start(t, { role: 'follower' });
+    const [sick, client] = [stage.first, clientOf(world.leader)];
+    const remove = ({ service }) =>
+      world.advanceUntil(new Members(client).remove(service.status().memberId));
+    faults[fault].inject(stage, sick);
+    await world.advanceUntil(client.put('a', '1'));
+    await world.advance(15_000);
+    for (const healthy of world.members.filter((member) => member !== sick))
+      await assert.rejects(remove(healthy), { code: 'unhealthy_cluster' });
+    await remove(sick);
+    await world.advanceUntil(client.put('a', '2'));
+  });
+}

@@ -43,6 +43,7 @@ function viewOf(given: Given): ClusterView {
     members,
     clusterVersion,
     lastIndex: 100,
+    countsForQuorum: (id) => !away.includes(id) && !unstarted.includes(id),
     isUp: (id) => !away.includes(id) && !unstarted.includes(id),
     match: (id) => (behind.includes(id) || unstarted.includes(id) ? 89 : 90),
     isTooSmall: (id) => id === given.small,

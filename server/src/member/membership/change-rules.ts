@@ -20,6 +20,8 @@ export interface ClusterView {
   readonly lastIndex: number;
   /** Returns true if the link to the member is up; always true for the leader. */
   isUp(member: MemberId): boolean;
+  /** Returns true if the member is up, and can store and acknowledge entries. */
+  countsForQuorum(member: MemberId): boolean;
   /** Returns the highest log index that the member is known to have stored (Raft's matchIndex). */
   match(member: MemberId): number;
   /** Returns true if the learner's quota or disk is too small for the state. */
@@ -92,7 +94,9 @@ function decideRemove(view: ClusterView, memberId: MemberId): Decision {
   if (started < quorumOf(rest.length)) return { refused: 'not_enough_started_members' };
   // Removing an unreachable member is always safe, because it isn't part of the working quorum.
   if (!view.isUp(memberId)) return { change };
-  return keepsQuorum(voters, change, view.isUp) ? { change } : { refused: 'unhealthy_cluster' };
+  return keepsQuorum(voters, change, view.countsForQuorum)
+    ? { change }
+    : { refused: 'unhealthy_cluster' };
 }
 
 function decideAddressUpdate(
@@ -121,7 +125,9 @@ export function decidePromotion(view: ClusterView, memberId: MemberId): Decision
   if (replaces !== '' && recordOf(view, replaces) !== undefined) {
     change.push({ action: 'remove', member: replaces });
   }
-  return keepsQuorum(voters, change, view.isUp) ? { change } : { refused: 'unhealthy_cluster' };
+  return keepsQuorum(voters, change, view.countsForQuorum)
+    ? { change }
+    : { refused: 'unhealthy_cluster' };
 }
 
 /** Returns true if the working members still form a quorum after the change. */
@@ -154,7 +160,7 @@ function decideReplace(
   const { promotion } = old;
   // A learner has no vote, so it can be replaced immediately without a quorum check.
   if (!voters.includes(memberId)) return { add: { peerAddress, promotion, instead: memberId } };
-  const others = voters.filter((id) => id !== memberId && view.isUp(id)).length;
+  const others = voters.filter((id) => id !== memberId && view.countsForQuorum(id)).length;
   if (others + 1 < quorumOf(voters.length)) return { refused: 'unhealthy_cluster' };
   if (view.clusterVersion < promotionsSince) return { refused: 'cluster_too_old' };
   return { add: { peerAddress, promotion: { replaces: memberId } } };

@@ -1,5 +1,6 @@
 import { decodeChange, isJoint, isMember } from '../../core/raft/membership.ts';
 import { RemovedMemberError, ReplaceMemberError } from '../../storage/errors.ts';
+import { blocksReplication } from '../../unhealthy-reasons.ts';
 import type { EventLogger } from '../event-logger.ts';
 import type { PeerFrame } from '../peers/frame.ts';
 import type { IncomingLink } from '../peers/incoming-link.ts';
@@ -86,15 +87,26 @@ export class MembershipKeeper {
   }
 }
 
-function viewOf({ raft, machine, links, quota, disk, options }: MembershipContext): ClusterView {
+function viewOf({
+  raft,
+  machine,
+  links,
+  quota,
+  disk,
+  health,
+  options,
+}: MembershipContext): ClusterView {
   const { memberId: self } = options;
+  const isUp = (id: string): boolean => id === self || links.isUp(id);
   return {
     self,
     membership: raft.membership,
     members: machine.members.list(),
     clusterVersion: machine.clusterVersion,
     lastIndex: raft.lastIndex,
-    isUp: (id) => id === self || links.isUp(id),
+    isUp,
+    countsForQuorum: (id) =>
+      isUp(id) && !blocksReplication(id === self ? health.reason : links.peer(id)?.unhealthy),
     match: (id) => raft.progress?.get(id)?.match ?? 0,
     isTooSmall: (id) => quota.isTooSmall(id, machine.stateBytes) || disk.isTooSmall(id),
   };
