@@ -189,7 +189,7 @@ test('[W-3] a notification runs without a response', async (t) => {
   client.send({ jsonrpc: '2.0', method: 'kv.put', params: { key: 'a', value: '1' } });
   client.send({ jsonrpc: '2.0', method: 'kv.put', params: { key: '' } });
   assert.equal((await client.call('kv.range', { key: 'a' })).count, 1);
-  assert.equal(client.frames.length, 1);
+  assert.equal(client.frames.filter(({ method }) => method !== 'heartbeat').length, 1);
 });
 
 test('[W-30] [W-31] the response to watch.create precedes the past events of the watch', async (t) => {
