@@ -126,6 +126,24 @@ test('snapshot save starts again if the transfer breaks off', async (t) => {
   assert.deepEqual(new Uint8Array(readFileSync(file)), await backupOf(store));
 });
 
+test('snapshot save retries if a proxy routes its download to a member without a leader', async (t) => {
+  const [healthy, partitioned] = [await openApis(t), await openApis(t)];
+  partitioned.store.failure = new TableError('no_leader');
+  let connections = 0;
+  const proxy = createServer((socket) => {
+    const [host, port] = (++connections === 2 ? partitioned : healthy).apis.address.split(':');
+    const member = createConnection(Number(port), host);
+    for (const side of [socket, member]) side.on('error', () => {});
+    socket.pipe(member).pipe(socket);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => proxy.close());
+  const file = join(directory(t), 'backup.snap');
+  const endpoint = `127.0.0.1:${proxy.address().port}`;
+  const { exitCode, stderr } = await lockstep(['snapshot', 'save', file, '--endpoints', endpoint]);
+  assert.deepEqual([exitCode, stderr], [0, '']);
+});
+
 test('snapshot save names the file that it cannot write', async (t) => {
   const { apis } = await openApis(t);
   const file = join(directory(t), 'missing', 'backup.snap');

@@ -2,7 +2,14 @@ import { randomBytes } from 'node:crypto';
 import { constants, statSync } from 'node:fs';
 import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { Maintenance, UnavailableError } from '@lockstep/client';
+import {
+  type Client,
+  Maintenance,
+  type Snapshot,
+  type SnapshotOptions,
+  UnavailableError,
+} from '@lockstep/client';
+import { memberProblemOf } from '@lockstep/client/internal';
 import { messageOf } from '@lockstep/client/internal/base';
 import { syncDirectory } from '@lockstep/client/internal/node';
 import { type Context, warn, withClient } from '../framework/index.ts';
@@ -98,7 +105,7 @@ async function saveOnce(
     );
     const decoder = new BackupDecoder(file);
     const saved = await withClient(context, async (client) => {
-      const snapshot = await new Maintenance(client).snapshot(undefined, {
+      const snapshot = await startDownload(client, {
         serializable,
         signal,
         confirms: true,
@@ -132,6 +139,21 @@ async function saveOnce(
   } finally {
     await handle.close().catch(() => {});
     await rm(temporary, { force: true });
+  }
+}
+
+/**
+ * Retries while the client's own member is healthy, because a proxy may have routed only the
+ * download to a partitioned member.
+ */
+async function startDownload(client: Client, options: SnapshotOptions): Promise<Snapshot> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await new Maintenance(client).snapshot(undefined, options);
+    } catch (error) {
+      const isHealthy = client.isConnected && memberProblemOf(client) === undefined;
+      if (!isHealthy || !noQuorumCodes.has(codeOf(error)) || attempt === attemptsMax) throw error;
+    }
   }
 }
 
