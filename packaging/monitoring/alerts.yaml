@@ -58,7 +58,8 @@ groups:
           summary: 'A new member of {{ $labels.job }} is still not a voter. Run "lockstep member list" to identify it.'
 
       - alert: LockstepLeaderChanges
-        expr: increase(etcd_server_leader_changes_seen_total{job=~".*lockstep.*"}[15m]) > 3
+        # increase() extrapolates, so a rolling restart's three changes come to slightly more than 3.
+        expr: increase(etcd_server_leader_changes_seen_total{job=~".*lockstep.*"}[15m]) >= 4
         labels: { severity: warning }
         annotations:
           summary: 'The leader is changing frequently. Check for a slow network, disk or CPU.'
