@@ -51,6 +51,9 @@ export {
   type MemberConfig,
   type Settings,
 } from './config/config.ts';
+
+import { monitorDataFiles } from './start/monitor-data-files.ts';
+
 export * from './start/deprecated-exports.ts';
 export type { Logger } from './start/logger.ts';
 
@@ -200,7 +203,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     await closeMember();
     return prepareReplacement(error, config, data, addressesKnownTo(running));
   };
-  closers.push(closeMember);
+  closers.push(closeMember, monitorDataFiles(disk.location, running.health));
   const schemaValidator = new SchemaThread();
   closers.push(() => schemaValidator.close());
   const service = new MemberService({

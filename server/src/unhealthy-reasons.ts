@@ -3,7 +3,7 @@ import { TableError } from '@lockstep/client/protocol';
 
 /** Returns true if calls may wait indefinitely on a member that is unhealthy for this reason. */
 export function blocksProgress(reason: string | undefined): boolean {
-  return reason !== undefined && reason !== 'corrupt' && reason !== 'disk_full';
+  return reason !== undefined && !['corrupt', 'disk_full', 'files_missing'].includes(reason);
 }
 
 /**

@@ -2,6 +2,8 @@ const problems = {
   corrupt: 'is corrupt: its data has diverged from the rest of the cluster',
   disk_stalled: 'has a disk that is not completing writes',
   disk_full: 'is almost out of disk space',
+  files_missing:
+    'has lost the files in its data directory: run "lockstep snapshot save" before it stops',
   no_data: 'has no data yet',
   no_leader: 'has no leader',
   no_quorum: 'cannot get writes committed by a quorum',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { Client, LiveCache, Maintenance, op } from '@lockstep/client';
@@ -75,6 +75,34 @@ describe('a member that is running but unhealthy', { concurrency: 3 }, () => {
     await until('the cache has the write', () => cache.has('job-result'));
     assert.equal((await http(sick.address, '/health')).status, 503);
     await lock.release();
+  });
+
+  test('a member whose files were deleted says so, and can still be backed up', async (t) => {
+    const {
+      members: [member],
+      endpoints,
+    } = await startCluster(t, 1);
+    await cli(endpoints, 'put', 'color', 'blue');
+    assert.equal((await http(member.address, '/readyz')).status, 200);
+    const { dataDir } = member.plan;
+    for (const name of readdirSync(dataDir)) rmSync(join(dataDir, name), { force: true });
+    await member.program.said(/has lost the files in its data directory/);
+    for (const path of ['/readyz', '/health'])
+      assert.equal((await http(member.address, path)).status, 503, path);
+    const saved = await cli(endpoints, 'snapshot', 'save', join(temporaryDirectory(), 'last.snap'));
+    assert.match(saved.stdout, /^Saved revision 2 /, saved.stderr);
+  });
+
+  test('HAProxy keeps forwarding when every member fails its check', {
+    skip: noProxies,
+  }, async (t) => {
+    const cluster = await startCluster(t, 1);
+    const endpoint = await startDocumentedHaproxy(t, cluster);
+    await using client = new Client({ endpoints: cluster.endpoints });
+    rmSync(join(cluster.members[0].plan.dataDir, 'identity.json'));
+    await outlastLockTtl(client);
+    assert.equal((await http(cluster.endpoints[0], '/readyz')).status, 503);
+    assert.equal((await fetch(`${endpoint}v1/kv/a`, { method: 'PUT', body: '1' })).status, 200);
   });
 
   test('the CLI and a gateway skip a corrupt first endpoint', async (t) => {
@@ -159,8 +187,11 @@ function hangDisk(member: MemberProcess): AsyncDisposable & { release(): Promise
 /** Returns the endpoint of the manual's HAProxy configuration, extended to every member. */
 async function startDocumentedHaproxy(t: TestContext, { members }: RealCluster): Promise<string> {
   const page = readFileSync(new URL('../../../docs/operate/proxies.md', import.meta.url), 'utf8');
-  const recipe = /```haproxy\n(.*?) {2}server a /s.exec(page)?.[1] ?? assert.fail('no recipe');
-  const servers = members.map(({ name, address }) => `  server ${name} ${address} check\n`);
+  const [, recipe, lines] =
+    /```haproxy\n(.*?)( {2}server a .*?)```/s.exec(page) ?? assert.fail('no recipe');
+  const servers = members.map(({ name, address }) =>
+    lines.replaceAll('server a', `server ${name}`).replaceAll('127.0.0.1:2379', address),
+  );
   const port = await freePortRun(1);
   await startHaproxy(t, recipe.replace(':8080', `:${port}`) + servers.join(''), port);
   return `http://127.0.0.1:${port}/lockstep/`;

@@ -22,6 +22,8 @@ interface HealthContext extends DiskMonitorContext {
 /** The one answer to "can this member serve?", for clients, health checks, `status` and the metrics. */
 export class Health {
   readonly disk: DiskMonitor;
+  /** Set while the member writes to files that were deleted or moved. */
+  areFilesMissing = false;
   readonly #member: HealthContext;
   readonly #reports: EventLogger;
   /**
@@ -56,6 +58,7 @@ export class Health {
       return 'no_leader';
     if (this.#unansweredTicks >= this.#graceTicks || this.#uncommittedTicks >= options.callTicks)
       return 'no_quorum';
+    if (this.areFilesMissing) return 'files_missing';
     // A full disk is only unhealthy if a majority still has space. If most disks are full, the
     // members must stay in rotation so that clients can delete keys.
     return disk.isFull && disk.isTooSmall(options.memberId) ? 'disk_full' : undefined;
@@ -91,7 +94,7 @@ export class Health {
           ? []
           : describeUnhealthy(unhealthy, nameOf(id)),
       );
-    return reason === 'disk_stalled' || reason === 'no_quorum'
+    return reason === 'disk_stalled' || reason === 'no_quorum' || reason === 'files_missing'
       ? [describeUnhealthy(reason), ...others]
       : others;
   }

@@ -32,7 +32,11 @@ const checks: Readonly<Record<'/livez' | '/readyz', Readonly<Record<string, Chec
     },
     disk: (service) => {
       const { unhealthy } = service.status();
-      if (unhealthy === 'disk_stalled' || unhealthy === 'disk_full')
+      if (
+        unhealthy === 'disk_stalled' ||
+        unhealthy === 'disk_full' ||
+        unhealthy === 'files_missing'
+      )
         throw new Error(describeUnhealthy(unhealthy));
     },
   },
