@@ -151,10 +151,10 @@ describe('init --restore', { concurrency: 2 }, () => {
       String(text),
       /reboot init --no-notify --new-token --group app.*reboot join.*resume/,
     );
+    assert.match(await asRoot(web, 'reboot', 'status'), /paused/);
     const renewed = await web.init({ ...options, newToken: true });
     const { json, warnings } = await web.join(renewed.token);
     assert.equal(json.isUp, true);
     assert.doesNotMatch(String(warnings), /previous agent options/);
-    assert.match(await asRoot(web, 'reboot', 'status'), /paused/);
   });
 });

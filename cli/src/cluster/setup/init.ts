@@ -1,5 +1,6 @@
 /** `lockstep member init`: starts the first member of a cluster. */
 import { Auth, type Client, type MemberInfo, Members } from '@lockstep/client';
+import { pauseIfRestored } from '@lockstep/reboot-coordinator/internal';
 import { type Answer, type Context, withClient } from '../../framework/index.ts';
 import { agentSteps, clientSteps } from '../../reboots/setup/reconnect-steps.ts';
 import { HostChanges } from '../../setup/host-changes.ts';
@@ -34,6 +35,7 @@ export async function init(
   const context = contextOf(given, access);
   const members = await withClient(context, listMembersRequiringAuth, { enablesAuth: true });
   const { voters, survives, sentence, warnings } = await faultToleranceOf(context, members);
+  const reconnectSteps = await finishRelocation(context, paths, member);
   return {
     json: { address: endpoints[0], voters, survives, files: written },
     text: [
@@ -45,7 +47,7 @@ export async function init(
       `To log in here: . ${paths.admin}`,
       `Web console:    https://${endpoints}/ (import ${paths.ca} into your browser first)`,
       `Keep a secure copy of ca.pem, ca-key.pem and admin.env from ${paths.settings}. You need them to invite hosts, and they let clients keep their settings after a restore.`,
-      ...(await reconnectSteps(context, paths, member)),
+      ...reconnectSteps,
     ],
     warnings: [...planWarnings, ...warnings],
   };
@@ -62,17 +64,20 @@ async function planInit(
   return { member: await planMember(machine, options, withOtherStore), warnings: [] };
 }
 
-async function reconnectSteps(
+/** Completes a restore or a move, and returns the steps that are left for the operator. */
+async function finishRelocation(
   context: Context,
   paths: Paths,
   member: LocalMember,
 ): Promise<string[]> {
   const isRestored = member.restore !== undefined;
   if (!isRestored && member.move === undefined) return [];
-  const forAgents = await withClient(context, (client) =>
-    agentSteps(client, paths, { isRestored }),
-  );
-  return ['', ...clientSteps(paths, context.endpoints), ...forAgents];
+  return withClient(context, async (client) => {
+    const forAgents = await agentSteps(client, paths, { isRestored });
+    // Pause a fleet right away, or the operator's `resume` could come before the pause.
+    if (isRestored && forAgents.length > 0) await pauseIfRestored(client);
+    return ['', ...clientSteps(paths, context.endpoints), ...forAgents];
+  });
 }
 
 /** Lists the members, but throws if an operator has disabled authentication. */

@@ -1,7 +1,9 @@
-import { type CallOptions, compare, op } from '@lockstep/client';
+import { type CallOptions, type Client, compare, op } from '@lockstep/client';
 import { historyOf } from '@lockstep/client/internal';
+import { FleetKeys } from '../policy/records/keys.ts';
 import type { Order } from '../policy/records/record-types.ts';
-import type { FleetStore } from '../store/fleet-store.ts';
+import { FleetClock } from '../store/fleet-clock.ts';
+import { FleetStore } from '../store/fleet-store.ts';
 
 const reason =
   'the store was restored or replaced, so recent slots and pauses may be lost; check which hosts are down and reapply any pauses and reboot requests';
@@ -59,6 +61,11 @@ export class RestoreGuard {
     this.#checkedIdentity = identity;
     return header.revision;
   }
+}
+
+/** Runs the check now, instead of when the next coordinator is elected. The client must be connected. */
+export async function pauseIfRestored(client: Client): Promise<void> {
+  await new RestoreGuard(new FleetStore(client, new FleetKeys(), new FleetClock(client))).check({});
 }
 
 /** Parses the recorded store identity, treating an unreadable value as missing. */
