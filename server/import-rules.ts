@@ -126,6 +126,7 @@ export const modules: readonly ModuleRule[] = [
     modules: [...wholeCore, 'base', 'protocol', 'member', 'storage', 'io', 'etcd'],
     types: ['shared'],
     node: ['*'],
+    libraries: ['ws'],
   },
   {
     name: 'gateway',

@@ -7,7 +7,6 @@ import {
 } from '@bufbuild/protobuf';
 import { SystemClock } from '../../io/system-clock.ts';
 import type { Clock } from '../../io-interfaces.ts';
-import { blocksProgress } from '../../unhealthy-reasons.ts';
 import { Health } from '../gen/health_pb.ts';
 import {
   Auth,
@@ -325,7 +324,8 @@ export class EtcdClient {
     if (reason === undefined) return false;
     // Let in-flight calls finish only if the member still responds to them. Otherwise they would
     // hang until it times out.
-    const answersCalls = reason !== undefined && !blocksProgress(reason);
+    const answersCalls =
+      reason === 'corrupt' || reason === 'disk_full' || reason === 'files_missing';
     this.#disconnect(connected, answersCalls);
     this.#endpointIndex = at;
     return true;

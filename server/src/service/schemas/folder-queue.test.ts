@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FolderQueue } from './folder-queue.ts';
 
 /** Submits writes of these durations together. Returns the order of those that ran, and when the rest were rejected. */
@@ -10,7 +9,7 @@ async function submit(durations: number[]) {
   const writes = durations.map((ms, at) =>
     queue
       .run(now, async () => {
-        await nextTurn();
+        await new Promise(setImmediate);
         now += ms;
         ran.push(at);
       })
