@@ -75,7 +75,9 @@ describe('agents behind HAProxy', {
     await site.until('a host has failed, or all have rebooted', isOver);
     await sleep(10_000);
     assert.deepEqual([(await stop()).length, rebootsOf(site).sort()], [0, [0, 1]]);
-    await site.shows(/failed .*HAProxy at \S+ shows web\/web-\d DOWN \(L7TOUT\)/);
+    await site.shows(
+      /needs action: (web-\d) \(web\): HAProxy at \S+ shows web\/\1 DOWN \(L7TOUT\).*\n +failed +\1 /s,
+    );
   });
 
   const callOff = {
