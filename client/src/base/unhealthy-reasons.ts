@@ -3,7 +3,7 @@ const problems = {
   disk_stalled: 'has a disk that is not completing writes',
   disk_full: 'is almost out of disk space',
   files_missing:
-    'has lost the files in its data directory: run "lockstep snapshot save" before it stops',
+    'has lost the files in its data directory: run "lockstep snapshot save FILE" before it stops',
   no_data: 'has no data yet',
   no_leader: 'has no leader',
   no_quorum: 'cannot get writes committed by a quorum',

@@ -137,7 +137,7 @@ function checkFinished(disk: SystemDisk): void {
       `the recovery or replacement of the member in ${location} was interrupted, and its original ` +
         `files are in ${oldDirectoryOf(location)}. If the other members are running, run "lockstep ` +
         'member replace NAME" against them and restart this one. Otherwise, run "lockstep member ' +
-        'recover" or the restore again, which moves the files back first',
+        'recover --data-dir DIR" or the restore again, which moves the files back first',
     );
   }
   const found = readDataDirectory(disk);

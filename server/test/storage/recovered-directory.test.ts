@@ -31,7 +31,7 @@ test('the next recovery reverts an interrupted one, and changes nothing else wit
       if (started instanceof Error) {
         assert.match(
           started.message,
-          /recovery .* was interrupted.*run "lockstep member recover" or the restore again/,
+          /recovery .* was interrupted.*run "lockstep member recover --data-dir DIR" or the restore again/,
           at,
         );
         refused.push(cut);
