@@ -3,10 +3,16 @@ import { transform } from 'esbuild';
 import { bundle } from './bundle.js';
 import { bundleInputsOf } from './libraries.js';
 
-/** Bundles the library first, because esbuild shares code between entry points only in ECMAScript modules. */
-export async function commonJsModulesOf(library, copy) {
+/**
+ * Returns the name and text of each module. Bundles the library first, because esbuild shares code
+ * between entry points only in ECMAScript modules.
+ * @type {(library: { folder: string, manifest: object }, copy: string, options?: { minify?: boolean }) => Promise<string[][]>}
+ */
+export async function commonJsModulesOf(library, copy, { minify = false } = {}) {
   const fileOf = (target) => (target.require ?? target).default.replace(/^\.\/dist\/(cjs\/)?/, '');
-  const files = await bundle({ ...bundleInputsOf(library, fileOf), outdir: copy });
+  // Stack traces show the names, and other copies of the package recognize errors by them.
+  const options = { outdir: copy, minify, keepNames: minify };
+  const files = await bundle({ ...bundleInputsOf(library, fileOf), ...options });
   return Promise.all(
     files.map(async ({ path, contents }) => {
       const { code } = await transform(contents, {
@@ -18,6 +24,7 @@ export async function commonJsModulesOf(library, copy) {
         // Jest does not support `import()` in CommonJS modules.
         supported: { 'dynamic-import': false },
         define: { 'import.meta.url': 'moduleUrl' },
+        ...(minify && { minify, lineLimit: 120 }),
         logLevel: 'warning',
       });
       return [path.slice(copy.length + 1), withModuleUrl(code)];

@@ -16,6 +16,7 @@ export async function keepOneSetOfDeclarations(folder, { exports, imports = {} }
   for (const name of await readdir(dist, { recursive: true })) {
     if (name.endsWith('.d.ts') && !used.has(join(dist, name))) await rm(join(dist, name));
   }
+  for (const file of used) await writeFile(file, indentWithTabs(await readFile(file, 'utf8')));
   for (const entry of entries) {
     const file = join(dist, entry);
     const shared = relative(dirname(file), join(dist, 'cjs', entry.replace(/\.d\.ts$/, '.js')));
@@ -33,4 +34,9 @@ async function importedFrom(files) {
     }
   }
   return found;
+}
+
+/** @type {(text: string) => string} */
+function indentWithTabs(text) {
+  return text.replace(/^( {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4));
 }

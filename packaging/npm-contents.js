@@ -2,7 +2,9 @@
 import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join, posix, relative, sep } from 'node:path';
 import { transform } from 'esbuild';
+import { minify } from 'terser';
 import { removeEarlierBuild } from './bundle.js';
+import { commonJsModulesOf } from './commonjs-modules.js';
 import { keepOneSetOfDeclarations } from './declarations.js';
 import { copyDependency } from './dependency-files.js';
 import { manifestIn, root, workspaces } from './libraries.js';
@@ -54,7 +56,7 @@ async function copyWorkspace({ folder, manifest }, copy, repository) {
   if (manifest.exports !== undefined) await keepOneSetOfDeclarations(copy, manifest);
   const published = publishedManifest(manifest, directory, repository);
   await finishes[manifest.name]?.(copy, published);
-  if (manifest.exports !== undefined) await shorten(copy);
+  if (manifest.exports !== undefined) await shorten({ folder, manifest }, copy);
   await writeManifest(copy, published);
   return published;
 }
@@ -99,26 +101,32 @@ async function compiledModulesIn(copy) {
 }
 
 /** Removes the comments of a library, and minifies its CommonJS copy. Editors show the comments of the declarations. */
-async function shorten(copy) {
-  for (const file of await compiledModulesIn(copy)) await rewrite(file, {});
+async function shorten(library, copy) {
+  for (const file of await compiledModulesIn(copy)) {
+    await writeFile(file, (await transform(await readFile(file))).code);
+  }
   const commonJs = join(copy, 'dist/cjs');
-  // Stack traces show the names, and other copies of the package recognize errors by them.
-  const minified = { format: 'cjs', minify: true, keepNames: true, lineLimit: 120 };
   for (const name of await readdir(commonJs, { recursive: true })) {
-    if (name.endsWith('.js')) await rewrite(join(commonJs, name), minified);
+    if (name.endsWith('.js')) await rm(join(commonJs, name));
+  }
+  for (const [name, text] of await commonJsModulesOf(library, commonJs, { minify: true })) {
+    await writeFile(join(commonJs, name), text);
   }
 }
 
-/** Keeps the package of the client alone under 1 MB. Files and functions keep their names. */
+/** Keeps the package of the client alone under 1 MB. Files, functions and public members keep their names. */
 export async function condenseClient(parts) {
   const { copy } = parts.find(({ manifest }) => manifest.name === '@lockstep/client');
   for (const file of await compiledModulesIn(copy)) {
-    await rewrite(file, { minifyWhitespace: true, lineLimit: 120 });
+    // esbuild keeps names by adding calls, which would prevent tree shaking.
+    const { code } = await minify(await readFile(file, 'utf8'), {
+      compress: false,
+      keep_classnames: true,
+      keep_fnames: true,
+      format: { max_line_len: 120, preserve_annotations: true },
+    });
+    await writeFile(file, code);
   }
-}
-
-async function rewrite(file, options) {
-  await writeFile(file, (await transform(await readFile(file), options)).code);
 }
 
 /** The package `lockstep` contains all that it needs, so it installs without a registry. */
