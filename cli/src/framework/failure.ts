@@ -187,7 +187,7 @@ const remedies: Readonly<Record<string, string>> = {
   not_enough_started_members:
     'this change would leave too few running members for a quorum: first start or remove the members that are down',
   unhealthy_cluster:
-    'first restart the members that "lockstep endpoint health --cluster" reports as unhealthy',
+    'first repair or replace the members that "lockstep endpoint health --cluster" reports as unhealthy',
   peer_address_exists: 'run "lockstep member list" to see the addresses in use',
   member_not_found: 'run "lockstep member list" to see the members',
   not_a_learner: 'run "lockstep member list" to see which members are learners',
