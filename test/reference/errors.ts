@@ -24,7 +24,7 @@ export async function errorsPage(clientErrors: string): Promise<string> {
       '- **Ambiguous**: the request may have been applied despite the error. Read the keys before you retry a write.',
     ].join('\n'),
     [
-      'The client automatically retries a failed request when it is safe to do so. If it cannot determine whether a write was applied, it throws an `AmbiguousError`.',
+      'The client automatically retries a failed request when it is safe to do so. If it cannot determine whether a write was applied, it throws an `AmbiguousError`. To avoid that during an overload, it stops retrying a write rejected with `too_many_requests` in the last fifth of its timeout (one second at most).',
       'To handle an error, check its class or its `code`, `retryable` and `ambiguous` fields. Do not match on the message text.',
     ].join('\n'),
     '## Server errors',

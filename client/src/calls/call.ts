@@ -86,3 +86,13 @@ export function isTooLarge(frame: string, bytesMax: number): boolean {
   if (frame.length * 3 <= bytesMax) return false;
   return new TextEncoder().encode(frame).length > bytesMax;
 }
+
+/**
+ * Returns true if a write that an overloaded member rejected should be left to time out. A retry
+ * this close to the deadline would probably turn a definite failure into an ambiguous one.
+ */
+export function isTooLateToRetry(call: Call, retryAt: number): boolean {
+  if (call.idempotent || call.uncertain || call.lastError?.code !== 'too_many_requests')
+    return false;
+  return call.deadlineAt - retryAt < Math.min(1_000, call.timeoutMs / 5);
+}

@@ -29,7 +29,14 @@ import {
 } from '../errors/errors.ts';
 import { describeFailures, type Failures, unavailable } from '../transport/connection-failures.ts';
 import type { TransportEnd } from '../transport/transport.ts';
-import { type Call, type CallOptions, frameOf, isTooLarge, newCall } from './call.ts';
+import {
+  type Call,
+  type CallOptions,
+  frameOf,
+  isTooLarge,
+  isTooLateToRetry,
+  newCall,
+} from './call.ts';
 import { type RequestNumber, RequestSequence } from './exactly-once.ts';
 
 export interface RequestSettings {
@@ -382,7 +389,9 @@ export class Requests {
     const ceiling = backoffMs(call.attempts, retryBaseMs, retryCapMs);
     call.attempts++;
     this.#delayed.set(call.id, call);
-    call.cancelRetry = this.#clock.after(this.#clock.random() * ceiling, () => {
+    const delayMs = this.#clock.random() * ceiling;
+    if (isTooLateToRetry(call, this.#clock.now() + delayMs)) return this.#releaseNumber(call);
+    call.cancelRetry = this.#clock.after(delayMs, () => {
       call.cancelRetry = undefined;
       this.#delayed.delete(call.id);
       this.#enqueue(call);
@@ -465,14 +474,17 @@ export class Requests {
     call.reject(error);
   }
 
+  #releaseNumber({ ticket }: Call): void {
+    if (ticket === undefined) return;
+    ticket.ledger.settle(ticket);
+    if (this.#unnumbered.size > 0) this.#flushSoon();
+  }
+
   #settle(call: Call): void {
     this.#unnumbered.delete(call.id);
     this.#waiting.delete(call.id);
     this.#inFlight.delete(call.id);
-    if (call.ticket !== undefined) {
-      call.ticket.ledger.settle(call.ticket);
-      if (this.#unnumbered.size > 0) this.#flushSoon();
-    }
+    this.#releaseNumber(call);
     if (this.#delayed.delete(call.id)) call.cancelRetry?.();
     call.release?.();
     if (this.#whenIdle !== undefined && this.#all().length === 0) this.#whenIdle();
