@@ -2,6 +2,8 @@ import { TableError } from '@lockstep/client/protocol';
 
 /** A write that has waited longer is rejected, because its client may have given up. */
 const waitMsMax = 3_000;
+/** The limit for writes that arrive during an overload. Most are retries with little time left. */
+const overloadedWaitMsMax = 300;
 /** The queue's pace is that of the fastest of this many recent writes, so one slow write sheds nothing. */
 const paceSamples = 4;
 
@@ -27,6 +29,8 @@ export class FolderQueue {
   readonly #waiters: Waiter[] = [];
   readonly #recentMs: number[] = Array(paceSamples).fill(0);
   #isBusy = false;
+  /** Set from when the queue overflows until it is idle. */
+  #isOverloaded = false;
 
   constructor(monotonicMs: () => number) {
     this.#monotonicMs = monotonicMs;
@@ -38,6 +42,8 @@ export class FolderQueue {
 
   /** @throws TableError (rejects) `too_many_requests`, in which case `write` was not called. */
   async run<Reply>(sinceMs: number, write: () => Promise<Reply>): Promise<Reply> {
+    if (this.#isOverloaded && this.#waiters.length >= this.#writesWithin(overloadedWaitMsMax))
+      throw overloadError();
     await new Promise<void>((admit, reject) => {
       this.#waiters.push({ sinceMs, admit, reject });
       this.#advance();
@@ -56,12 +62,21 @@ export class FolderQueue {
   #advance(): void {
     while (!this.#isBusy) {
       const next = this.#waiters.shift();
-      if (next === undefined) return;
+      if (next === undefined) {
+        this.#isOverloaded = false;
+        return;
+      }
       this.#isBusy = this.#monotonicMs() - next.sinceMs <= waitMsMax;
       if (this.#isBusy) next.admit();
       else next.reject(overloadError());
     }
-    const reachable = Math.ceil(waitMsMax / Math.min(...this.#recentMs));
-    for (const waiter of this.#waiters.splice(reachable)) waiter.reject(overloadError());
+    for (const waiter of this.#waiters.splice(this.#writesWithin(waitMsMax))) {
+      this.#isOverloaded = true;
+      waiter.reject(overloadError());
+    }
+  }
+
+  #writesWithin(ms: number): number {
+    return Math.ceil(ms / Math.min(...this.#recentMs));
   }
 }
