@@ -237,3 +237,20 @@ for (const fault of ['hung disk', 'full disk', 'outbound links blocked']) {
     await world.advanceUntil(client.put('a', '2'));
   });
 }
+
+test('a healthy member is not removed beside a hung disk and a member that has just frozen', async (t) => {
+  const { world, clientOf } = await start(t, { members: 5 });
+  const [leader, stalled, frozen, healthy] = world.members;
+  const client = clientOf(leader);
+  const remove = ({ service }) =>
+    world.advanceUntil(new Members(client).remove(service.status().memberId));
+  hang(stalled);
+  await world.advanceUntil(client.put('a', '1'));
+  await world.advance(6_000);
+  frozen.host.pause();
+  await assert.rejects(remove(healthy));
+  assert.equal((await world.advanceUntil(new Members(client).list())).length, 5);
+  await world.advanceUntil(client.put('a', '2'));
+  await remove(frozen);
+  await remove(stalled);
+});

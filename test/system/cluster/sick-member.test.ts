@@ -55,6 +55,24 @@ describe('a member that is running but unhealthy', { concurrency: 3 }, () => {
     await cluster.recovered();
   });
 
+  test('beside a hung disk, only that member can be removed', { skip: noStrace }, async (t) => {
+    const cluster = await startCluster(t, 3);
+    const { leader } = await cluster.leader();
+    const [sick, follower] = cluster.others(leader);
+    await using client = new Client({ endpoints: leader.address });
+    await using _hang = hangDisk(sick);
+    await until('the leader reports the disk', async () => {
+      await client.put('load', '');
+      return JSON.stringify(await leader.status()).includes('not completing writes');
+    });
+    const remove = ({ name }) => cli([leader.address], 'member', 'remove', name);
+    for (const healthy of [leader, follower])
+      assert.match((await remove(healthy)).stderr, /unhealthy cluster/);
+    const { code, stderr } = await remove(sick);
+    assert.equal(code, 0, stderr);
+    await client.put('after', '');
+  });
+
   test('clients behind HAProxy leave a partitioned member', { skip: noProxies }, async (t) => {
     const cluster = await startBehindNetwork(t);
     const endpoints = await startDocumentedHaproxy(t, cluster);

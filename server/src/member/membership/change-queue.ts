@@ -3,6 +3,7 @@ import { promotionsSince } from '../../core/cluster/cluster-version.ts';
 import type { MemberRecord, MemberTable } from '../../core/cluster/member-table.ts';
 import { isVoter, type MemberChange } from '../../core/raft/membership.ts';
 import { type Membership, noMember } from '../../core/raft/types.ts';
+import { blocksProgress } from '../../unhealthy-reasons.ts';
 import { type ChangeOutcome, type ChangeRequest, encodeRequest } from './change-request.ts';
 import { type Addition, type ClusterView, decide, keepsQuorum } from './change-rules.ts';
 import { addedMemberIdOf } from './cluster-identity.ts';
@@ -135,7 +136,8 @@ export class MembershipChanges {
 
   /**
    * Pings the members, and returns true once enough have replied to form a quorum after the change.
-   * An open link isn't enough, since it stays up for several seconds after a member hangs.
+   * An open link isn't enough, since it stays up for several seconds after a member hangs. Neither
+   * is the reply of a member that can't acknowledge entries.
    */
   #hasQuorumAnswered({ pinged }: PendingChange, change: readonly MemberChange[]): boolean {
     const { links, options, raft } = this.#member;
@@ -145,7 +147,7 @@ export class MembershipChanges {
       if (before === undefined) {
         pinged.set(peer.id, now);
         peer.ping();
-      } else if (now > before) answered.add(peer.id);
+      } else if (now > before && !blocksProgress(peer.unhealthy)) answered.add(peer.id);
     }
     return keepsQuorum(raft.membership.voters, change, (id) => answered.has(id));
   }
