@@ -11,7 +11,7 @@ import { noBrowser, openBrowser } from '../../support/browser.ts';
 import { TestAuthority } from '../../support/certificates.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { http, temporaryDirectory, until } from '../../support/processes.ts';
-import { type RealCluster, startCluster } from '../../support/real-cluster.ts';
+import { type RealCluster, startBehindNetwork, startCluster } from '../../support/real-cluster.ts';
 import { noProxies, startHaproxy, startNginx } from '../support/reverse-proxies.ts';
 
 /** Returns the configuration in the page, with the ports of the test. */
@@ -132,6 +132,35 @@ for (const [name, language, start] of [
     assert.equal(first, stream.url);
   });
 }
+
+test('HTTP requests through nginx succeed while a member is partitioned', {
+  skip: noProxies,
+}, async (t) => {
+  const cluster = await startBehindNetwork(t);
+  const page = read('docs/operate/proxies.md');
+  const [, servers] = /upstream members \{(.*?)\}/s.exec(page) ?? assert.fail('no upstream');
+  const directives = page.match(/(?<=`)proxy_(set_header Host|next_upstream) .*?;/g).join(' ');
+  const upstream = cluster.endpoints.map((one) => servers.replaceAll('127.0.0.1:2379', one));
+  const port = await freePortRun(1);
+  const site = documented('nginx', 'members', port).replace('/lockstep/ {', `$& ${directives}`);
+  await startNginx(t, `upstream members { ${upstream.join('')} }\n${site}`, port);
+  const [sick] = cluster.others((await cluster.leader()).leader);
+  cluster.network.addFaults({ from: sick.name, isHeld: true }, { to: sick.name, isHeld: true });
+  await until('it is unhealthy', async () => (await sick.status()).unhealthy === 'no_leader');
+
+  // Three concurrent requests reach all three members.
+  const send = (options) =>
+    [1, 2, 3].map(() => http(`127.0.0.1:${port}`, '/lockstep/v1/kv/a', options));
+  await http(cluster.others(sick)[0].address, '/v1/kv/a', { method: 'PUT', body: '1' });
+  const answers = await Promise.all([...send({ method: 'PUT', body: '2' }), ...send({})]);
+  assert.deepEqual(
+    answers.map(({ status }) => status),
+    Array(6).fill(200),
+  );
+  const endpoints = `http://127.0.0.1:${port}/lockstep/`;
+  await using client = new Client({ endpoints, learnEndpoints: false });
+  assert.equal((await client.get('a'))?.value, '2');
+});
 
 test('the documented page has the current values after a restart of its member behind nginx', {
   skip: noProxies || noBrowser,
