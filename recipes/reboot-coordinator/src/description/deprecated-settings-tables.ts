@@ -29,6 +29,8 @@ export const fleetRows = {
   },
 } as const;
 
+const { unit: _, ...bootsMax } = group.bootsMax;
+
 export const groupRows = {
   ...group,
   balancers: {
@@ -41,7 +43,7 @@ export const groupRows = {
     help: 'time in which no reboot may begin, not even in a window',
   },
   bootsMax: {
-    ...group.bootsMax,
+    ...bootsMax,
     help: 'reboots for the same cause after which a host is quarantined',
     label: 'boots at most',
   },
