@@ -140,7 +140,9 @@ test('HTTP requests through nginx succeed while a member is partitioned', {
   const page = read('docs/operate/proxies.md');
   const [, servers] = /upstream members \{(.*?)\}/s.exec(page) ?? assert.fail('no upstream');
   const directives = page.match(/(?<=`)proxy_(set_header Host|next_upstream) .*?;/g).join(' ');
-  const upstream = cluster.endpoints.map((one) => servers.replaceAll('127.0.0.1:2379', one));
+  const upstream = cluster.members.map(({ address }) =>
+    servers.replaceAll('127.0.0.1:2379', address),
+  );
   const port = await freePortRun(1);
   const site = documented('nginx', 'members', port).replace('/lockstep/ {', `$& ${directives}`);
   await startNginx(t, `upstream members { ${upstream.join('')} }\n${site}`, port);
