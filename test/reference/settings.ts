@@ -66,7 +66,7 @@ function rangeOf(key: SettingKey): string[] {
   );
   if (found === null) return [];
   const [least = '', most = ''] = found.slice(1).map((limit) => amount(key, Number(limit)));
-  if (Number(found[2]) >= 2 ** 40) return Number(found[1]) === 0 ? [] : [`at least ${least}`];
+  if (Number(found[2]) >= 2 ** 31) return Number(found[1]) === 0 ? [] : [`at least ${least}`];
   return [`${least} to ${most}`];
 }
 
