@@ -254,3 +254,17 @@ test('a healthy member is not removed beside a hung disk and a member that has j
   await remove(frozen);
   await remove(stalled);
 });
+
+test('an unreachable member can be removed while another has a full disk', async (t) => {
+  const { stage, world, clientOf } = await start(t, { role: 'follower' });
+  const [full, leader, frozen] = world.members;
+  const members = new Members(clientOf(leader));
+  const { memberId } = frozen.service.status();
+  faults['full disk'].inject(stage, full);
+  await world.advance(15_000);
+  assert.equal(full.service.status().unhealthy, 'disk_full');
+  frozen.host.pause();
+  await world.advance(15_000);
+  await world.advanceUntil(members.remove(memberId));
+  assert.equal((await world.advanceUntil(members.list())).length, 2);
+});
