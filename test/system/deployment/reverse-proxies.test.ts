@@ -139,12 +139,12 @@ test('HTTP requests through nginx succeed while a member is partitioned', {
   const cluster = await startBehindNetwork(t);
   const page = read('docs/operate/proxies.md');
   const [, servers] = /upstream members \{(.*?)\}/s.exec(page) ?? assert.fail('no upstream');
-  const directives = page.match(/(?<=`)proxy_(set_header Host|next_upstream) .*?;/g).join(' ');
+  const [retry] = /proxy_next_upstream .*?;/.exec(page) ?? assert.fail('no retry directive');
   const upstream = cluster.members.map(({ address }) =>
     servers.replaceAll('127.0.0.1:2379', address),
   );
   const port = await freePortRun(1);
-  const site = documented('nginx', 'members', port).replace('/lockstep/ {', `$& ${directives}`);
+  const site = documented('nginx', 'members', port).replace('/lockstep/ {', `$& ${retry}`);
   await startNginx(t, `upstream members { ${upstream.join('')} }\n${site}`, port);
   const [sick] = cluster.others((await cluster.leader()).leader);
   cluster.network.addFaults({ from: sick.name, isHeld: true }, { to: sick.name, isHeld: true });
