@@ -97,7 +97,7 @@ async function bundle(
     absWorkingDir: tree,
     outfile,
     bundle: true,
-    conditions: [release === 'f5000ef' ? 'source' : 'lockstep-source'],
+    conditions: [release === '0.1.0-early' ? 'source' : 'lockstep-source'],
     // The entry for CommonJS of this package loads its parts in a way that a bundle cannot follow.
     alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
     platform: 'node',

@@ -32,7 +32,7 @@ await withVersions(releases, (versions) => {
   });
 });
 
-await withVersions(['75970e6'], ([early]) => {
+await withVersions(['0.1.0'], ([early]) => {
   testJobSchedules(early);
   testIgnoredRequest(early);
 
@@ -41,7 +41,7 @@ await withVersions(['75970e6'], ([early]) => {
   });
 });
 
-await withVersions(['a5d7deb'], ([old]) => {
+await withVersions(['1.0.0'], ([old]) => {
   testJobSchedules(old);
   testRequestedRuns(old);
 
@@ -89,7 +89,7 @@ await withVersions(['a5d7deb'], ([old]) => {
   });
 });
 
-await withVersions(['085b682', '7b56f3a', '19bf1c8'], (versions) => {
+await withVersions(['1.1.0', '1.2.0', '1.3.0'], (versions) => {
   for (const released of versions) {
     testJobSchedules(released);
     testRequestedRuns(released);
@@ -97,7 +97,7 @@ await withVersions(['085b682', '7b56f3a', '19bf1c8'], (versions) => {
   }
 });
 
-await withVersions(releasesSince('085b682'), (versions) => {
+await withVersions(releasesSince('1.1.0'), (versions) => {
   for (const released of versions) {
     test(`jobs keep their promises when replicas of ${released.name} and this version compete`, async (t) => {
       const { runs } = await contendForJobs(t, 2, { versions: [present, released] });

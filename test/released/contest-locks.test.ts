@@ -43,21 +43,21 @@ await withVersions(releases, (released) => {
   });
 });
 
-await withVersions(['75970e6'], (versions) => {
+await withVersions(['0.1.0'], (versions) => {
   test('the checks of locks find that work of version 0.1 gets false errors', async (t) => {
     const isFound = /ReentryError: .*, but it does not hold this lock/;
     await assert.rejects(contendInService(t, 3, { versions }), isFound);
   });
 });
 
-await withVersions(['a5d7deb'], (versions) => {
+await withVersions(['1.0.0'], (versions) => {
   test('the checks of locks find the costly waits of version 1.0, and the locks that its close gives away', async (t) => {
     await assert.rejects(contendInService(t, 8, { versions }), /made \d+ calls for \d+ waits/);
     await assert.rejects(contendInService(t, 53, { versions }), /gave away/);
   });
 });
 
-await withVersions(releasesSince('085b682'), (versions) => {
+await withVersions(releasesSince('1.1.0'), (versions) => {
   for (const released of versions) {
     test(`a service keeps the promises of its locks when replicas of ${released.name} and this version compete`, async (t) => {
       const { finished } = await contendInService(t, 8, { versions: [present, released] });

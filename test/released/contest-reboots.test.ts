@@ -150,7 +150,7 @@ await withVersions(releases, (released) => {
   });
 });
 
-await withVersions(['75970e6'], ([early]) => {
+await withVersions(['0.1.0'], ([early]) => {
   test('a machine with an agent of 0.1.0 is refused, and cannot be confirmed', async (t) => {
     const fleet = await startFleet(t);
     await fleet.group('web', { limit: { count: 1 } });
@@ -180,7 +180,7 @@ await withVersions(['75970e6'], ([early]) => {
   });
 });
 
-await withVersions(['a5d7deb'], ([old]) => {
+await withVersions(['1.0.0'], ([old]) => {
   test('a limit that nobody has confirmed counts as 1 for a coordinator of 1.0, too', async (t) => {
     const fleet = await startFleet(t);
     await fleet.group('web', policy);
@@ -248,7 +248,7 @@ await withVersions(['a5d7deb'], ([old]) => {
   });
 });
 
-await withVersions(['085b682'], ([old]) => {
+await withVersions(['1.1.0'], ([old]) => {
   test('a group cannot become its own canary while an agent of 1.1 runs', async (t) => {
     const fleet = await startFleet(t);
     await fleet.group('web', { limit: { count: 1 } });
@@ -258,7 +258,7 @@ await withVersions(['085b682'], ([old]) => {
   });
 });
 
-await withVersions(releasesSince('085b682'), (versions) => {
+await withVersions(releasesSince('1.1.0'), (versions) => {
   for (const [first, second] of versions.flatMap(eitherWay)) {
     test(`an agent of the ${first.name} version undrains when a coordinator of the ${second.name} version refuses after the drain`, async (t) => {
       const { fleet, machines, drained } = await startDatabases(t, {}, { versions: [first] });
@@ -299,7 +299,7 @@ async function coordinatorOf(fleet: TestFleet): Promise<string | undefined> {
   return (await fleet.run(election.leader()))?.identity;
 }
 
-await withVersions(releasesSince('085b682'), (released) => {
+await withVersions(releasesSince('1.1.0'), (released) => {
   const versions = [...released, present];
   const slow = { pollMs: 10_000, ttl: 60, verifyWithinMs: 20_000 };
 
@@ -350,7 +350,7 @@ await withVersions(releasesSince('085b682'), (released) => {
       const fleet = await startWithoutCoordinator(t);
       await fleet.group('web', { ...policy, canary: 'early' });
       // Coordinators before 1.4 yield to this version. Later ones have its priority, so they must queue behind it.
-      const yields = !releasesSince('2d41321').includes(version.name);
+      const yields = !releasesSince('1.4.0').includes(version.name);
       if (yields) stand(fleet, version);
       await fleet.pass(5_000);
       const resign = stand(fleet, present);
@@ -375,7 +375,7 @@ await withVersions(releasesSince('085b682'), (released) => {
   }
 });
 
-await withVersions(releasesSince('19bf1c8'), (released) => {
+await withVersions(releasesSince('1.3.0'), (released) => {
   for (const [coordinator, other] of released.flatMap(eitherWay)) {
     test(`a backend keeps serving with mixed agents and a coordinator of the ${coordinator.name} version`, async () => {
       const plan = {

@@ -25,7 +25,7 @@ async function openFleet(t, release, laterMs = 0) {
   return { member, operator, runUntil };
 }
 
-for (const release of releasesSince('19bf1c8')) {
+for (const release of releasesSince('1.3.0')) {
   describe(`backends and canaries stored by ${release}`, () => {
     test('commands print the released status, groups and history', async (t) => {
       const { member } = await openFleet(t, release);

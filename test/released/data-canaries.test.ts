@@ -52,7 +52,7 @@ async function openFleet(t, release, laterMs = 0) {
   };
 }
 
-for (const release of releasesSince('2d41321')) {
+for (const release of releasesSince('1.4.0')) {
   describe(`canary results and backend reports stored by ${release}`, () => {
     test('commands print the released status, groups and history', async (t) => {
       const { member } = await openFleet(t, release);

@@ -134,7 +134,7 @@ for (const release of releases) {
   });
 }
 
-for (const release of releasesSince('75970e6')) {
+for (const release of releasesSince('0.1.0')) {
   describe(`rules stored by ${release}`, () => {
     test('a request to reboot outside the windows is carried out', limit, async (t) => {
       const { client, signal } = await openMember(t, release);
@@ -188,7 +188,7 @@ for (const release of releasesSince('75970e6')) {
   });
 }
 
-for (const release of releasesSince('a5d7deb')) {
+for (const release of releasesSince('1.0.0')) {
   describe(`operator requests stored by ${release}`, () => {
     test('a group that was opened gets a slot outside of its windows', limit, async (t) => {
       const { client, signal } = await openMember(t, release);
@@ -215,7 +215,7 @@ for (const release of releasesSince('a5d7deb')) {
   });
 }
 
-for (const release of releasesSince('085b682')) {
+for (const release of releasesSince('1.1.0')) {
   describe(`a rollout stored by ${release}`, () => {
     const [, draining, ...waiting] = rolloutHosts;
 

@@ -39,7 +39,7 @@ function storedHost(t: TestContext, release: Release) {
   return { root, stateDirectory, host };
 }
 
-for (const release of releasesSince('7b56f3a')) {
+for (const release of releasesSince('1.2.0')) {
   describe(`files of ${release}`, () => {
     test('an agent knows its secret, its drain and its last reboot', onLinux, async (t) => {
       const { root, stateDirectory, host } = storedHost(t, release);
@@ -83,7 +83,7 @@ for (const release of releasesSince('7b56f3a')) {
 
     test('a member that has given way stays down until its note is deleted', async (t) => {
       const dataDir = storedDirectory(t, release, 'gave-way');
-      const storedReason = releasesSince('2d41321').includes(release)
+      const storedReason = releasesSince('1.4.0').includes(release)
         ? 'would cause split brain'
         : 'would begin a second store';
       await assert.rejects(
@@ -98,7 +98,7 @@ for (const release of releasesSince('7b56f3a')) {
   });
 }
 
-for (const release of releasesSince('2d41321')) {
+for (const release of releasesSince('1.4.0')) {
   describe(`files that ${release} writes and 1.3 did not`, () => {
     test('an agent knows that it was shut down gracefully', onLinux, async (t) => {
       assert.equal((await storedHost(t, release).host.machine()).wasStoppedCleanly, true);

@@ -105,7 +105,7 @@ for (const release of releases) {
   });
 }
 
-for (const release of releasesSince('a5d7deb')) {
+for (const release of releasesSince('1.0.0')) {
   test(
     `jobs of ${release} keep their results, and the next leader reports the run that was interrupted`,
     limit,
@@ -130,7 +130,7 @@ for (const release of releasesSince('a5d7deb')) {
   );
 }
 
-for (const release of releasesSince('085b682')) {
+for (const release of releasesSince('1.1.0')) {
   describe(`jobs of ${release}`, () => {
     test('a stored pause holds the next leader until the job is resumed', limit, async (t) => {
       const { client, signal } = await openMember(t, release);
@@ -180,7 +180,7 @@ function lineOf(result: JobResult): string {
   return result.state === 'failed' ? `${line}: ${result.error}` : line;
 }
 
-for (const release of releasesSince('7b56f3a')) {
+for (const release of releasesSince('1.2.0')) {
   describe(`histories of ${release}`, () => {
     test('the next leader of a job continues its stored history', limit, async (t) => {
       const { client, signal } = await openMember(t, release);
@@ -240,7 +240,7 @@ for (const release of releasesSince('7b56f3a')) {
   });
 }
 
-for (const release of releasesSince('2d41321')) {
+for (const release of releasesSince('1.4.0')) {
   describe(`unfinished runs stored by ${release}`, () => {
     test('commands print the released status of the jobs', async (t) => {
       const { member } = await openMember(t, release, 0, 'jobs');

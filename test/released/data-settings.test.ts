@@ -17,7 +17,7 @@ import {
 import { documents, erased, nestedDocument, users } from './data/stored-values.ts';
 import { releasesSince } from './releases.ts';
 
-for (const release of releasesSince('a5d7deb')) {
+for (const release of releasesSince('1.0.0')) {
   describe(`settings of ${release}`, () => {
     const { answers } = expectedOf(release, 'settings');
 
@@ -66,7 +66,7 @@ for (const release of releasesSince('a5d7deb')) {
   });
 }
 
-for (const release of releasesSince('085b682')) {
+for (const release of releasesSince('1.1.0')) {
   describe(`settings of ${release}`, () => {
     test('values of imported folders keep their types, also after a change to digits', async (t) => {
       await using member = await startStored(storedDirectory(t, release, 'settings'));
@@ -110,7 +110,7 @@ for (const release of releasesSince('085b682')) {
       }
     });
 
-    const version = releasesSince('19bf1c8').includes(release) ? 7 : 6;
+    const version = releasesSince('1.3.0').includes(release) ? 7 : 6;
     test(`the data has cluster version ${version}, so a member that is held below it refuses it`, async (t) => {
       const starting = startStored(storedDirectory(t, release, 'settings'), {
         name: 'a',
@@ -124,7 +124,7 @@ for (const release of releasesSince('085b682')) {
   });
 }
 
-for (const release of releasesSince('7b56f3a')) {
+for (const release of releasesSince('1.2.0')) {
   describe(`settings of ${release}`, () => {
     test('a document that was imported inside another keeps its types and order, and so does a copy', async (t) => {
       await using member = await startStored(storedDirectory(t, release, 'settings'));

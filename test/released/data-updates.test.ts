@@ -47,7 +47,7 @@ function withUpdates(packages: readonly string[], installed: string[] = []): Par
   return { ...notRebooted, installer };
 }
 
-for (const release of releasesSince('7b56f3a')) {
+for (const release of releasesSince('1.2.0')) {
   describe(`updates stored by ${release}`, () => {
     test('commands print the released status, groups and history', async (t) => {
       const { member } = await openFleet(t, release);

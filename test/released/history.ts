@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { releases } from './releases.ts';
+import { commits, type Release, releases } from './releases.ts';
 
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -11,16 +11,16 @@ const advice =
 export const noHistory: string | false =
   idsOf(releases) === undefined && `the commits of the released versions are missing; ${advice}`;
 
-/** Returns the full id of a commit. @throws {Error} if the history lacks the commit. */
-export function idOf(commit: string): string {
-  const [id] = idsOf([commit]) ?? [];
-  if (id === undefined) throw new Error(`the commit ${commit} is missing; ${advice}`);
+/** Returns the full ID of a release's commit. @throws {Error} if the history lacks the commit. */
+export function idOf(release: Release): string {
+  const [id] = idsOf([release]) ?? [];
+  if (id === undefined) throw new Error(`the commit of ${release} is missing; ${advice}`);
   return id;
 }
 
 /** Returns undefined if a commit, the repository or git is missing. */
-function idsOf(commits: readonly string[]): string[] | undefined {
-  const args = ['rev-parse', ...commits.map((commit) => `${commit}^{commit}`)];
+function idsOf(versions: readonly Release[]): string[] | undefined {
+  const args = ['rev-parse', ...versions.map((version) => `${commits[version]}^{commit}`)];
   const { status, stdout } = spawnSync('git', args, { cwd: root, encoding: 'utf8' });
   return status === 0 ? stdout.trim().split('\n') : undefined;
 }

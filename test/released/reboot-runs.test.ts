@@ -47,7 +47,7 @@ const phases = {
 describe('with version 1.4', { skip: noHistory }, () => {
   for (const [phase, reach] of Object.entries(phases)) {
     test(`its coordinator counts the slot of a lost host that was ${phase}, and blames nothing`, async (t) => {
-      const { fleet, first, second } = await start(t, await versionOf('2d41321'));
+      const { fleet, first, second } = await start(t, await versionOf('1.4.0'));
       await reach(fleet, first);
       first.killAgent();
       await fleet.run(fleet.operator.now('web-2'));
@@ -64,7 +64,7 @@ describe('with version 1.4', { skip: noHistory }, () => {
       await reach(fleet, first);
       first.killAgent();
       first.failChecks(undefined);
-      first.agentVersion = await versionOf('2d41321');
+      first.agentVersion = await versionOf('1.4.0');
       first.startAgent();
       await fleet.pass(8 * minuteMs);
       const { whyNot } = await fleet.host('web-1');
@@ -78,14 +78,14 @@ describe('with version 1.4', { skip: noHistory }, () => {
   test('its coordinator grants runs, and a bad deploy still stops', async () => {
     for (const seed of [1, 2])
       assert.deepEqual(
-        (await deploys(seed, new Random(seed), await versionOf('2d41321'))).violations,
+        (await deploys(seed, new Random(seed), await versionOf('1.4.0'))).violations,
         [],
       );
   });
 
   test('its agents wait for the first canary', async (t) => {
     const fleet = await startFleet(t, { heartbeatMs: 5_000 });
-    const old = await versionOf('2d41321');
+    const old = await versionOf('1.4.0');
     for (const group of ['web', 'lb']) {
       await fleet.group(group, { limit: { count: 1 }, canary: group, canaryForMs: 3 * minuteMs });
       fleet.add(group, { group }, old);
@@ -98,7 +98,7 @@ describe('with version 1.4', { skip: noHistory }, () => {
   });
 
   test("load balancers' hosts reboot safely under its coordinator and with its agents", async () => {
-    const old = await versionOf('2d41321');
+    const old = await versionOf('1.4.0');
     for (const topology of ['a pair of load balancers', 'the only load balancer'])
       for (const plan of [{ coordinator: old }, { agents: [old] }])
         assert.deepEqual((await backends(1, new Random(1), { topology, ...plan })).violations, []);
@@ -106,7 +106,7 @@ describe('with version 1.4', { skip: noHistory }, () => {
 
   test('its CLI keeps the webhook filter', async (t) => {
     const fleet = await startFleet(t);
-    const old = await versionOf('2d41321');
+    const old = await versionOf('1.4.0');
     await fleet.run(fleet.operator.setFleet({ notifyOn: 'incidents' }));
     const operator = new old.rebootCoordinator.Operator(clientOf(fleet.cluster, old), {
       by: 'ann',

@@ -4,7 +4,7 @@ import { MemberStore } from '../../server/src/member/store.ts';
 import { MemberService } from '../../server/src/service/member-service.ts';
 import { simulatedCluster } from './simulated-cluster.ts';
 
-test('[W-87] each member knows the request rates of the others, except of early 0.1 (f5000ef)', () => {
+test('[W-87] each member knows the request rates of the others, except of early 0.1', () => {
   const cluster = simulatedCluster(3);
   const { time, hosts } = cluster;
   const services = hosts.map(({ member }) => {

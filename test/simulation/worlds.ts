@@ -113,13 +113,13 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
 
 /** Returns the releases since 1.1 in turn. */
 function recentRelease(turn: number): Release {
-  const recent = releasesSince('085b682');
+  const recent = releasesSince('1.1.0');
   return recent[Math.floor(turn) % recent.length] ?? latestRelease;
 }
 
 /** A quarter of the seeds also have processes of a release since 1.1, and another quarter those of 1.0. */
 async function versionsOf(seed: number): Promise<readonly Version[]> {
-  const release = ([undefined, recentRelease(seed / 16), undefined, 'a5d7deb'] as const)[
+  const release = ([undefined, recentRelease(seed / 16), undefined, '1.0.0'] as const)[
     Math.floor(seed / 4) % 4
   ];
   return release === undefined ? [present] : [present, await versionOf(release)];

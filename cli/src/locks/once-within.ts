@@ -61,7 +61,7 @@ export class OnceWithinGuard {
     this.#name = name;
     this.#warn = warn;
     this.#client = client;
-    // The extra "/start" level is for early 0.1 builds (f5000ef), which treat any leased key
+    // The extra "/start" level is for early 0.1 builds, which treat any leased key
     // directly under a lock's name as a queue entry: `jobs/nightly.once` would block the lock
     // `jobs`.
     this.#key = `${name}.once/start`;

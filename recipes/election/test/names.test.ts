@@ -67,7 +67,7 @@ test('a name may end with a slash, and is then different from the name without i
   assert.equal((await new Group(client, url).members()).length, 1);
 });
 
-test('a lock waits for entries of early 0.1 (f5000ef) and of etcdctl, and for its own kind', async () => {
+test('a lock waits for entries of early 0.1 and of etcdctl, and for its own kind', async () => {
   await using cluster = await createTestCluster();
   const client = cluster.client();
   const other = await Session.open(client);

@@ -62,7 +62,7 @@ export class LockQueues {
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .flatMap(([name, entries]) => {
         const kinds = new Set(entries.values());
-        // Avoid listing an election twice. Candidates from early 0.1 (f5000ef) have no kind, but
+        // Avoid listing an election twice. Candidates from early 0.1 have no kind, but
         // their records do.
         if (kinds.has('election') || kinds.has('job')) kinds.delete(undefined);
         if (kinds.has('job')) kinds.delete('election');

@@ -17,7 +17,7 @@ const queuesWith = (...keys: readonly string[]): LockQueues => {
   return queues;
 };
 
-test('finds locks and elections of all kinds, and of early 0.1 (f5000ef)', () => {
+test('finds locks and elections of all kinds, and of early 0.1', () => {
   const queues = queuesWith(
     'a/ff.mutex-1',
     'b/permits/ff.semaphore-1',

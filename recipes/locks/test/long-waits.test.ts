@@ -57,7 +57,7 @@ test('a client has one search at a time, and none for a wait that has ended', as
   assert.ok(txn.mock.callCount() <= 2, `${txn.mock.callCount()} calls`);
 });
 
-for (const release of [undefined, 'a5d7deb'] as const) {
+for (const release of [undefined, '1.0.0'] as const) {
   test(`exactly one task of a circle of four gets a DeadlockError${release ? ', also with processes of 1.0' : ''}`, {
     skip: release !== undefined && noHistory,
   }, async (t) => {

@@ -21,7 +21,7 @@ for (const seed of seedsToRun(seeds)) {
 test('with the same seeds, version 1.0 breaks each rule but that of progress', {
   skip: noHistory,
 }, async () => {
-  const released = [await versionOf('a5d7deb')];
+  const released = [await versionOf('1.0.0')];
   const broken = new Set();
   for (const seed of seeds) {
     const { violations } = await badDays(seed, new Random(seed), released);

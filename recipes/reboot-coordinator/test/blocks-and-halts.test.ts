@@ -66,7 +66,7 @@ test('a block outlasts its failures and a timed pause of its version, and keeps 
   assert.deepEqual([stop?.failures?.[0]?.reason, stop?.paused], ['no network', undefined]);
 });
 
-for (const release of ['a5d7deb', '085b682'] as const) {
+for (const release of ['1.0.0', '1.1.0'] as const) {
   test(`a coordinator of ${release} obeys a block that only its own failures had caused`, {
     skip: noHistory,
   }, async (t) => {
@@ -162,7 +162,7 @@ test('a soak period longer than the other deadlines fails no host, even if a che
   assert.equal((await fleet.inState('web-1', 'done')).failure, undefined);
 });
 
-for (const release of ['085b682', '7b56f3a'] as const) {
+for (const release of ['1.1.0', '1.2.0'] as const) {
   test(`a coordinator of ${release} gives way to this version`, { skip: noHistory }, async (t) => {
     const fleet = await startFleet(t, { hostsCoordinate: true });
     await fleet.group('web', { limit: { count: 1 } });

@@ -17,7 +17,7 @@ for (const seed of seedsToRun([1, 3])) {
 
 for (const [seed, what] of [[1, 'never finishes a canary period under daily deploys']] as const) {
   test(`with seed ${seed}, version 1.3 ${what}`, { skip: noHistory }, async () => {
-    const version = await versionOf('19bf1c8');
+    const version = await versionOf('1.3.0');
     const { violations } = await liveness(seed, new Random(seed), { version });
     assert.ok(violations[0]?.startsWith(rules.arrives), violations.join('\n'));
   });

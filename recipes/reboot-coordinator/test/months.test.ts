@@ -17,6 +17,6 @@ for (const seed of seedsToRun([8, 3])) {
 }
 
 test('with seed 8, version 1.1 breaks each rule', { skip: noHistory }, async () => {
-  const { violations } = await months(8, new Random(8), await versionOf('085b682'));
+  const { violations } = await months(8, new Random(8), await versionOf('1.1.0'));
   assert.deepEqual(new Set(violations.keys()), new Set(Object.keys(rules)));
 });

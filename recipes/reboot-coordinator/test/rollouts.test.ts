@@ -23,7 +23,7 @@ for (const [seed, rule, what] of [
   [26, 'corrected', 'takes no corrected kernel without a command'],
 ] as const) {
   test(`with seed ${seed}, version 1.2 ${what}`, { skip: noHistory }, async () => {
-    const { violations } = await rollouts(seed, new Random(seed), await versionOf('7b56f3a'));
+    const { violations } = await rollouts(seed, new Random(seed), await versionOf('1.2.0'));
     assert.ok(
       violations.some((how) => how.startsWith(rules[rule])),
       violations.join('\n'),

@@ -21,7 +21,7 @@ export interface PeerReading {
   /** Messages that were dropped because the link was down or its queue was full. */
   readonly sendFailures: number;
   readonly roundTripSeconds: HistogramReading;
-  /** The peer's request totals, from its last ping. Undefined for early 0.1 members (f5000ef). */
+  /** The peer's request totals, from its last ping. Undefined for early 0.1 members. */
   readonly requests: RequestTotals | undefined;
 }
 

@@ -42,7 +42,7 @@ test('[W-57] the leader is the oldest candidate, and other keys with the prefix 
   assert.equal((await http(apis, '/v1/election/billing', { method: 'HEAD' })).status, 200);
 });
 
-test('[W-57] a periodic job, and candidates of early 0.1 (f5000ef) and of etcdctl, have a leader', async (t) => {
+test('[W-57] a periodic job, and candidates of early 0.1 and of etcdctl, have a leader', async (t) => {
   const apis = await openApis(t);
   await grant(apis, 10);
   for (const id of ['a.job-x1', 'a.V1StGXR8_Z5jdHi6B-myT', 'a']) {

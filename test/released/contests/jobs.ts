@@ -9,7 +9,7 @@ import { eitherWay } from './pairs.ts';
 
 const minuteMs = 60_000;
 /** Version 0.1 records neither the result of a run nor its period, and ignores requests for a run. */
-const early = '75970e6';
+const early = '0.1.0';
 const schedules = [{ cron: '* * * * *' }, { everyMs: minuteMs }];
 
 /** Runs the job in one process for some minutes. Returns the status of the last run. */

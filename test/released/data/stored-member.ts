@@ -28,7 +28,7 @@ export const storedFile = (release: Release, name: string) =>
   fileURLToPath(new URL(`${release}/${name}`, import.meta.url));
 
 export function expectedOf(release: Release, name: string): Expected {
-  const reviver = releasesSince('2d41321').includes(release) ? undefined : withCurrentProblems;
+  const reviver = releasesSince('1.4.0').includes(release) ? undefined : withCurrentProblems;
   return JSON.parse(readFileSync(storedFile(release, `${name}.json`), 'utf8'), reviver);
 }
 

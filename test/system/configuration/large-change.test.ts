@@ -13,7 +13,7 @@ const documentOf = (count: number, value: string): Record<string, string> =>
 test('a change of 10,000 keys is one revision, also for the members of version 1.0 in the cluster', {
   skip: noHistory,
 }, async (t) => {
-  const command = await commandOf('a5d7deb');
+  const command = await commandOf('1.0.0');
   const plans = await planMembers(3, []);
   const cluster = new RealCluster(
     plans.map((plan, at) => (at === 0 ? plan : { ...plan, command })),

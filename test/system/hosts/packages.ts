@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cached } from '../../released/cache.ts';
 import { checkoutRecipe, releasedCheckout } from '../../released/checkout.ts';
-import { root } from '../../released/history.ts';
+import { idOf, root } from '../../released/history.ts';
 import type { Release } from '../../released/releases.ts';
 import { builtExecutable } from '../../runner/environment.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
@@ -16,11 +16,16 @@ export function packageOfWorkingTree(): Promise<string> {
 }
 
 /** @param release by default, the last one whose manual had a script for HAProxy, which must work after an upgrade. */
-export async function packageOfRelease(release: Release = '085b682'): Promise<string> {
+export async function packageOfRelease(release: Release = '1.1.0'): Promise<string> {
   const folder = await cached({
     name: `deb-${release}`,
     // The package contains the Node that builds it.
-    inputs: [checkoutRecipe, readFileSync(import.meta.filename, 'utf8'), process.version],
+    inputs: [
+      idOf(release),
+      checkoutRecipe,
+      readFileSync(import.meta.filename, 'utf8'),
+      process.version,
+    ],
     make: async (output) => {
       const copy = temporaryDirectory();
       await shell(copy, `cp -a ${quoted(await releasedCheckout(release))}/. .`);

@@ -79,7 +79,7 @@ async function prepare(chosen: readonly Scenario[], debian: Debian, underTest: s
 
 async function initialPackage({ beginsWith }: Scenario, underTest: string) {
   if (beginsWith === 'no package') return undefined;
-  if (beginsWith === 'release 1.3') return packageOfRelease('19bf1c8');
+  if (beginsWith === 'release 1.3') return packageOfRelease('1.3.0');
   return beginsWith === 'a release' ? packageOfRelease() : underTest;
 }
 

@@ -4,5 +4,5 @@ import { testUpgradeFrom } from '../upgrades/released-upgrade.ts';
 
 for (const release of releases.filter((one) => !upgradedInCi.includes(one)))
   await testUpgradeFrom(release);
-for (const release of releasesSince('085b682').filter((one) => !upgradedInCi.includes(one)))
+for (const release of releasesSince('1.1.0').filter((one) => !upgradedInCi.includes(one)))
   testOneLockDuringUpgrade(release);

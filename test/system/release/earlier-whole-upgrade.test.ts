@@ -1,4 +1,4 @@
 import { latestRelease, releasesSince } from '../../released/releases.ts';
 import { testUpgradesFrom } from './whole-upgrade.ts';
 
-await testUpgradesFrom(releasesSince('a5d7deb').filter((release) => release !== latestRelease));
+await testUpgradesFrom(releasesSince('1.0.0').filter((release) => release !== latestRelease));

@@ -195,7 +195,7 @@ async function upgrade(
     for (const [at, host] of hosts.entries()) {
       host.install(program);
       // Version 1.0 drops a run if it is stopped while it records the start of that run.
-      if (released.name === 'a5d7deb') await once(work, 'run');
+      if (released.name === '1.0.0') await once(work, 'run');
       await stops[at]?.();
       stops[at] = startService(program === undefined ? present : released, endpoints, work);
       await allWorkGoesOn();
@@ -205,8 +205,7 @@ async function upgrade(
   await allWorkGoesOn();
   const order = [switchMembers, switchClients];
   for (const step of first === 'members' ? order : order.reverse()) await step();
-  if (releasesSince('19bf1c8').includes(released.name))
-    for (const step of order) await step(command);
+  if (releasesSince('1.3.0').includes(released.name)) for (const step of order) await step(command);
   await allWorkGoesOn();
   await stopAll();
 

@@ -43,7 +43,7 @@ async function openShell(t, command) {
 
 const comparisons = [
   ...Object.entries(sessions).map(([subject, table]) => [subject, table, latestRelease]),
-  ['regressions of 1.3', regressions, '7b56f3a'],
+  ['regressions of 1.3', regressions, '1.2.0'],
 ];
 
 for (const [subject, table, release] of comparisons) {

@@ -8,7 +8,7 @@ import { MemberProcess, planMembers, RealCluster } from '../../support/real-clus
 test('one member with --cluster-version-max keeps the cluster version, so that members can be downgraded', {
   skip: noHistory,
 }, async (t) => {
-  const earliest = await commandOf('f5000ef');
+  const earliest = await commandOf('0.1.0-early');
   const plans = await planMembers(3);
   const [first, ...others] = plans;
   assert.ok(first !== undefined);

@@ -15,7 +15,7 @@ import { freePortRun } from '../../support/ports.ts';
 import { Program, until } from '../../support/processes.ts';
 import { filesOf, SetupHost } from '../support/setup-host.ts';
 
-for (const release of releasesSince('19bf1c8')) {
+for (const release of releasesSince('1.3.0')) {
   test(`the member and agent of a host from ${release} start, and only init creates a cluster there`, async (t) => {
     const host = new SetupHost(t, firstHost.name);
     await holdPort(t, firstHost.lockPort);

@@ -62,7 +62,7 @@ function clientOf(t: TestContext, endpoints: string, name: keyof typeof users): 
   return client;
 }
 
-for (const release of releasesSince('75970e6')) {
+for (const release of releasesSince('0.1.0')) {
   describe(`an etcd behind gateways of ${release}`, { skip }, () => {
     test('commands print the released output, and repeated calls get their first reply', async (t) => {
       const address = await openStored(t, release);

@@ -12,7 +12,7 @@ import { testOneLockDuringUpgrade } from './released-lock-contest.ts';
 
 for (const release of upgradedInCi) testOneLockDuringUpgrade(release);
 
-for (const release of releasesSince('085b682')) {
+for (const release of releasesSince('1.1.0')) {
   for (const isReleased of [true, false]) {
     test(`new clients and those of ${release} share a semaphore at a ${isReleased ? 'released' : 'new'} member, also through a gateway`, {
       skip: noHistory,

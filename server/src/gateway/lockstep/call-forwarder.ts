@@ -82,7 +82,7 @@ export class CallForwarder {
 
   /**
    * The store's lineage, by which clients detect a restore. Undefined until a member reports it;
-   * early 0.1 members (f5000ef) never do.
+   * early 0.1 members never do.
    */
   get history(): History | undefined {
     const { historyId: id = '' } = this.#servedHistory;

@@ -228,7 +228,7 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       writer.number(frame.number).text(frame.text);
       break;
     case 'ping':
-      // Append the request counts, which early 0.1 builds (f5000ef) ignore.
+      // Append the request counts, which early 0.1 builds ignore.
       if (frame.requests !== undefined) writeTotals(writer, frame.requests);
       break;
     case 'inquiry':

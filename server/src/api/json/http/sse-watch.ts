@@ -132,7 +132,7 @@ export class WatchStreamResponse {
     await this.#watches.create(params, caller, ({ startRevision }) => {
       isWatching = true;
       const { clusterId, historyId = '' } = this.#api.heartbeat();
-      // Add the suffix only with `initial`. Early 0.1 clients (f5000ef) expect a plain number, and
+      // Add the suffix only with `initial`. Early 0.1 clients expect a plain number, and
       // never use that option.
       this.#idSuffix = this.#initial ? `-${clusterId}-${historyId}` : '';
       // The id lets a client resume here if the connection breaks before the first event.
