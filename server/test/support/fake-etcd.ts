@@ -1,6 +1,6 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { type ByteString, TableError } from '@lockstep/client/protocol';
-import type { WatchBatch, WatchEvent } from '../../src/core/model.ts';
+import type { KeyValue, WatchBatch, WatchEvent } from '../../src/core/model.ts';
 import { MvccStore } from '../../src/core/mvcc/store.ts';
 import { type ConnectionWatches, WatchDispatcher } from '../../src/core/watch/watch-dispatcher.ts';
 import type { EtcdStream } from '../../src/etcd/client/etcd-stream.ts';

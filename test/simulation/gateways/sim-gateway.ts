@@ -4,7 +4,8 @@ import {
   noReplacements,
   type ReplacementHistory,
 } from '../../../server/src/gateway/cluster-replacements.ts';
-import { type Closers, openUpstreamService } from '../../../server/src/start/upstream-service.ts';
+import type { Closers } from '../../../server/src/start/client-port.ts';
+import { openUpstreamService } from '../../../server/src/start/upstream-service.ts';
 import type { ClientNetwork } from '../../../server/testing/client-network.ts';
 import { SimApi } from '../../../server/testing/sim-api.ts';
 import { SimClock, type SimTime } from '../../../server/testing/sim-time.ts';
