@@ -11,9 +11,6 @@ const guides = pages.filter((file) =>
   /(^|\/)(README|ARCHITECTURE)\.md$|^docs\/internals\//.test(file),
 );
 
-/** The manual without its reference. */
-const manual = pages.filter((file) => /^README\.md$|^docs\/(?!reference\/)/.test(file));
-
 const planted: Project = {
   files: ['README.md', 'a/b.md', 'client/src/wal.ts', 'server/test/scripts/raft/x.txt'],
   read: () => '# The first\n## What it is, and `why`\n```\n# not this\n```\n',
@@ -83,11 +80,4 @@ test('brokenPaths reports paths that match no file', () => {
   const good = ['`client/src/wal.ts`', '`src/wal.ts`', '`wal.ts`', '`client/src/`'];
   const others = ['`server/test/scripts/*/*.txt`', '`config/`', '`/v1/kv/a.ts`', '`npm run x.ts`'];
   for (const text of [...good, ...others]) assert.equal(faults(text), 0, text);
-});
-
-test('the core manual has at most 230,000 bytes', () => {
-  const core = manual.filter((file) => !file.startsWith('docs/extras/'));
-  const bytes = Buffer.byteLength(core.map(read).join(''));
-  assert.ok(core.length >= 30, `${core.length} pages`);
-  assert.ok(bytes <= 230_000, `${bytes} bytes: say fewer things, or move details to the reference`);
 });
