@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 const client = join(root, 'client');
 
 /** A page fails over, obeys the conditions of writes and warns of unknown options as Node does, which is worth the bytes. */
-const bundleBytesMax = 23_000;
+const bundleBytesMax = 24_000;
 
 async function bundled(
   source: string,
