@@ -7,14 +7,16 @@ export function isGenerated(file: string): boolean {
 const conventional =
   /^(README|ARCHITECTURE|FLEETLOCK|INSTALL|CONTRIBUTING|SECURITY)\.md$|^(LICENSE|Dockerfile)$|^\.(dockerignore|gitattributes|gitignore|npmrc|ci|github|c8rc\.json)$|^tsconfig\.base\.json$/;
 
-const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*(\.test)?(\.[a-z]+)?$/;
+const version = /^\d+\.\d+\.\d+(-[a-z]+)?$/;
+
+const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test)?(\.[a-z]+)?$/;
 
 /** Names that do not describe the contents of a file. */
 const vague = /(^|[-.])(utils?|helpers?|managers?|misc|commons?)([-.]|$)/;
 
 export function badName(file: string): string | undefined {
   for (const name of file.split('/')) {
-    if (conventional.test(name)) continue;
+    if (conventional.test(name) || version.test(name)) continue;
     if (!kebabCase.test(name)) return `${file}: ${name} is not in kebab-case`;
     if (vague.test(name)) return `${file}: ${name} does not describe its contents`;
   }
