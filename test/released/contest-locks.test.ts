@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { assertOneDeadlockError } from '../../recipes/locks/test/support/deadlock-cycle.ts';
 import {
   contendForMutex,
   contendForPermits,
@@ -64,4 +65,9 @@ await withVersions(releasesSince('1.1.0'), (versions) => {
       assert.ok(finished > 20, `${finished} requests`);
     });
   }
+});
+
+await withVersions(['1.0.0'], ([released]) => {
+  test('exactly one task of a circle of four gets a DeadlockError, also with processes of 1.0', (t) =>
+    assertOneDeadlockError(t, released));
 });

@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Client, pause } from '@lockstep/client';
-import { DeadlockError, type Lockable, Mutex, RwLock, Semaphore } from '@lockstep/locks';
+import { type Lockable, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Run } from '@lockstep/locks/queueing';
-import { noHistory } from '../../../test/released/history.ts';
-import { versionOf } from '../../../test/released/version.ts';
 import { startCluster } from '../../../test/support/contenders.ts';
 import { NodeProcess } from '../../../test/support/node-process.ts';
-import { clientOf, present } from '../../../test/support/versions.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
+import { assertOneDeadlockError } from './support/deadlock-cycle.ts';
 
 for (const waiters of [20, 200, 2_000]) {
   test(`each of ${waiters} long waits under a lock takes a few calls, and they share a warning`, async (t) => {
@@ -57,28 +55,7 @@ test('a client has one search at a time, and none for a wait that has ended', as
   assert.ok(txn.mock.callCount() <= 2, `${txn.mock.callCount()} calls`);
 });
 
-for (const release of [undefined, '1.0.0'] as const) {
-  test(`exactly one task of a circle of four gets a DeadlockError${release ? ', also with processes of 1.0' : ''}`, {
-    skip: release !== undefined && noHistory,
-  }, async (t) => {
-    warningsOf(t);
-    const cluster = await startCluster(t, 1);
-    const versions = [present, release === undefined ? present : await versionOf(release)];
-    const tasks = [0, 1, 2, 3].map((at) => {
-      const version = versions[at % 2] ?? present;
-      const client = clientOf(cluster, version);
-      const lock = (number: number) => new version.locks.Mutex(client, `account-${number % 4}`);
-      return lock(at).run(async () => {
-        await pause(client.clock, 1_000 - 100 * at);
-        await lock(at + 1).run(() => {});
-      });
-    });
-    const results = await cluster.advanceUntil(Promise.allSettled(tasks), 10_000);
-    const errors = results.flatMap((one) => (one.status === 'rejected' ? [one.reason] : []));
-    assert.equal(errors.length, 1);
-    assert.ok(errors[0] instanceof DeadlockError);
-  });
-}
+test('exactly one task of a circle of four gets a DeadlockError', (t) => assertOneDeadlockError(t));
 
 test('a task that gives up its wait after 5 s causes no DeadlockError', async (t) => {
   const cluster = await startCluster(t, 1);

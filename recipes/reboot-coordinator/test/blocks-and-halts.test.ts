@@ -4,33 +4,12 @@
  */
 
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
-import { noHistory } from '../../../test/released/history.ts';
-import { versionOf } from '../../../test/released/version.ts';
+import { test } from 'node:test';
 import { skipTime } from '../../../test/support/skip-time.ts';
-import { type Machine, startFleet, type TestFleet } from './support/fleet.ts';
+import { startFleet, type TestFleet } from './support/fleet.ts';
+import { failWithV2, startTwoGroups } from './support/two-groups.ts';
 
 const minuteMs = 60_000;
-
-async function startTwoGroups(t: TestContext) {
-  const fleet = await startFleet(t);
-  await fleet.run(fleet.operator.setFleet({ breakAfter: 1 }));
-  await fleet.group('web', { limit: { count: 1 }, breakAfter: 1, overdueAfterMs: 3 * minuteMs });
-  await fleet.group('db', { limit: { count: 1 } });
-  const web = fleet.add('web-1', { group: 'web', verifyWithinMs: minuteMs });
-  const db = fleet.add('db-1', { group: 'db' });
-  await fleet.pass(10_000);
-  return { fleet, web, db };
-}
-
-async function failWithV2(fleet: TestFleet, machine: Machine): Promise<void> {
-  Object.assign(machine.habits, {
-    installed: 'v2',
-    comesUp: () => machine.failChecks('no network'),
-  });
-  await fleet.inState(machine.id, 'failed');
-  await fleet.pass(5_000);
-}
 
 async function stopsOf(fleet: TestFleet): Promise<string[]> {
   const { groups, stoppedVersions = [] } = await fleet.status();
@@ -65,23 +44,6 @@ test('a block outlasts its failures and a timed pause of its version, and keeps 
   assert.deepEqual([failures.kvs.length, db.boots, await stopsOf(fleet)], [0, 1, ['web', 'v2']]);
   assert.deepEqual([stop?.failures?.[0]?.reason, stop?.paused], ['no network', undefined]);
 });
-
-for (const release of ['1.0.0', '1.1.0'] as const) {
-  test(`a coordinator of ${release} obeys a block that only its own failures had caused`, {
-    skip: noHistory,
-  }, async (t) => {
-    const { fleet, web, db } = await startTwoGroups(t);
-    fleet.killCoordinator(0);
-    fleet.addCoordinator(undefined, await versionOf(release));
-    await failWithV2(fleet, web);
-    await fleet.run(fleet.operator.resume({ group: 'web' }));
-    db.habits.installed = 'v2';
-    await fleet.pass(2 * minuteMs);
-    assert.equal(db.boots, 1);
-    await fleet.run(fleet.operator.resume({ version: 'v2' }));
-    await fleet.inState('db-1', 'done');
-  });
-}
 
 test('a host that does not return from an unknown version blames none', async (t) => {
   const { fleet, web } = await startTwoGroups(t);
@@ -161,16 +123,3 @@ test('a soak period longer than the other deadlines fails no host, even if a che
   web.failChecks(undefined);
   assert.equal((await fleet.inState('web-1', 'done')).failure, undefined);
 });
-
-for (const release of ['1.1.0', '1.2.0'] as const) {
-  test(`a coordinator of ${release} gives way to this version`, { skip: noHistory }, async (t) => {
-    const fleet = await startFleet(t, { hostsCoordinate: true });
-    await fleet.group('web', { limit: { count: 1 } });
-    fleet.add('old', { group: 'web' }, await versionOf(release));
-    await fleet.pass(5_000);
-    assert.equal((await fleet.coordinatingMachine())?.id, 'old');
-    fleet.add('new', { group: 'web' });
-    await fleet.pass(20_000);
-    assert.equal((await fleet.coordinatingMachine())?.id, 'new');
-  });
-}

@@ -1,8 +1,6 @@
 /** A quick selection from the matrix. `npm run sim -- --overload` runs all of it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { latestRelease } from '../../released/releases.ts';
-import { withVersions } from '../../released/with-versions.ts';
 import * as gateways from '../../support/gateway-clusters.ts';
 import { nameOf, overload, runCell, startSlowCluster } from './matrix.ts';
 
@@ -30,11 +28,4 @@ test('an overloaded mutex keeps working through a gateway, with other keys below
   const client = cluster.client();
   for (let at = 0; at < 10; at++) await cluster.advanceUntil(client.put(`hot/${at}`, ''));
   assert.deepEqual((await overload(cluster, hotMutex)).violations, []);
-});
-
-await withVersions([latestRelease], (versions) => {
-  test('the load exposes the collapse of a 1.4 mutex', async () => {
-    await using cluster = await startSlowCluster();
-    assert.match((await overload(cluster, hotMutex, { versions })).violations.join(), /collapsed/);
-  });
 });
