@@ -2,15 +2,16 @@
 // ECMAScript modules. Newer Nodes prefer the condition `module-sync`, so that `import` and `require` share one copy.
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
-import { commonJsModulesOf } from './commonjs-modules.js';
-import { libraries } from './libraries.js';
+import { transform } from 'esbuild';
+import { bundle } from './bundle.js';
+import { bundleInputsOf, libraries } from './libraries.js';
 
 for (const { folder, manifest } of await libraries()) {
   const dist = join(folder, 'dist');
   const copy = join(dist, 'cjs');
   const earlier = await readdir(copy, { recursive: true }).catch(() => []);
   const contents = new Map([
-    ...(await commonJsModulesOf({ folder, manifest }, copy)),
+    ...(await modulesOf({ folder, manifest }, copy)),
     ...(await declarationsIn(dist)),
     ['package.json', manifestOf(manifest)],
   ]);
@@ -21,6 +22,34 @@ for (const { folder, manifest } of await libraries()) {
   for (const name of earlier) {
     if (/\.(js|ts)$/.test(name) && !contents.has(name)) await rm(join(copy, name), { force: true });
   }
+}
+
+/** Bundles the library first, because esbuild shares code between entry points only in ECMAScript modules. */
+async function modulesOf(library, copy) {
+  const fileOf = (target) => (target.require ?? target).default.replace(/^\.\/dist\/(cjs\/)?/, '');
+  const files = await bundle({ ...bundleInputsOf(library, fileOf), outdir: copy });
+  return Promise.all(
+    files.map(async ({ path, contents }) => {
+      const { code } = await transform(contents, {
+        // With this extension, the default import of a CommonJS package is its `module.exports`, as in Node.
+        sourcefile: 'module.mjs',
+        format: 'cjs',
+        platform: 'node',
+        target: 'node20',
+        // Jest does not support `import()` in CommonJS modules.
+        supported: { 'dynamic-import': false },
+        define: { 'import.meta.url': 'moduleUrl' },
+        logLevel: 'warning',
+      });
+      return [path.slice(copy.length + 1), withModuleUrl(code)];
+    }),
+  );
+}
+
+/** Defines `moduleUrl` in a module that uses it. The others may run in a browser. */
+function withModuleUrl(text) {
+  if (!text.includes('moduleUrl')) return text;
+  return `const moduleUrl = require('node:url').pathToFileURL(__filename).href;\n${text}`;
 }
 
 async function declarationsIn(dist) {

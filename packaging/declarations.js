@@ -1,4 +1,5 @@
-// The build writes the declarations of all modules twice, for `import` and for `require`. A package needs far fewer.
+// The build writes every declaration twice, for `import` and for `require`. A package ships one set,
+// because TypeScript treats two declarations of a class with private members as incompatible types.
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { targetsIn } from './libraries.js';
@@ -16,7 +17,6 @@ export async function keepOneSetOfDeclarations(folder, { exports, imports = {} }
   for (const name of await readdir(dist, { recursive: true })) {
     if (name.endsWith('.d.ts') && !used.has(join(dist, name))) await rm(join(dist, name));
   }
-  for (const file of used) await writeFile(file, indentWithTabs(await readFile(file, 'utf8')));
   for (const entry of entries) {
     const file = join(dist, entry);
     const shared = relative(dirname(file), join(dist, 'cjs', entry.replace(/\.d\.ts$/, '.js')));
@@ -34,9 +34,4 @@ async function importedFrom(files) {
     }
   }
   return found;
-}
-
-/** @type {(text: string) => string} */
-function indentWithTabs(text) {
-  return text.replace(/^( {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4));
 }

@@ -1,10 +1,7 @@
 // Copies the built project into the folders of npm packages. They have no scripts, and only what runs or is read.
-import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, readdir, rm, writeFile } from 'node:fs/promises';
 import { join, posix, relative, sep } from 'node:path';
-import { transform } from 'esbuild';
-import { minify } from 'terser';
 import { removeEarlierBuild } from './bundle.js';
-import { commonJsModulesOf } from './commonjs-modules.js';
 import { keepOneSetOfDeclarations } from './declarations.js';
 import { copyDependency } from './dependency-files.js';
 import { manifestIn, root, workspaces } from './libraries.js';
@@ -56,7 +53,6 @@ async function copyWorkspace({ folder, manifest }, copy, repository) {
   if (manifest.exports !== undefined) await keepOneSetOfDeclarations(copy, manifest);
   const published = publishedManifest(manifest, directory, repository);
   await finishes[manifest.name]?.(copy, published);
-  if (manifest.exports !== undefined) await shorten({ folder, manifest }, copy);
   await writeManifest(copy, published);
   return published;
 }
@@ -98,35 +94,6 @@ async function compiledModulesIn(copy) {
   const names = await readdir(join(copy, 'dist'), { recursive: true });
   const compiled = names.filter((name) => /^(?!(bundle|cjs|console)[/\\]).*\.js$/.test(name));
   return compiled.map((name) => join(copy, 'dist', name));
-}
-
-/** Removes the comments of a library, and minifies its CommonJS copy. Editors show the comments of the declarations. */
-async function shorten(library, copy) {
-  for (const file of await compiledModulesIn(copy)) {
-    await writeFile(file, (await transform(await readFile(file))).code);
-  }
-  const commonJs = join(copy, 'dist/cjs');
-  for (const name of await readdir(commonJs, { recursive: true })) {
-    if (name.endsWith('.js')) await rm(join(commonJs, name));
-  }
-  for (const [name, text] of await commonJsModulesOf(library, commonJs, { minify: true })) {
-    await writeFile(join(commonJs, name), text);
-  }
-}
-
-/** Keeps the package of the client alone under 1 MB. Files, functions and public members keep their names. */
-export async function condenseClient(parts) {
-  const { copy } = parts.find(({ manifest }) => manifest.name === '@lockstep/client');
-  for (const file of await compiledModulesIn(copy)) {
-    // esbuild keeps names by adding calls, which would prevent tree shaking.
-    const { code } = await minify(await readFile(file, 'utf8'), {
-      compress: false,
-      keep_classnames: true,
-      keep_fnames: true,
-      format: { max_line_len: 120, preserve_annotations: true },
-    });
-    await writeFile(file, code);
-  }
 }
 
 /** The package `lockstep` contains all that it needs, so it installs without a registry. */

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { buildPackage } from './build-package.js';
 import { npmCommand } from './npm-command.js';
-import { addDependencies, condenseClient, copyParts, copyRoot } from './npm-contents.js';
+import { addDependencies, copyParts, copyRoot } from './npm-contents.js';
 
 await buildPackage(
   async (folder, { output, repository }) => {
@@ -11,9 +11,7 @@ await buildPackage(
     await copyRoot(whole, repository);
     const parts = await copyParts(whole, repository);
     await addDependencies(whole, parts);
-    const first = pack(whole, output);
-    await condenseClient(parts);
-    return [first, ...parts.map(({ copy }) => pack(copy, output))].join('\n');
+    return [whole, ...parts.map(({ copy }) => copy)].map((copy) => pack(copy, output)).join('\n');
   },
   { needsExecutable: false },
 );
