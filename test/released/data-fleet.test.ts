@@ -1,12 +1,7 @@
 /** Tests that the reboot coordinator of this version continues with a fleet that a released version stored. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { createServer, type RequestOptions, request, type Server } from 'node:http';
-import https from 'node:https';
-import { syncBuiltinESMExports } from 'node:module';
-import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { describe, type TestContext, test } from 'node:test';
+import { describe, test } from 'node:test';
 import {
   Agent,
   Coordinator,
@@ -20,24 +15,8 @@ import { Notifier, notifiedKinds } from '@lockstep/reboot-coordinator/node';
 import { done, inState, rebooted } from './data/stored-fleet.ts';
 import { endLeases, openMember } from './data/stored-member.ts';
 import { rolloutHosts, webhook } from './data/stored-values.ts';
+import { startReceiver } from './data/webhook-receiver.ts';
 import { releases, releasesSince } from './releases.ts';
-
-/** Starts a local server that gets all HTTPS requests of this process, because the stored data fixes the webhook's URL. */
-async function startReceiver(t: TestContext): Promise<Server> {
-  const server = createServer();
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
-  const { mock } = t.mock.method(https, 'request', (_: URL, { method }: RequestOptions) =>
-    request({ host: '127.0.0.1', port, method, agent: false }),
-  );
-  syncBuiltinESMExports();
-  t.after(() => {
-    mock.restore();
-    syncBuiltinESMExports();
-    server.close();
-  });
-  return server;
-}
 
 /** All conditions of the stored policies are met. */
 const checkConditions = async (): Promise<undefined> => {};

@@ -9,6 +9,10 @@ import { decodeToken } from '../../cli/src/reboots/setup/join-token.ts';
 import { pastMembership } from '../../cli/src/setup/membership-record.ts';
 import { pathsBelow } from '../../cli/src/setup/paths.ts';
 import { apt } from '../../recipes/reboot-coordinator/src/node/install/apt.ts';
+import {
+  parseServerList,
+  serversIn,
+} from '../../recipes/reboot-coordinator/src/node/nginx/server-list.ts';
 import { bootByGrub, kernels } from '../../recipes/reboot-coordinator/test/support/fake-grub.ts';
 import { FakeRoot } from '../../recipes/reboot-coordinator/test/support/fake-root.ts';
 import { unpack } from './data/archive.ts';
@@ -19,7 +23,13 @@ import {
   storedFile,
   temporaryDirectory,
 } from './data/stored-member.ts';
-import { invitation, joinToken, storedPackages, storedSlot } from './data/stored-values.ts';
+import {
+  invitation,
+  joinToken,
+  storedPackages,
+  storedRun,
+  storedSlot,
+} from './data/stored-values.ts';
 import { type Release, releasesSince } from './releases.ts';
 
 const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
@@ -130,6 +140,26 @@ for (const release of releasesSince('1.4.0')) {
       await assert.rejects(
         startStored(storedDirectory(t, release, 'removed')).then((member) => member.stop()),
         /member a was removed from the cluster.*gave-way\.txt/,
+      );
+    });
+  });
+}
+
+for (const release of releasesSince('1.5.0')) {
+  describe(`files that ${release} writes and 1.4 did not`, () => {
+    test('an agent knows how the command of a run has exited', onLinux, async (t) => {
+      const runs = await storedHost(t, release).host.runs.list();
+      assert.deepEqual(
+        runs.map(({ label, stage, error }) => ({ label, stage, error })),
+        [{ ...storedRun, stage: 'exited' }],
+      );
+    });
+
+    test("an nginx server list distinguishes Lockstep's marks from an operator's", (t) => {
+      const list = parseServerList(storedHost(t, release).root.read('web.servers'), 'web.servers');
+      assert.deepEqual(
+        serversIn(list).map(({ mark, isDisabled }) => (isDisabled ? 'disabled' : mark)),
+        ['drained', 'failing', 'disabled', undefined],
       );
     });
   });

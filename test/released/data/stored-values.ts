@@ -134,3 +134,9 @@ export const invitation = {
   login: { name: 'invited', password: 'guest of the stored data' },
   extendedCertificate: '-----BEGIN CERTIFICATE-----\nBBBB\n-----END CERTIFICATE-----\n',
 } as const;
+
+/** Since 1.5: only `runs.br` has a history row of the first kind. The second is only sent to webhooks. */
+export const kindsOfRuns: readonly string[] = ['running', 'resolved'];
+
+/** Since 1.5: the run in `host.br`, whose command has failed. */
+export const storedRun = { label: 'deploy.sh', error: 'the command exited with code 3' } as const;

@@ -49,6 +49,7 @@ import {
   writeRendezvous,
   writeUnfinishedRuns,
 } from './write-recipes.ts';
+import { writeRuns } from './write-runs.ts';
 import { compactsSoon, writeSettings } from './write-settings.ts';
 import { eightDaysAgo, writeLongWait, writeUpdates } from './write-updates.ts';
 import { writeEtcdUsers, writeUsers } from './write-users.ts';
@@ -288,6 +289,7 @@ const parts = {
   updates: writeUpdatesDirectory,
   backends: () => writeScenario('backends', writeBackends, updateQuestions),
   canaries: () => writeScenario('canaries', writeCanaries, updateQuestions),
+  runs: () => writeScenario('runs', writeRuns, updateQuestions),
   jobs: () => writeScenario('jobs', writeUnfinishedRuns, jobQuestions),
   host: writeHostFiles,
   'first-host': writeFirstHostFiles,

@@ -8,9 +8,9 @@ import { firstHost } from './stored-values.ts';
 
 /** Returns the root directory. Uses the release's own stand-in for systemd, so that this machine stays unchanged. */
 export async function writeFirstHost(): Promise<string> {
-  const support = join(await builtCheckout(latestRelease), 'test/system/support/set-up-host.ts');
-  const { SetUpHost } = await import(pathToFileURL(support).href);
-  const host = new SetUpHost({ after: () => {} }, firstHost.name);
+  const support = join(await builtCheckout(latestRelease), 'test/system/support/setup-host.ts');
+  const { SetupHost } = await import(pathToFileURL(support).href);
+  const host = new SetupHost({ after: () => {} }, firstHost.name);
   const { token } = await host.init({ notify: false, address: firstHost.address });
   await host.join(token, host.pretence);
   for (const unit of [...host.services.keys()].reverse()) await host.stop(unit);

@@ -1,8 +1,9 @@
-import { until } from '../../support/processes.ts';
+import { atExit, until } from '../../support/processes.ts';
 import { FleetWriter, never, noNeed, red } from './fleet-writer.ts';
 import { released } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';
-import { kindsOfUpdates, webhook } from './stored-values.ts';
+import { kindsOfRuns, kindsOfUpdates, webhook } from './stored-values.ts';
+import { startReceiver } from './webhook-receiver.ts';
 import { beginRollout, writeAlerts } from './write-rollout.ts';
 import { backupIsIdle, writeRules, writeRulesOfOperators } from './write-rules.ts';
 
@@ -15,7 +16,8 @@ const longMs = longTtl * 1_000;
 
 export async function writeFleet(processes: OwnProcesses): Promise<void> {
   // The webhook fails, so that its messages remain pending.
-  globalThis.fetch = async () => new Response('', { status: 503 });
+  const receiver = await startReceiver({ after: atExit });
+  receiver.on('request', (_request, response) => response.writeHead(503).end());
   const { client } = await processes.start();
   const operator = new Operator(client, { by: 'operator' });
   const fleet = new FleetWriter(processes, operator);
@@ -98,7 +100,9 @@ async function checkCompleteness(operator: Operator): Promise<void> {
   const { hosts } = await operator.status();
   const missing = [
     ...historyKinds.filter(
-      (kind) => !kindsOfUpdates.includes(kind) && !rows.some((row) => row.kind === kind),
+      (kind) =>
+        ![...kindsOfUpdates, ...kindsOfRuns].includes(kind) &&
+        !rows.some((row) => row.kind === kind),
     ),
     ...hostStates.filter((state) => !hosts.some((host) => host.state === state)),
   ];

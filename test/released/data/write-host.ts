@@ -14,6 +14,7 @@ import {
   invitation,
   joinToken,
   storedPackages,
+  storedRun,
   storedSlot,
 } from './stored-values.ts';
 
@@ -23,6 +24,8 @@ const { LinuxHost, StateDirectory, switchTrialsOn } = released.rebootNode;
 export async function writeHost(endpoints: string): Promise<string> {
   const root = new FakeRoot({ after: atExit });
   await writeAgentFiles(root);
+  await writeRunFiles(root);
+  await writeServerList(root);
   await writeFollowedFiles(root, endpoints);
   await writeSkippedPackages(root);
   await writeSetupFiles(root);
@@ -59,6 +62,34 @@ async function writeAgentFiles(root: FakeRoot): Promise<void> {
   await state.close();
 }
 
+/** Leaves a run whose command has exited, but which the agent has yet to verify. */
+async function writeRunFiles(root: FakeRoot): Promise<void> {
+  const runs = 'recipes/reboot-coordinator/src/node/runs';
+  const { RunInbox } = await releasedModule(`${runs}/run-inbox.ts`);
+  const { RunCaller } = await releasedModule(`${runs}/run-caller.ts`);
+  const stateDirectory = join(root.path, 'state');
+  const inbox = new RunInbox(stateDirectory);
+  await inbox.open(() => {}, AbortSignal.abort());
+  const caller = await RunCaller.submit(stateDirectory, storedRun.label);
+  const [{ id }] = await inbox.list();
+  await inbox.reply(id, { kind: 'start' });
+  await caller.recordCommand(process.pid);
+  await caller.recordExit(storedRun.error);
+}
+
+/** Leaves an nginx server list in which `lockstep reboot nginx` has marked two servers. */
+async function writeServerList(root: FakeRoot): Promise<void> {
+  const { formatServerList, parseServerList, withMarks } = await releasedModule(
+    'recipes/reboot-coordinator/src/node/nginx/server-list.ts',
+  );
+  const lines = ['web-1:80', 'web-2:80', 'web-3:80 down', 'web-4:80'].map(
+    (one) => `server ${one};`,
+  );
+  const marks = { 'web-1': 'drained', 'web-2': 'failing' };
+  const list = withMarks(parseServerList(lines.join('\n'), 'web.servers'), (host) => marks[host]);
+  root.write('web.servers', formatServerList(list));
+}
+
 /** Leaves a directory that `lockstep files` has filled. */
 async function writeFollowedFiles(root: FakeRoot, endpoints: string): Promise<void> {
   for (const args of [
@@ -87,12 +118,12 @@ async function writeSkippedPackages(root: FakeRoot): Promise<void> {
 
 /** Calls the release's own functions, because `init` and `join` would change this machine. */
 async function writeSetupFiles(root: FakeRoot): Promise<void> {
-  const { encodeToken } = await releasedModule('cli/src/reboots/set-up/token.ts');
+  const { encodeToken } = await releasedModule('cli/src/reboots/setup/join-token.ts');
   root.write('join-token', encodeToken(joinToken));
-  const { encodeInvitation } = await releasedModule('cli/src/cluster/set-up/invitation.ts');
+  const { encodeInvitation } = await releasedModule('cli/src/cluster/setup/invitation.ts');
   root.write('invitation', encodeInvitation(invitation));
-  const { pathsBelow } = await releasedModule('cli/src/set-up/paths.ts');
-  const { recordMembership } = await releasedModule('cli/src/set-up/membership-record.ts');
+  const { pathsBelow } = await releasedModule('cli/src/setup/paths.ts');
+  const { recordMembership } = await releasedModule('cli/src/setup/membership-record.ts');
   recordMembership(pathsBelow(root.path), true);
 }
 
