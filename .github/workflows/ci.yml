@@ -16,7 +16,7 @@ jobs:
   test:
     name: Node ${{ matrix.node }}
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
@@ -42,7 +42,7 @@ jobs:
       - run: bash .ci/run
 
   macos:
-    name: Quick tests (macOS)
+    name: Main tests (macOS)
     runs-on: macos-latest
     timeout-minutes: 30
     steps:
