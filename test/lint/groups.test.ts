@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { groups, groupsForCi, isTimed, selectTests, sortTests } from '../runner/groups.ts';
-import { guarantees, quickTests } from '../runner/quick.ts';
+import { groups, isTimed, selectTests, sortTests } from '../runner/groups.ts';
+import { describeLeftOut, optOutOf } from '../runner/opt-outs.ts';
 import { batchesOf } from '../runner/schedule.ts';
-import { recordedSeconds, secondsOf } from '../runner/times.ts';
-import { files, read } from './sources.ts';
+import { select } from '../runner/selection.ts';
+import { recordedSeconds } from '../runner/times.ts';
+import { files, read, root } from './sources.ts';
 
 test('every test file belongs to a group and every group has tests', () => {
   const { byGroup, faults } = sortTests(files);
@@ -31,40 +32,76 @@ test('isTimed matches the whole name of a file', () => {
   assert.equal(isTimed('test/system/always/cli-lock.test.ts'), false);
 });
 
-test('a run without arguments has the main guarantees and every fast file that installs nothing', () => {
-  const added = 'client/test/added.test.ts';
-  const all = sortTests([...files, added]);
-  const quick = new Set(quickTests(all));
-  for (const file of [added, ...Object.values(guarantees).flat()]) assert.ok(quick.has(file), file);
-  const skipped = [...groupsForCi(all).values()].flat().filter((file) => !quick.has(file));
-  assert.ok(skipped.includes('test/simulation/swarm.test.ts'));
+const tests = sortTests(files);
+const chosenBy = (words, all = tests) => select(root, words, files, all).files;
+
+test('a file runs by default unless its folder or name opts out', () => {
+  const added = {
+    'client/src/new.test.ts': true,
+    'client/test/slow.test.ts': true,
+    'client/test/new.slow.test.ts': false,
+    'test/lint/new.test.ts': true,
+    'test/simulation/new.test.ts': true,
+    'test/system/always/new.test.ts': true,
+    'test/system/locks/new.test.ts': false,
+    'test/system/release/new.test.ts': false,
+    'test/released/new.test.ts': false,
+  };
+  const chosen = chosenBy([], sortTests(Object.keys(added)));
   assert.deepEqual(
-    skipped.filter((file) => secondsOf(file) === 0 && !/^test\/(system|released)\//.test(file)),
-    [],
-  );
-  const left = [...all.byGroup].filter(([, own]) => !own.some((file) => quick.has(file)));
-  assert.deepEqual(
-    left.map(([{ name }]) => name),
-    ['released', 'system', 'release'],
-  );
-  assert.ok([...selectTests(all, ['system']).values()].flat().length > 0);
-  const inCi = groupsForCi(all);
-  assert.deepEqual(
-    groups.filter((group) => !inCi.has(group)).map(({ name }) => name),
-    ['release'],
+    Object.fromEntries(Object.keys(added).map((file) => [file, chosen.includes(file)])),
+    added,
   );
 });
 
-test('the quick run needs neither the Git history nor a registry to build a release', () => {
+test('recorded durations decide the order, but not which files run', (t) => {
+  const [before, recorded] = [chosenBy([]), { ...recordedSeconds }];
+  t.after(() => Object.assign(recordedSeconds, recorded));
+  for (const file of Object.keys(recorded)) recordedSeconds[file] *= 2;
+  assert.deepEqual(chosenBy([]), before);
+  for (const file of Object.keys(recorded)) recordedSeconds[file] = 1_000 / recorded[file];
+  assert.notDeepEqual(chosenBy([]), before);
+  assert.deepEqual(chosenBy([]).toSorted(), before.toSorted());
+});
+
+test('no test of the conventions, the core, the log or recovery opts out', () => {
+  const essential = /^(test\/lint|server\/src\/(core|storage)|server\/test\/(scripts|storage))\//;
+  const own = [...tests.byGroup.values()].flat().filter((file) => essential.test(file));
+  assert.ok(own.length > 60, `${own.length} files`);
+  assert.deepEqual(own.filter(optOutOf), []);
+});
+
+test('CI runs every file outside the release group', () => {
+  const inCi = chosenBy(['all']);
+  assert.deepEqual(
+    files.filter((file) => file.endsWith('.test.ts') && !inCi.includes(file)),
+    files.filter((file) => /^test\/system\/release\/.*\.test\.ts$/.test(file)),
+  );
+});
+
+test('the commands that a run prints select exactly the files that it left out', () => {
+  const chosen = chosenBy([]);
+  const leftOut = [...tests.byGroup.values()].flat().filter((file) => !chosen.includes(file));
+  const [heading, ...rows] = describeLeftOut(leftOut);
+  assert.equal(heading, `Left out ${leftOut.length} test files. To run them:`);
+  const selected = rows.flatMap((row) => {
+    const [, word, number] = /^ +npm test -- (\S+) +# (\d+) files$/.exec(row);
+    assert.equal(chosenBy([word]).length, Number(number), row);
+    return chosenBy([word]);
+  });
+  assert.deepEqual(selected.toSorted(), leftOut.toSorted());
+});
+
+test('the default run needs neither the Git history nor a registry to build a release', () => {
   const buildsRelease = /from '.*\/released\/(build|version|with-versions)\.ts'/;
-  assert.match(read('recipes/reboot-coordinator/test/blocks-and-halts.test.ts'), buildsRelease);
+  assert.match(read('test/system/upgrades/held-version.test.ts'), buildsRelease);
   assert.deepEqual(
-    quickTests(sortTests(files)).filter((file) => buildsRelease.test(read(file))),
+    chosenBy([]).filter((file) => buildsRelease.test(read(file))),
     [],
   );
 });
 
-test('times.json names only existing files, so that a renamed slow file stays out of the quick run', () => {
+test('times.json names only existing files', () => {
   assert.deepEqual(
     Object.keys(recordedSeconds).filter((file) => !files.includes(file)),
     [],

@@ -15,7 +15,13 @@ test('badName reports names that are vague or not in kebab-case', () => {
   const bad = ['src/someFile.ts', 'src/Some/a.ts', 'src/a_b.ts', 'src/a.spec.ts', 'a/readme.MD'];
   const vague = ['src/utils.ts', 'helpers/a.ts', 'src/lock-manager.ts', 'src/key-util.test.ts'];
   for (const file of [...bad, ...vague]) assert.notEqual(badName(file), undefined, file);
-  for (const file of ['a/wal-2.test.ts', '.ci/run', 'test/README.md', 'client/LICENSE']) {
+  for (const file of [
+    'a/wal-2.test.ts',
+    '1.5.0/a.slow.test.ts',
+    '.ci/run',
+    'test/README.md',
+    'client/LICENSE',
+  ]) {
     assert.equal(badName(file), undefined, file);
   }
 });

@@ -11,7 +11,7 @@ export interface Group {
   readonly usesExecutable?: true;
   /** Names of files whose real processes must renew leases of a few seconds. They run last, on an almost idle machine. */
   readonly timed?: readonly string[];
-  /** Whether `npm test` without arguments skips the group, to stay short. */
+  /** Whether plain `npm test` skips the group, because it is slow or needs root or outside programs. */
   readonly onRequest?: true;
   /** Whether its tests install packages, which plain `npm test` never does. */
   readonly needsRegistry?: true;
@@ -128,12 +128,17 @@ export function isTimed(file: string): boolean {
   return names.some((name) => file.endsWith(`/${name}.test.ts`));
 }
 
+/** Returns whether a file opts out of plain `npm test` by its name. */
+export function isSlow(file: string): boolean {
+  return file.endsWith('.slow.test.ts');
+}
+
 export function groupsForCi({ byGroup }: Sorted): Sorted['byGroup'] {
   return new Map([...byGroup].filter(([group]) => group.forReleases !== true));
 }
 
 /**
- * Returns the tests that the arguments select. An argument is a group, a file or a folder.
+ * Returns the tests that the arguments select. An argument is a group, a file, a folder or `slow`.
  *
  * @throws {Error} if an argument matches no test.
  */
@@ -142,11 +147,17 @@ export function selectTests(all: Sorted, words: readonly string[]): Map<Group, s
   for (const word of words) {
     const path = word.replace(/^\.\//, '').replace(/\/$/, '');
     const found = [...all.byGroup].flatMap(([group, files]) =>
-      files.filter((file) => group.name === word || file === path || file.startsWith(`${path}/`)),
+      files.filter((file) =>
+        word === 'slow'
+          ? isSlow(file)
+          : group.name === word || file === path || file.startsWith(`${path}/`),
+      ),
     );
     if (found.length === 0) {
       const names = groups.map(({ name }) => name).join(', ');
-      throw new Error(`"${word}" is not a test file, a folder with tests or a group (${names})`);
+      throw new Error(
+        `"${word}" is not a test file, a folder with tests, "slow" or a group (${names})`,
+      );
     }
     for (const file of found) chosen.add(file);
   }

@@ -1,6 +1,7 @@
 import { isCi } from './ci.ts';
 import { groupOf, sortTests } from './groups.ts';
 import { type Report, stopJobs } from './job.ts';
+import { describeLeftOut } from './opt-outs.ts';
 import { References } from './references.ts';
 import { batchesOf, runBatches } from './schedule.ts';
 import { isWhole, type Selection, select } from './selection.ts';
@@ -12,8 +13,8 @@ import { projectFiles } from './tree.ts';
 const builtCommand = 'test/support/built-command.ts';
 
 /**
- * Builds, lints and tests the project, except for groups that run on request; with "all", also the end-to-end tests. With
- * other arguments, runs only the groups, files and folders that they name, or the tests that a change can reach.
+ * Builds, lints and tests the project, except for the files that opt out. "all" adds those that CI
+ * runs. Other arguments select groups, files and folders, or the tests that a change can reach.
  *
  * @returns the exit code.
  */
@@ -49,7 +50,10 @@ export async function main(root: string, words: readonly string[]): Promise<numb
   const phaseMs = await runBatches(batches, { root, report, scripts: selection.scripts });
   if (whole && words[0] === 'all') saveTimes(root, times);
   if (whole) print(`\nElapsed time: ${listSeconds(phaseMs)}\nCPU time: ${listSeconds(cpuMs)}`);
-  return summary.end();
+  const leftOut = [...tests.byGroup.values()]
+    .flat()
+    .filter((file) => !selection.files.includes(file));
+  return summary.end(whole ? describeLeftOut(leftOut) : []);
 }
 
 /** Ends the test processes with this process, and counts what had passed before a signal. */

@@ -1,6 +1,6 @@
 import { changeIn, testsReached } from './changed.ts';
 import { groupOf, groups, groupsForCi, type Sorted, selectTests } from './groups.ts';
-import { quickTests } from './quick.ts';
+import { optOutOf } from './opt-outs.ts';
 import { References } from './references.ts';
 import { count } from './summary.ts';
 import { longestFirst } from './times.ts';
@@ -33,8 +33,8 @@ export function select(
 ): Selection {
   const [first, reference, ...more] = words;
   if (isWhole(words)) {
-    const chosen =
-      first === undefined ? quickTests(tests) : [...groupsForCi(tests).values()].flat();
+    const inCi = [...groupsForCi(tests).values()].flat();
+    const chosen = inCi.filter((file) => first === 'all' || optOutOf(file) === undefined);
     return { files: longestFirst(chosen), reasons: [], scripts: ['build', 'lint'] };
   }
   if (first !== 'changed') {
@@ -55,11 +55,11 @@ function selectChanged(
   const deleted = change.files.filter((file) => !files.includes(file));
   const all = [...byGroup.values()].flat();
   const reached = testsReached(change.files, all, new References(files, deleted));
-  const isSlow = (file: string) => {
+  const hasProcesses = (file: string) => {
     const group = groupOf(file);
     return group?.onRequest === true || group?.notForChanges === true;
   };
-  const chosen = reached.tests.filter((file) => !isSlow(file) || change.files.includes(file));
+  const chosen = reached.tests.filter((file) => !hasProcesses(file) || change.files.includes(file));
   const left = new Set(reached.tests.filter((file) => !chosen.includes(file)).map(groupOf));
   const commands = groups
     .filter((group) => left.has(group))
@@ -67,7 +67,7 @@ function selectChanged(
   const reasons = [
     `${count(change.files.length, 'file')} changed since ${change.since}`,
     ...reached.guesses,
-    `the change reaches ${chosen.length} of ${all.filter((file) => !isSlow(file)).length} test files`,
+    `the change reaches ${chosen.length} of ${all.filter((file) => !hasProcesses(file)).length} test files`,
     ...(left.size === 0 ? [] : [`and slow tests, which this run skips: ${commands.join(', ')}`]),
   ];
   const compiled = change.files.some((file) => /^(?!test\/).*(?<!\.test)\.ts$/.test(file));

@@ -61,14 +61,15 @@ export class Summary implements Report {
     return 0;
   }
 
-  /** Prints the failures and totals and returns the exit code. */
-  end(): number {
+  /** Prints the failures, the notes and the totals, and returns the exit code. */
+  end(notes: readonly string[] = []): number {
     if (this.#passed === 0 && this.#failed === 0) this.addFault('no tests', 'no test ran');
     if (this.#failures.length > 0) {
       this.#print('\nfailed:');
       for (const failure of this.#failures) this.#print(indent(failure));
     }
     if (this.#skipped > 0) this.#print(`\n${count(this.#skipped, 'test')} skipped`);
+    if (notes.length > 0) this.#print(`\n${notes.join('\n')}`);
     this.#print(`\n${this.#passed} passed, ${this.#failed} failed`);
     return this.#failed === 0 ? 0 : 1;
   }

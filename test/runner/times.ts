@@ -1,4 +1,4 @@
-/** How long test files take in CI. The committed durations order every run and select the files of plain `npm test`. */
+/** How long test files take in CI. The committed durations only decide which files start first. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
@@ -10,7 +10,7 @@ export const recordedSeconds: Readonly<Record<string, number>> = JSON.parse(
 );
 
 /** Returns 0 for a new or fast file. */
-export function secondsOf(file: string): number {
+function secondsOf(file: string): number {
   return recordedSeconds[file] ?? 0;
 }
 

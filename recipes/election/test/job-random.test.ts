@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { seedsToRun } from '../../../test/support/seeds.ts';
 import { contendForJobs } from './support/job-contest.ts';
 import { jobDays } from './support/job-days.ts';
 
@@ -26,5 +27,5 @@ test('a slow run and a manual run each cause a periodic job to skip one period',
 
 // More seeds: npm run sim -- --world jobs.
 test('each scheduled time has one true result through deploys, crashes and restores', async () => {
-  for (const seed of [1, 2, 3]) assert.ok(((await jobDays(seed)).succeeded ?? 0) > 0);
+  for (const seed of seedsToRun([1, 2, 3])) assert.ok(((await jobDays(seed)).succeeded ?? 0) > 0);
 });
