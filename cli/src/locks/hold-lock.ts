@@ -16,11 +16,11 @@ import {
   warn,
   withClient,
 } from '../framework/index.ts';
+import { onHangUp } from '../framework/sighup.ts';
 import { signalExitCode } from '../framework/signal-exit-code.ts';
 import { untilAborted } from '../framework/until-stopped.ts';
 import { type HeldKind, LockedCommand, lockEnvironment } from './locked-command.ts';
 import { AlreadyStarted, type OnceWithinGuard } from './once-within.ts';
-import { onHangUp } from './sighup.ts';
 import { GraceWindow } from './ttl-and-grace.ts';
 
 /** What happens when this process is asked to stop, or dies. */

@@ -1,6 +1,6 @@
 import { closeSync, constants, openSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import type { Io } from '../framework/index.ts';
+import type { Io } from './io.ts';
 
 /** How long before or after a terminal closes its SIGHUP may arrive. */
 const hangUpWindowMs = 1_000;
@@ -10,7 +10,7 @@ const hangUpWindowMs = 1_000;
  * emulates `nohup`, whose setting Node resets. @returns a function that removes the handler.
  */
 export function onHangUp(io: Io, run: () => void): () => void {
-  let hadUnusedTerminal = ![0, 1, 2].some((fd) => isatty(fd)) && hasTerminal();
+  let hadUnusedTerminal = hasUnusedTerminal();
   if (!hadUnusedTerminal) return io.onStop(run, ['SIGHUP']);
   // Poll the terminal, because it can close without a signal. Any later SIGHUP is then a reload
   // request.
@@ -29,6 +29,11 @@ export function onHangUp(io: Io, run: () => void): () => void {
     clearInterval(pollTimer);
     forget();
   };
+}
+
+/** Returns whether this process has a terminal that none of its standard streams use, as under `nohup`. */
+export function hasUnusedTerminal(): boolean {
+  return ![0, 1, 2].some((fd) => isatty(fd)) && hasTerminal();
 }
 
 function hasTerminal(): boolean {
