@@ -6,8 +6,8 @@ export function defaultIdentity(): string {
 }
 
 /** Returns the author that the reboot history shows for operator requests. */
-export function operatorName(): string {
-  return `${userName()}@${hostname()}`;
+export function operatorName(user: string = userName()): string {
+  return `${user}@${hostname()}`;
 }
 
 function userName(): string {

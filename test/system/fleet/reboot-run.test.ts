@@ -1,5 +1,7 @@
 /** `lockstep reboot run` with real agents, processes and signals. */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -14,6 +16,8 @@ import { startCluster } from '../../support/real-cluster.ts';
 /** Runs until the test creates the file `end`, or removes the directory. */
 const gated =
   'echo start >> log; echo started; while [ -e log ] && [ ! -e end ]; do sleep 0.05; done; echo end >> log';
+
+const runCommand = './lockstep reboot run --state-dir state --';
 
 async function assertExit(program, code, pattern) {
   assert.equal((await program.ended()).code, code, program.describe());
@@ -60,6 +64,8 @@ describe('reboot run', { concurrency: 4 }, () => {
           ['reboot', 'run', '--state-dir', 'state', ...options, '--', 'sh', '-c', script],
           { directory, input: 'typed\n' },
         ),
+      shell: (line) =>
+        spawn('sh', ['-c', line], { cwd: directory, signal: t.signal }).on('error', () => {}),
       end: () => writeFileSync(join(directory, 'end'), ''),
       log: () => readFileSync(join(directory, 'log'), 'utf8').trim().replaceAll('\n', ' '),
       status: async () => (await operator.status()).hosts.find((one) => one.id === id),
@@ -131,12 +137,72 @@ describe('reboot run', { concurrency: 4 }, () => {
 
   test('the command keeps the controlling terminal, and a nested run is rejected', async (t) => {
     const { directory, log } = await startHost(t, 'terminal');
-    const run = './lockstep reboot run --state-dir state --';
-    const line = `${run} sh -c 'echo > /dev/tty && ${run} true; echo $? >> log'`;
+    const line = `${runCommand} sh -c 'echo > /dev/tty && ${runCommand} true; echo $? >> log'`;
     const terminal = new Program(['-qec', line, '/dev/null'], { executable: 'script', directory });
     assert.equal((await terminal.ended()).code, 0, terminal.describe());
     assert.match(terminal.stdout, /already inside "lockstep reboot run"/);
     assert.equal(log(), 'drain 125 undrain');
+  });
+
+  for (const [how, cancel, code] of [
+    ['a hangup', (run) => run.kill('SIGHUP'), 129],
+    ['a closed output', (run) => run.stderr.destroy(), 141],
+  ]) {
+    test(`after ${how}, a waiting command never starts`, async (t) => {
+      const group = `canceled-${code}`;
+      const [first, second] = [
+        await startHost(t, `${group}-a`, group),
+        await startHost(t, `${group}-b`, group),
+      ];
+      const holder = first.run(gated);
+      await holder.said(/started/);
+      const run = second.shell(`exec ${runCommand} sh -c '${gated}'`);
+      await once(run.stderr, 'data');
+      cancel(run);
+      first.end();
+      assert.deepEqual(await once(run, 'exit'), [code, null]);
+      await until('the slot is free', async () => (await second.status()).grant === undefined);
+      assert.doesNotMatch(second.log(), /start/);
+      await assertExit(holder, 0, /back in service/);
+    });
+  }
+
+  test('a command that has started outlasts a closed output until it writes to it', async (t) => {
+    const host = await startHost(t, 'closed');
+    const run = host.shell(`exec ${runCommand} sh -c '${gated}; echo more; echo last >> log'`);
+    await once(run.stdout, 'data');
+    for (const stream of [run.stdout, run.stderr]) stream.destroy();
+    host.end();
+    assert.deepEqual(await once(run, 'exit'), [141, null]);
+    await until('it is back', async () => (await host.status()).state === 'done');
+    assert.equal(host.log(), 'drain start end undrain');
+  });
+
+  for (const [how, prefix, log] of [
+    ['ends the command', '', 'drain start undrain'],
+    ['is ignored under nohup', 'nohup', 'drain start end undrain'],
+  ]) {
+    test(`closing the terminal ${how}`, async (t) => {
+      const host = await startHost(t, `closing-${prefix}`);
+      const line = `${prefix} ${runCommand} sh -c '${gated}'; true`;
+      const terminal = new Program(['-qec', line, '/dev/null'], {
+        executable: 'script',
+        directory: host.directory,
+      });
+      await until('the command runs', () => host.log() === 'drain start');
+      terminal.kill('SIGKILL');
+      // Longer than a hangup takes to arrive.
+      await sleep(3_000);
+      host.end();
+      await until('it is back', async () => (await host.status()).state === 'done');
+      assert.equal(host.log(), log);
+    });
+  }
+
+  test('output to a full disk cancels nothing', async (t) => {
+    const host = await startHost(t, 'full');
+    const run = host.shell(`${runCommand} sh -c 'echo ran >> log' </dev/null >/dev/full 2>&1`);
+    assert.deepEqual([await once(run, 'exit'), host.log()], [[0, null], 'drain ran undrain']);
   });
 
   test('without a suitable agent or command, it says so and runs nothing', async (t) => {

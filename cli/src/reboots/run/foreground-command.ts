@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import type { Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 import type { Io } from '../../framework/index.ts';
+import { hasUnusedTerminal } from '../../framework/sighup.ts';
 import { signalExitCode } from '../../framework/signal-exit-code.ts';
 
 /** Waits for a line on descriptor 3, and exits without running the command if lockstep dies first. */
@@ -10,14 +11,17 @@ const gate = 'read -r _ <&3 && exec "$@" 3<&-';
 
 /**
  * Runs a command in lockstep's own process group, so that it keeps the controlling terminal.
- * @param beforeStart receives the command's process ID. The command starts once this resolves.
+ * @param mayStart receives the command's process ID. The command starts once this resolves with true.
+ * @returns undefined if the command never started.
  */
 export async function runInForeground(
   io: Io,
   command: readonly string[],
-  beforeStart: (pid: number) => Promise<void>,
-): Promise<{ readonly exitCode: number; readonly error?: string }> {
-  const child = spawn('/bin/sh', ['-c', gate, 'lockstep', ...command], {
+  mayStart: (pid: number) => Promise<boolean>,
+): Promise<{ readonly exitCode: number; readonly error?: string } | undefined> {
+  // Node resets the signal that nohup ignores, so ignore it again for the command.
+  const script = hasUnusedTerminal() ? `trap '' HUP; ${gate}` : gate;
+  const child = spawn('/bin/sh', ['-c', script, 'lockstep', ...command], {
     env: { ...io.env },
     stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
   });
@@ -33,7 +37,7 @@ export async function runInForeground(
   try {
     await once(child, 'spawn');
     const exited = once(child, 'exit');
-    await beforeStart(Number(child.pid));
+    if (!(await mayStart(Number(child.pid)))) return undefined;
     opener.write('\n');
     const [exitCode, signal] = await exited;
     if (signal !== null)
