@@ -10,7 +10,7 @@ import type { Step } from '../policy/steps/step.ts';
 import { HostRefusedError, retryErrorText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
-import { type AgentContext, isUnderRepair, syncPolicy } from './context.ts';
+import { type AgentContext, isInFleet, isUnderRepair, syncPolicy } from './context.ts';
 import { HealthMonitor } from './health-monitor.ts';
 import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './host-id-claim.ts';
@@ -256,6 +256,7 @@ export class Agent {
     this.#runs.follow(own);
     if (context.abilities.askedBy !== undefined)
       await syncPolicy(own, context).catch(ignoreInvalid);
+    await this.#settings.host.retireBalancers((id) => isInFleet(id, context));
     if (!holdsSlot(phase)) return this.#runWithoutSlot(own, context);
     if (nextAgentStep(phase, context) !== 'verify') return runStep({ ...own, phase }, context);
     await this.#runs.untilHotfix(context.until, (until) =>

@@ -316,6 +316,11 @@ export interface Host {
   /** Called before each step with the group's stats pages and the host's name. */
   setBalancers?(pages: readonly string[], name: string): void;
   /**
+   * Called before each step and during a drain, so that the host stops waiting for load balancers whose hosts have been
+   * removed from the fleet. Added in 1.6.
+   */
+  retireBalancers?(isInFleet: (id: string) => Promise<boolean>): Promise<void>;
+  /**
    * Checks that the host is in rotation, and fails if that can't be confirmed. Such a failure is
    * not blamed on an update.
    * @param isDecisive true if a decision depends on the result, which must then be fresh.
@@ -457,6 +462,10 @@ export class CompleteHost implements Host {
 
   setBalancers(pages: readonly string[], name: string): void {
     this.#host.setBalancers?.(pages, name);
+  }
+
+  async retireBalancers(isInFleet: (id: string) => Promise<boolean>): Promise<void> {
+    await this.#host.retireBalancers?.(isInFleet);
   }
 
   async inRotation(signal?: AbortSignal, isDecisive?: boolean): Promise<Rotation> {

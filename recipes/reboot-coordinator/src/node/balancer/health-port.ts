@@ -168,6 +168,10 @@ export class HealthPort implements Balancer {
     return `no health checks received on port ${port}; open that port and point the load balancer's health check at it (for nginx, start lockstep-nginx.service on its host)`;
   }
 
+  retirePollers(isInFleet: (id: string) => Promise<boolean>): Promise<void> {
+    return this.#nginx.retireRemoved(isInFleet);
+  }
+
   /** Returns why an nginx may be sending requests to this host despite the drain. */
   whyNotDrained(): string | undefined {
     return this.#nginx.whyNotDrained();

@@ -16,6 +16,8 @@ interface LastPoll extends Poll {
 
 /** Longer than the slowest round of polls and reloads. */
 const silenceMs = 90_000;
+/** Less is enough once an operator has removed the poller's host from the fleet. */
+const removedSilenceMs = 30_000;
 /** nginx keeps sending requests without its poller, so a silent one isn't assumed retired until much later. */
 const retiredMs = 24 * 3_600_000;
 const pollersMax = 1_000;
@@ -23,6 +25,8 @@ const pollersMax = 1_000;
 export class NginxConfirmations {
   readonly #time: PollClock;
   readonly #polls = new Map<string, LastPoll>();
+  /** The hosts of pollers that were in the fleet at some point. */
+  #fleetHosts = new Set<string | undefined>();
 
   constructor(time: PollClock) {
     this.#time = time;
@@ -38,6 +42,29 @@ export class NginxConfirmations {
     if (was === undefined && this.#polls.size >= pollersMax) return;
     const firstAt = was?.applied === poll.applied && was.answer === answer ? was.firstAt : now;
     this.#polls.set(key, { ...poll, answer, firstAt, lastAt: now });
+  }
+
+  /**
+   * Forgets the silent pollers whose hosts have been removed from the fleet. One that is still
+   * polling counts regardless, because its nginx is still sending requests.
+   */
+  async retireRemoved(isInFleet: (id: string) => Promise<boolean>): Promise<void> {
+    const fleetHosts = new Set<string>();
+    for (const [key, poll] of [...this.#polls]) {
+      const { host } = poll;
+      if (host === undefined) continue;
+      const [wasInFleet, isStillThere] = [this.#fleetHosts.has(host), await isInFleet(host)];
+      if (wasInFleet || isStillThere) fleetHosts.add(host);
+      const isUnchanged = this.#polls.get(key) === poll;
+      if (
+        wasInFleet &&
+        !isStillThere &&
+        isUnchanged &&
+        this.#time.now() > poll.lastAt + removedSilenceMs
+      )
+        this.#polls.delete(key);
+    }
+    this.#fleetHosts = fleetHosts;
   }
 
   get isPolled(): boolean {
@@ -69,9 +96,13 @@ export class NginxConfirmations {
     return this.#faultOf(pending) ?? `nginx at ${pending.from} has not confirmed the drain`;
   }
 
-  #faultOf({ from, applied, lastAt }: LastPoll): string | undefined {
-    if (this.#time.now() > lastAt + silenceMs)
-      return `health checks from nginx at ${from} have stopped; start lockstep-nginx.service there, or restart this agent if that nginx no longer uses this host`;
+  #faultOf({ from, applied, host, lastAt }: LastPoll): string | undefined {
+    if (this.#time.now() > lastAt + silenceMs) {
+      const remedy = this.#fleetHosts.has(host)
+        ? `run: lockstep reboot decommission ${host}`
+        : 'restart this agent';
+      return `health checks from nginx at ${from} have stopped; start lockstep-nginx.service there, or if that nginx is gone, ${remedy}`;
+    }
     if (applied !== 'unknown') return undefined;
     return `nginx at ${from} cannot apply its server list; on that host, run: journalctl -u lockstep-nginx`;
   }

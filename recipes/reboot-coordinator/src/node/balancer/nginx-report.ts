@@ -12,16 +12,19 @@ export interface NginxReport {
   /** Distinguishes pollers that share an address. */
   readonly id: string;
   readonly applied: AppliedState;
+  /** The default ID of the poller's host in a fleet. Pollers before 1.6 don't send it. */
+  readonly host?: string | undefined;
 }
 
 export const reportHeader = 'lockstep-nginx';
 
-export function formatReport({ id, applied }: NginxReport): string {
-  return `${id} ${applied}`;
+export function formatReport({ id, applied, host = '' }: NginxReport): string {
+  return `${id} ${applied} ${host}`.trim();
 }
 
 export function parseReport(header: unknown): NginxReport | undefined {
-  const [, id, state] = /^(\w{1,64}) (\S+)/.exec(typeof header === 'string' ? header : '') ?? [];
+  const [, id, state, host] =
+    /^(\w{1,64}) (\S+)(?: (\w{1,64}))?/.exec(typeof header === 'string' ? header : '') ?? [];
   if (id === undefined) return undefined;
-  return { id, applied: appliedStates.find((one) => one === state) ?? 'unknown' };
+  return { id, host, applied: appliedStates.find((one) => one === state) ?? 'unknown' };
 }

@@ -196,6 +196,10 @@ export class LinuxHost implements Host {
     this.#service.setPages(pages, name);
   }
 
+  async retireBalancers(isInFleet: (id: string) => Promise<boolean>): Promise<void> {
+    await this.#service.healthPort?.retirePollers(isInFleet);
+  }
+
   whyOnlyBalancer(
     groups: readonly (readonly string[])[],
     signal: AbortSignal,

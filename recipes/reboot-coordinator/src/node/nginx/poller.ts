@@ -4,9 +4,11 @@ import { hostname } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import { type PollClock, realTime } from '../balancer/balancer.ts';
 import type { AppliedState } from '../balancer/nginx-report.ts';
-import { type Health, markOf, nextHealth, pollAgent } from './agent-health.ts';
+import { applicationMachineId, readMachineId } from '../host/machine-id.ts';
+import { pollAgent } from './agent-health.ts';
 import { findMaster, type NginxContext, reload, testConfiguration } from './nginx-process.ts';
 import { isModified, readServerFile, type ServerFile, writeServerFile } from './server-file.ts';
+import { ServerHealth } from './server-health.ts';
 import { isUp, type ServerList, serversIn, withMarks } from './server-list.ts';
 
 export interface NginxPollerOptions {
@@ -27,7 +29,8 @@ const retryMs = 5_000;
 export class NginxPoller {
   readonly #options: NginxPollerOptions;
   readonly #context: NginxContext;
-  #health = new Map<string, Health>();
+  #health = new Map<string, ServerHealth>();
+  #ownId: string | undefined;
   /** What nginx is running. Unknown before the first reload and after an error. */
   #applied: { readonly lists: readonly ServerList[]; readonly pidFile: string } | undefined;
 
@@ -41,6 +44,7 @@ export class NginxPoller {
   async run(onReady: () => void): Promise<void> {
     const { time, signal } = this.#context;
     await this.#test(await this.#read());
+    this.#ownId = await readMachineId().then(applicationMachineId, () => undefined);
     onReady();
     while (!signal.aborted) {
       await this.round();
@@ -61,21 +65,23 @@ export class NginxPoller {
       if (signal.aborted) return;
       warn(`${(error as Error).message}; reboots will wait until nginx can be updated`);
     }
-    await Promise.all([...this.#health].map(([host, was]) => this.#poll(host, was)));
+    await Promise.all([...this.#health].map(([host, health]) => this.#poll(host, health)));
   }
 
   /** Returns the files with up-to-date marks. A host that is new to this process keeps its mark. */
   async #read(): Promise<ServerFile[]> {
     const read = await Promise.all(this.#options.paths.map(readServerFile));
     const files = [...new Map(read.map((file) => [file.path, file])).values()];
-    const health = new Map<string, Health>();
-    for (const { host, mark } of files.flatMap(({ list }) => serversIn(list)))
-      if (health.get(host) !== 'drained')
-        health.set(host, this.#health.get(host) ?? mark ?? health.get(host) ?? 'serving');
+    const health = new Map<string, ServerHealth>();
+    for (const { host, mark } of files.flatMap(({ list }) => serversIn(list))) {
+      const listed = health.get(host)?.mark;
+      if (listed !== 'drained')
+        health.set(host, this.#health.get(host) ?? new ServerHealth(mark ?? listed));
+    }
     this.#health = health;
     return files.map((file) => ({
       ...file,
-      list: withMarks(file.list, (host) => markOf(health.get(host))),
+      list: withMarks(file.list, (host) => health.get(host)?.mark),
     }));
   }
 
@@ -87,7 +93,9 @@ export class NginxPoller {
   async #apply(files: readonly ServerFile[]): Promise<void> {
     const { log, warn } = this.#options;
     for (const { path, list } of files)
-      if (serversIn(list).some((one) => isUp(one) && this.#health.get(one.host) === 'failing'))
+      if (
+        serversIn(list).some((one) => isUp(one) && this.#health.get(one.host)?.mark === 'failing')
+      )
         warn(`no server in ${path} is healthy, so all that are not drained stay in rotation`);
     const lists = files.map(({ list }) => list);
     const modified = files.filter(isModified);
@@ -103,23 +111,29 @@ export class NginxPoller {
     log(`reloaded nginx; servers in rotation: ${servers.filter(isUp).length} of ${servers.length}`);
   }
 
-  async #poll(host: string, was: Health): Promise<void> {
+  async #poll(host: string, health: ServerHealth): Promise<void> {
     const { paths, healthPort, log } = this.#options;
     const id = createHash('sha256')
       .update([hostname(), host, ...paths].join())
       .digest('hex');
     const url = new URL(`http://${host}:${healthPort}/`);
-    const result = await pollAgent(url, { id, applied: this.#appliedState(host) });
-    const health = nextHealth(was, result);
-    this.#health.set(host, health);
-    if (markOf(health) !== markOf(was))
-      log(`${host} is ${health}${result.kind === 'failed' ? `: ${result.why}` : ''}`);
+    const result = await pollAgent(url, {
+      id,
+      applied: this.#appliedState(host),
+      host: this.#ownId,
+    });
+    const was = health.mark;
+    health.record(result, this.#context.time.now());
+    if (health.mark !== was)
+      log(
+        `${host} is ${health.mark ?? 'serving'}${result.kind === 'failed' ? `: ${result.why}` : ''}`,
+      );
   }
 
   /** A host is up if it serves in every upstream that lists it, on at least one port. */
   #appliedState(host: string): AppliedState {
     if (this.#applied === undefined) return 'unknown';
-    if (this.#health.get(host) === 'drained') return 'drained';
+    if (this.#health.get(host)?.mark === 'drained') return 'drained';
     const unserved = this.#applied.lists
       .map((list) => serversIn(list).filter((one) => one.host === host))
       .find((own) => own.length > 0 && !own.some(isUp));

@@ -9,7 +9,7 @@ export type Mark = 'drained' | 'failing';
 export interface Server {
   /** A hostname or an address, with brackets for IPv6. */
   readonly host: string;
-  /** Whether an operator has marked it `down`. */
+  /** Whether an operator has marked it `down` or `drain`. */
   readonly isDisabled: boolean;
   readonly mark: Mark | undefined;
   /** The operator's text before the semicolon. */
@@ -49,7 +49,7 @@ function parseServer(line: string, place: string): Server {
     throw new Error(
       `${place}: "${oneLine(address, 100)}" is not a valid HOST:PORT; a server without an agent belongs in the upstream block`,
     );
-  const isDisabled = parameters.includes('down');
+  const isDisabled = parameters.includes('down') || parameters.includes('drain');
   return { host, isDisabled, mark: mark as Mark | undefined, directive, comment };
 }
 

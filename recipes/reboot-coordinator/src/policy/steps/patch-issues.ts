@@ -24,7 +24,8 @@ const rules: Readonly<Record<PatchIssueCause, Rule>> = {
   installing: { holdsBack: 'always', quietMs: hourMs },
   booting: { holdsBack: 'unless ordered', quietMs: hourMs },
   'half-installed': { holdsBack: 'unless ordered', quietMs: 0 },
-  'no-balancer': { holdsBack: 'always', quietMs: hourMs },
+  // Long enough for the load balancer's own host to reboot.
+  'no-balancer': { holdsBack: 'always', quietMs: 10 * 60_000 },
   'in-use': { holdsBack: 'always', quietMs: hourMs },
   'no-fallback': { holdsBack: 'unless ordered', quietMs: 0 },
   'only-balancer': { holdsBack: 'unless ordered', quietMs: 0 },
