@@ -6,6 +6,7 @@ import type { GroupPolicy, HostStatus, Operator } from '@lockstep/reboot-coordin
 import {
   downText,
   isDown,
+  noChecksText,
   unknownGroupText,
 } from '@lockstep/reboot-coordinator/internal/description';
 import {
@@ -310,6 +311,7 @@ async function answerOf(
     ...((serves ?? drainCommand) === undefined
       ? ['without --serves, this host will not be drained before it reboots']
       : []),
+    ...(host.supervisor === undefined ? [] : [`${noChecksText(host)}`]),
     ...optionWarnings(options),
     ...(await new LinuxHost({ ...settings.host, stateDirectory: options.stateDir }).rivals()),
   ];

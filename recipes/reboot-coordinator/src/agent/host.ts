@@ -43,6 +43,8 @@ export interface Abilities {
   readonly knowsTarget: boolean;
   /** Whether the host has checks of its own, apart from the group's. */
   readonly hasChecks: boolean;
+  /** The unit of a process supervisor, if none of the host's checks tests what it runs. Added in 1.6. */
+  readonly supervisor?: string | undefined;
   /** Set if the host does not run its group's `command:` checks, which would therefore fail. */
   readonly refusesCommands?: boolean | undefined;
   /** How load balancers probe the host. Set only by hosts that implement `setBalancers`. */

@@ -43,7 +43,8 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
         : `, must start rebooting by ${localTimeText(grant.rebootBy, timeZone)}`;
     lines.push(`  has held slot ${grant.id} for ${roundedDuration(now - grant.at)}${by}`);
   }
-  if (host.hasNoChecks) lines.push(`  ${noChecksText(host)}`);
+  const noChecks = noChecksText(host);
+  if (noChecks !== undefined) lines.push(`  ${noChecks}`);
   if (host.failure !== undefined) lines.push(`  failed: ${host.failure.reason}`);
   lines.push(...refusalTexts(host, now).map((text) => `  ${text}`));
   const failing = firstOf(hostProblems(decodeView(host), now), 'red');

@@ -99,7 +99,7 @@ export function redCheckOf({ unfit, unfitCause }: HostStatus): string | undefine
 
 export function noChecksText(host: HostStatus): string | undefined {
   const problem = problemOf(host, 'no-checks');
-  return problem && `no checks: ${problem.why}`;
+  return problem && `no checks: ${problemText(problem)}`;
 }
 
 /**

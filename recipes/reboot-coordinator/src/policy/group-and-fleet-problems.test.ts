@@ -72,6 +72,7 @@ const ofHosts: readonly (readonly [string, Host, kinds: string, 'down'?])[] = [
   ['has a new agent', starting, 'starting', 'down'],
   ['has an agent of 0.1', { alive: { session: undefined, tellsFaults: undefined } }, 'old-agent!'],
   ['has no checks', { alive: { hasChecks: false } }, 'no-checks'],
+  ['only checks a supervisor', { alive: { supervisor: 'docker.service' } }, 'no-checks'],
   ['reboots in a loop', { loop: { cause: 'kernel', boots: 3 } }, 'quarantined!'],
   ['has rebooted twice for one cause', { loop: { cause: 'kernel', boots: 2 } }, ''],
   ['has refused a machine', refused(), 'refused!'],

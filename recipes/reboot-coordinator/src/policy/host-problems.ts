@@ -67,7 +67,7 @@ export function hostProblems(host: DescribedHost, now: number): readonly HostPro
     reportingProblemOf(host, phase, now),
     patchProblemOf(host, now),
     ...delaysOf(withoutRun(phase), now),
-    host.hasNoChecks && noChecks,
+    host.hasNoChecks ? noChecks : supervisorProblemOf(host),
   ].filter((one) => one !== undefined);
 }
 
@@ -256,3 +256,10 @@ const noChecks: HostProblem = {
   why: 'it counts as up whenever its agent is running',
   needsPerson: false,
 };
+
+function supervisorProblemOf({ supervisor }: DescribedHost): HostProblem | undefined {
+  if (supervisor === undefined) return undefined;
+  const why = `${supervisor} stays active while the programs under it crash, so a bad update would go unnoticed`;
+  const cure = 'give the agent a --check that tests the application';
+  return { kind: 'no-checks', why, cure, needsPerson: false };
+}

@@ -5,6 +5,7 @@ import type { RegisteredHost } from './records/host-phases.ts';
 import { type GroupPolicy, policyDefaults } from './records/policy-settings.ts';
 import type { AliveRecord, HostRecord, Order } from './records/record-types.ts';
 import { decodeHealth, decodePhase } from './records/stored-host.ts';
+import { checksApplication } from './supervisors.ts';
 
 /** A host's record, combined with its other keys and its group's policy. */
 export interface HostView extends HostRecord {
@@ -18,6 +19,8 @@ export interface HostView extends HostRecord {
   readonly hidesFaults?: true | undefined;
   /** Set if neither the agent nor the group has any checks. */
   readonly hasNoChecks?: true | undefined;
+  /** A process supervisor's unit, if no check tests what it runs. Added in 1.6. */
+  readonly supervisor?: string | undefined;
   /**
    * Whether the agent can determine which version the host will boot; undefined if the agent is
    * disconnected or older than 1.2.
@@ -74,6 +77,7 @@ export function decodeView(view: HostView): DescribedHost {
 
 function derivedFields(host: FleetHost, policy: GroupPolicy | undefined): DerivedFields {
   const { record, alive, paused } = host;
+  const supervisor = alive?.supervisor;
   const removalAt = removalTimeOf(host, policy);
   const routineUntil = routineUntilOf(host, policy);
   return {
@@ -81,6 +85,7 @@ function derivedFields(host: FleetHost, policy: GroupPolicy | undefined): Derive
     ...(isUnproven(host) ? { isUnproven: true } : {}),
     ...(alive === undefined || alive.tellsFaults === true ? {} : { hidesFaults: true }),
     ...(alive?.hasChecks === false && !policy?.checks?.length ? { hasNoChecks: true } : {}),
+    ...(supervisor === undefined || checksApplication(policy?.checks) ? {} : { supervisor }),
     ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
     ...(paused === undefined ? {} : { paused }),
     isQuarantined: isQuarantined(record, policy?.bootsMax),

@@ -19,6 +19,7 @@ import {
   unknownVersion,
 } from '../../agent/host.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
+import { checksApplication } from '../../policy/supervisors.ts';
 import { BalancedService, type ServiceOptions } from '../balancer/balanced-service.ts';
 import { servedAddress } from '../balancer/served-address.ts';
 import { DetachedJob } from '../install/detached-job.ts';
@@ -60,7 +61,7 @@ import {
 } from './shell-command.ts';
 import { drainedFile, StateFiles, stoppedFile } from './state-files.ts';
 import { hasSystemd, reachesSystemd, type SystemContext, whyBooting } from './systemd.ts';
-import { checkServices, runningServices } from './systemd-services-check.ts';
+import { checkServices, enabledSupervisor, runningServices } from './systemd-services-check.ts';
 import { watchFiles } from './watch-files.ts';
 
 const never = new AbortController().signal;
@@ -305,9 +306,13 @@ export class LinuxHost implements Host {
 
   async abilities(): Promise<Abilities> {
     const hasOwnChecks = this.#checks.length > 0;
+    const system = this.#system(never);
+    const hasUnits = await reachesSystemd(system);
+    const isChecked = checksApplication(this.#checks.map(({ text }) => text));
     return {
       knowsTarget: (this.#options.targetCommand ?? (await this.#nextKernel())) !== undefined,
-      hasChecks: hasOwnChecks || (await reachesSystemd(this.#system(never))),
+      hasChecks: hasOwnChecks || hasUnits,
+      supervisor: hasUnits && !isChecked ? await enabledSupervisor(system) : undefined,
       refusesCommands: this.#options.runsStoreCommands === false || undefined,
       askedBy: this.#service.askedBy,
     };

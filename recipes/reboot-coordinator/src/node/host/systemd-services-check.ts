@@ -3,6 +3,7 @@
  * after it.
  */
 import type { CheckResult, Services } from '../../agent/host.ts';
+import { supervisorUnits } from '../../policy/supervisors.ts';
 import { namesText } from './format-text.ts';
 import { isPlannedRestart, restartProperties, settleMs } from './planned-restarts.ts';
 import { type SystemContext, showUnits, type Unit } from './systemd.ts';
@@ -31,6 +32,12 @@ export async function runningServices(context: SystemContext): Promise<Services>
   for (const unit of units.value.filter((one) => startsAtBoot(one) && one.LoadState === 'loaded'))
     if (isRunning(unit) || (await isPlannedRestart(unit, context))) running.push(unit);
   return { names: running.flatMap((unit) => unit.Id ?? []).sort() };
+}
+
+/** Returns the unit of a process supervisor or container engine that starts at boot, if any. */
+export async function enabledSupervisor(context: SystemContext): Promise<string | undefined> {
+  const units = await showUnits(supervisorUnits, properties, context);
+  return 'fault' in units ? undefined : units.value.find(startsAtBoot)?.Id;
 }
 
 export async function checkServices(

@@ -195,6 +195,20 @@ test('a systemctl that ignores its commands, as in a container, leaves it to the
   assert.equal((await host.abilities()).hasChecks, false);
 });
 
+for (const [checks, unit, expected] of [
+  [[], {}, 'pm2-deploy.service'],
+  [['unit:pm2-deploy.service', 'unit:docker'], {}, 'pm2-deploy.service'],
+  [[], { UnitFileState: 'disabled' }, undefined],
+  [['unit:worker.service'], {}, undefined],
+  [['unit:pm2-deploy.service', 'command:true'], {}, undefined],
+]) {
+  test(`with ${JSON.stringify({ checks, ...unit })}, a host ${expected ? 'reports' : 'does not report'} its supervisor`, async (t) => {
+    const { show, host } = systemd(t, { checks });
+    show({ Id: 'pm2-deploy.service', ...unit });
+    assert.equal((await host.abilities()).supervisor, expected);
+  });
+}
+
 test('a host without systemd has no checks', async (t) => {
   const { root } = systemd(t);
   assert.equal(

@@ -400,6 +400,8 @@ export interface AliveRecord {
   readonly knowsTarget?: boolean | undefined;
   /** Whether the agent checks anything if its group has no checks. Missing for agents before 1.2. */
   readonly hasChecks?: boolean | undefined;
+  /** A supervisor's unit, if none of the agent's checks tests what it runs. Missing before 1.6. */
+  readonly supervisor?: string | undefined;
   /** Set if the agent does not run its group's `command:` checks. Missing before 1.3. */
   readonly refusesCommands?: boolean | undefined;
   /**

@@ -209,6 +209,7 @@ const alive: FieldsOf<AliveRecord> = {
   tellsFaults: optional(flag),
   knowsTarget: optional(flag),
   hasChecks: optional(flag),
+  supervisor: optional(text),
   refusesCommands: optional(flag),
   knowsNewKernel: optional(flag),
   askedBy: optional(openEnum()),
