@@ -115,6 +115,8 @@ export async function init(
       const text = encodeToken(token);
       const operator = await operatorOf(client);
       if (hasLostFleet(plan, found)) await operator.pause('fleet', lostFleetReason);
+      if (found.groups.length === 0 && (await operator.fleetPolicy()).notifyOn === undefined)
+        await operator.setFleet({ notifyOn: 'incidents' });
       if (!found.groups.includes(group)) await operator.setGroup(group, initialPolicy(group));
       const balancers = statsPagesOf(plan, found);
       if (String(balancers) !== String(found.pages)) await operator.setGroup(group, { balancers });
