@@ -130,7 +130,13 @@ export interface PendingUpdates {
 /** `hasBegun` is true if the failed installation may have changed the host. */
 export type InstallResult =
   | { readonly isDone: true }
-  | { readonly isDone: false; readonly why: string; readonly hasBegun: boolean };
+  | {
+      readonly isDone: false;
+      readonly why: string;
+      readonly hasBegun: boolean;
+      /** Set if the host was out of disk space, so that another host gets to try the update. Added in 1.6. */
+      readonly isDiskFull?: boolean | undefined;
+    };
 
 /**
  * The versions and packages that are blocked by failures or paused by an operator across the fleet.

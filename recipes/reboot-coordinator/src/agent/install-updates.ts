@@ -39,7 +39,7 @@ export async function install(own: SlotHolder, context: AgentContext): Promise<v
   if (result?.isDone !== true) {
     const reason = `the installation failed: ${result?.why || 'the agent no longer installs updates'}`;
     onEvent(reason);
-    const blames = result?.hasBegun === true ? 'update' : 'nothing';
+    const blames = result?.hasBegun !== true ? 'nothing' : result.isDiskFull ? 'disk' : 'update';
     const isPaused = await isUnderRepair(own.id, context);
     await changeInSlot(grant, context, (now, at) =>
       markFailed(now, { grant, at, reason, blames, isPaused, isInService: false }),

@@ -60,7 +60,10 @@ export class Verification {
   readonly #grant: string;
   /** Whether a failure would be that of a run, which is never blamed on an update. */
   readonly #isOfRun: boolean;
-  /** Whether the host has already failed, and no command has tried to fix it since. */
+  /**
+   * Whether the host has already failed, and no command has tried to fix it since. A full disk
+   * doesn't count, because the update is only excused if the host is healthy.
+   */
   readonly #hasFailed: boolean;
 
   constructor(context: AgentContext, own: SlotHolder) {
@@ -68,7 +71,8 @@ export class Verification {
     this.#own = own;
     this.#grant = own.phase.slot.id;
     this.#isOfRun = isRun(own.phase) || hasUnverifiedRun(own);
-    this.#hasFailed = own.phase.kind === 'broken' && !hasUnverifiedRun(own);
+    this.#hasFailed =
+      own.phase.kind === 'broken' && !own.phase.failure.isLocal && !hasUnverifiedRun(own);
   }
 
   async run(): Promise<void> {

@@ -43,6 +43,8 @@ export class BlockedVersions {
     for (const [version, failures] of this.#failures) {
       if (stopped.has(version)) continue;
       const all = [...failures];
+      // One host's full disk is no evidence against an update.
+      if (all.every(({ isLocal, host }) => isLocal && host === all[0]?.host)) continue;
       const isDue =
         reachThreshold(all, breakAfter) ||
         all.some(({ isFallback }) => isFallback === true) ||

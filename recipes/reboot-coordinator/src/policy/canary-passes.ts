@@ -67,8 +67,8 @@ function evidenceOf(host: FleetHost, now: number): CanaryPass[] {
   return evidence;
 }
 
-function contradicts({ at, version, packages }: FailureRecord, pass: CanaryPass): boolean {
-  if (at < pass.updatedAt || version === undefined) return false;
+function contradicts({ at, version, packages, isLocal }: FailureRecord, pass: CanaryPass): boolean {
+  if (at < pass.updatedAt || version === undefined || isLocal) return false;
   const passed = passedUpdate(pass);
   if (passed.kind === 'packages') return passed.packages.some((one) => packages?.includes(one));
   return passed.kind === 'unnamed' || passed.name === version;

@@ -165,8 +165,8 @@ export class FleetGroup {
    * Returns whether a failure counts toward halting the rollout. It doesn't if blocking the update
    * is enough, so that the group can continue with newer updates.
    */
-  countsForBreaker({ isFallback, version }: FailureRecord): boolean {
-    if (isFallback === true) return false;
+  countsForBreaker({ isFallback, isLocal, version }: FailureRecord): boolean {
+    if (isFallback === true || isLocal === true) return false;
     const isHandled = version !== undefined && isHandledByBlock(this.canaryRole, version);
     if (!isHandled || this.policy?.breakAfter !== undefined) return true;
     // Blocking a version can't hold back a host that doesn't know its next version.

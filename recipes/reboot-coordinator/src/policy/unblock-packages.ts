@@ -3,7 +3,7 @@
  * it.
  */
 
-import { canaryPeriodsOf, healthyMsOf } from './canary-passes.ts';
+import { healthyMsOf } from './canary-passes.ts';
 import type { FleetState } from './fleet-state.ts';
 import { retestablePackages } from './records/blocks-and-halts.ts';
 import { policyDefaults } from './records/policy-settings.ts';
@@ -48,7 +48,7 @@ function retestedPackages(fleet: FleetState, failure: FailureRecord, now: number
   const host = fleet.hosts.get(failure.host);
   const retesting = host?.record.retesting;
   if (host === undefined || retesting === undefined) return [];
-  const forMs = canaryPeriodsOf(fleet, host.record.group).at(-1) ?? policyDefaults.canaryForMs;
+  const forMs = fleet.survey(now).periodsOf(host.record.group).at(-1) ?? policyDefaults.canaryForMs;
   const healthyMs = healthyMsOf(host, Math.max(retesting.since, failure.at), now) ?? -1;
   if (healthyMs < forMs) return [];
   return retestablePackages(failure).filter((one) => retesting.packages.includes(one));

@@ -8,10 +8,12 @@ import type {
 } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
+import { policyDefaults } from '../../policy/records/policy-settings.ts';
 import { restartServices } from '../host/needrestart.ts';
 import { isSinceBoot, packageObstacle } from '../host/package-state.ts';
 import { apt } from './apt.ts';
 import type { DetachedJob } from './detached-job.ts';
+import { findFullDisk } from './full-disk.ts';
 import { installCommand } from './install-command.ts';
 import type { InstalledVersions } from './installed-versions.ts';
 import type { PackageSystem } from './package-system.ts';
@@ -31,7 +33,6 @@ export interface InstallerOptions {
   readonly now?: (() => number) | undefined;
 }
 
-const refreshEveryMs = 3_600_000;
 const retryMs = 5 * 60_000;
 /**
  * How long the package manager must have been idle before we check for updates. Checking acquires
@@ -65,6 +66,8 @@ export class LinuxInstaller implements Installer {
    * has just cleared, because an ordinary wait would otherwise look like a failure to list updates.
    */
   #postponedBy: Obstacle | undefined;
+  /** Whether the last installation failed on a disk that has been full ever since. */
+  #lacksSpace = false;
 
   constructor(options: InstallerOptions) {
     this.#options = options;
@@ -91,7 +94,7 @@ export class LinuxInstaller implements Installer {
       if (signal.aborted) return { packages: [], fault: 'aborted' };
       this.#fault = this.#wasRefreshOk ? undefined : fault;
       this.#wasRefreshOk = fault === undefined;
-      this.#refreshAt = now() + (fault === undefined ? refreshEveryMs : retryMs);
+      this.#refreshAt = now() + (fault === undefined ? policyDefaults.updateCheckMs : retryMs);
       this.#listed = undefined;
     }
     const blockedPackages = this.#blocked;
@@ -117,7 +120,17 @@ export class LinuxInstaller implements Installer {
     return this.#options.versions.reportRollbacks(report, signal);
   }
 
-  async install({ grant, packages = [] }: HookFacts, signal: AbortSignal): Promise<InstallResult> {
+  async install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult> {
+    const result = await this.#install(facts, signal);
+    if (result.isDone || signal.aborted) return result;
+    const fullDisk = await findFullDisk(this.#options.root);
+    this.#lacksSpace = fullDisk !== undefined;
+    return this.#lacksSpace
+      ? { ...result, why: `${fullDisk}; ${result.why}`, isDiskFull: true }
+      : result;
+  }
+
+  async #install({ grant, packages = [] }: HookFacts, signal: AbortSignal): Promise<InstallResult> {
     const { system, job, versions, env, restartsServices } = this.#options;
     this.#listed = undefined;
     try {
@@ -145,9 +158,24 @@ export class LinuxInstaller implements Installer {
     this.#postponedBy = undefined;
     if (await this.isRunning())
       return { cause: 'installing', why: 'an installation from an earlier slot is still running' };
+    const ofPackages = await packageObstacle(this.#options.root);
+    if (ofPackages?.cause === 'installing') return ofPackages;
     return (
-      (await packageObstacle(this.#options.root)) ?? (await this.#recentActivity()) ?? postponedBy
+      (await this.#diskObstacle(ofPackages)) ??
+      ofPackages ??
+      (await this.#recentActivity()) ??
+      postponedBy
     );
+  }
+
+  /** After a failed installation, neither a retry nor a repair can work until there is space. */
+  async #diskObstacle(unfinished: Obstacle | undefined): Promise<Obstacle | undefined> {
+    if (!this.#lacksSpace && unfinished === undefined) return undefined;
+    const fullDisk = await findFullDisk(this.#options.root);
+    this.#lacksSpace &&= fullDisk !== undefined;
+    if (fullDisk === undefined) return undefined;
+    const why = `${fullDisk}, so free up space there${unfinished ? ` first: ${unfinished.why}` : ' to install updates'}`;
+    return { cause: 'half-installed', why };
   }
 
   async #recentActivity(): Promise<Obstacle | undefined> {

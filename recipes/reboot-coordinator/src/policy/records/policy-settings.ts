@@ -136,6 +136,8 @@ export const policyDefaults = {
    * apt's timers run daily.
    */
   headStartMsMax: 24 * 3_600_000,
+  /** How often an agent that installs updates checks for them. */
+  updateCheckMs: 3_600_000,
   /** How long a request to reboot outside the maintenance windows lasts. */
   ignoresWindowsForMs: 3_600_000,
   retryAfterMs: 5 * 60_000,

@@ -192,6 +192,8 @@ export interface Grant {
 export interface Failure {
   readonly at: number;
   readonly reason: string;
+  /** Set if an installation failed on a full disk, which says little about the update. Added in 1.6. */
+  readonly isLocal?: boolean | undefined;
   /** The version that failed. Too many failures block the version. */
   readonly version?: string | undefined;
 }

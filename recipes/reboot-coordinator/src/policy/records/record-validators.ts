@@ -61,6 +61,7 @@ const sharedBackend: FieldsOf<SharedBackend> = {
 const failure: FieldsOf<Failure> = {
   at: time,
   reason: anyText,
+  isLocal: optional(flag),
   version: optional(text),
 };
 

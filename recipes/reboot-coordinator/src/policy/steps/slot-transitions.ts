@@ -323,19 +323,21 @@ export interface SlotFailure extends EventContext {
   readonly isInService: boolean;
   /**
    * `update`: the failure counts toward the group's circuit breaker, and against the version or
-   * packages. `kernel`: a kernel failed its trial boot, which blocks it.
+   * packages. `kernel`: a kernel failed its trial boot, which blocks it. `disk`: an installation ran
+   * out of space, which counts only once another host has failed too.
    */
-  readonly blames: 'update' | 'kernel' | 'nothing';
+  readonly blames: 'update' | 'kernel' | 'disk' | 'nothing';
 }
 
 export function markFailed(host: RegisteredHost, what: SlotFailure): Step {
   const was = requireSlot(host, what.grant);
   const { at, reason, isInService } = what;
   const counted = countedFailure(host, what);
-  const failure = { at, reason, version: counted?.version };
+  const isLocal = counted?.isLocal;
+  const failure = isLocal ? { at, reason, isLocal } : { at, reason, version: counted?.version };
   // End the canary period once the update is blamed, so that it isn't blamed again after an
   // operator unblocks it.
-  const trying = counted === undefined ? host.trying : undefined;
+  const trying = counted === undefined || isLocal ? host.trying : undefined;
   const phase: Phase = isInService
     ? { kind: 'failed', since: at, failure }
     : nextPhase(was, { kind: 'broken', failure }, at);
@@ -387,11 +389,9 @@ function countedFailure(
   { reason, blames, ...context }: Pick<SlotFailure, 'at' | 'reason' | 'blames' | 'isPaused'>,
 ): Step['failure'] {
   if (blames === 'nothing') return undefined;
-  return blame(
-    host,
-    { kind: blames === 'kernel' ? 'trial-failed' : 'slot-failed', reason },
-    context,
-  );
+  const kind = blames === 'kernel' ? 'trial-failed' : 'slot-failed';
+  const failure = blame(host, { kind, reason }, context);
+  return failure && blames === 'disk' ? { ...failure, isLocal: true } : failure;
 }
 
 interface ForcedRelease extends EventContext {

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import promises from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import { test } from 'node:test';
+import { FakeRoot } from '../../../test/support/fake-root.ts';
+import { findFullDisk } from './full-disk.ts';
+import { installCommand } from './install-command.ts';
+import { LinuxInstaller } from './linux-installer.ts';
+
+/** Returns a host whose kernel and initramfs take 60 MB, and the free space on its disks. */
+async function hostWith(t, disks) {
+  const root = new FakeRoot(t);
+  for (const name of ['vmlinuz-6.1', 'initrd.img-6.1']) {
+    root.write(`boot/${name}`);
+    await promises.truncate(`${root.path}/boot/${name}`, 30_000_000);
+  }
+  const { mock } = t.mock.method(promises, 'statfs', async (path) => {
+    const {
+      megabytes = 9_000,
+      files = 1e6,
+      ffree = files,
+    } = disks[path.slice(root.path.length)] ?? {};
+    return { bsize: 1_000_000, blocks: 10_000, bfree: megabytes, files, ffree };
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+  });
+  return root;
+}
+
+for (const [what, disks, expected] of [
+  [
+    'a /boot without room for a kernel',
+    { '/boot': { megabytes: 59 } },
+    '/boot has only 59 MB free',
+  ],
+  ['a small /boot with room for one', { '/boot': { megabytes: 61 } }, undefined],
+  ['a full /var', { '/var': { megabytes: 3 } }, '/var has only 3 MB free'],
+  ['a lack of inodes', { '/usr': { ffree: 2 } }, '/usr has only 2 free inodes'],
+  ['a file system without inodes', { '/': { files: 0 } }, undefined],
+]) {
+  test(`${what} ${expected ? 'counts' : 'does not count'} as a full disk`, async (t) => {
+    assert.equal(await findFullDisk((await hostWith(t, disks)).path), expected);
+  });
+}
+
+test('a full disk is only reported after a failed installation, and until there is space', async (t) => {
+  const disks = { '/boot': { megabytes: 1 } };
+  const installer = new LinuxInstaller({
+    system: installCommand('true', process.env),
+    job: {
+      run: async () => ({ code: 1, outputTail: 'No space left on device', startedAt: 0 }),
+      isRunning: async () => false,
+    },
+    versions: { note: async () => {}, missingAmong: async () => [] },
+    root: (await hostWith(t, disks)).path,
+    env: {},
+  });
+  const install = () => installer.install({ grant: '1', packages: ['linux=2'] }, t.signal);
+  assert.equal(await installer.obstacle(), undefined);
+  const { isDiskFull, why } = await install();
+  assert.deepEqual([isDiskFull, why.split(';')[0]], [true, '/boot has only 1 MB free']);
+  assert.match((await installer.obstacle()).why, /^\/boot has only 1 MB free/);
+  disks['/boot'].megabytes = 100;
+  assert.equal(await installer.obstacle(), undefined);
+  assert.equal((await install()).isDiskFull, undefined, 'the wording of the error is no evidence');
+});
