@@ -41,6 +41,7 @@ export interface StatusView {
 interface Page extends StatusView {
   /** The lines that describe the incidents. They come first, and later lines refer to them. */
   readonly lead: readonly string[];
+  readonly policies: readonly GroupStatus['policy'][];
 }
 
 export function statusLines(status: FleetStatus, options: StatusView): string[] {
@@ -48,7 +49,8 @@ export function statusLines(status: FleetStatus, options: StatusView): string[] 
   const incidents = (status.incidents ?? [])
     .filter(({ group }) => group === undefined || byGroup.has(group))
     .slice(0, options.shownMax);
-  const view = { ...options, lead: incidents.flatMap((one) => incidentLines(one, status)) };
+  const lead = incidents.flatMap((one) => incidentLines(one, status));
+  const view = { ...options, lead, policies: status.groups.map(({ policy }) => policy) };
   return [
     ...fleetLines(status, view),
     ...status.groups.flatMap((group) => [
@@ -126,7 +128,7 @@ function groupLines(
   hosts: readonly HostStatus[],
   view: Page,
 ): string[] {
-  const { colors, shownMax, lead } = view;
+  const { colors, shownMax, lead, policies } = view;
   const { at } = status;
   const holders = hosts.filter(({ grant }) => grant !== undefined);
   const notUp = group.taken > group.slots ? group.taken - holders.length : 0;
@@ -143,7 +145,6 @@ function groupLines(
   ];
   const lines = [`${colors.bold(printableText(group.name))}: ${parts.join(', ')}`];
   if (group.heldBack !== undefined) lines.push(colors.yellow(printableText(`  ${group.heldBack}`)));
-  const policies = status.groups.map(({ policy }) => policy);
   const hints = [
     firstOf(group.problems, 'unseen-balancer'),
     // FleetLock clients report no versions, so a canary would not protect them.

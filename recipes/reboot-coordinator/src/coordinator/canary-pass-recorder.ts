@@ -1,6 +1,7 @@
 import { type CallOptions, op } from '@lockstep/client';
 import { passesOf } from '../policy/canary-passes.ts';
 import type { Fleet } from '../policy/fleet.ts';
+import type { FleetGroup } from '../policy/fleet-group.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /**
@@ -20,14 +21,21 @@ export class CanaryPassRecorder {
   }
 
   /**
-   * Updates each group's record of canary passes.
+   * Updates the records of canary passes: of all groups if that is due, and otherwise only of those
+   * that are about to get a slot.
    * @returns the revision of the last write; undefined if all records were up to date.
    */
-  async write(fleet: Fleet, now: number, call: CallOptions): Promise<number | undefined> {
+  async write(
+    fleet: Fleet,
+    granted: readonly FleetGroup[],
+    now: number,
+    call: CallOptions,
+  ): Promise<number | undefined> {
     const { client, keys } = this.#store;
-    const found = [...fleet.groups.values()].map((group) => ({
+    const isDue = now >= this.dueAt;
+    const found = [...(isDue ? fleet.groups.values() : new Set(granted))].map((group) => ({
       key: keys.passes(group.name),
-      ...passesOf(fleet, group, now),
+      ...passesOf(group, fleet.survey(now).periodsOf(group.name), now),
     }));
     let revision: number | undefined;
     for (const { key, toRecord: passes } of found) {
@@ -35,7 +43,10 @@ export class CanaryPassRecorder {
       const reply = await client.txn({ success: [op.put(key, JSON.stringify({ passes }))] }, call);
       revision = reply.header.revision;
     }
-    this.dueAt = Math.min(now + checkEveryMs, ...found.map(({ nextAt }) => nextAt));
+    this.dueAt = Math.min(
+      isDue ? now + checkEveryMs : this.dueAt,
+      ...found.map(({ nextAt }) => nextAt),
+    );
     return revision;
   }
 }

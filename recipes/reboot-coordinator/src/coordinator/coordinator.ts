@@ -199,7 +199,8 @@ export class Coordinator {
       this.#clock.fault === undefined &&
       (decision.grants.length > 0 || now >= this.#passes.dueAt)
     ) {
-      const recordedAt = await this.#passes.write(fleet, this.circumstances.now, { signal });
+      const granted = decision.grants.map(({ host }) => fleet.group(host.record.group));
+      const recordedAt = await this.#passes.write(fleet, granted, now, { signal });
       if (recordedAt !== undefined) return this.#continueAt(recordedAt);
     }
     const grantedAt = await this.#decisions.grant(decision.grants, seen);

@@ -6,8 +6,6 @@
 
 import type { FleetGroup } from './fleet-group.ts';
 import { availabilityOf, type FleetHost } from './fleet-host.ts';
-import type { FleetState } from './fleet-state.ts';
-import { policyDefaults } from './records/policy-settings.ts';
 import type { CanaryPass, FailureRecord } from './records/record-types.ts';
 import { passedUpdate } from './records/update.ts';
 import { isClockPaused } from './steps/healthy-time.ts';
@@ -17,16 +15,6 @@ import { isClockPaused } from './steps/healthy-time.ts';
  * to count as evidence for it.
  */
 const passesMax = 30;
-
-/** Returns the lengths of the canary periods for which the hosts of this group test updates, shortest first. */
-export function canaryPeriodsOf({ groups }: FleetState, name: string): number[] {
-  const periods = [...groups.values()].flatMap(({ name: follower, policy }) =>
-    policy?.canary !== undefined && (policy.canary === name || follower === name)
-      ? [policy.canaryForMs ?? policyDefaults.canaryForMs]
-      : [],
-  );
-  return [...new Set(periods)].sort((a, b) => a - b);
-}
 
 /** Returns how long a host has been healthy with an update that it got at this time; undefined if it is down. */
 export function healthyMsOf(host: FleetHost, updatedAt: number, now: number): number | undefined {
@@ -83,8 +71,8 @@ export interface GroupPasses {
   readonly nextAt: number;
 }
 
-export function passesOf(fleet: FleetState, group: FleetGroup, now: number): GroupPasses {
-  const periods = canaryPeriodsOf(fleet, group.name);
+/** @param periods the canary periods for which the group's hosts test updates, shortest first. */
+export function passesOf(group: FleetGroup, periods: readonly number[], now: number): GroupPasses {
   const periodsPassed = ({ healthyMs }: CanaryPass): number =>
     periods.filter((ms) => ms <= healthyMs).length;
   const best = new Map<string, CanaryPass>();

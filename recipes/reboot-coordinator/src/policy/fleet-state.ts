@@ -1,5 +1,6 @@
 import type { BlockedVersions } from './blocked-versions.ts';
 import type { Schedule } from './calendar/schedule.ts';
+import type { CanarySurvey } from './canary-survey.ts';
 import type { FleetGroup } from './fleet-group.ts';
 import type { FleetHost } from './fleet-host.ts';
 import type { FleetKeys } from './records/keys.ts';
@@ -26,4 +27,5 @@ export interface FleetState {
   readonly members: ReadonlyMap<string, FleetHost>;
   readonly holders: readonly FleetHost[];
   group(name: string): FleetGroup;
+  survey(now: number): CanarySurvey;
 }

@@ -1,5 +1,6 @@
 import { BlockedVersions } from './blocked-versions.ts';
 import { Schedule } from './calendar/schedule.ts';
+import { CanarySurvey } from './canary-survey.ts';
 import { FleetGroup } from './fleet-group.ts';
 import { availabilityOf, type FleetHost, silentFrom } from './fleet-host.ts';
 import type { QueueEntry } from './host-queue.ts';
@@ -49,6 +50,8 @@ export class Fleet {
   readonly zones = new Map<string, SlotUsage>();
   readonly groups = new Map<string, FleetGroup>();
   readonly members = new Map<string, FleetHost>();
+  /** The hosts that hold a slot, by ID. */
+  readonly holding = new Map<string, FleetHost>();
   /** Hosts that have left permanently, by ID. */
   readonly left = new Map<string, FleetHost>();
   /** Hosts whose agent is not connected, or was not when their record was last written, by ID. */
@@ -71,6 +74,7 @@ export class Fleet {
    */
   readonly #annotations = new Map<string, Annotations>();
   #wokenAt = Number.NEGATIVE_INFINITY;
+  #survey: { readonly at: number; readonly found: CanarySurvey } | undefined;
 
   constructor(keys: FleetKeys) {
     this.keys = keys;
@@ -82,7 +86,7 @@ export class Fleet {
 
   /** The hosts that hold a slot. */
   get holders(): FleetHost[] {
-    return [...this.groups.values()].flatMap(({ holders }) => [...holders.values()]);
+    return [...this.holding.values()];
   }
 
   group(name: string): FleetGroup {
@@ -94,10 +98,18 @@ export class Fleet {
     return group;
   }
 
+  /** Returns what the canaries know at this time. All callers share it until a record changes. */
+  survey(now: number): CanarySurvey {
+    if (this.#survey?.at !== now)
+      this.#survey = { at: now, found: new CanarySurvey(this.groups, now) };
+    return this.#survey.found;
+  }
+
   /** Applies a change of one key; `value` is undefined if the key was deleted. */
   apply(key: string, value: string | undefined, revision: number): void {
     const what = this.keys.read(key);
     if (what === undefined) return;
+    this.#survey = undefined;
     this.unreadable.delete(key);
     this.pauseEnds.delete(key);
     try {
@@ -266,6 +278,7 @@ export class Fleet {
       this.#tally(host, group, counted.use, -1);
       group.hosts.delete(id);
       group.holders.delete(id);
+      this.holding.delete(id);
       group.later.delete(id);
       group.runs.delete(id);
       if (counted.waiting !== undefined) group.queue(record.zone ?? '').delete(counted.waiting);
@@ -276,8 +289,10 @@ export class Fleet {
       return;
     }
     group.hosts.set(id, host);
-    if (holdsSlot(host.phase)) group.holders.set(id, host);
-    else if (isRun(host.phase)) group.runs.set(id, host);
+    if (holdsSlot(host.phase)) {
+      group.holders.set(id, host);
+      this.holding.set(id, host);
+    } else if (isRun(host.phase)) group.runs.set(id, host);
     if (record.member !== undefined) this.members.set(id, host);
     if (record.leftAt !== undefined) this.left.set(id, host);
     const isAbsent = record.via === 'agent' && host.alive === undefined;

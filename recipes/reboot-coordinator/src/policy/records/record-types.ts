@@ -78,6 +78,8 @@ export interface RebootRequest {
   /** Set if the slot is for `lockstep reboot run`. Added in 1.5. */
   readonly run?: RunRequest | undefined;
   readonly at: number;
+  /** When a newer kernel or package last joined the request. Added in 1.6. */
+  readonly changedAt?: number | undefined;
   /**
    * The revision that determines the host's place in the queue. Defaults to the record's own
    * revision.

@@ -85,6 +85,7 @@ const lastRun: FieldsOf<LastRun> = {
 const rebootRequest: FieldsOf<RebootRequest> = {
   run: optional(record(runRequest)),
   at: time,
+  changedAt: optional(time),
   place: optional(count),
   reason: anyText,
   isOfSource: optional(flag),

@@ -3,7 +3,7 @@
  * another host is testing an update, and otherwise becomes the canary itself.
  */
 
-import { healthyMsOf, passesOf } from '../canary-passes.ts';
+import { healthyMsOf } from '../canary-passes.ts';
 import { availabilityOf, type FleetHost, isConnected, nameOf } from '../fleet-host.ts';
 import { holdsSlot, isRun, requestOf } from '../records/host-phases.ts';
 import { kernelsAmong } from '../records/package-lists.ts';
@@ -12,7 +12,7 @@ import type { CanaryPass, HostRecord } from '../records/record-types.ts';
 import { withoutRun } from '../records/stored-host.ts';
 import { kernelUpdate, passedUpdate, requestedUpdate, type Update } from '../records/update.ts';
 import { canaryDownReason, canaryWait, waitForCanary } from './canary-reasons.ts';
-import { firstCanaryWaitReason } from './first-canary.ts';
+import { firstCanaryWaitReason, soleHostWaitReason } from './first-canary.ts';
 import type { CanaryResult, HostContext } from './rule-context.ts';
 import { type Block, lastingReason } from './wait-reason.ts';
 
@@ -38,10 +38,13 @@ export function canaryWaitReason(given: HostContext): Block | undefined {
   if (kind === 'packages') {
     const result = cached('packages', () => packageResult(what));
     if (packages.every((one) => result.packages?.has(one))) return undefined;
-    if (result.block !== undefined || canary !== group.name)
-      return result.block ?? headStartReason(what, at);
+    if (result.block !== undefined) return result.block;
     const find = (): CanaryResult => ({ block: firstCanaryWaitReason(what, update, forMs) });
-    return cached(`kernels ${kernelsAmong(packages)}`, find).block;
+    const block =
+      canary === group.name
+        ? cached(`kernels ${kernelsAmong(packages)}`, find).block
+        : headStartReason(what, at);
+    return block ?? soleHostWaitReason(what, update);
   }
   if (kind === 'kernel' && name !== undefined)
     return cached(`version ${name}`, () => ({ block: versionWaitReason(what, name) })).block;
@@ -81,19 +84,20 @@ function passesIn(
 ): CanaryPass[] {
   return [...new Set(names)]
     .flatMap((name) => fleet.groups.get(name) ?? [])
-    .flatMap((group) => passesOf(fleet, group, now).all)
+    .flatMap((group) => fleet.survey(now).passesIn(group))
     .filter((pass) => pass.healthyMs >= forMs && passedUpdate(pass).kind === kind);
 }
 
 function versionWaitReason(what: CanaryContext, target: string): Block | undefined {
   const { group, canary, forMs, now } = what;
+  const hasPassed = passesIn(what, [canary], 'kernel').some(({ version }) => version === target);
+  // Within its own group, a canary that is down already counts against the limit.
+  if (hasPassed && canary === group.name) return undefined;
   const hosts = othersIn(what, canary);
   const running = hosts.filter(({ record }) => record.version === target);
   const down = running.find((host) => availabilityOf(host) === 'lost');
-  const hasPassed = passesIn(what, [canary], 'kernel').some(({ version }) => version === target);
-  // Within its own group, a canary that is down already counts against the limit.
-  if (hasPassed && (down === undefined || canary === group.name)) return undefined;
   if (down !== undefined) return canaryDownReason(down);
+  if (hasPassed) return undefined;
   const healthyMs = highest(running.map((host) => healthyMsOf(host, 0, now)));
   if (Number.isFinite(healthyMs))
     return canaryWait(`canary group ${canary} is still testing ${target}`, now + forMs - healthyMs);
@@ -101,9 +105,12 @@ function versionWaitReason(what: CanaryContext, target: string): Block | undefin
   const holder = [...running, ...coming.filter(({ phase }) => !isRun(phase))].find(({ phase }) =>
     holdsSlot(phase),
   );
+  const update = kernelUpdate(target);
   if (canary === group.name)
     return (
-      waitForCanary(holder, target) ?? firstCanaryWaitReason(what, kernelUpdate(target), forMs)
+      waitForCanary(holder, target) ??
+      firstCanaryWaitReason(what, update, forMs) ??
+      soleHostWaitReason(what, update)
     );
   if (holder !== undefined && isRun(holder.phase)) return waitForCanary(holder, target);
   const message = `no host in canary group ${canary} is running ${target} yet`;

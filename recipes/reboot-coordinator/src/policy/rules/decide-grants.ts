@@ -51,10 +51,9 @@ export function decide(fleet: Fleet, what: Circumstances): Decision {
   const wake = (at: number | undefined): void => {
     if (at !== undefined) wakeAt = Math.min(wakeAt ?? at, at);
   };
-  const closed = new Set<FleetGroup>();
-  const waiting = [...fleet.groups.values()].filter((group) => {
+  const queued = [...fleet.groups.values()].flatMap((group) => {
     wake(fleet.wake(group, what.now));
-    return [...group.queues.values()].some(({ length }) => length > 0);
+    return headOf(group) ?? [];
   });
   try {
     // Someone is waiting for each run, so runs go before reboots.
@@ -63,13 +62,14 @@ export function decide(fleet: Fleet, what: Circumstances): Decision {
       undo.push(simulateGrant(fleet, { group, host, now: what.now }));
       if (grants.length === grantsMax) break;
     }
-    while (grants.length < grantsMax && waiting.length > closed.size) {
+    const reboots = eligibleReboots(fleet, queued, what, wake);
+    while (grants.length < grantsMax && queued.length > 0) {
       const held = fleetWaitReasons({ ...what, fleet, ignored: busyOnly }).filter((reason) =>
         stillApplies(reason, what),
       );
       for (const { until } of held) wake(until);
       if (held.length > 0) break;
-      const next = nextCandidate(fleet, { waiting, closed, what, wake });
+      const next = reboots.next().value;
       if (next === undefined) break;
       const { group, host, one } = next;
       grants.push({ host, ...slotDeadlines(fleet, { group, host }, what.now) });
@@ -81,25 +81,23 @@ export function decide(fleet: Fleet, what: Circumstances): Decision {
   return { grants, wakeAt };
 }
 
-interface GrantSearch {
-  readonly waiting: readonly FleetGroup[];
-  /** Groups that get no further grants in this decision. */
-  readonly closed: Set<FleetGroup>;
-  readonly what: Circumstances;
-  readonly wake: (at: number | undefined) => void;
+type Wake = (at: number | undefined) => void;
+
+/** A place in one of a group's queues. */
+interface Queued {
+  readonly group: FleetGroup;
+  readonly one: QueueEntry;
 }
 
-interface GrantCandidate {
-  readonly group: FleetGroup;
+interface GrantCandidate extends Queued {
   readonly host: FleetHost;
-  readonly one: QueueEntry;
 }
 
 /** Yields the runs that may get a slot, oldest first. Each is evaluated after the previous one's grant. */
 function* eligibleRuns(
   fleet: Fleet,
   what: Circumstances,
-  wake: GrantSearch['wake'],
+  wake: Wake,
 ): Generator<Omit<GrantCandidate, 'one'>> {
   const runs = [...fleet.groups.values()].flatMap((group) => [...group.runs.values()]);
   for (const host of runs.sort((a, b) => a.phase.since - b.phase.since)) {
@@ -120,22 +118,41 @@ function* eligibleRuns(
   }
 }
 
-function nextCandidate(
+/** Returns the first entry of a group's queues, unless its slots are all in use. */
+function headOf(group: FleetGroup): Queued | undefined {
+  if (group.usage.busy > 0 && group.usage.busy >= group.slots) return undefined;
+  let one: QueueEntry | undefined;
+  for (const { first } of group.queues.values())
+    if (first !== undefined && (one === undefined || compareEntries(first, one) < 0)) one = first;
+  return one && { group, one };
+}
+
+/**
+ * Yields the hosts that may get a slot, in order. Each is evaluated after the previous one's grant.
+ * Neither the rules nor a grant can move a group forward, so they are applied only to the group in
+ * front.
+ */
+function* eligibleReboots(
   fleet: Fleet,
-  { waiting, closed, what, wake }: GrantSearch,
-): GrantCandidate | undefined {
-  let best: GrantCandidate | undefined;
-  for (const group of waiting) {
-    if (closed.has(group)) continue;
-    const blocks = groupWaitReasons({ ...what, fleet, group, ignored: busyOnly }).filter((reason) =>
+  queued: readonly Queued[],
+  what: Circumstances,
+  wake: Wake,
+): Generator<GrantCandidate, undefined> {
+  // In reverse, so that the next group is the last element.
+  const stack = queued.toSorted((a, b) => compareQueued(b, a));
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
+    const { group } = next;
+    const blocks = groupWaitReasons({ fleet, group, ignored: busyOnly, ...what }).filter((reason) =>
       stillApplies(reason, what),
     );
     for (const { until } of blocks) wake(until);
-    const first = firstEligible(fleet, group, { ...what, blocks, wake });
-    if (first === undefined) closed.add(group);
-    else if (best === undefined || goesBefore(first, best)) best = first;
+    const found = firstEligible(fleet, group, { blocks, wake, ...what });
+    if (found === undefined) continue;
+    const place = stack.findLastIndex((other) => compareQueued(other, found) >= 0) + 1;
+    const isFirst = place === stack.length;
+    stack.splice(place, 0, found);
+    if (isFirst) yield found;
   }
-  return best;
 }
 
 /**
@@ -145,7 +162,7 @@ function nextCandidate(
 function firstEligible(
   fleet: Fleet,
   group: FleetGroup,
-  what: Circumstances & Pick<GrantSearch, 'wake'> & { readonly blocks: readonly Block[] },
+  what: Circumstances & { readonly wake: Wake; readonly blocks: readonly Block[] },
 ): GrantCandidate | undefined {
   const canaryResults = new Map();
   const isClosed = what.blocks.length > 0;
@@ -196,10 +213,10 @@ function hasWaitingRun({ groups }: Fleet): boolean {
   return [...groups.values()].some(({ runs }) => runs.size > 0);
 }
 
-function goesBefore(a: GrantCandidate, b: GrantCandidate): boolean {
-  const of = ({ group }: GrantCandidate): number => group.policy?.priority ?? 0;
-  if (a.one.isOrdered !== b.one.isOrdered) return a.one.isOrdered;
-  return of(a) === of(b) ? compareEntries(a.one, b.one) < 0 : of(a) > of(b);
+function compareQueued(a: Queued, b: Queued): number {
+  const of = ({ group }: Queued): number => group.policy?.priority ?? 0;
+  if (a.one.isOrdered !== b.one.isOrdered) return a.one.isOrdered ? -1 : 1;
+  return of(b) - of(a) || compareEntries(a.one, b.one);
 }
 
 /**
@@ -254,12 +271,14 @@ function simulateGrant(
   group.pace = { ...group.pace, grantedAt: now };
   group.hosts.set(record.id, holding);
   group.holders.set(record.id, holding);
+  fleet.holding.set(record.id, holding);
   if (record.member !== undefined) fleet.members.set(record.id, holding);
   return () => {
     count('busy', was);
     if (one !== undefined) group.queue(zone ?? '').add(one);
     group.hosts.set(record.id, host);
     group.holders.delete(record.id);
+    fleet.holding.delete(record.id);
     fleet.pace = paces.fleet;
     group.pace = paces.group;
     if (record.member !== undefined) fleet.members.set(record.id, host);

@@ -3,6 +3,7 @@
  * while routine work only pauses it.
  */
 import type { RegisteredHost } from '../records/host-phases.ts';
+import { kernelsAmong } from '../records/package-lists.ts';
 
 const earlierVersionsMax = 10;
 
@@ -62,7 +63,15 @@ export function withVersion(
   const all = isListed
     ? earlier
     : [{ version: was, ms: 0 }, ...earlier].slice(0, earlierVersionsMax);
-  return withClockRestarted({ ...host, version, earlier: all, trying: undefined }, at);
+  const installed = isOlder(host, version, was) ? withoutKernels(host) : host.installed;
+  return withClockRestarted({ ...host, version, earlier: all, installed, trying: undefined }, at);
+}
+
+/** A host that has gone back to an older kernel no longer tests the packages of the newer one. */
+function withoutKernels({ installed }: RegisteredHost): RegisteredHost['installed'] {
+  const kernels = kernelsAmong(installed?.packages) ?? [];
+  const packages = installed?.packages.filter((one) => !kernels.includes(one)) ?? [];
+  return installed && { ...installed, packages };
 }
 
 /** Returns whether the host ran `version` before it first ran `other`. */

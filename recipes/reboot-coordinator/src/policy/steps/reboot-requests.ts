@@ -56,8 +56,14 @@ export function requestReboot(
   ] as const;
   const isSame = fields.every((name) => was[name] === request[name]);
   if (isSame && String(was.packages) === String(request.packages)) return undefined;
-  const again = { ...was, ...request, at: was.at };
+  const hasGrown = request.target !== was.target || hasNewPackages(was, request.packages);
+  const again = { ...was, ...request, at: was.at, changedAt: hasGrown ? at : was.changedAt };
   return { host: { ...host, loop, phase: { ...phase, request: again } } };
+}
+
+export function hasNewPackages(was: Request, packages: readonly string[] = []): boolean {
+  const known = new Set(was.packages);
+  return packages.some((one) => !known.has(one));
 }
 
 /**

@@ -33,7 +33,7 @@ import {
   withHealthyTimeReset,
   withVersion,
 } from './healthy-time.ts';
-import { repeatsAfter } from './reboot-requests.ts';
+import { hasNewPackages, repeatsAfter } from './reboot-requests.ts';
 import type { Step } from './step.ts';
 
 type Kind = Phase['kind'];
@@ -152,6 +152,7 @@ export function markDrained(
     target: target ?? phase.request.target,
     targetFault,
     packages,
+    ...(hasNewPackages(phase.request, packages) && { changedAt: drain.at }),
   };
   return { host: { ...host, phase: nextPhase({ ...phase, request }, { kind: 'drained', drain }) } };
 }

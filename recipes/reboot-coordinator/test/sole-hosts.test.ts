@@ -1,0 +1,114 @@
+/** A group's only host leaves the first test of an update to a group with spare hosts. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Fleet, FleetKeys, whyNot } from '../src/policy/index.ts';
+
+const minuteMs = 60_000;
+const now = Date.UTC(2027, 0, 4, 12);
+const keys = new FleetKeys();
+const own = (name, more) => ({
+  limit: { count: 1 },
+  canary: name,
+  canaryForMs: 30 * minuteMs,
+  ...more,
+});
+const order = { by: 'ann', reason: 'a sale', at: now };
+
+const waiting = (update, minutes = 0) => ({
+  state: 'waiting',
+  request: { at: now - minutes * minuteMs, reason: 'an update', isAsking: true, ...update },
+});
+const kernel = { target: 'v2' };
+const packages = (...names) => ({ packages: names });
+const installed = (minutes, ...names) => ({
+  running: { version: 'v1', since: 0 },
+  installed: { at: now - minutes * minuteMs, packages: names },
+});
+
+/** Returns why db-1 is waiting, in a fleet with two web hosts. */
+function reasonOf({ db, web = {}, records = {}, hosts = ['web-1', 'web-2'] }) {
+  const fleet = new Fleet(keys);
+  const all = { [keys.group('db')]: own('db'), [keys.group('web')]: own('web'), ...records };
+  for (const [id, fields] of [['db-1', db], [hosts[0], web], ...hosts.slice(1).map((id) => [id])]) {
+    const host = {
+      id,
+      group: id.split('-')[0],
+      via: 'agent',
+      state: 'idle',
+      since: 0,
+      version: 'v1',
+    };
+    all[keys.host(id)] = { ...host, ...fields };
+    all[keys.alive(id)] = { bootId: '1', instance: '1' };
+  }
+  for (const [key, value] of Object.entries(all)) fleet.apply(key, JSON.stringify(value), 1);
+  return whyNot(fleet, 'db-1', { now })[0].message;
+}
+
+const goes = /^it is next$/;
+const mayGet = /only host, and a group with spare hosts may also get/;
+
+for (const [what, fleet, expected] of [
+  ['waits if it sees a kernel first', { db: waiting(kernel, 59) }, mayGet],
+  ['waits if it sees a package first', { db: waiting(packages('libc=2'), 59) }, mayGet],
+  ['goes ahead after an hour', { db: waiting(kernel, 60) }, goes],
+  ['waits again for a newer kernel', { db: waiting({ ...kernel, changedAt: now }, 90) }, mayGet],
+  ['goes ahead if no group has spare hosts', { db: waiting(kernel), hosts: ['web-1'] }, goes],
+  ['goes ahead for an unnamed update', { db: waiting({ target: 'v1' }) }, goes],
+  [
+    'goes ahead if the group with spare hosts has no canary',
+    { db: waiting(kernel), records: { [keys.group('web')]: { limit: { count: 1 } } } },
+    goes,
+  ],
+  [
+    'goes ahead if it is the canary for another group',
+    { db: waiting(kernel), web: waiting(kernel), records: { [keys.group('web')]: own('db') } },
+    goes,
+  ],
+  [
+    "goes ahead at an operator's request if no other group has the update",
+    { db: waiting(kernel), records: { [keys.now('db-1')]: order } },
+    goes,
+  ],
+  [
+    'keeps waiting for a group that has requested the kernel',
+    { db: waiting(kernel, 90), web: waiting(kernel) },
+    /only host, so group web tests v2 first$/,
+  ],
+  [
+    'waits only for the packages that it shares',
+    { db: waiting(packages('libc=2', 'redis=2'), 90), web: waiting(packages('libc=2', 'nginx=2')) },
+    /group web tests libc=2 first$/,
+  ],
+  [
+    'ignores other packages',
+    { db: waiting(packages('redis=2'), 90), web: waiting(packages('nginx=2')) },
+    goes,
+  ],
+  [
+    'waits during the canary period of a shared package',
+    { db: waiting(packages('libc=2'), 90), web: installed(29, 'libc=2') },
+    /group web tests libc=2 first$/,
+  ],
+  [
+    'follows as soon as the package has passed',
+    { db: waiting(packages('libc=2')), web: installed(30, 'libc=2') },
+    goes,
+  ],
+  [
+    'names a pause in the other group',
+    { db: waiting(kernel, 90), web: waiting(kernel), records: { [keys.groupPause('web')]: order } },
+    /tests v2 first, but group "web" is paused by ann/,
+  ],
+  [
+    'names a closed window in the other group',
+    {
+      db: waiting(kernel, 90),
+      web: waiting(kernel),
+      records: { [keys.group('web')]: own('web', { windows: ['Sun 02:00-04:00'] }) },
+    },
+    /tests v2 first, but .*window/,
+  ],
+]) {
+  test(`a group's only host ${what}`, () => assert.match(reasonOf(fleet), expected));
+}
