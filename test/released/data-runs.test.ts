@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Agent, Coordinator, Operator } from '@lockstep/reboot-coordinator';
 import { IncidentFilter } from '../../recipes/reboot-coordinator/src/node/server/incident-filter.ts';
+import { until } from '../support/processes.ts';
 import { singleRun } from './data/single-run.ts';
 import { inState, rebooted } from './data/stored-fleet.ts';
 import { compareAnswers, expectedOf, openMember } from './data/stored-member.ts';
@@ -58,11 +59,14 @@ for (const release of releasesSince('1.5.0')) {
     test('a fix runs in the slot of a host that a run has broken', limit, async (t) => {
       const { operator, outcomeOf } = await openFleet(t, release);
       const fix = singleRun('fix');
-      const check = async () => {
-        if (fix.state.stage === 'started') fix.state.stage = 'exited';
-        return { isGreen: fix.state.stage === 'exited', why: 'port 443 is closed' };
-      };
-      assert.deepEqual(await outcomeOf('broken', fix, { check }), { kind: 'done' });
+      const check = async () => ({
+        isGreen: fix.state.stage === 'exited',
+        why: 'port 443 is closed',
+      });
+      const outcome = outcomeOf('broken', fix, { check });
+      await until('the fix starts', () => fix.state.stage === 'started');
+      fix.state.stage = 'exited';
+      assert.deepEqual(await outcome, { kind: 'done' });
       await inState(operator, 'broken', 'done');
     });
 

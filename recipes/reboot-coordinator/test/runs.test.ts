@@ -78,13 +78,16 @@ test('a run pauses the canary period', async (t) => {
   assert.equal(second.running, 'v2');
 });
 
-for (const isServing of [false, true]) {
-  test(`hotfixes go one at a time when all hosts are ${isServing ? 'unhealthy' : 'out of rotation'}`, async (t) => {
+for (const [state, how, expected] of [
+  ['unhealthy', 'one at a time', [1, 1, 1]],
+  ['out of rotation', 'all at once', [3, 3, 3]],
+]) {
+  test(`hotfixes go ${how} when all hosts are ${state}`, async (t) => {
     const { fleet, machines } = await start(t);
     const { isReady } = machines[0].habits;
     for (const machine of machines) {
       machine.failChecks('expired certificate');
-      if (!isServing) machine.habits.isReady = notReady;
+      if (state === 'out of rotation') machine.habits.isReady = notReady;
     }
     await fleet.pass(30_000);
     const holders = [];
@@ -100,10 +103,7 @@ for (const isServing of [false, true]) {
     await fleet.pass(2 * minuteMs);
     assert.deepEqual(
       [holders, callers.map(({ reply }) => reply.kind)],
-      [
-        [1, 1, 1],
-        ['done', 'done', 'done'],
-      ],
+      [expected, ['done', 'done', 'done']],
     );
   });
 }
@@ -140,18 +140,6 @@ test('a host that an update has broken is drained for a fix in the slot that it 
     [useless.reply.kind, fix.reply.kind, fleet.monitor.released],
     ['failed', 'done', ['1']],
   );
-});
-
-test('a fix need not wait for the checks of an interrupted run to time out', async (t) => {
-  const { fleet, first, second } = await start(t);
-  const bad = first.runs.start({ ms: 0, does: () => first.failChecks('broken') });
-  await fleet.pass(5_000);
-  const waiting = second.runs.start();
-  await fleet.pass(10_000);
-  bad.isAbandoned = true;
-  const fix = first.runs.start({ ms: 0, does: () => first.failChecks(undefined) });
-  await fleet.pass(30_000);
-  assert.deepEqual([fix.reply.kind, waiting.reply.kind], ['done', 'rejected']);
 });
 
 test('a forgotten shell raises an alert, and stays drained even if its slot is released', async (t) => {

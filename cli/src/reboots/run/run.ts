@@ -17,7 +17,8 @@ export const run = defineCommand({
   help: `
 The command runs at most once, with your terminal, working directory and environment. Windows,
 pauses and canaries don't delay it. If it fails or leaves the host unhealthy, the runs that are
-waiting in the same group exit without running.
+waiting in the same group exit without running. To fix a bad deploy, deploy to all hosts again:
+the broken host goes first.
 
 The exit code is the command's own, or 121 (no slot in time), 122 (the command succeeded, but the
 host was not verified), 125 (error; nothing ran), 126 (not executable) or 127 (not found).`,

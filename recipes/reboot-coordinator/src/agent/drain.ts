@@ -4,6 +4,7 @@ import { compare } from '@lockstep/client';
 import { LinkedController, pause } from '@lockstep/client/internal';
 import { durationText } from '../policy/duration-text.ts';
 import {
+  isOutOfServiceRun,
   isRun,
   type RegisteredHost,
   type SlotHolder,
@@ -29,6 +30,7 @@ import { type AgentContext, checksOf, hookFactsOf, isInFleet, syncPolicy } from 
 import { type GiveUpReason, giveUp, yieldSlot } from './give-up-slot.ts';
 import type { HookResult, OnWait } from './host.ts';
 import { pendingUpdates } from './install-updates.ts';
+import { asSubmitted } from './local-runs.ts';
 import { manualRebootOf, whyRequestCanceled } from './manual-reboot.ts';
 import { startRun, whyRunCanceled } from './run-command.ts';
 import { obstacleFor, recordPatchIssue } from './update-poller.ts';
@@ -61,7 +63,8 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
   const services = await settings.host.services(until);
   const { report, fault, shortage } = await checkBeforeDrain(own, context);
   if (until.aborted) return;
-  if (fault !== undefined) return giveUp(own, { cause: 'fault', reason: fault }, context);
+  if (fault !== undefined && !isOutOfServiceRun(own.phase))
+    return giveUp(own, { cause: 'fault', reason: fault }, context);
   if (shortage !== undefined) return yieldSlot(own, shortage, report, context);
   if ('fault' in services) {
     const reason = `cannot determine which services are running: ${services.fault}`;
@@ -93,7 +96,10 @@ async function deferToRuns(own: SlotHolder, context: AgentContext): Promise<bool
   const [run] = await settings.host.runs.list();
   if (run === undefined) return false;
   if (run.stage !== 'waiting') await record.nextChange(settings.checkEveryMs);
-  else await advance(own, context, (host, at) => yieldToRun(host, own.phase.slot.id, run, at));
+  else
+    await advance(own, context, (host, at) =>
+      yieldToRun(host, own.phase.slot.id, asSubmitted(run, at), at),
+    );
   return true;
 }
 
@@ -151,7 +157,11 @@ async function drainAndRecheck(
   const result = await cancellation.during(drainWatchingBackends(own, cancellation, context));
   if (until.aborted) return undefined;
   if (cancellation.why !== undefined) return { cause: 'objection', reason: cancellation.why };
-  if (!result.isDone) return { cause: 'fault', reason: `draining failed: ${result.why}` };
+  if (!result.isDone) {
+    const reason = `draining failed: ${result.why}`;
+    if (!isOutOfServiceRun(own.phase)) return { cause: 'fault', reason };
+    context.settings.onEvent(reason);
+  }
   const { whyNot: reason, suspects } = await recheck(own, context);
   if (reason !== undefined) return { cause: 'objection', reason, suspects };
   const { fault, shortage = fault } = await checkLastServer(own, context, until);

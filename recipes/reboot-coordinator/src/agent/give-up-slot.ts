@@ -15,6 +15,7 @@ import {
 } from '../policy/steps/slot-transitions.ts';
 import { advance } from './advance-phase.ts';
 import { type AgentContext, newBootOf } from './context.ts';
+import { asSubmitted } from './local-runs.ts';
 import { manualRebootOf } from './manual-reboot.ts';
 import { undrainWhenReady } from './undrain.ts';
 
@@ -80,7 +81,10 @@ export async function giveUp(
   const at = nowAfter(order, context);
   const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
   await advance(own, context, (host) => {
-    const step = run === undefined ? returnSlot(host, back) : yieldToRun(host, grant, run, at);
+    const step =
+      run === undefined
+        ? returnSlot(host, back)
+        : yieldToRun(host, grant, asSubmitted(run, at), at);
     return cause === 'fault'
       ? step
       : { ...step, ...requestRerun(step.host, identity.session.leaseId) };

@@ -1,5 +1,5 @@
 /** The interface between an agent and the `lockstep reboot run` processes on its host. */
-import type { RunIdentity } from '../policy/steps/runs.ts';
+import type { RunIdentity, SubmittedRun } from '../policy/steps/runs.ts';
 
 export interface LocalRun extends RunIdentity {
   /** `started` lasts from the reply `start` until the command has exited, even if its caller dies. */
@@ -8,6 +8,17 @@ export interface LocalRun extends RunIdentity {
   readonly error?: string | undefined;
   /** Whether the caller has stopped waiting for the outcome. */
   readonly isAbandoned?: boolean | undefined;
+  /** How long ago the run was submitted. By default, when the agent first saw it. */
+  readonly submittedMsAgo?: number | undefined;
+  /** How long ago the command exited. By default, when the agent noticed. */
+  readonly exitedMsAgo?: number | undefined;
+}
+
+export function asSubmitted(
+  { id, label, submittedMsAgo = 0 }: LocalRun,
+  now: number,
+): SubmittedRun {
+  return { id, label, since: Math.round(now - submittedMsAgo) };
 }
 
 /** The last three kinds are final. After `rejected`, the command has not run. */

@@ -5,19 +5,25 @@ import {
   holdsSlot,
   isRun,
   type RegisteredHost,
-  slotOf,
   stateOf,
 } from '../policy/records/host-phases.ts';
 import type { RunRequest } from '../policy/records/record-types.ts';
 import { whyNot } from '../policy/rules/decide-grants.ts';
-import { whyRunRejected } from '../policy/rules/run-rules.ts';
-import { canRunInOwnSlot, markRunning, requestRun } from '../policy/steps/runs.ts';
+import { runObjection } from '../policy/rules/run-rules.ts';
+import {
+  canRunInOwnSlot,
+  hasUnverifiedRun,
+  markRunning,
+  requestRun,
+  type SubmittedRun,
+  unconfirmedSession,
+} from '../policy/steps/runs.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { applyRecord } from '../store/fleet-feed.ts';
 import { memberFaultOf } from '../store/member-health.ts';
 import { readBackends } from './backend-capacity.ts';
 import { type AgentContext, checkHealth, checksOf, syncPolicy } from './context.ts';
-import type { LocalRun, RunReply } from './local-runs.ts';
+import type { RunReply } from './local-runs.ts';
 
 /** Longer than a load balancer takes to reboot, or to probe an agent that has just started. */
 const undrainableMsMax = 5 * 60_000;
@@ -39,16 +45,13 @@ export async function changeRecord(
 }
 
 export class RunAdmission {
-  readonly #run: LocalRun;
-  /** When the run started waiting, on the store's clock. */
-  readonly #since: number;
+  readonly #run: SubmittedRun;
   #drainableAt: number;
   #nextLookAt = 0;
 
-  constructor(run: LocalRun, since: number) {
+  constructor(run: SubmittedRun, now: number) {
     this.#run = run;
-    this.#since = since;
-    this.#drainableAt = since;
+    this.#drainableAt = now;
   }
 
   /** Returns what to tell the caller; undefined if there is nothing new. */
@@ -68,21 +71,28 @@ export class RunAdmission {
     const hotfix = await hotfixOf(own, context);
     const neighbors = Array.from(fleet.group(own.group).hosts.values(), ({ decoded }) => decoded);
     const isHotfix = hotfix !== undefined || holdsSlot(phase);
-    const why = whyRunRejected({ since: this.#since, isHotfix }, neighbors);
-    if (why !== undefined) return { kind: 'rejected', why };
+    const waiting = { host: own.id, since: this.#run.since, isHotfix };
+    const objection = runObjection(waiting, neighbors, store.clock.now());
+    if (objection?.kind === 'waiting') await this.#holdBack(context);
+    if (objection !== undefined) return objection;
     if (!holdsSlot(phase))
       return (await this.#request(hotfix, context)) ?? waitReply(own, fleet, context);
-    if (!canRunInOwnSlot(own) || phase.slot.isRunning)
+    if (!isOpenToFix(own))
       return {
         kind: 'waiting',
         why: `this host is ${stateOf(phase)}: ${healthFailureOf(own.health)?.why ?? phase.request.reason}`,
       };
     await changeRecord(context, (host, at) =>
-      canRunInOwnSlot(host) && !slotOf(host.phase)?.isRunning
-        ? markRunning(host, phase.slot.id, this.#run, at)
-        : undefined,
+      isOpenToFix(host) ? markRunning(host, phase.slot.id, this.#run, at) : undefined,
     );
     return undefined;
+  }
+
+  /** Keeps the run's place in the queue, without letting it get a slot. */
+  async #holdBack(context: RunContext): Promise<void> {
+    this.#drainableAt = context.store.clock.now();
+    const wanted = { ...this.#run, session: unconfirmedSession, backends: undefined };
+    await changeRecord(context, (host) => requestRun(host, wanted));
   }
 
   /** Writes or refreshes the request. Returns a reply only if the host can't be drained. */
@@ -91,17 +101,22 @@ export class RunAdmission {
     const obstacle = hotfix === undefined ? await settings.host.obstacle(until) : undefined;
     const { report: backends, fault } = await readBackends(context, until);
     const why = fault ?? (obstacle?.cause === 'no-balancer' ? obstacle.why : undefined);
-    if (why !== undefined) {
+    if (why !== undefined && hotfix !== 'out-of-rotation') {
       const isLate = store.clock.now() > this.#drainableAt + undrainableMsMax;
       return { kind: isLate ? 'rejected' : 'waiting', why: `this host cannot be drained: ${why}` };
     }
     this.#drainableAt = store.clock.now();
     const member = await context.findMember();
     const session = context.identity.session.leaseId;
-    const wanted = { ...this.#run, session, since: this.#since, hotfix, backends };
+    const wanted = { ...this.#run, session, hotfix, backends };
     await changeRecord(context, (host) => requestRun({ ...host, member }, wanted));
     return undefined;
   }
+}
+
+/** A previous fix gets its verification first, which a waiting run cuts short if the checks fail. */
+function isOpenToFix(host: RegisteredHost): boolean {
+  return canRunInOwnSlot(host) && !hasUnverifiedRun(host);
 }
 
 /** Checks afresh, because the record shows a host that has recovered as down for the soak period. */

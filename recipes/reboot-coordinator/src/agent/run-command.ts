@@ -1,8 +1,12 @@
 /** The agent's steps around the command of `lockstep reboot run`, which the caller runs itself. */
 import { pause } from '@lockstep/client/internal';
-import type { RegisteredHost, SlotHolder } from '../policy/records/host-phases.ts';
+import {
+  isOutOfServiceRun,
+  type RegisteredHost,
+  type SlotHolder,
+} from '../policy/records/host-phases.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
-import { whyRunRejected } from '../policy/rules/run-rules.ts';
+import { runObjection } from '../policy/rules/run-rules.ts';
 import { markExited, markRunning } from '../policy/steps/runs.ts';
 import { advance } from './advance-phase.ts';
 import { type AgentContext, changeInSlot, hookFactsOf } from './context.ts';
@@ -28,9 +32,10 @@ export async function whyRunCanceled(
   for await (const record of store.hosts({ signal: until })) {
     if (record.group === own.group) hosts.push(decodeHost(record));
   }
-  const why = whyRunRejected({ since, isHotfix: request?.hotfix !== undefined }, hosts);
-  if (why !== undefined) await settings.host.runs.reply(run.id, { kind: 'rejected', why });
-  return why;
+  const waiting = { host: own.id, since, isHotfix: request?.hotfix !== undefined };
+  const objection = runObjection(waiting, hosts, store.clock.now());
+  if (objection !== undefined) await settings.host.runs.reply(run.id, objection);
+  return objection?.why;
 }
 
 /** Records that the command is about to start. Returns false if that is no longer allowed. */
@@ -38,7 +43,9 @@ export async function startRun(own: SlotHolder, context: AgentContext): Promise<
   const { request, slot } = own.phase;
   const run = await findRun(request.run?.id, context);
   if (run === undefined || (await whyRunCanceled(own, context)) !== undefined) return false;
-  return advance(own, context, (host, at) => markRunning(host, slot.id, run, at));
+  return advance(own, context, (host, at) =>
+    markRunning(host, slot.id, { ...run, since: request.at }, at),
+  );
 }
 
 /** Lets the caller start its command, and waits until the command has exited. */
@@ -47,15 +54,19 @@ export async function awaitCommand(own: SlotHolder, context: AgentContext): Prom
   const grant = own.phase.slot.id;
   let run = await findRun(own.lastRun?.id, context);
   if (run?.stage === 'waiting') await drainAndStart(own, run, context);
+  let exitedAt: number;
   do {
     run = await findRun(own.lastRun?.id, context);
+    exitedAt = Math.round(store.clock.now() - (run?.exitedMsAgo ?? 0));
     // The pause after the exit lets a shutdown that the command has started stop the agent.
     await pause(store.client.clock, settings.checkEveryMs, until);
     if (until.aborted) return;
   } while (run?.stage === 'started' || (await settings.host.isGoingDown()));
   if (run?.stage === 'waiting') return;
   settings.onEvent(`${run?.error ?? 'the command has exited'}; running checks`);
-  await changeInSlot(grant, context, (host, at) => markExited(host, grant, run?.error, at));
+  await changeInSlot(grant, context, (host, at) =>
+    markExited(host, grant, { error: run?.error, exitedAt }, at),
+  );
 }
 
 /** A failed host may be serving traffic, and so may one that was undrained during a store outage. */
@@ -72,7 +83,8 @@ async function drainAndStart(
     if (!result.isDone) {
       const why = `draining failed: ${result.why}`;
       // The command may be what repairs a failed host's drain.
-      if (!hasFailed) return host.runs.reply(id, { kind: 'rejected', why });
+      if (!hasFailed && !isOutOfServiceRun(own.phase))
+        return host.runs.reply(id, { kind: 'rejected', why });
       onEvent(why);
     }
   }

@@ -7,12 +7,12 @@ import {
   requestOf,
   slotOf,
 } from '../policy/records/host-phases.ts';
-import { hasUnverifiedRun, markRunFailed, withdrawRun } from '../policy/steps/runs.ts';
+import { hasUnverifiedRun, withdrawRun, withRunResult } from '../policy/steps/runs.ts';
 import { markCanceled } from '../policy/steps/slot-transitions.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
-import type { LocalRun, RunReply } from './local-runs.ts';
+import { asSubmitted, type LocalRun, type RunReply } from './local-runs.ts';
 import type { AgentSettings } from './options.ts';
 import { changeRecord, RunAdmission, type RunContext } from './run-admission.ts';
 
@@ -108,13 +108,15 @@ export class RunDispatcher {
     const request = requestOf(own.phase);
     this.#hasRequest = isRun(own.phase) || runs.length > 0;
     if (slotOf(own.phase)?.isRunning) this.#verification?.abort();
-    if (cleanUp(own, runs, 0) !== undefined)
-      await changeRecord(context, (host, at) => cleanUp(host, runs, at));
+    for (const step of [recordExit, cleanUp])
+      if (step(own, runs, 0) !== undefined)
+        await changeRecord(context, (host, at) => step(host, runs, at));
     const next = runs.find(({ stage, isAbandoned }) => stage !== 'exited' || !isAbandoned);
     for (const run of runs) {
       const tracked = this.#tracked.get(run.id) ?? { contactAt: 0 };
-      const since = request?.run?.id === run.id ? request.at : this.#store.clock.now();
-      tracked.admission ??= new RunAdmission(run, since);
+      const submitted = asSubmitted(run, this.#store.clock.now());
+      const since = request?.run?.id === run.id ? request.at : submitted.since;
+      tracked.admission ??= new RunAdmission({ ...submitted, since }, this.#store.clock.now());
       if (run.stage === 'exited') await this.#reply(run, outcomeOf(run, own));
       else if (
         run.stage === 'started' ||
@@ -141,19 +143,23 @@ export class RunDispatcher {
   }
 }
 
+/** Tells the other hosts at once that a command has exited, because the next deploy may be its fix. */
+function recordExit(host: RegisteredHost, runs: readonly LocalRun[], at: number): Step | undefined {
+  const run = runs.find(({ id, stage }) => id === host.lastRun?.id && stage === 'exited');
+  if (run === undefined || !hasUnverifiedRun(host) || host.lastRun?.exitedAt !== undefined)
+    return undefined;
+  return { host: withRunResult(host, { exitedAt: Math.round(at - (run.exitedMsAgo ?? 0)) }) };
+}
+
 /** Returns the step that ends a run whose caller is gone, if that can't wait for the main loop. */
 function cleanUp(host: RegisteredHost, runs: readonly LocalRun[], at: number): Step | undefined {
-  const { phase, health } = host;
+  const { phase } = host;
   const id = requestOf(phase)?.run?.id;
   if (id === undefined || runs.some((run) => run.id === id && !run.isAbandoned)) return undefined;
   if (phase.kind === 'waiting' || phase.kind === 'granted') return withdrawRun(host);
   if (phase.kind === 'draining' && !phase.slot.isRunning)
     return markCanceled(host, { at, whyNot: 'the run was canceled' });
-  // Whoever gives up on failing checks and starts a fix doesn't have to wait for them to time out.
-  const failure = healthFailureOf(health);
-  const hasFix = runs.some(({ stage }) => stage === 'waiting');
-  if (phase.kind !== 'verifying' || failure?.cause !== 'check' || !hasFix) return undefined;
-  return markRunFailed(host, phase.slot.id, failure.why, at);
+  return undefined;
 }
 
 function outcomeOf({ id }: LocalRun, own: RegisteredHost): RunReply {

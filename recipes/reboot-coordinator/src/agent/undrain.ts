@@ -9,6 +9,7 @@ import { recordUpdateCheck } from '../policy/steps/health.ts';
 import { type AgentContext, hookFactsOf } from './context.ts';
 import { HealthThrottle } from './health-write-throttle.ts';
 import { isCommandRunning } from './local-runs.ts';
+import { failingMsMax } from './verification-deadline.ts';
 
 /**
  * The outcome of an undrain. With `notReady`, the host itself is at fault. With `refused`, the
@@ -24,11 +25,11 @@ export async function undrainWhenReady(
   context: AgentContext,
 ): Promise<UndrainResult> {
   const { settings, until, store } = context;
-  const { host, verifyWithinMs, checkEveryMs, onEvent } = settings;
+  const { host, checkEveryMs, onEvent } = settings;
   const { clock } = store.client;
   while (!until.aborted && (await isCommandRunning(host.runs)))
     await pause(clock, checkEveryMs, until);
-  const timeoutAt = clock.now() + verifyWithinMs;
+  const startedAt = clock.now();
   // Record readiness failures only while the host holds a slot. At other times, the same fields
   // hold the health monitor's results.
   const recordResult = (found: HealthFailure | undefined): Promise<unknown> =>
@@ -41,7 +42,8 @@ export async function undrainWhenReady(
     if (until.aborted) return { isDone: false, cause: 'notReady', why: 'aborted' };
     if (found.isGreen) break;
     const why = `not ready: ${found.why}`;
-    if (clock.now() >= timeoutAt) return { isDone: false, cause: 'notReady', why };
+    if (clock.now() >= startedAt + (await failingMsMax(own, context)))
+      return { isDone: false, cause: 'notReady', why };
     if (throttle.changeTo({ cause: 'check', why })) {
       onEvent(`waiting to undrain because the host is ${why}`);
       await recordResult({ cause: 'check', why });

@@ -45,6 +45,7 @@ import { HealthThrottle } from './health-write-throttle.ts';
 import { mayFallBack } from './kernel-fallback.ts';
 import { recordRollbacks } from './rollbacks.ts';
 import { undrainWhenReady } from './undrain.ts';
+import { failingMsMax, hasWaitingFix } from './verification-deadline.ts';
 
 /** The maximum delay between undrain attempts. */
 const retryMsMax = 30_000;
@@ -58,7 +59,7 @@ export class Verification {
   /** The host as it was when the verification began. */
   readonly #own: SlotHolder;
   readonly #grant: string;
-  /** Whether a failure would be that of a run, which is never blamed on an update. */
+  /** Whether a failure would be that of a run, and not of the update in this slot. */
   readonly #isOfRun: boolean;
   /**
    * Whether the host has already failed, and no command has tried to fix it since. A full disk
@@ -136,13 +137,14 @@ export class Verification {
   async #tryUndrain(): Promise<boolean> {
     const { settings, until, store } = this.#context;
     const { clock } = store.client;
-    const timeoutAt = clock.now() + (this.#hasFailed ? 0 : settings.verifyWithinMs);
+    const startedAt = clock.now();
     for (let attempt = 0; ; attempt++) {
       const undrained = await undrainWhenReady(this.#own, this.#context);
       if (until.aborted) return false;
       if (undrained.isDone) return true;
       const reason = `undraining failed: ${undrained.why}`;
-      if (undrained.cause === 'notReady' || clock.now() >= timeoutAt) {
+      const limitMs = this.#hasFailed ? 0 : await failingMsMax(this.#own, this.#context);
+      if (undrained.cause === 'notReady' || clock.now() >= startedAt + limitMs) {
         const isAtFault = undrained.cause === 'notReady' || (await this.#hasFailingCheck());
         if (until.aborted) return false;
         const blames = isAtFault ? 'update' : 'nothing';
@@ -217,7 +219,7 @@ export class Verification {
       // The caller of a run needs an answer even if only the load balancer keeps the host out.
       if (found?.cause === 'check' || (found?.cause === 'balancer' && this.#isOfRun && !isFailed)) {
         failingMs += now - checkedAt;
-        if (failingMs > settings.verifyWithinMs) {
+        if (failingMs > (await failingMsMax(own, this.#context))) {
           if (await this.#tryFallBack(found.why)) return false;
           if (!isFailed)
             await this.#fail({ reason: found.why, isInService: false, blames: 'update' });
@@ -248,10 +250,11 @@ export class Verification {
     return (await this.#checkHealth(await syncPolicy(this.#own, this.#context)))?.cause === 'check';
   }
 
-  /** Starts a fallback if the host is failing on a trial boot, unless an operator has paused it. */
+  /** Starts a fallback if the host is failing on a trial boot, unless it is paused or about to be fixed. */
   async #tryFallBack(why: string): Promise<boolean> {
     const { settings } = this.#context;
     if (this.#isOfRun || !(await mayFallBack(this.#context))) return false;
+    if (await hasWaitingFix(this.#own, this.#context)) return false;
     const reason = `${why}; falling back to ${this.#own.phase.slot.version}`;
     settings.onEvent(`failed: ${reason}`);
     await this.#change((now, at) =>
@@ -263,9 +266,11 @@ export class Verification {
   async #fail(what: Omit<SlotFailure, 'grant' | 'at'>): Promise<void> {
     if (this.#hasFailed && !what.isInService) return;
     this.#context.settings.onEvent(`failed: ${what.reason}`);
-    if (this.#isOfRun && !what.isInService)
-      return this.#change((now, at) => markRunFailed(now, this.#grant, what.reason, at));
     const isPaused = await isUnderRepair(this.#own.id, this.#context);
+    if (this.#isOfRun && !what.isInService)
+      return this.#change((now, at) =>
+        markRunFailed(now, this.#grant, what.reason, { at, isPaused }),
+      );
     await this.#change((now, at) =>
       markFailed(what.isInService ? this.#asHealthy(now) : now, {
         ...what,

@@ -2,7 +2,7 @@ import { livingProcess } from '@lockstep/client/internal/node';
 import type { RunReply } from '../../agent/local-runs.ts';
 import { StateDirectory } from '../agent/state-directory.ts';
 import { oneLine } from '../host/format-text.ts';
-import { identifyProcess, isAlive, type RunFile, RunFiles } from './run-files.ts';
+import { identifyProcess, isAlive, monotonicMs, type RunFile, RunFiles } from './run-files.ts';
 
 const labelCharactersMax = 200;
 
@@ -34,7 +34,7 @@ export class RunCaller {
         'this is already inside "lockstep reboot run", so it would wait forever; run the command directly',
       );
     const run = new RunCaller(files, { label: oneLine(label, labelCharactersMax), caller });
-    await run.#update({});
+    await run.#update({ submittedAt: monotonicMs() });
     return run;
   }
 
@@ -52,7 +52,7 @@ export class RunCaller {
   }
 
   recordExit(error: string | undefined): Promise<void> {
-    return this.#update({ hasExited: true, error });
+    return this.#update({ hasExited: true, exitedAt: monotonicMs(), error });
   }
 
   /** Withdraws a run whose command has not started. */

@@ -33,6 +33,9 @@ export interface ProcessId {
 export interface RunFile {
   readonly label: string;
   readonly caller: ProcessId;
+  /** On the clock of {@link monotonicMs}, like `exitedAt`. Both were added in 1.6. */
+  readonly submittedAt?: number | undefined;
+  readonly exitedAt?: number | undefined;
   /** Written before the command is allowed to start. */
   readonly command?: ProcessId | undefined;
   readonly hasExited?: boolean | undefined;
@@ -48,10 +51,17 @@ const readReply: Reader<RunReply> = reader('reply', {
 const readRun: Reader<RunFile> = reader('run', {
   label: text,
   caller: record(processId),
+  submittedAt: optional(count),
+  exitedAt: optional(count),
   command: optional(record(processId)),
   hasExited: optional(flag),
   error: optional(text),
 });
+
+/** Returns a time that all processes share until the next boot, and that is never adjusted. */
+export function monotonicMs(): number {
+  return Number(process.hrtime.bigint() / 1_000_000n);
+}
 
 /** Returns undefined if the process has exited, or this system has no /proc. */
 export async function identifyProcess(pid: number): Promise<ProcessId | undefined> {

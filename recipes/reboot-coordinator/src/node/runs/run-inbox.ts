@@ -7,7 +7,7 @@ import {
   mayReplace,
   type RunReply,
 } from '../../agent/local-runs.ts';
-import { identifyProcess, isAlive, RunFiles } from './run-files.ts';
+import { identifyProcess, isAlive, monotonicMs, RunFiles } from './run-files.ts';
 
 /** The agent's side of {@link RunFiles}. */
 export class RunInbox implements LocalRuns {
@@ -54,7 +54,11 @@ export class RunInbox implements LocalRuns {
       (reply !== undefined && isFinal(reply)) || (isAbandoned && run?.command === undefined);
     if (run === undefined || isOver)
       return isAbandoned ? void (await this.#files.remove(id)) : undefined;
-    const known = { id, label: run.label, isAbandoned };
+    // The times of a caller that is gone may be from an earlier boot.
+    const msSince = (at: number | undefined): number | undefined =>
+      at === undefined || isAbandoned ? undefined : monotonicMs() - at;
+    const ages = { submittedMsAgo: msSince(run.submittedAt), exitedMsAgo: msSince(run.exitedAt) };
+    const known = { id, label: run.label, isAbandoned, ...ages };
     if (run.hasExited === true) return { ...known, stage: 'exited', error: run.error };
     if (isAbandoned && !(await isAlive(run.command)))
       return {

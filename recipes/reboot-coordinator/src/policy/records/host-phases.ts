@@ -167,3 +167,8 @@ export function healthFailureOf(health: Health): HealthFailure | undefined {
 export function isRun(phase: Phase): boolean {
   return requestOf(phase)?.origin === 'run';
 }
+
+/** Returns whether the host is waiting for, or holds, a slot for a run that began while it served no requests. */
+export function isOutOfServiceRun(phase: Phase): boolean {
+  return requestOf(phase)?.run?.hotfix === 'out-of-rotation';
+}

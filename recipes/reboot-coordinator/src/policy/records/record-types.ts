@@ -70,8 +70,12 @@ export interface LastRun {
   readonly error?: string | undefined;
   /** The result of the checks after the command; undefined until it is known. */
   readonly isHealthy?: boolean | undefined;
-  /** When this run or an earlier one last failed. That cancels the runs waiting in the group. */
+  /** When the command exited. Added in 1.6. */
+  readonly exitedAt?: number | undefined;
+  /** When this run or an earlier one last failed. */
   readonly failedAt?: number | undefined;
+  /** That failure rejects the group's runs from before this time. Defaults to `failedAt`. Added in 1.6. */
+  readonly rejectsBefore?: number | undefined;
 }
 
 export interface RebootRequest {

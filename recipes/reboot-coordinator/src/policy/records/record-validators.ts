@@ -79,7 +79,9 @@ const lastRun: FieldsOf<LastRun> = {
   grant: text,
   error: optional(anyText),
   isHealthy: optional(flag),
+  exitedAt: optional(time),
   failedAt: optional(time),
+  rejectsBefore: optional(time),
 };
 
 const rebootRequest: FieldsOf<RebootRequest> = {

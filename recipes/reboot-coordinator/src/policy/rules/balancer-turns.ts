@@ -15,6 +15,8 @@ export function balancerSetName(pages: readonly string[]): string {
 }
 
 export function balancerTurn({ fleet, host }: HostContext): Block | undefined {
+  if (pagesOf(fleet, host).length === 0 && requestOf(host.phase)?.backends === undefined)
+    return undefined;
   for (const other of fleet.holders) {
     // A failed slot can last for days, and the limits already account for it.
     if ('failure' in other.phase) continue;
@@ -29,8 +31,12 @@ export function balancerTurn({ fleet, host }: HostContext): Block | undefined {
   return undefined;
 }
 
-function balances(fleet: FleetState, balancer: FleetHost, { record }: FleetHost): boolean {
-  const pages = fleet.groups.get(record.group)?.policy?.balancers ?? [];
+function pagesOf({ groups }: FleetState, { record }: FleetHost): readonly string[] {
+  return groups.get(record.group)?.policy?.balancers ?? [];
+}
+
+function balances(fleet: FleetState, balancer: FleetHost, server: FleetHost): boolean {
+  const pages = pagesOf(fleet, server);
   const { shared = [] } = requestOf(balancer.phase)?.backends ?? {};
   return shared.some(({ name, isOfBalancers }) => isOfBalancers && name === balancerSetName(pages));
 }

@@ -4,7 +4,7 @@
  */
 
 import { ignoresWindows } from '../fleet-host.ts';
-import { isRun } from '../records/host-phases.ts';
+import { isOutOfServiceRun, isRun } from '../records/host-phases.ts';
 import { lastServerReason } from './backends.ts';
 import { balancerTurn } from './balancer-turns.ts';
 import { canaryWaitReason } from './canary.ts';
@@ -94,23 +94,29 @@ const rules: {
   ],
 };
 
+interface RunRule extends Rule<HostContext & ZoneContext> {
+  /** Whether the rule limits how many hosts stop serving, which can't concern one that already has. */
+  readonly isForCapacity?: true;
+}
+
 /** The only rules that delay `lockstep reboot run`. All others govern reboots. */
-const runRules: readonly Rule<HostContext & ZoneContext>[] = [
+const runRules: readonly RunRule[] = [
   { stages: grant, find: host.disconnected },
+  { stages: grant, find: runs.earlierRun },
   { stages: grant, find: runs.unconfirmed },
   { stages: both, find: group.undeclared },
-  { stages: both, find: limits.fullGroup },
-  { stages: grant, find: limits.raisedGroupLimit },
-  { stages: both, find: limits.fullZone },
-  { stages: grant, find: limits.raisedZoneLimit },
-  { stages: both, find: limits.fullFleet },
-  { stages: grant, find: limits.raisedFleetLimit },
-  { stages: grant, find: runs.otherHotfix },
+  { stages: both, find: limits.fullGroup, isForCapacity: true },
+  { stages: grant, find: limits.raisedGroupLimit, isForCapacity: true },
+  { stages: both, find: limits.fullZone, isForCapacity: true },
+  { stages: grant, find: limits.raisedZoneLimit, isForCapacity: true },
+  { stages: both, find: limits.fullFleet, isForCapacity: true },
+  { stages: grant, find: limits.raisedFleetLimit, isForCapacity: true },
+  { stages: grant, find: runs.otherHotfix, isForCapacity: true },
   { stages: both, find: host.storeMember },
   { stages: both, find: lastServerReason },
-  { stages: grant, find: balancerTurn },
+  { stages: grant, find: balancerTurn, isForCapacity: true },
   { stages: both, find: group.unreadableRecords },
-  { stages: both, find: runs.pausedAfterRestore },
+  { stages: both, find: runs.pausedAfterRestore, isForCapacity: true },
 ];
 
 function evaluatorFor<Case>(some: readonly Rule<Case>[]): (what: Case, stage?: Stage) => Block[] {
@@ -125,6 +131,7 @@ function evaluatorFor<Case>(some: readonly Rule<Case>[]): (what: Case, stage?: S
 }
 
 const runWaitReasons = evaluatorFor(runRules);
+const outOfServiceWaitReasons = evaluatorFor(runRules.filter((rule) => !rule.isForCapacity));
 export const ownWaitReasons = evaluatorFor(rules.own);
 export const groupWaitReasons = evaluatorFor(rules.group);
 export const zoneWaitReasons = evaluatorFor(rules.zone);
@@ -143,8 +150,10 @@ export function sharedWaitReasons(what: GroupContext, stage?: Stage): SharedWait
 
 /** Returns every reason why the host may not reboot, or start its run. */
 export function waitReasonsOf(what: HostContext, stage: Stage, known?: SharedWaitReasons): Block[] {
-  if (isRun(what.host.phase))
-    return runWaitReasons({ ...what, zone: what.host.record.zone }, stage);
+  if (isRun(what.host.phase)) {
+    const evaluate = isOutOfServiceRun(what.host.phase) ? outOfServiceWaitReasons : runWaitReasons;
+    return evaluate({ ...what, zone: what.host.record.zone }, stage);
+  }
   const shared = known ?? sharedWaitReasons(what, stage);
   const skipsWindows = ignoresWindows(what.host, what.now);
   return [

@@ -59,8 +59,11 @@ export function blame(
   { at, isPaused = false }: EventContext,
 ): Blame {
   const failure = failureFor(host, event, at);
+  // A run doesn't excuse the update if the canary was already failing before it.
+  const isExcusedByRun =
+    holdsSlot(host.phase) && isRun(host.phase) && host.trying?.redSince === undefined;
   // While an operator is working on the host, only a rollback or fallback counts against an update.
-  const isWorkedOn = isPaused || (holdsSlot(host.phase) && isRun(host.phase));
+  const isWorkedOn = isPaused || isExcusedByRun;
   return isWorkedOn && failure?.isFallback !== true ? undefined : failure;
 }
 

@@ -12,10 +12,17 @@ import {
 } from '../records/host-phases.ts';
 import type { BackendReport, LastRun, RunRequest } from '../records/record-types.ts';
 import { encodeRequest, runReasonPrefix, withoutRun } from '../records/stored-host.ts';
+import { blame, type EventContext } from './blame.ts';
 import { withClockResumed } from './healthy-time.ts';
 import { reportToStore } from './reboot-requests.ts';
 import { nextPhase, requireApproval, requireSlot } from './slot-transitions.ts';
 import type { Step } from './step.ts';
+
+/** How far apart the runs of one deploy may arrive on their hosts. */
+export const deploySpreadMs = 60_000;
+
+/** Matches no agent's session, so the coordinator doesn't grant a slot for such a request. */
+export const unconfirmedSession = '0';
 
 export interface RunIdentity {
   readonly id: string;
@@ -23,9 +30,12 @@ export interface RunIdentity {
   readonly label: string;
 }
 
-interface WantedRun extends RunIdentity, Pick<RunRequest, 'hotfix' | 'session'> {
+export interface SubmittedRun extends RunIdentity {
   /** When the run started waiting. */
   readonly since: number;
+}
+
+interface WantedRun extends SubmittedRun, Pick<RunRequest, 'hotfix' | 'session'> {
   readonly backends: BackendReport | undefined;
 }
 
@@ -68,12 +78,12 @@ export function requestRun(host: RegisteredHost, wanted: WantedRun): Step | unde
 export function yieldToRun(
   host: RegisteredHost,
   grant: string,
-  run: RunIdentity,
+  run: SubmittedRun,
   at: number,
 ): Step {
   const { slot, request } = requireSlot(host, grant);
   const waiting = { ...host, phase: { kind: 'waiting', since: at, request } } as const;
-  const queued = requestRun(waiting, { ...run, session: '0', since: at, backends: undefined });
+  const queued = requestRun(waiting, { ...run, session: unconfirmedSession, backends: undefined });
   const reason = `${run.label} runs first`;
   return { host: waiting, ...queued, kind: 'given back', reason, releases: slot };
 }
@@ -95,28 +105,43 @@ export function canRunInOwnSlot({ phase }: RegisteredHost): boolean {
 export function markRunning(
   host: RegisteredHost,
   grant: string,
-  { id, label }: RunIdentity,
+  { id, label, since }: SubmittedRun,
   at: number,
 ): Step {
   const was = canRunInOwnSlot(host)
     ? requireSlot(host, grant)
     : nextPhase(requireApproval(host, grant, at), { kind: 'draining', wait: undefined }, at);
   const phase = { ...was, slot: { ...was.slot, isRunning: true } };
-  const lastRun = { id, grant, failedAt: host.lastRun?.failedAt };
+  const lastRun = { id, grant, ...earlierFailureOf(host, since) };
   return { host: { ...host, phase, lastRun }, kind: 'running', reason: runReasonPrefix + label };
 }
 
-/** @param error why the command failed, if it did. */
+/**
+ * Keeps the host's last failure on record for its next run. If that run is the fix, runs that arrived
+ * long before it belong to the failed deploy.
+ */
+function earlierFailureOf(
+  host: RegisteredHost,
+  since: number,
+): Pick<LastRun, 'failedAt' | 'rejectsBefore'> {
+  const { failedAt, rejectsBefore } = host.lastRun ?? {};
+  if (failedAt === undefined || rejectsBefore === undefined || !hasFailedRun(host))
+    return { failedAt, rejectsBefore };
+  const fixBeganAt = Math.min(failedAt, since - deploySpreadMs);
+  return { failedAt, rejectsBefore: Math.max(rejectsBefore, fixBeganAt) };
+}
+
 export function markExited(
   host: RegisteredHost,
   grant: string,
-  error: string | undefined,
+  { error, exitedAt }: Pick<LastRun, 'error' | 'exitedAt'>,
   at: number,
 ): Step {
   const running = requireSlot(host, grant);
   const was = { ...running, slot: { ...running.slot, isRunning: undefined } };
   const phase = canRunInOwnSlot(host) ? was : nextPhase(was, { kind: 'verifying' }, at);
-  const next = error === undefined ? host : withRunResult(host, { error, failedAt: at });
+  const exited = withRunResult(host, { exitedAt });
+  const next = error === undefined ? exited : withRunFailure(exited, { error }, at);
   return { host: { ...next, phase }, kind: 'verifying', reason: error };
 }
 
@@ -125,21 +150,48 @@ export function hasUnverifiedRun({ phase, lastRun }: RegisteredHost): boolean {
   return holdsSlot(phase) && lastRun?.grant === phase.slot.id && lastRun.isHealthy === undefined;
 }
 
+export function hasFailedRun({ lastRun }: RegisteredHost): boolean {
+  return lastRun?.error !== undefined || lastRun?.isHealthy === false;
+}
+
+function withRunFailure(
+  host: RegisteredHost,
+  result: Pick<LastRun, 'error' | 'isHealthy'>,
+  at: number,
+): RegisteredHost {
+  return withRunResult(host, { ...result, failedAt: at, rejectsBefore: host.lastRun?.exitedAt });
+}
+
 export function withRunResult(
   host: RegisteredHost,
-  result: Pick<LastRun, 'error' | 'isHealthy' | 'failedAt'>,
+  result: Omit<LastRun, 'id' | 'grant'>,
 ): RegisteredHost {
   const { lastRun } = host;
   return lastRun && hasUnverifiedRun(host) ? { ...host, lastRun: { ...lastRun, ...result } } : host;
 }
 
 /** The host keeps its slot. If it had already failed a reboot, that failure stays on record. */
-export function markRunFailed(host: RegisteredHost, grant: string, why: string, at: number): Step {
+export function markRunFailed(
+  host: RegisteredHost,
+  grant: string,
+  why: string,
+  context: EventContext,
+): Step {
+  const { at } = context;
   const was = requireSlot(host, grant);
   const reason = `it is unhealthy after a run: ${why}`;
   const phase = isRun(was) ? nextPhase(was, { kind: 'broken', failure: { at, reason } }, at) : was;
-  const next = withRunResult(host, { isHealthy: false, failedAt: at });
-  return { host: { ...next, phase }, kind: 'failed', reason };
+  const next = withRunFailure(host, { isHealthy: false }, at);
+  const failure = blame(
+    host,
+    {
+      kind: 'unhealthy',
+      reason: `it failed during its canary period, and a run did not help: ${why}`,
+    },
+    context,
+  );
+  const trying = failure === undefined ? host.trying : undefined;
+  return { host: { ...next, phase, trying }, kind: 'failed', reason, failure };
 }
 
 /** Releases the slot of a run whose host is back in service. */
@@ -151,8 +203,11 @@ export function markRunDone(host: RegisteredHost, grant: string, at: number): St
   const phase = isKept ? before : ({ kind: 'done', since: at, lastFailure: undefined } as const);
   const error = host.lastRun?.grant === grant ? host.lastRun.error : undefined;
   const reason = error === undefined ? was.request.reason : `${was.request.reason}; ${error}`;
+  // The failure also concerns the runs that have arrived since the command exited.
+  const lastRun =
+    error === undefined ? host.lastRun : host.lastRun && { ...host.lastRun, failedAt: at };
   return {
-    host: { ...withClockResumed(host, at), phase },
+    host: { ...withClockResumed(host, at), phase, lastRun },
     kind: 'done',
     reason,
     releases: was.slot,

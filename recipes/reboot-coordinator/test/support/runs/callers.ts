@@ -21,10 +21,16 @@ export class Caller {
   readonly label = './deploy.sh (ann)';
   readonly id: string;
   readonly command: Command;
+  readonly submittedAt: number;
+  startedAt: number | undefined;
+  exitedAt: number | undefined;
+  readonly #clock;
 
-  constructor(id: string, command: Command) {
+  constructor(id: string, command: Command, clock) {
     this.id = id;
     this.command = command;
+    this.#clock = clock;
+    this.submittedAt = clock.now();
   }
 
   get isOver(): boolean {
@@ -37,6 +43,7 @@ export class Caller {
   exit(): void {
     if (this.stage !== 'started') return;
     this.stage = 'exited';
+    this.exitedAt = this.#clock.now();
     this.error = this.isAbandoned ? 'its caller was killed' : this.command.error;
   }
 }
@@ -56,7 +63,7 @@ export class Callers implements LocalRuns {
   }
 
   start(command: Command = {}): Caller {
-    const caller = new Caller(`run ${this.#all.length + 1}`, command);
+    const caller = new Caller(`run ${this.#all.length + 1}`, command, this.#clock);
     this.#all.push(caller);
     this.#onChange();
     return caller;
@@ -75,7 +82,14 @@ export class Callers implements LocalRuns {
   }
 
   async list() {
-    return this.#all.filter(({ isOver }) => !isOver).map((caller) => ({ ...caller }));
+    const now = this.#clock.now();
+    return this.#all
+      .filter(({ isOver }) => !isOver)
+      .map((caller) => ({
+        ...caller,
+        submittedMsAgo: now - caller.submittedAt,
+        exitedMsAgo: caller.isAbandoned ? undefined : now - (caller.exitedAt ?? now),
+      }));
   }
 
   async reply(id: string, reply: RunReply): Promise<void> {
@@ -85,7 +99,11 @@ export class Callers implements LocalRuns {
     if (reply.kind !== 'start') return;
     if (caller.stage !== 'waiting') throw new Error(`${id} was started twice`);
     caller.stage = 'started';
+    caller.startedAt = this.#clock.now();
     caller.command.does?.();
-    this.#clock.after(caller.command.ms ?? 10_000, () => caller.exit());
+    this.#clock.after(caller.command.ms ?? 10_000, () => {
+      caller.exit();
+      this.#onChange();
+    });
   }
 }
