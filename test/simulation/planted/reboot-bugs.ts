@@ -128,9 +128,29 @@ export const rebootBugs: readonly PlantedBug[] = [
   {
     name: 'waiting-run-ignores-failure',
     edits: [
-      { file: `${policy}/steps/runs.ts`, find: '{ error, failedAt: at }', replace: '{ error }' },
+      {
+        file: `${policy}/steps/runs.ts`,
+        find: 'withRunFailure(exited, { error }, at)',
+        replace: 'exited',
+      },
     ],
     effect: 'A deploy whose command has failed continues on the other hosts.',
+    world: 'deploys',
+    seeds: 40,
+  },
+  {
+    name: 'fix-rejected-with-the-bad-deploy',
+    edits: [
+      { file: `${policy}/rules/run-rules.ts`, find: 'lastRun?.rejectsBefore ?? ', replace: '' },
+    ],
+    effect: 'A fix that starts while the bad deploy is being verified is rejected on every host.',
+    world: 'deploys',
+    seeds: 40,
+  },
+  {
+    name: 'sole-host-does-not-wait',
+    edits: [{ file: `${policy}/rules/first-canary.ts`, find: 'now >= until', replace: 'true' }],
+    effect: "A group's only host tests an update because it has seen it first.",
     world: 'deploys',
     seeds: 40,
   },

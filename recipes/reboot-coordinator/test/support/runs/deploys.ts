@@ -1,16 +1,22 @@
+import { Members } from '@lockstep/client';
 import { present, type Version } from '../../../../../test/support/versions.ts';
 import { brief, openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
-import { group, joined, policy } from '../updates/first-steps.ts';
-import { Server } from '../updates/server.ts';
+import { group, joined, policy, recipePolicy } from '../updates/first-steps.ts';
+import { Server, type Setup } from '../updates/server.ts';
 import { Site } from '../updates/site.ts';
 import type { Caller, Command } from './callers.ts';
+import { putBehindNginx } from './nginx-pollers.ts';
+import { Pipeline } from './pipeline.ts';
 
 const minuteMs = 60_000;
+/** Less than the time that the checks get to pass. */
+const takeoverMsMax = 50_000;
 
 /**
- * Starts good and bad deploys on all hosts at once during a kernel rollout, and interrupts them.
- * Judges by the machines and by what the callers are told, not by the records.
+ * Starts good and bad deploys on all web hosts during a kernel rollout. The operator cancels,
+ * retries and fixes them at any moment, and replaces hosts. Judges by the machines and by what the
+ * callers are told, not by the records.
  */
 export async function deploys(
   seed: number,
@@ -18,15 +24,15 @@ export async function deploys(
   coordinator: Version = present,
 ): Promise<{ violations: readonly string[]; reached: Record<string, number> }> {
   const setup = await joined(['--install=apt', '--trial-boot'].filter(() => chance.oneIn(2)));
-  const fleet = await openFleet({ seed, heartbeatMs: 5_000 });
+  const fleet = await openFleet({ seed, members: chance.pick([1, 1, 3]), heartbeatMs: 5_000 });
   try {
     fleet.killCoordinator(0);
     fleet.addCoordinator(undefined, coordinator);
     const site = new Site(fleet);
     await fleet.group(group, policy);
-    for (const id of ['web-1', 'web-2', 'web-3'])
-      site.servers.push(new Server(fleet, id, group, site, setup));
-    const story = new Deploys(site, chance);
+    await fleet.group('lb', recipePolicy('lb'));
+    if (coordinator === present) site.soleGroups.add('lb');
+    const story = new Deploys(site, chance, setup);
     await story.run();
     return { violations: site.violations, reached: story.reached };
   } finally {
@@ -38,20 +44,28 @@ class Deploys {
   readonly reached: Record<string, number> = {};
   readonly #site: Site;
   readonly #chance: Chance;
+  readonly #setup: Setup;
+  #hosts = 0;
 
-  constructor(site: Site, chance: Chance) {
+  constructor(site: Site, chance: Chance, setup: Setup) {
     this.#site = site;
     this.#chance = chance;
+    this.#setup = setup;
   }
 
   async run(): Promise<void> {
     const site = this.#site;
+    const { members } = site.fleet.cluster;
+    this.#add('lb');
+    // The members of a larger store run on the web hosts.
+    for (const at of [0, 1, 2]) this.#add(group, members.length > 1 ? members[at].name : undefined);
     await site.fleet.pass(minuteMs);
-    site.release('linux', 'v2');
+    site.release('linux', 'v2', undefined, this.#chance.pick([0, 2 * minuteMs]));
     for (let round = 0; round < 3 && site.violations.length === 0; round++) {
       await site.fleet.pass(this.#chance.below(2 * minuteMs));
-      await (this.#chance.oneIn(3) ? this.#badDeploy() : this.#goodDeploy());
+      await this.#pick(this.#rounds)();
     }
+    if (site.violations.length > 0) return;
     await this.#until('the kernel reaches every host', () =>
       site.servers.every(({ machine, serves }) => serves && machine.running === 'v2'),
     );
@@ -63,19 +77,25 @@ class Deploys {
         site.violate(`${kind}: ${reason}`);
   }
 
+  readonly #rounds: Record<string, () => Promise<void>> = {
+    'a good deploy': () => this.#goodDeploy(),
+    'a canceled deploy': () => this.#canceledDeploy(),
+    'a bad deploy': () => this.#badDeploy(),
+    'a bad deploy and a bad fix': () => this.#badDeploy(true),
+    'a replaced host': () => this.#replaceHost(),
+  };
+
   async #goodDeploy(): Promise<void> {
-    const callers = this.#startAll(() => ({ ms: 20_000 }));
-    const [server, caller] = this.#chance.pick([...callers]);
+    const pipeline = await this.#start(() => ({ ms: 20_000 }));
+    const [server, caller] = this.#chance.pick([...pipeline.callers]);
     // Strike before, during or after the command.
-    await this.#until('a command starts', () =>
-      [...callers.values()].some((one) => one.stage !== 'waiting' || one.isOver),
-    );
+    await this.#until('a command starts', () => pipeline.reached.length > 0 || pipeline.isOver);
     await this.#site.fleet.pass(this.#chance.below(minuteMs));
     await this.#pick(this.#accidents, ` (${caller.stage})`)(server, caller);
-    await this.#finish(callers);
+    await this.#until('every caller gets an answer', () => pipeline.isOver);
     // Nobody knows the exit code of a command whose caller was killed, so the deploy stops.
     const expected = caller.error === undefined ? ['done'] : ['done', 'rejected'];
-    for (const [{ id }, { reply, isAbandoned }] of callers)
+    for (const [{ id }, { reply, isAbandoned }] of pipeline.callers)
       if (!isAbandoned && !expected.includes(reply.kind))
         this.#site.violate(`a good deploy fails on ${id}: ${reply.why}`);
   }
@@ -102,8 +122,26 @@ class Deploys {
       stage === 'started' && machine.shutDown(20_000),
   };
 
+  /** The operator cancels at any moment, and retries once no command is running. */
+  async #canceledDeploy(): Promise<void> {
+    const { fleet } = this.#site;
+    const pipeline = await this.#start(() => ({ ms: 20_000 }));
+    await fleet.pass(this.#chance.below(2 * minuteMs));
+    pipeline.cancel();
+    await this.#until('no command runs', () =>
+      this.#web.every(({ machine }) => !machine.runs.isRunning),
+    );
+    // Without its caller, an agent only knows when it noticed the exit.
+    await fleet.pass(6_000 + this.#chance.below(minuteMs));
+    await this.#recover(() => ({}));
+  }
+
   readonly #mistakes: Record<string, (server: Server) => Command> = {
     'a command that fails': () => ({ error: 'exit code 1' }),
+    'a command that fails halfway': (server) => ({
+      error: 'exit code 1',
+      does: () => Object.assign(server, { isDisturbed: true }),
+    }),
     'a service that does not start': (server) => ({
       does: () => Object.assign(server, { isDisturbed: true }),
     }),
@@ -112,54 +150,110 @@ class Deploys {
     }),
   };
 
-  async #badDeploy(): Promise<void> {
+  async #badDeploy(hasBadFix = false): Promise<void> {
     const site = this.#site;
-    const callers = this.#startAll(this.#pick(this.#mistakes));
-    await this.#finish(callers);
-    const hit = [...callers].filter(([, { stage }]) => stage !== 'waiting');
-    if (hit.length !== 1) return site.violate(`a bad deploy runs on ${hit.length} hosts`);
-    const [[server, { reply, error }]] = hit;
-    if (reply.kind !== (error === undefined ? 'failed' : 'done'))
-      site.violate(`the caller of a bad deploy is told: ${reply.kind}`);
-    if (error !== undefined) return;
-    const other = site.servers.find((one) => one !== server).machine.runs.start();
-    await site.fleet.pass(15_000);
-    if (other.reply?.kind !== 'rejected') site.violate('a run is accepted while a host is broken');
-    if (!server.isDrained) site.violate(`${server.id} is broken, but not drained`);
-    const does = (): void => {
-      server.isDisturbed = false;
-      server.machine.failChecks(undefined);
-    };
-    if (this.#chance.oneIn(3)) {
-      does();
-      return void (await site.fleet.until(({ hosts }) =>
-        hosts.every(({ state }) => state !== 'failed'),
-      ));
+    const mistake = this.#pick(this.#mistakes);
+    const bad = [await this.#startBad(mistake)];
+    const [hit] = bad[0].reached;
+    const isBroken = !hit.works || !hit.machine.isInService;
+    if (hasBadFix && isBroken) bad.push(await this.#startBad(mistake));
+    const fix = await this.#recover((server) => ({
+      does: () => {
+        server.isDisturbed = false;
+        server.machine.failChecks(undefined);
+      },
+    }));
+    const { submittedAt, startedAt } = fix.callers.get(hit) ?? {};
+    if (isBroken && !(startedAt - submittedAt < takeoverMsMax))
+      site.violate(`the fix waits ${startedAt - submittedAt} ms on ${hit.id}, which is broken`);
+    for (const pipeline of bad) {
+      const ids = pipeline.reached.map(({ id }) => id);
+      if (String(ids) !== hit.id) site.violate(`a bad deploy runs on ${ids}`);
+      const { reply, isAbandoned } = pipeline.callers.get(hit);
+      if (!isAbandoned && reply.kind !== (isBroken ? 'failed' : 'done'))
+        site.violate(`the caller of a bad deploy is told: ${reply.kind}`);
     }
-    const fix = this.#start(server, { does });
-    await this.#until('the fix is deployed', () => fix.reply?.kind === 'done');
   }
 
-  #startAll(commandFor: (server: Server) => Command): Map<Server, Caller> {
-    const up = this.#site.servers.filter(({ machine }) => machine.isUp);
-    return new Map(up.map((server) => [server, this.#start(server, commandFor(server))]));
+  /** Returns at any moment after the command has exited, perhaps after canceling the deploy. */
+  async #startBad(mistake: (server: Server) => Command): Promise<Pipeline> {
+    const { fleet } = this.#site;
+    // A host that is rebooting would miss this deploy, and become the first to get the next one.
+    await this.#until('all hosts are up', () => this.#web.every(({ machine }) => machine.isUp));
+    const pipeline = await this.#start(mistake);
+    await this.#until('the bad command exits', () => pipeline.hasExited);
+    const delayMs = this.#chance.pick([0, 10_000, 45_000, 70_000, 3 * minuteMs]);
+    this.#count(`a fix after ${delayMs / 1_000} s`);
+    await fleet.pass(1_000 + delayMs);
+    if (delayMs > 0 && this.#chance.oneIn(3)) pipeline.cancel();
+    return pipeline;
   }
 
-  #start(server: Server, command: Command): Caller {
+  /** Replaces a healthy host, which may be the load balancer or run a store member. */
+  async #replaceHost(): Promise<void> {
+    const { fleet, servers } = this.#site;
+    const old = this.#chance.pick([servers.find((one) => one.group === 'lb'), ...this.#web]);
+    await fleet.until(({ hosts }) => hosts.every(({ grant }) => !grant), 30 * minuteMs);
+    const { member } = old.setUp.options;
+    this.#count(`a replaced ${member ? 'store member' : `${old.group} host`}`);
+    old.machine.shutDown(0);
+    old.machine.remove();
+    servers.splice(servers.indexOf(old), 1);
+    await fleet.run(fleet.operator.decommission(old.id, 'it was replaced'));
+    fleet.machines.delete(old.id);
+    this.#add(old.group, member && (await this.#replaceMember(member))).offer('linux', 'v2');
+    await fleet.pass(minuteMs + this.#chance.below(2 * minuteMs));
+    await this.#recover(() => ({}));
+  }
+
+  /** Returns the name of the new member. */
+  async #replaceMember(old: string): Promise<string> {
+    const { fleet } = this.#site;
+    const { cluster } = fleet;
+    const name = `${old}2`;
+    const members = new Members(fleet.client);
+    const { memberId } = (await fleet.run(members.list())).find((one) => one.name === old);
+    await cluster.stop(old);
+    // With such slow heartbeats, an election can take minutes.
+    await fleet.pass(5 * minuteMs);
+    await fleet.run(members.replace(memberId, cluster.peerAddress(name)));
+    cluster.join(name);
+    return name;
+  }
+
+  /** Reruns a deploy on all hosts until it succeeds, which must take one command. */
+  async #recover(commandFor: (server: Server) => Command): Promise<Pipeline> {
+    const first = await this.#start(commandFor, this.#chance.pick([0, 10_000]));
+    this.#count('recoveries');
+    for (let pipeline = first, commands = 1; ; commands++) {
+      this.#count('commands to recover');
+      await this.#until('every caller gets an answer', () => pipeline.isOver);
+      const failed = [...pipeline.callers].filter(
+        ([, { reply, isAbandoned }]) => !isAbandoned && reply.kind !== 'done',
+      );
+      if (failed.length === 0 || commands === 3) return first;
+      for (const [{ id }, { reply }] of failed)
+        this.#site.violate(`attempt ${commands} to recover fails on ${id}: ${reply.why}`);
+      pipeline = await this.#start(commandFor);
+    }
+  }
+
+  get #web(): Server[] {
+    return this.#site.servers.filter((server) => server.group === group);
+  }
+
+  #add(name: string, member?: string): Server {
     const site = this.#site;
-    const does = (): void => {
-      if (!server.isDrained) site.violate(`${server.id} runs a command without a drain`);
-      for (const { id } of site.servers.filter((one) => one !== server && !one.serves))
-        site.violate(`${server.id} runs a command while ${id} is down`);
-      command.does?.();
-    };
-    return server.machine.runs.start({ ...command, does });
+    const id = `${name}-${++this.#hosts}`;
+    const setup = { ...this.#setup, options: { ...this.#setup.options, member } };
+    const server = new Server(site.fleet, id, name, site, setup);
+    site.servers.push(server);
+    if (name === group) putBehindNginx(site, server);
+    return server;
   }
 
-  #finish(callers: ReadonlyMap<Server, Caller>): Promise<void> {
-    return this.#until('every caller gets an answer', () =>
-      [...callers.values()].every(({ isOver }) => isOver),
-    );
+  #start(commandFor: (server: Server) => Command, gapMs = 0): Promise<Pipeline> {
+    return Pipeline.start(this.#site, this.#web, commandFor, { chance: this.#chance, gapMs });
   }
 
   async #until(what: string, isMet: () => boolean): Promise<void> {
@@ -171,7 +265,11 @@ class Deploys {
 
   #pick<Event>(events: Record<string, Event>, detail = ''): Event {
     const [name, event] = this.#chance.pick(Object.entries(events));
-    this.reached[name + detail] = (this.reached[name + detail] ?? 0) + 1;
+    this.#count(name + detail);
     return event;
+  }
+
+  #count(what: string): void {
+    this.reached[what] = (this.reached[what] ?? 0) + 1;
   }
 }

@@ -68,6 +68,7 @@ class Rollouts {
   readonly #operator: Operator;
   readonly #setUp: Setup;
   readonly #repository = new Map<string, string>();
+  readonly #hotfixed = new Set<Server>();
   #releases = 1;
   #hosts = 0;
   #isWholeFleet = false;
@@ -101,6 +102,7 @@ class Rollouts {
     for (const [name, hosts] of Object.entries(otherGroups)) {
       await this.#command((operator) => operator.setGroup(name, recipePolicy(name)));
       for (let count = 0; count < hosts; count++) this.#add(name);
+      if (hosts === 1) this.checker.soleGroups.add(name);
     }
   }
 
@@ -110,10 +112,21 @@ class Rollouts {
 
   async #goodUpdate(): Promise<void> {
     const update = this.#release(this.#anyPackage());
+    if (this.#isWholeFleet && this.#setUp.installs && this.#chance.oneIn(2)) await this.#fillDisk();
     const first = await this.#firstWith(update);
     await this.checker.watch(soakedMs + this.#chance.below(2 * minuteMs));
     if (first !== undefined) await this.#oneOf(this.#mishaps, first, update);
     await this.checker.expectEverywhere(update.id, 'goesOn', rolloutMs);
+  }
+
+  /** The first installation fails on a full disk, and the operator only frees up space. */
+  async #fillDisk(): Promise<void> {
+    const { checker } = this;
+    this.reach('a full disk');
+    checker.fullDisks.next = 1;
+    await checker.watch(rolloutMs, () => checker.fullDisks.next === 0);
+    await checker.watch(minuteMs + this.#chance.below(5 * minuteMs));
+    for (const server of checker.fullDisks.servers) server.freeDiskSpace();
   }
 
   /** None of these says anything about the update. */
@@ -182,13 +195,31 @@ class Rollouts {
     const first = checker.servers.find(isHit);
     if (first === undefined) return;
     const isRed = first.isReachable && !first.works;
-    if (isRed) await this.#oneOf(this.#reactions, first, update);
+    if (isRed && this.#isWholeFleet && this.#chance.oneIn(2)) await this.#hotfix(first, update);
+    else if (isRed) await this.#oneOf(this.#reactions, first, update);
     // By now the host has failed, has stayed unhealthy, or is overdue.
     await checker.watch(first.isReachable ? 2 * this.#verifyWithinMs : this.#overdueMs);
     for (const server of checker.servers.filter(isHit)) {
       if (server.serves || this.#chance.oneIn(2)) await this.#repair(server, update);
       else await this.#replace(server, update);
     }
+  }
+
+  /** The operator starts a hotfix, perhaps after canceling one. It may work, but the update stays bad. */
+  async #hotfix(server: Server, { id }: Update): Promise<void> {
+    const { checker } = this;
+    if (this.#chance.oneIn(3)) {
+      this.reach('a canceled hotfix');
+      const canceled = server.machine.runs.start();
+      await checker.watch(this.#chance.below(20_000));
+      canceled.isAbandoned = true;
+    }
+    const works = checker.defects.get(id) === 'breaks the service' && this.#chance.oneIn(2);
+    this.reach(works ? 'a hotfix that works' : 'a hotfix that does not help');
+    const does = () => Object.assign(server, { hasWorkaround: works });
+    this.#hotfixed.add(server);
+    const hotfix = server.machine.runs.start({ does });
+    await checker.watch(rolloutMs, () => hotfix.isOver || hotfix.isAbandoned);
   }
 
   /** What may happen to an unhealthy host before `verifyWithinMs` has passed. */
@@ -239,6 +270,7 @@ class Rollouts {
     this.reach('a rollback by hand');
     return this.#whilePaused(server, async () => {
       server.goBackTo(name, before);
+      server.hasWorkaround = false;
       if (name === 'linux') server.machine.shutDown(20_000);
       await this.checker.watch(2 * minuteMs);
     });
@@ -256,8 +288,8 @@ class Rollouts {
     this.reach('a replaced host');
     await this.#terminate(server);
     this.#add(server.group);
-    // A host that has never passed its checks with the update keeps its slot, so it cannot leave.
-    const hasSlot = this.checker.defects.get(id) !== 'leaks memory';
+    // A host that has failed in a slot keeps it, so it cannot leave.
+    const hasSlot = this.checker.defects.get(id) !== 'leaks memory' || this.#hotfixed.has(server);
     if (!hasSlot || !this.#setUp.options.decommissionOnStop) return;
     await this.checker.watch(this.#overdueMs);
     await this.#command((operator) => operator.decommission(server.id, 'it is gone'));
@@ -297,7 +329,8 @@ class Rollouts {
     const version = `${prefix}${++this.#releases}`;
     const before = this.#repository.get(name) ?? `${prefix}1`;
     this.#repository.set(name, version);
-    this.checker.release(name, version, defect);
+    const leadMs = this.#isWholeFleet ? this.#chance.pick([0, 30_000, 3 * minuteMs]) : 0;
+    this.checker.release(name, version, defect, leadMs);
     return { name, version, before, id: updateOf(`${name}=${version}`) };
   }
 

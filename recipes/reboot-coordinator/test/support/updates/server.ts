@@ -24,6 +24,8 @@ export interface Witness {
   boots(server: Server, kernel: string): void;
   /** Called when the flaw of an update shows on a machine. */
   shows(update: string): void;
+  /** Returns whether the installation that is starting will run out of disk space. */
+  fillsDisk(server: Server): boolean;
   violate(how: string): void;
 }
 
@@ -76,6 +78,8 @@ export class Server {
   isDrained = false;
   /** Whether the service is down for a reason other than an update. */
   isDisturbed = false;
+  /** Whether a hotfix keeps the service working despite a bad update. */
+  hasWorkaround = false;
   /** Whether an operator has taken the host out of the load balancer's rotation. */
   isInMaintenance = false;
   /** The version of libc that the running processes use. It changes only with a reboot. */
@@ -137,7 +141,8 @@ export class Server {
   /** Whether the service passes its check. */
   get works(): boolean {
     const hasLeaked = this.updates.includes(this.#leaked ?? '');
-    return !this.isDisturbed && !hasLeaked && !this.#has('breaks the service');
+    const isBroken = this.#has('breaks the service') && !this.hasWorkaround;
+    return !this.isDisturbed && !hasLeaked && !isBroken;
   }
 
   get isReachable(): boolean {
@@ -166,7 +171,14 @@ export class Server {
 
   offer(name: string, version: string): void {
     this.offered.set(name, version);
-    if (!this.setUp.installs && this.isReachable) this.#unpack(name, version);
+    if (this.setUp.installs) return;
+    const retry = () => this.offered.get(name) === version && this.offer(name, version);
+    if (this.isReachable) this.#unpack(name, version);
+    else this.#fleet.cluster.clock.after(60_000, retry);
+  }
+
+  freeDiskSpace(): void {
+    this.machine.habits.obstacle = undefined;
   }
 
   /** An operator selects an earlier kernel for the next boot, or installs an earlier package. */
@@ -231,7 +243,7 @@ export class Server {
       if (!isNewer(running, this.loader.newest)) return { isDone: true };
       Object.assign(this.loader, { kept: running, newest: running });
       const defect = this.#witness.defects.get(running);
-      if (defect !== undefined && defect !== 'leaks memory')
+      if (defect !== undefined && defect !== 'leaks memory' && !this.hasWorkaround)
         this.#witness.violate(`${this.id} keeps ${running}, which ${defect}`);
       return { isDone: true };
     },
@@ -242,8 +254,15 @@ export class Server {
     const job = { grant, boot: this.machine.boots };
     if (!isRepeated) this.#witness.disrupts(this, packages);
     this.#job = job;
+    const isDiskFull = this.#witness.fillsDisk(this);
     this.#fleet.cluster.clock.after(installMs, () => {
       if (this.#job !== job || !this.isInstalling) return;
+      if (isDiskFull) {
+        const why = '/boot has only 0 MB free';
+        this.machine.habits.obstacle = { cause: 'half-installed', why };
+        this.#job = { ...job, result: { isDone: false, why, hasBegun: true, isDiskFull } };
+        return;
+      }
       const fails = packages.some(
         (one) => this.#witness.defects.get(one) === 'has a script that fails',
       );

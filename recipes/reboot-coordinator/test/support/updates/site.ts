@@ -1,6 +1,6 @@
 import type { GroupPolicy, HistoryEntry } from '@lockstep/reboot-coordinator';
 import type { TestFleet } from '../fleet.ts';
-import { type Defect, Server, type Witness } from './server.ts';
+import { type Defect, Server, updateOf, type Witness } from './server.ts';
 
 /**
  * Servers that share a repository. Checks what the machines really do, and the operator's
@@ -15,6 +15,12 @@ export class Site implements Witness {
   readonly acts: string[] = [];
   /** The servers that have started each kernel, once for each start. */
   readonly booted = new Map<string, Server[]>();
+
+  /** The groups of one host that must leave each first test to a group with spare hosts. */
+  readonly soleGroups = new Set<string>();
+  /** How many of the next installations run out of disk space, and the hosts on which one has. */
+  readonly fullDisks = { next: 0, servers: [] as Server[] };
+  readonly #tried = new Set(['v1']);
 
   constructor(fleet: TestFleet) {
     this.fleet = fleet;
@@ -35,10 +41,21 @@ export class Site implements Witness {
     return added;
   }
 
-  release(name: string, version: string, defect?: Defect): void {
+  /** @param leadMs how much earlier the hosts of `soleGroups` see the update. */
+  release(name: string, version: string, defect?: Defect, leadMs = 0): void {
     if (defect !== undefined)
       this.defects.set(name === 'linux' ? version : `${name}=${version}`, defect);
-    for (const server of this.servers) server.offer(name, version);
+    for (const server of this.servers) {
+      if (leadMs === 0 || this.soleGroups.has(server.group)) server.offer(name, version);
+      else this.fleet.cluster.clock.after(leadMs, () => server.offer(name, version));
+    }
+  }
+
+  fillsDisk(server: Server): boolean {
+    if (this.fullDisks.next === 0) return false;
+    this.fullDisks.next--;
+    this.fullDisks.servers.push(server);
+    return true;
   }
 
   disrupts(server: Server, packages: readonly string[] | undefined): void {
@@ -49,6 +66,11 @@ export class Site implements Witness {
       (one) => one !== server && one.group === server.group && one.isDrained,
     );
     if (other !== undefined) this.violate(`${act} while ${other.id} is drained`);
+    for (const update of packages?.map(updateOf) ?? [server.nextKernel]) {
+      if (this.soleGroups.has(server.group) && !this.#tried.has(update))
+        this.violate(`${server.id} has no spare, but is the first to get ${update}`);
+      this.#tried.add(update);
+    }
   }
 
   boots(server: Server, kernel: string): void {
