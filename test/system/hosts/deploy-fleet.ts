@@ -12,6 +12,7 @@ export type Balancer = 'HAProxy' | 'nginx';
 const script = `#!/bin/sh -e
 echo "$1" >>/srv/releases
 systemctl stop web
+echo "installing $1"
 cp /srv/web ${webProgram}
 if [ "$1" = bad ]; then sed -i 's/200 OK/500 Error/' ${webProgram}; fi
 sleep 1

@@ -1,5 +1,6 @@
 /** Containers have no kernel, so a file stands in for its version. */
 import type { Guest } from './guest.ts';
+import { webProgram } from './guest-system.ts';
 
 export const [installedKernel, runningKernel] = ['/etc/installed-kernel', '/run/kernel'];
 
@@ -14,6 +15,21 @@ export async function addFakeKernel(guest: Guest): Promise<void> {
     '/etc/tmpfiles.d/kernel.conf',
     `C ${runningKernel} - - - - ${installedKernel}\n`,
   );
+}
+
+/** On a `broken` kernel, the service responds with 500, which nginx would pass on to clients. */
+export async function breakWebOnBadKernel(guest: Guest): Promise<void> {
+  await guest.run('mkdir -p /etc/systemd/system/web.service.d');
+  await guest.write(
+    '/etc/systemd/system/web.service.d/kernel.conf',
+    `[Service]
+ExecStartPre=/bin/sh -c '! grep -q broken ${runningKernel} || sed -i "s/200 OK/500 Error/" ${webProgram}'
+`,
+  );
+}
+
+export function runningKernels(guests: readonly Guest[]): Promise<string[]> {
+  return Promise.all(guests.map((guest) => guest.run(`cat ${runningKernel}`).catch(() => '')));
 }
 
 export async function installKernel(guests: readonly Guest[], version: string): Promise<void> {

@@ -91,7 +91,7 @@ export class Fleet {
     }
     const asksAgents = agentOptions?.includes('--drain') !== true;
     this.#behind = behind ?? 'HAProxy';
-    if (behind === 'nginx') await this.#startNginx();
+    if (behind === 'nginx') await this.startNginx();
     else if (behind === 'Caddy') this.balancer = await startCaddy();
     else this.balancer = await startBalancer(this.guests, { asksAgents });
     await this.until('all guests answer', async () => {
@@ -112,8 +112,9 @@ export class Fleet {
 
   untilAllAreUp(): Promise<void> {
     return this.until('all hosts are up', async () => {
-      const [group] = (await this.#status()).groups;
-      return group?.hosts === this.guests.length && group.taken === 0 && this.down.length === 0;
+      const { groups, hosts } = await this.#status();
+      const hasJoined = hosts.length >= this.guests.length;
+      return hasJoined && groups.every(({ taken }) => taken === 0) && this.down.length === 0;
     });
   }
 
@@ -121,11 +122,13 @@ export class Fleet {
     return platforms[this.#plan.platform].start(number, this.#plan.image);
   }
 
-  async #startNginx(): Promise<void> {
-    const host = await this.#startGuest(nginxHostNumber);
+  /** Starts a new host, which becomes `nginxHost`. */
+  async startNginx(number = nginxHostNumber): Promise<Guest> {
+    const host = await this.#startGuest(number);
     await this.until('the nginx host answers', () => host.answers());
     await installNginx(host, this.guests);
     this.nginxHost = host;
+    return host;
   }
 
   /** Configures no stats page, so the agents guess. */
@@ -256,7 +259,7 @@ export class Fleet {
     return [...journals, ...(await Promise.all(answers))].join('\n');
   }
 
-  async #status(): Promise<{ groups: { hosts: number; taken: number }[]; hosts: HostStatus[] }> {
+  async #status(): Promise<{ groups: { taken: number }[]; hosts: HostStatus[] }> {
     return JSON.parse(await this.order('status', '--output', 'json'));
   }
 

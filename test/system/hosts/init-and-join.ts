@@ -26,7 +26,7 @@ export async function setUpInGuests(fleet: Fleet): Promise<void> {
   const first = fleet.guest(1);
   const printed = await first.run(initLine.replace(/https:\S+/, webhook));
   await useStoreOf(fleet, first);
-  await joinAll(fleet, printed, '');
+  await joinAll(fleet, await joinLineOf(fleet, printed));
 }
 
 /** Points the operator's commands at the store that this guest has created. */
@@ -50,6 +50,11 @@ export async function setUpWithOutsideStore(
   options: string,
   balancer = [statisticsPage()],
 ): Promise<void> {
+  await joinAll(fleet, `${await initOutside(fleet, balancer)} ${options}`);
+}
+
+/** Runs `init` outside of the guests, and returns the `join` command that it prints. */
+export async function initOutside(fleet: Fleet, balancer: string[] = []): Promise<string> {
   await startWebhook(fleet);
   // The member ends with the process of the scenario.
   const host = new SetupHost({ after: () => {} }, 'store');
@@ -59,18 +64,27 @@ export async function setUpWithOutsideStore(
     LOCKSTEP_CACERT: host.paths.ca,
     LOCKSTEP_USER: `root:${readFileSync(host.paths.rootPassword, 'utf8').trim()}`,
   });
-  await joinAll(fleet, [...text].join('\n'), options);
+  return joinLineOf(fleet, [...text].join('\n'));
 }
 
-async function joinAll(fleet: Fleet, printed: string, options: string): Promise<void> {
+async function joinLineOf(fleet: Fleet, printed: string): Promise<string> {
   const [joinLine = '', token = ''] = joinLinePattern.exec(printed) ?? [];
   fleet.print(printed.replace(token, 'TOKEN'));
   // The only changes to the policy.
   await fleet.order('groups', 'set', 'web', '--canary-for', '1m', '--soak', '10s');
+  return joinLine;
+}
+
+/** Returns what the command has printed on each host. */
+export async function joinAll(
+  fleet: Fleet,
+  line: string,
+  guests = fleet.guests,
+): Promise<string[]> {
   // `join` gives an agent 90 seconds to start, which a guest on a busy machine may miss.
-  const line = `${joinLine} ${options}`;
-  const joins = fleet.guests.map((guest) => guest.run(`${line} || ${line}`));
-  for (const joined of await Promise.all(joins)) fleet.print(joined);
+  const outputs = await Promise.all(guests.map((guest) => guest.run(`${line} || ${line}`)));
+  for (const output of outputs) fleet.print(output);
+  return outputs;
 }
 
 export async function startWebhook(fleet: Fleet): Promise<void> {

@@ -1,15 +1,10 @@
 /** HAProxy and keepalived on container hosts, set up as in the manual. */
-import { once } from 'node:events';
-import { createReadStream } from 'node:fs';
-import { createServer } from 'node:http';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { temporaryDirectory } from '../../support/processes.ts';
 import { codeOf } from '../manual/blocks.ts';
+import { installExtraPackages } from './extra-packages.ts';
 import type { Guest } from './guest.ts';
 import { haproxyConfiguration } from './manual.ts';
 import { floatAddress, outside } from './network.ts';
-import { quoted, shell } from './shell.ts';
 
 export const floatingAddress = '10.0.0.100';
 
@@ -19,16 +14,11 @@ export async function installBalancers(
   servers: readonly Guest[],
   debs: string,
 ): Promise<void> {
-  const archive = join(temporaryDirectory(), 'debs.tar');
-  await shell(debs, `tar -cf ${quoted(archive)} *.deb`);
-  const mirror = createServer((_, response) => createReadStream(archive).pipe(response));
-  await once(mirror.listen(9001, outside), 'listening');
-  await Promise.all(hosts.map((host) => install(host, servers)));
-  mirror.close();
+  await installExtraPackages(hosts, debs);
+  await Promise.all(hosts.map((host) => configure(host, servers)));
 }
 
-async function install(host: Guest, servers: readonly Guest[]): Promise<void> {
-  await host.run(`cd /tmp; busybox wget -qO- http://${outside}:9001/ | tar -x; dpkg -i *.deb`);
+async function configure(host: Guest, servers: readonly Guest[]): Promise<void> {
   const lines = servers.map(({ name, address }) => `  server ${name} ${address}:8080\n`);
   const haproxy = haproxyConfiguration
     .replace(`${outside}:80\n`, ':80\n')

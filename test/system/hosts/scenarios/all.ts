@@ -4,13 +4,17 @@ import { deadService, endlessBootJob, pinnedKernel } from './bad-boots.ts';
 import { brokenSshd, correctedKernel, missingModule, replacedLibrary } from './bad-updates.ts';
 import { behindCaddy } from './behind-caddy.ts';
 import { nginxUpdates } from './behind-nginx.ts';
+import { crashLoop } from './crash-loops.ts';
 import { deployGuide } from './deploy-guide.ts';
 import { badDeploy, rollingDeploys } from './deploys.ts';
-import { failedUpdates, updateInSlot } from './installations.ts';
+import { failedUpdates, fullDisk, updateInSlot } from './installations.ts';
 import { interruptedRuns } from './interrupted-runs.ts';
+import { flappingServer, replacedNginx } from './nginx-faults.ts';
 import { restartingWorkers } from './restarting-workers.ts';
 import { rollout } from './rollout.ts';
 import { routineMonth } from './routine-month.ts';
+import { soleHost } from './sole-host.ts';
+import { sshDeploys } from './ssh-deploys.ts';
 import { storeMove, storeRestore } from './store-relocation.ts';
 import { storeFrom13, storeRepairs } from './store-repairs.ts';
 import { threeMembers } from './three-members.ts';
@@ -38,6 +42,14 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     storeMove,
     behindCaddy,
     failedUpdates,
+    fullDisk,
+    soleHost,
+    sshDeploys,
+    crashLoop('PM2'),
+    crashLoop('supervisord'),
+    crashLoop('Podman'),
+    replacedNginx,
+    flappingServer,
     updateInSlot,
     brokenSshd,
     replacedLibrary,

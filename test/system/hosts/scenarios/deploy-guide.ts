@@ -2,38 +2,28 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { write } from '../../../support/installed-package.ts';
-import { temporaryDirectory } from '../../../support/processes.ts';
 import { codeOf } from '../../manual/blocks.ts';
 import { deployFleet, releasesOf, startLoad } from '../deploy-fleet.ts';
 import type { Fleet } from '../fleet.ts';
 import { assertNoFailedRequest, type Scenario } from '../scenario.ts';
 import { quoted, shell } from '../shell.ts';
+import { setUpWorkstation } from '../workstation.ts';
 
 const section = 'docs/reboots/deploys.md: Deploy to every host';
 const script = '#!/bin/sh\nid -un >>/srv/releases\ntest ! -e /run/fail\n';
 
-/** Returns a directory with the playbooks, an inventory, and an `ssh` that can log in to the guests. */
-async function setUpWorkstation({ guests }: Fleet): Promise<string> {
-  const home = temporaryDirectory();
+/** Adds the playbooks and an inventory to the workstation, and the deploy script to the guests. */
+async function setUpAnsible({ guests }: Fleet, home: string): Promise<void> {
   const [playbook] = codeOf(section, 'yaml');
-  const hosts = guests.map(({ name, address }) => `Host ${name}\nHostName ${address}\n`).join('');
   write(home, {
     'site.yml': playbook,
     'batches.yml': playbook.replace('serial: 5', 'serial: 2'),
     inventory: `[web]\n${guests.map(({ name }) => `${name} ansible_user=root\n`).join('')}`,
-    config: `IdentityFile ${home}/key\nIdentitiesOnly yes\nUserKnownHostsFile ${home}/known\nStrictHostKeyChecking accept-new\n${hosts}`,
-    'bin/ssh': `#!/bin/sh\nexec /usr/bin/ssh -F ${home}/config "$@"\n`,
   });
-  const key = await shell(
-    home,
-    `chmod +x bin/ssh; ssh-keygen -qt ed25519 -N '' -f key; cat key.pub`,
-  );
   for (const guest of guests) {
-    await guest.run('useradd deploy; chown deploy /srv/releases; mkdir -p /root/.ssh /srv/app');
-    await guest.write('/root/.ssh/authorized_keys', key);
+    await guest.run('useradd deploy; chown deploy /srv/releases; mkdir /srv/app');
     await guest.write('/srv/app/deploy.sh', script, '755');
   }
-  return home;
 }
 
 export const deployGuide: Scenario = {
@@ -47,6 +37,7 @@ export const deployGuide: Scenario = {
 
   async play(fleet) {
     const home = await setUpWorkstation(fleet);
+    await setUpAnsible(fleet, home);
     const expect = async (command: string, code: number, deploys: number): Promise<void> => {
       const variables = 'HOME=$PWD PATH=$PWD/bin:$PATH LC_ALL=C.UTF-8 ANSIBLE_PIPELINING=1';
       const line = `${variables} sh -c ${quoted(command)} </dev/null 2>&1 | cat`;

@@ -69,8 +69,7 @@ export function badDeploy(balancer: Balancer): Scenario {
       fleet.print((await fleet.ask('status')).output);
       assert.deepEqual(await deployTo(healthy, 'bad'), [125, 125]);
 
-      assert.deepEqual(await deployTo([broken], 'fix'), [0]);
-      assert.deepEqual(await deployTo(healthy, 'fix'), [0, 0]);
+      assert.deepEqual(await deployTo(fleet.guests, 'fix'), [0, 0, 0]);
       await fleet.untilAllAreUp();
       assert.deepEqual(await releasesOf(broken), ['bad', 'fix']);
       for (const guest of healthy) assert.deepEqual(await releasesOf(guest), ['fix']);

@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict';
 import type { Guest } from '../guest.ts';
 import { Repository } from '../repository.ts';
-import { assertNoFailedRequest, type Scenario, untilNamed, untilPatched } from '../scenario.ts';
+import {
+  assertNoFailedRequest,
+  longMs,
+  type Scenario,
+  untilNamed,
+  untilPatched,
+} from '../scenario.ts';
 
 const repository = new Repository();
 const agentOptions = '--group web --serves http://127.0.0.1:8080/health --install apt --poll 10s';
@@ -83,6 +89,33 @@ export const failedUpdates: Scenario = {
     await fleet.until('"patched" names the half-installed package', isHalfInstalled, 10 * 60_000);
     await untilServes();
     fleet.print(await fleet.order('history'));
+    assertNoFailedRequest(fleet);
+  },
+};
+
+export const fullDisk: Scenario = {
+  name: 'full-disk',
+  title: 'a full /boot on the canary is named, and does not keep the update from other hosts',
+  guests: 2,
+  agentOptions,
+  prepare: (fleet) => repository.start(fleet),
+  async play(fleet) {
+    const [full, other] = fleet.guests;
+    await fleet.order('groups', 'set', 'web', '--canary', 'web', '--canary-for', '15s');
+    await fleet.order('pause', '--host', other.name);
+    await full.run('mount -t tmpfs -o size=64k boot /boot');
+    const files = { 'boot/image': 'x'.repeat(1 << 20) };
+    await repository.offer(fleet, { name: 'site', version: '2', files });
+    await untilNamed(fleet, ['history'], 'the installation failed');
+    await fleet.order('resume', '--host', other.name);
+    fleet.print(await fleet.order('history'));
+    assert.match(await fleet.order('history'), /the installation failed: \/boot /);
+
+    await fleet.until('the other host has it', async () => (await siteVersion(other)) === '2 ii');
+    fleet.print((await fleet.ask('status')).output);
+    await full.run('umount /boot');
+    await fleet.until('it retries', async () => (await siteVersion(full)) === '2 ii', longMs);
+    await untilPatched(fleet);
     assertNoFailedRequest(fleet);
   },
 };

@@ -45,7 +45,6 @@ async function prepare(fleet: Fleet): Promise<void> {
   const pages = balancers.map(({ address }) => `--balancer ${statisticsPage(address)}`).join(' ');
   await first.run(`lockstep reboot init --notify ${webhook} ${pages}`);
   await useStoreOf(fleet, first);
-  await fleet.order('fleet', 'set', '--notify-on', 'incidents');
   const token = await first.run('cat /etc/lockstep/join-token');
   const [balancerOptions] = codeOf("docs/reboots/load-balancers.md: HAProxy's own hosts", 'text');
   for (const [group, hosts, options] of [
