@@ -10,7 +10,7 @@ import type { Step } from '../policy/steps/step.ts';
 import { HostRefusedError, retryErrorText } from '../store/errors.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
-import { type AgentContext, isInFleet, isUnderRepair, syncPolicy } from './context.ts';
+import { type AgentContext, isUnderRepair, syncPolicy } from './context.ts';
 import { HealthMonitor } from './health-monitor.ts';
 import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './host-id-claim.ts';
@@ -18,6 +18,7 @@ import { clearFulfilledRequest, manualRebootOf } from './manual-reboot.ts';
 import { nextAgentStep } from './next-step.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
 import { OwnRecord } from './own-host-record.ts';
+import { keepRetiringBalancers } from './retire-balancers.ts';
 import { RetryBackoff } from './retry-backoff.ts';
 import { RunDispatcher } from './run-dispatcher.ts';
 import { runStep } from './steps.ts';
@@ -164,6 +165,7 @@ export class Agent {
       };
       this.#runs.context = { ...context, findMember: () => this.#findMember(until) };
       await host.watchNeed(onChange, over.signal);
+      void keepRetiringBalancers(context, over.signal);
       await record.follow(async () => {
         while (!until.aborted && !isLeaving) await this.#step(context);
       });
@@ -256,7 +258,6 @@ export class Agent {
     this.#runs.follow(own);
     if (context.abilities.askedBy !== undefined)
       await syncPolicy(own, context).catch(ignoreInvalid);
-    await this.#settings.host.retireBalancers((id) => isInFleet(id, context));
     if (!holdsSlot(phase)) return this.#runWithoutSlot(own, context);
     if (nextAgentStep(phase, context) !== 'verify') return runStep({ ...own, phase }, context);
     await this.#runs.untilHotfix(context.until, (until) =>

@@ -1,4 +1,3 @@
-import { DeniedError } from '@lockstep/client';
 import {
   type HealthFailure,
   isRun,
@@ -118,16 +117,6 @@ export async function changeInSlot(
  */
 export async function isUnderRepair(id: string, { store, until }: StoreAccess): Promise<boolean> {
   return (await store.client.get(store.keys.hostPause(id), { signal: until })) !== undefined;
-}
-
-/** Returns false for any other host if this agent may only read its own record. */
-export async function isInFleet(id: string, { store, until }: StoreAccess): Promise<boolean> {
-  try {
-    return (await store.client.get(store.keys.host(id), { signal: until })) !== undefined;
-  } catch (error) {
-    if (error instanceof DeniedError) return false;
-    throw error;
-  }
 }
 
 /**

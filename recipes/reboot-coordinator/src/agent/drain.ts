@@ -1,7 +1,7 @@
 /** The agent's steps from getting a slot until it is cleared to install or reboot. */
 
 import { compare } from '@lockstep/client';
-import { LinkedController, pause } from '@lockstep/client/internal';
+import { LinkedController } from '@lockstep/client/internal';
 import { durationText } from '../policy/duration-text.ts';
 import {
   isOutOfServiceRun,
@@ -26,7 +26,7 @@ import { advance, isAtSameStep } from './advance-phase.ts';
 import { checkBeforeDrain, checkLastServer, watchLastServer } from './backend-capacity.ts';
 import { ifVersionAllowed, syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
 import { Cancellation, notPermitted } from './cancellation.ts';
-import { type AgentContext, checksOf, hookFactsOf, isInFleet, syncPolicy } from './context.ts';
+import { type AgentContext, checksOf, hookFactsOf, syncPolicy } from './context.ts';
 import { type GiveUpReason, giveUp, yieldSlot } from './give-up-slot.ts';
 import type { HookResult, OnWait } from './host.ts';
 import { pendingUpdates } from './install-updates.ts';
@@ -192,7 +192,6 @@ async function drainWatchingBackends(
   const watching = watchLastServer(own, context, ended.signal).then((shortage) => {
     if (shortage !== undefined) cancellation.abort(shortage);
   });
-  const retiring = keepRetiringBalancers(context, ended.signal);
   try {
     return await context.settings.host.drain(
       hookFactsOf(own),
@@ -202,18 +201,7 @@ async function drainWatchingBackends(
     );
   } finally {
     ended.abort();
-    await Promise.all([watching, retiring]);
-  }
-}
-
-/** A drain may be waiting for a load balancer whose host is being removed from the fleet. */
-async function keepRetiringBalancers(context: AgentContext, until: AbortSignal): Promise<void> {
-  const { settings, store } = context;
-  for (;;) {
-    await pause(store.client.clock, settings.checkEveryMs, until);
-    if (until.aborted) return;
-    // The drain continues if the store is unreachable.
-    await settings.host.retireBalancers((id) => isInFleet(id, { store, until })).catch(() => {});
+    await watching;
   }
 }
 

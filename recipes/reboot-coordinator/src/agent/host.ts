@@ -324,7 +324,7 @@ export interface Host {
   /** Called before each step with the group's stats pages and the host's name. */
   setBalancers?(pages: readonly string[], name: string): void;
   /**
-   * Called before each step and during a drain, so that the host stops waiting for load balancers whose hosts have been
+   * Called periodically, so that the host stops waiting for load balancers whose hosts have been
    * removed from the fleet. Added in 1.6.
    */
   retireBalancers?(isInFleet: (id: string) => Promise<boolean>): Promise<void>;

@@ -14,10 +14,16 @@ interface LastPoll extends Poll {
   readonly lastAt: number;
 }
 
+interface Lookup {
+  /** Whether the host was in the fleet at some point. */
+  readonly hasJoined: boolean;
+  readonly at: number;
+}
+
 /** Longer than the slowest round of polls and reloads. */
 const silenceMs = 90_000;
-/** Less is enough once an operator has removed the poller's host from the fleet. */
-const removedSilenceMs = 30_000;
+/** A poller's host is looked up this often until it has joined, and again after this much silence. */
+const lookUpAfterMs = 30_000;
 /** nginx keeps sending requests without its poller, so a silent one isn't assumed retired until much later. */
 const retiredMs = 24 * 3_600_000;
 const pollersMax = 1_000;
@@ -25,8 +31,8 @@ const pollersMax = 1_000;
 export class NginxConfirmations {
   readonly #time: PollClock;
   readonly #polls = new Map<string, LastPoll>();
-  /** The hosts of pollers that were in the fleet at some point. */
-  #fleetHosts = new Set<string | undefined>();
+  /** By the poller's host. */
+  #lookups = new Map<string | undefined, Lookup>();
 
   constructor(time: PollClock) {
     this.#time = time;
@@ -49,22 +55,19 @@ export class NginxConfirmations {
    * polling counts regardless, because its nginx is still sending requests.
    */
   async retireRemoved(isInFleet: (id: string) => Promise<boolean>): Promise<void> {
-    const fleetHosts = new Set<string>();
+    const lookups = new Map<string | undefined, Lookup>();
     for (const [key, poll] of [...this.#polls]) {
-      const { host } = poll;
+      const { host, lastAt } = poll;
       if (host === undefined) continue;
-      const [wasInFleet, isStillThere] = [this.#fleetHosts.has(host), await isInFleet(host)];
-      if (wasInFleet || isStillThere) fleetHosts.add(host);
-      const isUnchanged = this.#polls.get(key) === poll;
-      if (
-        wasInFleet &&
-        !isStillThere &&
-        isUnchanged &&
-        this.#time.now() > poll.lastAt + removedSilenceMs
-      )
-        this.#polls.delete(key);
+      const now = this.#time.now();
+      const last = this.#lookups.get(host) ?? { hasJoined: false, at: -Infinity };
+      lookups.set(host, last);
+      if (now < (last.hasJoined ? lastAt : last.at) + lookUpAfterMs) continue;
+      if (await isInFleet(host)) lookups.set(host, { hasJoined: true, at: now });
+      else if (!last.hasJoined) lookups.set(host, { hasJoined: false, at: now });
+      else if (this.#polls.get(key) === poll) this.#polls.delete(key);
     }
-    this.#fleetHosts = fleetHosts;
+    this.#lookups = lookups;
   }
 
   get isPolled(): boolean {
@@ -98,7 +101,7 @@ export class NginxConfirmations {
 
   #faultOf({ from, applied, host, lastAt }: LastPoll): string | undefined {
     if (this.#time.now() > lastAt + silenceMs) {
-      const remedy = this.#fleetHosts.has(host)
+      const remedy = this.#lookups.get(host)?.hasJoined
         ? `run: lockstep reboot decommission ${host}`
         : 'restart this agent';
       return `health checks from nginx at ${from} have stopped; start lockstep-nginx.service there, or if that nginx is gone, ${remedy}`;
