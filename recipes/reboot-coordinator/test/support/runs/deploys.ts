@@ -24,7 +24,9 @@ export async function deploys(
   coordinator: Version = present,
 ): Promise<{ violations: readonly string[]; reached: Record<string, number> }> {
   const setup = await joined(['--install=apt', '--trial-boot'].filter(() => chance.oneIn(2)));
-  const fleet = await openFleet({ seed, members: chance.pick([1, 1, 3]), heartbeatMs: 5_000 });
+  const members = chance.pick([1, 1, 3]);
+  // Slow heartbeats make the simulation faster, but a membership change needs a few in time.
+  const fleet = await openFleet({ seed, members, heartbeatMs: members > 1 ? 2_000 : 5_000 });
   try {
     fleet.killCoordinator(0);
     fleet.addCoordinator(undefined, coordinator);
@@ -214,8 +216,7 @@ class Deploys {
     const members = new Members(fleet.client);
     const { memberId } = (await fleet.run(members.list())).find((one) => one.name === old);
     await cluster.stop(old);
-    // With such slow heartbeats, an election can take minutes.
-    await fleet.pass(5 * minuteMs);
+    await fleet.pass(minuteMs);
     await fleet.run(members.replace(memberId, cluster.peerAddress(name)));
     cluster.join(name);
     return name;
