@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Agent, Coordinator, Operator } from '@lockstep/reboot-coordinator';
 import { IncidentFilter } from '../../recipes/reboot-coordinator/src/node/server/incident-filter.ts';
-import { until } from '../support/processes.ts';
 import { singleRun } from './data/single-run.ts';
 import { inState, rebooted } from './data/stored-fleet.ts';
 import { compareAnswers, expectedOf, openMember } from './data/stored-member.ts';
@@ -63,10 +62,12 @@ for (const release of releasesSince('1.5.0')) {
         isGreen: fix.state.stage === 'exited',
         why: 'port 443 is closed',
       });
-      const outcome = outcomeOf('broken', fix, { check });
-      await until('the fix starts', () => fix.state.stage === 'started');
-      fix.state.stage = 'exited';
-      assert.deepEqual(await outcome, { kind: 'done' });
+      const { reply } = fix.runs;
+      fix.runs.reply = async (id, message) => {
+        await reply(id, message);
+        if (message.kind === 'start') fix.state.stage = 'exited';
+      };
+      assert.deepEqual(await outcomeOf('broken', fix, { check }), { kind: 'done' });
       await inState(operator, 'broken', 'done');
     });
 

@@ -71,6 +71,16 @@ describe('fleet setup', { concurrency: 3 }, () => {
     assert.equal((await on(first, 'reboot', 'groups', 'get', 'web')).output, output);
   });
 
+  test('init selects incidents for a new fleet, and keeps the setting of an existing one', async (t) => {
+    const { first } = await startFleet(t);
+    const policy = async () =>
+      (await on(first, 'reboot', 'fleet', 'get', '--output', 'json')).output;
+    assert.match(await policy(), /incidents/);
+    await on(first, 'reboot', 'fleet', 'set', '--notify-on', 'all');
+    await first.init({ group: 'db' });
+    assert.doesNotMatch(await policy(), /incidents/);
+  });
+
   test('a host joins, and its agent sends messages but cannot change policies or other keys', async (t) => {
     const { web, first, token } = await startFleet(t);
     const host = new SetupHost(t, 'web-2');
@@ -86,6 +96,7 @@ describe('fleet setup', { concurrency: 3 }, () => {
     ];
     for (const words of forbidden)
       assert.match((await on(host, ...words)).output, /permission/, words.join(' '));
+    await on(first, 'reboot', 'fleet', 'set', '--notify-on', 'all');
     await on(first, 'reboot', 'now', 'web-2');
     const describe = () => host.services.get(agentUnit)?.describe() ?? '';
     await until('the host reboots', () => statSync(host.path('went')), { describe });

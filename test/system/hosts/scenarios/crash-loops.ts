@@ -22,7 +22,7 @@ const supervisors = {
     pids: /pids=.*pm2.*/,
     setUp: `useradd --create-home deploy; ln -s /opt/node_modules/pm2/bin/pm2 /usr/bin
       su - deploy -c 'pm2 start /srv/worker --interpreter sh && pm2 save && pm2 kill'
-      pm2 startup systemd --user deploy --hp /home/deploy; systemctl start pm2-deploy`,
+      pm2 startup systemd --user deploy --hp ~deploy; systemctl start pm2-deploy`,
   },
   supervisord: {
     unit: 'supervisor.service',

@@ -19,6 +19,7 @@ export const threeSteps: Scenario = {
     const balancers = [fleet.balancer, await startBalancer(fleet.guests, { own: secondBalancer })];
     const pages = [outside, secondBalancer].flatMap((one) => ['--balancer', statisticsPage(one)]);
     await fleet.order('groups', 'set', 'web', ...pages);
+    await fleet.order('fleet', 'set', '--notify-on', 'all');
     void fleet.requests.send(secondBalancer);
     const downloads = new Requests();
     for (const address of [outside, secondBalancer, outside])
