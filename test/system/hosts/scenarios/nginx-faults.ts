@@ -43,6 +43,7 @@ export const replacedNginx: Scenario = {
     const old = fleet.nginxHost;
     const { address } = await fleet.startNginx(nginxHostNumber + 1);
     assertNoFailedRequest(fleet);
+    // The fleet's own client keeps calling the old address, so its failures no longer count.
     const requests = new Requests();
     void requests.send(address, '/', { method: 'POST', body: 'order=1' });
     await old.destroy();
