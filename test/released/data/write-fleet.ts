@@ -2,7 +2,7 @@ import { atExit, until } from '../../support/processes.ts';
 import { FleetWriter, never, noNeed, red } from './fleet-writer.ts';
 import { released } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';
-import { kindsOfRuns, kindsOfUpdates, webhook } from './stored-values.ts';
+import { kindsOfRuns, kindsOfUpdates, rolloutHosts, webhook } from './stored-values.ts';
 import { startReceiver } from './webhook-receiver.ts';
 import { beginRollout, writeAlerts } from './write-rollout.ts';
 import { backupIsIdle, writeRules, writeRulesOfOperators } from './write-rules.ts';
@@ -158,6 +158,10 @@ async function trimHistory(processes: OwnProcesses, operator: Operator): Promise
     over.signal,
   );
   await written(trimmer, 'reboot.untold/');
+  await until('the drained host of the rollout has its recheck result', async () => {
+    const { hosts } = await operator.status();
+    return hosts.some(({ id, grant }) => id === rolloutHosts[1] && grant?.verdict !== undefined);
+  });
   over.abort();
   await trimming;
 }
