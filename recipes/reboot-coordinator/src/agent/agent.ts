@@ -165,7 +165,7 @@ export class Agent {
       };
       this.#runs.context = { ...context, findMember: () => this.#findMember(until) };
       await host.watchNeed(onChange, over.signal);
-      void keepRetiringBalancers(context, over.signal);
+      void keepRetiringBalancers(context, new LinkedController(until, over.signal).signal);
       await record.follow(async () => {
         while (!until.aborted && !isLeaving) await this.#step(context);
       });
