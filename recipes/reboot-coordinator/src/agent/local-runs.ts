@@ -21,6 +21,10 @@ export function asSubmitted(
   return { id, label, since: Math.round(now - submittedMsAgo) };
 }
 
+export function exitTimeOf(run: LocalRun | undefined, now: number): number {
+  return Math.round(now - (run?.exitedMsAgo ?? 0));
+}
+
 /** The last three kinds are final. After `rejected`, the command has not run. */
 export interface RunReply {
   readonly kind: 'waiting' | 'draining' | 'start' | 'verifying' | 'done' | 'failed' | 'rejected';

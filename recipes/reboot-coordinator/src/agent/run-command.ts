@@ -10,7 +10,7 @@ import { runObjection } from '../policy/rules/run-rules.ts';
 import { markExited, markRunning } from '../policy/steps/runs.ts';
 import { advance } from './advance-phase.ts';
 import { type AgentContext, changeInSlot, hookFactsOf } from './context.ts';
-import type { LocalRun } from './local-runs.ts';
+import { exitTimeOf, type LocalRun } from './local-runs.ts';
 
 async function findRun(
   id: string | undefined,
@@ -57,7 +57,7 @@ export async function awaitCommand(own: SlotHolder, context: AgentContext): Prom
   let exitedAt: number;
   do {
     run = await findRun(own.lastRun?.id, context);
-    exitedAt = Math.round(store.clock.now() - (run?.exitedMsAgo ?? 0));
+    exitedAt = exitTimeOf(run, store.clock.now());
     // The pause after the exit lets a shutdown that the command has started stop the agent.
     await pause(store.client.clock, settings.checkEveryMs, until);
     if (until.aborted) return;

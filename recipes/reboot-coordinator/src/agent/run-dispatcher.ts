@@ -12,7 +12,7 @@ import { markCanceled } from '../policy/steps/slot-transitions.ts';
 import type { Step } from '../policy/steps/step.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
-import { asSubmitted, type LocalRun, type RunReply } from './local-runs.ts';
+import { asSubmitted, exitTimeOf, type LocalRun, type RunReply } from './local-runs.ts';
 import type { AgentSettings } from './options.ts';
 import { changeRecord, RunAdmission, type RunContext } from './run-admission.ts';
 
@@ -148,7 +148,7 @@ function recordExit(host: RegisteredHost, runs: readonly LocalRun[], at: number)
   const run = runs.find(({ id, stage }) => id === host.lastRun?.id && stage === 'exited');
   if (run === undefined || !hasUnverifiedRun(host) || host.lastRun?.exitedAt !== undefined)
     return undefined;
-  return { host: withRunResult(host, { exitedAt: Math.round(at - (run.exitedMsAgo ?? 0)) }) };
+  return { host: withRunResult(host, { exitedAt: exitTimeOf(run, at) }) };
 }
 
 /** Returns the step that ends a run whose caller is gone, if that can't wait for the main loop. */
