@@ -5,7 +5,7 @@ export const modules: readonly ModuleRule[] = [
   // AsyncLocalStorage detects a lock that is acquired again by the code that holds it.
   {
     name: 'recipes/locks: Node alone',
-    files: ['recipes/locks/src/async-context-node.ts'],
+    files: ['recipes/locks/src/tasks/async-context-node.ts'],
     node: ['async_hooks'],
   },
   {

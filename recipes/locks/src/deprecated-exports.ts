@@ -4,4 +4,4 @@
  */
 export {
   /** @deprecated Not meant for applications. */ checkedName,
-} from './name.ts';
+} from './queue/name.ts';

@@ -8,11 +8,11 @@ export {
   NoLimitError,
   ReentryError,
 } from './errors.ts';
-export { type FreeOptions, type FreeOutcome, freeLock } from './force-release.ts';
-export type { HolderOptions, LockHolder, LockOptions, LockQueue } from './holder-info.ts';
+export { type FreeOptions, type FreeOutcome, freeLock } from './holding/force-release.ts';
 export { Lock, type LockEnd, type Ownership } from './lock.ts';
 export { type AcquireOptions, Lockable, type RunOptions, type TryOptions } from './lockable.ts';
 export { inspectMutex, Mutex } from './mutex.ts';
+export type { HolderOptions, LockHolder, LockOptions, LockQueue } from './queue/holder-info.ts';
 export {
   inspectRwLock,
   type ReadLocks,

@@ -2,14 +2,12 @@
 
 // `onAbort` is the released name.
 export { whenAborted, whenAborted as onAbort } from '@lockstep/client/internal';
-export { isCausedByAbort } from './abort-reason.ts';
-export { Refusals } from './denied-writes.ts';
-export { detectLoss } from './detect-loss.ts';
 export { entryGone, isOutage } from './errors.ts';
-export { workUnder } from './held-locks.ts';
-export { checkedHolder, holderOf, holderRules, objectIn } from './holder-info.ts';
-export { TaskLocks } from './job-task-locks.ts';
+export { detectLoss } from './holding/detect-loss.ts';
+export { workUnder } from './holding/held-locks.ts';
 export { holderOfMutex } from './mutex.ts';
+export { Refusals } from './queue/denied-writes.ts';
+export { checkedHolder, holderOf, holderRules, objectIn } from './queue/holder-info.ts';
 export {
   checkedName,
   isQueueEntry,
@@ -17,26 +15,28 @@ export {
   type QueueKind,
   queueOfEntry,
   recordsSuffix,
-} from './name.ts';
-export { RightsGap } from './permission-retry.ts';
+} from './queue/name.ts';
 export {
   abandon,
   leave,
   QueueEntry,
   type TurnOptions,
-} from './queue-entry.ts';
-export { type QueueRules, type Relation, waitsBehind } from './queue-rules.ts';
+} from './queue/queue-entry.ts';
+export { type QueueRules, type Relation, waitsBehind } from './queue/queue-rules.ts';
 export {
   noNewKeys,
   readQueue,
   readQueues,
-} from './read-queues.ts';
-export { releasedAfter, withLimit } from './run-task.ts';
-export { Run, runsOf } from './task-context.ts';
-export { traceTask } from './traced-task.ts';
-export { measuredWait } from './traced-wait.ts';
+} from './queue/read-queues.ts';
+export { isCausedByAbort } from './tasks/abort-reason.ts';
+export { TaskLocks } from './tasks/job-task-locks.ts';
+export { releasedAfter, withLimit } from './tasks/run-task.ts';
+export { Run, runsOf } from './tasks/task-context.ts';
+export { traceTask } from './tasks/traced-task.ts';
+export { RightsGap } from './waiting/permission-retry.ts';
+export { measuredWait } from './waiting/traced-wait.ts';
 export {
   noDeadline,
   WaitDeadline,
   type WaitEnds,
-} from './wait-deadline.ts';
+} from './waiting/wait-deadline.ts';

@@ -1,7 +1,7 @@
 import type { CallOptions, Compare } from '@lockstep/client';
-import type { QueueEntry, TurnOptions } from './queue-entry.ts';
-import type { QueueRules } from './queue-rules.ts';
-import type { StaleEntries } from './stale-entry.ts';
+import type { QueueEntry, TurnOptions } from './queue/queue-entry.ts';
+import type { QueueRules } from './queue/queue-rules.ts';
+import type { StaleEntries } from './queue/stale-entry.ts';
 
 /** The rules for acquiring one lock: its queue, and conditions besides the position in the queue. */
 export interface LockSpec extends QueueRules {

@@ -10,10 +10,10 @@ import {
   type TxnRequest,
 } from '@lockstep/client';
 import { warnOnce, whenAborted } from '@lockstep/client/internal';
-import { detectLoss } from './detect-loss.ts';
 import { LockLostError } from './errors.ts';
-import { type HeldLock, HeldLocks } from './held-locks.ts';
-import { abandon, leave, type QueueEntry } from './queue-entry.ts';
+import { detectLoss } from './holding/detect-loss.ts';
+import { type HeldLock, HeldLocks } from './holding/held-locks.ts';
+import { abandon, leave, type QueueEntry } from './queue/queue-entry.ts';
 
 /**
  * How a lock or term ended. `close` means its session or client was closed. `resign` and `transfer`

@@ -8,15 +8,19 @@ import {
   type OptionRules,
   optionRule as rule,
 } from '@lockstep/client/internal';
-import { type LockRequest, tryLock, waitForLock } from './acquisition.ts';
-import { TaskLocks } from './job-task-locks.ts';
 import type { Lock, Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
-import { type RunLimit, runLimitRules, runTask, type Task } from './run-task.ts';
-import { type LockLeaseOptions, type SessionSource, sessionSource } from './session-source.ts';
-import { runsOf } from './task-context.ts';
-import { tracedKindOf } from './traced-task.ts';
-import { measuredWait, type WaitDetails } from './traced-wait.ts';
+import { TaskLocks } from './tasks/job-task-locks.ts';
+import { type RunLimit, runLimitRules, runTask, type Task } from './tasks/run-task.ts';
+import { runsOf } from './tasks/task-context.ts';
+import { tracedKindOf } from './tasks/traced-task.ts';
+import { type LockRequest, tryLock, waitForLock } from './waiting/acquisition.ts';
+import {
+  type LockLeaseOptions,
+  type SessionSource,
+  sessionSource,
+} from './waiting/session-source.ts';
+import { measuredWait, type WaitDetails } from './waiting/traced-wait.ts';
 
 export interface AcquireOptions {
   /** Aborts the wait. */

@@ -1,5 +1,8 @@
 import type { Client, KeyValue, Session } from '@lockstep/client';
 import { checkedClient, checkedOptions } from '@lockstep/client/internal';
+import { Lock, type Ownership } from './lock.ts';
+import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
+import { Lockable } from './lockable.ts';
 import {
   holderOf,
   holderRecord,
@@ -7,14 +10,11 @@ import {
   type LockOptions,
   type LockQueue,
   lockRules,
-} from './holder-info.ts';
-import { Lock, type Ownership } from './lock.ts';
-import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
-import { Lockable } from './lockable.ts';
-import { checkedName, isQueueEntry } from './name.ts';
-import { waitsBehind } from './queue-rules.ts';
-import { conditionsIfFree, readQueues } from './read-queues.ts';
-import { staleEntriesOf } from './stale-entry.ts';
+} from './queue/holder-info.ts';
+import { checkedName, isQueueEntry } from './queue/name.ts';
+import { waitsBehind } from './queue/queue-rules.ts';
+import { conditionsIfFree, readQueues } from './queue/read-queues.ts';
+import { staleEntriesOf } from './queue/stale-entry.ts';
 
 const kind = 'mutex';
 

@@ -1,6 +1,9 @@
 import { type Client, compare, type KeyValue, op, type Session } from '@lockstep/client';
 import { checkedClient, checkedOptions } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
+import { Lock, type Ownership } from './lock.ts';
+import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
+import { Lockable } from './lockable.ts';
 import {
   holderOf,
   holderRecord,
@@ -8,16 +11,13 @@ import {
   type LockOptions,
   lockRules,
   objectIn,
-} from './holder-info.ts';
-import { Lock, type Ownership } from './lock.ts';
-import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
-import { Lockable } from './lockable.ts';
-import { checkedName, isQueueEntry } from './name.ts';
-import { abandon } from './queue-entry.ts';
-import { waitsBehind } from './queue-rules.ts';
-import { conditionsIfFree, readQueues } from './read-queues.ts';
-import { sessionSource } from './session-source.ts';
-import { staleEntriesOf } from './stale-entry.ts';
+} from './queue/holder-info.ts';
+import { checkedName, isQueueEntry } from './queue/name.ts';
+import { abandon } from './queue/queue-entry.ts';
+import { waitsBehind } from './queue/queue-rules.ts';
+import { conditionsIfFree, readQueues } from './queue/read-queues.ts';
+import { staleEntriesOf } from './queue/stale-entry.ts';
+import { sessionSource } from './waiting/session-source.ts';
 
 export interface RwLockHolder extends LockHolder {
   readonly mode: 'read' | 'write';

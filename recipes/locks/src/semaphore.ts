@@ -14,24 +14,12 @@ import {
   type TurnRule,
 } from '@lockstep/client/internal';
 import { entryGone, LimitMismatchError, NoLimitError } from './errors.ts';
-import {
-  holderOf,
-  holderRecord,
-  type LockHolder,
-  type LockOptions,
-  lockRules,
-} from './holder-info.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable, type TryOptions } from './lockable.ts';
-import { checkedName, isQueueEntry } from './name.ts';
-import { permitIn } from './permit-queue.ts';
-import { waitUntilFits } from './permit-wait.ts';
-import { PermitWatch } from './permit-watch.ts';
-import { countQueue } from './queue-count.ts';
-import type { QueueEntry, TurnOptions } from './queue-entry.ts';
-import { waitsBehind } from './queue-rules.ts';
-import { noKeysAfter, readQueues } from './read-queues.ts';
+import { permitIn } from './permits/permit-queue.ts';
+import { waitUntilFits } from './permits/permit-wait.ts';
+import { PermitWatch } from './permits/permit-watch.ts';
 import {
   allowsWeight,
   checkWeight,
@@ -41,9 +29,21 @@ import {
   limitRules,
   resize,
   type StoredLimit,
-} from './semaphore-limit.ts';
-import { staleEntriesOf } from './stale-entry.ts';
-import { noDeadline } from './wait-deadline.ts';
+} from './permits/semaphore-limit.ts';
+import {
+  holderOf,
+  holderRecord,
+  type LockHolder,
+  type LockOptions,
+  lockRules,
+} from './queue/holder-info.ts';
+import { checkedName, isQueueEntry } from './queue/name.ts';
+import { countQueue } from './queue/queue-count.ts';
+import type { QueueEntry, TurnOptions } from './queue/queue-entry.ts';
+import { waitsBehind } from './queue/queue-rules.ts';
+import { noKeysAfter, readQueues } from './queue/read-queues.ts';
+import { staleEntriesOf } from './queue/stale-entry.ts';
+import { noDeadline } from './waiting/wait-deadline.ts';
 
 // `undefined` is a separate member because option values are listed only from string unions.
 type OnMismatchOption =

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KeyValue, WatchEvent } from '@lockstep/client';
-import { LockQueues } from '../src/lock-queues.ts';
+import { LockQueues } from '../src/queue/lock-queues.ts';
 
 const wire = (key: string, lease = '255') => ({
   key,

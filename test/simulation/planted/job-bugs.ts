@@ -201,7 +201,7 @@ export const jobBugs: readonly PlantedBug[] = [
         replace: '() => {};',
       },
       {
-        file: 'recipes/locks/src/held-locks.ts',
+        file: 'recipes/locks/src/holding/held-locks.ts',
         find: 'known.finish = holdInClose(client, { session, hasTask, isCaller, name });',
         replace: '',
       },

@@ -8,7 +8,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-deadlock-without-a-circle',
     edits: [
       {
-        file: `${locks}/deadlock.ts`,
+        file: `${locks}/waiting/deadlock.ts`,
         find: 'const mutexes = keysOf(awaiting).filter(isMutexKey);',
         replace: 'const mutexes = keysOf(runsOfCaller()).filter(isMutexKey);',
       },
@@ -21,7 +21,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-reentry-of-other-work',
     edits: [
       {
-        file: `${locks}/deadlock.ts`,
+        file: `${locks}/waiting/deadlock.ts`,
         find: 'awaiting.some((run) => run.isUnder(spec))',
         replace: 'runsOfCaller().some((run) => run.isUnder(spec))',
       },
@@ -34,7 +34,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-deadlock-not-ended',
     edits: [
       {
-        file: `${locks}/deadlock.ts`,
+        file: `${locks}/waiting/deadlock.ts`,
         find: 'if (found !== undefined && !this.#over.signal.aborted) this.#wait.deadline.end(found);',
         replace: '',
       },
@@ -47,7 +47,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-wait-ended-by-close',
     edits: [
       {
-        file: `${locks}/wait-deadline.ts`,
+        file: `${locks}/waiting/wait-deadline.ts`,
         find: 'if (!outlastsClosing) this.#endOn(client.closing);',
         replace: 'this.#endOn(client.closing);',
       },
@@ -60,12 +60,12 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-lost-by-close',
     edits: [
       {
-        file: `${locks}/run-task.ts`,
+        file: `${locks}/tasks/run-task.ts`,
         find: 'keepOpen(client, () => run.awaitsCaller(), session, name);',
         replace: '() => {};',
       },
       {
-        file: 'recipes/locks/src/held-locks.ts',
+        file: 'recipes/locks/src/holding/held-locks.ts',
         find: 'known.finish = holdInClose(client, { session, hasTask, isCaller, name });',
         replace: '',
       },
@@ -78,7 +78,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-permit-ignores-its-weight',
     edits: [
       {
-        file: `${locks}/permit-queue.ts`,
+        file: `${locks}/permits/permit-queue.ts`,
         find: 'if (this.#fittingWeight + permit.weight > this.#limit) break;',
         replace: 'if (this.#fittingWeight >= this.#limit) break;',
       },
@@ -91,7 +91,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-permit-ignores-older-waiters',
     edits: [
       {
-        file: `${locks}/permit-queue.ts`,
+        file: `${locks}/permits/permit-queue.ts`,
         find: 'if (this.#fittingWeight + permit.weight > this.#limit) break;',
         replace: 'if (this.#fittingWeight + permit.weight > this.#limit) continue;',
       },

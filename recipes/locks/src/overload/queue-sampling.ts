@@ -1,9 +1,9 @@
 /** Samples a lock's queue for waiters that are giving up, and records the results in {@link Contention}. */
 import type { KeyValue } from '@lockstep/client';
+import type { LockSpec } from '../lock-spec.ts';
+import { describeHolder, type KeyRead, nearestKeys, oldestKeys } from '../queue/holder-lookup.ts';
+import { abandon, type QueueEntry } from '../queue/queue-entry.ts';
 import { Contention } from './contention.ts';
-import { describeHolder, type KeyRead, nearestKeys, oldestKeys } from './holder-lookup.ts';
-import type { LockSpec } from './lock-spec.ts';
-import { abandon, type QueueEntry } from './queue-entry.ts';
 
 /** The lock that a request is waiting for, and its entry in that lock's queue. */
 export interface Blocker {

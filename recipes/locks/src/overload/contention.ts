@@ -1,7 +1,7 @@
 /** What a client has recently learned about the locks for which its requests time out. */
 import type { Client, Clock } from '@lockstep/client';
+import type { LockSpec } from '../lock-spec.ts';
 import { LoadShedder } from './load-shedding.ts';
-import type { LockSpec } from './lock-spec.ts';
 
 const locksMax = 1_000;
 /**

@@ -1,9 +1,9 @@
 /** Small reads that show why an entry is still waiting. */
 import { type KeyValue, type Operation, op, type RangeOptions } from '@lockstep/client';
+import type { LockSpec } from '../lock-spec.ts';
+import { permitIn } from '../permits/permit-queue.ts';
 import { holderOf } from './holder-info.ts';
-import type { LockSpec } from './lock-spec.ts';
 import { queueOfEntry } from './name.ts';
-import { permitIn } from './permit-queue.ts';
 import type { QueueEntry } from './queue-entry.ts';
 
 export type KeyRead = Operation<readonly KeyValue[]>;

@@ -22,8 +22,9 @@ import {
   warn,
   whenAborted,
 } from '@lockstep/client/internal';
+import { entryGone, LockLostError } from '../errors.ts';
+import { noDeadline } from '../waiting/wait-deadline.ts';
 import { Refusals } from './denied-writes.ts';
-import { entryGone, LockLostError } from './errors.ts';
 import { newEntryId } from './name.ts';
 import { countQueue } from './queue-count.ts';
 import {
@@ -35,7 +36,6 @@ import {
 } from './queue-predecessor.ts';
 import type { QueueRules } from './queue-rules.ts';
 import { type Queues, type QueuesRequest, readQueues } from './read-queues.ts';
-import { noDeadline } from './wait-deadline.ts';
 
 export interface TurnOptions {
   readonly signal: AbortSignal;

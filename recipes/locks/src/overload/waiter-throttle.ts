@@ -1,8 +1,8 @@
 import type { Client } from '@lockstep/client';
 import { TransientMap } from '@lockstep/client/internal';
+import type { LockSpec } from '../lock-spec.ts';
+import { runsOf } from '../tasks/task-context.ts';
 import { Contention } from './contention.ts';
-import type { LockSpec } from './lock-spec.ts';
-import { runsOf } from './task-context.ts';
 
 /**
  * The most waiters that one client puts in a lock's queue. The member scans the whole queue

@@ -1,6 +1,6 @@
 import { LinkedController } from '@lockstep/client/internal';
+import { type QueueEntry, type TurnOptions, traceWait } from '../queue/queue-entry.ts';
 import type { PermitWatch } from './permit-watch.ts';
-import { type QueueEntry, type TurnOptions, traceWait } from './queue-entry.ts';
 import type { StoredLimit } from './semaphore-limit.ts';
 
 /** Like {@link PermitWatch.untilFits}, but also reports the wait and the entry's position. */

@@ -1,5 +1,5 @@
 import type { KeyValue } from '@lockstep/client';
-import { objectIn } from './holder-info.ts';
+import { objectIn } from '../queue/holder-info.ts';
 
 export interface Permit {
   readonly weight: number;

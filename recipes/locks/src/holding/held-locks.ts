@@ -10,12 +10,12 @@ import {
   warn,
   whenAborted,
 } from '@lockstep/client/internal';
-import { LockLostError } from './errors.ts';
+import { LockLostError } from '../errors.ts';
+import type { LockSpec } from '../lock-spec.ts';
+import type { QueueEntry } from '../queue/queue-entry.ts';
+import { runsOf } from '../tasks/task-context.ts';
+import { noDeadline } from '../waiting/wait-deadline.ts';
 import { freedBy } from './force-release.ts';
-import type { LockSpec } from './lock-spec.ts';
-import type { QueueEntry } from './queue-entry.ts';
-import { runsOf } from './task-context.ts';
-import { noDeadline } from './wait-deadline.ts';
 
 export interface HeldLock {
   readonly keys: readonly string[];

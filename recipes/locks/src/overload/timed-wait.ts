@@ -1,10 +1,10 @@
 import type { Client } from '@lockstep/client';
+import type { LockSpec } from '../lock-spec.ts';
+import type { QueueEntry } from '../queue/queue-entry.ts';
+import type { WaitDeadline } from '../waiting/wait-deadline.ts';
 import { Contention } from './contention.ts';
 import type { LoadShedder } from './load-shedding.ts';
-import type { LockSpec } from './lock-spec.ts';
-import type { QueueEntry } from './queue-entry.ts';
 import { abandonAndSample, type Blocker, lookUpHolder } from './queue-sampling.ts';
-import type { WaitDeadline } from './wait-deadline.ts';
 
 /** Ends the attempt of a waiter that is shed. It never reaches the caller. */
 export const shedError: Error = new Error(

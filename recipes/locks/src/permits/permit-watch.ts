@@ -6,18 +6,18 @@ import {
   TransientMap,
   whenAborted,
 } from '@lockstep/client/internal';
-import { isQueueEntry } from './name.ts';
-import { PermitQueue, permitIn } from './permit-queue.ts';
-import type { QueueEntry } from './queue-entry.ts';
+import { isQueueEntry } from '../queue/name.ts';
+import type { QueueEntry } from '../queue/queue-entry.ts';
 import {
   newestMax,
   type Queues,
   type QueuesRequest,
   readQueues,
   watchUntil,
-} from './read-queues.ts';
+} from '../queue/read-queues.ts';
+import { noDeadline } from '../waiting/wait-deadline.ts';
+import { PermitQueue, permitIn } from './permit-queue.ts';
 import { allowsWeight, limitKey, type StoredLimit, validLimitIn } from './semaphore-limit.ts';
-import { noDeadline } from './wait-deadline.ts';
 
 export interface PermitRequest {
   readonly entry: Pick<QueueEntry, 'key' | 'token'>;

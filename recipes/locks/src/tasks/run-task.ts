@@ -6,11 +6,11 @@ import {
   optionRule as rule,
   whenAborted,
 } from '@lockstep/client/internal';
-import { LockLostError } from './errors.ts';
-import { workUnder } from './held-locks.ts';
+import { LockLostError } from '../errors.ts';
+import { workUnder } from '../holding/held-locks.ts';
+import type { Lock } from '../lock.ts';
+import type { LockSpec } from '../lock-spec.ts';
 import { TaskLocks } from './job-task-locks.ts';
-import type { Lock } from './lock.ts';
-import type { LockSpec } from './lock-spec.ts';
 import { Run } from './task-context.ts';
 import { type TaskDetails, tracedKindOf, traceTask } from './traced-task.ts';
 

@@ -7,8 +7,8 @@ import {
   processName,
   optionRule as rule,
 } from '@lockstep/client/internal';
-import { type LockHolder, objectIn } from './holder-info.ts';
-import { watchUntil } from './read-queues.ts';
+import { type LockHolder, objectIn } from '../queue/holder-info.ts';
+import { watchUntil } from '../queue/read-queues.ts';
 
 export interface FreeOptions {
   /** Who is freeing the lock, as shown in the holder's error. Default: this host and process ID. */

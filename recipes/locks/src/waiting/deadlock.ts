@@ -1,12 +1,12 @@
 import { type CallOptions, type Client, type KeyValue, op } from '@lockstep/client';
 import { kindInQueueKey, warn } from '@lockstep/client/internal';
-import { DeadlockError, ReentryError } from './errors.ts';
-import { HeldLocks } from './held-locks.ts';
-import { objectIn } from './holder-info.ts';
-import type { LockSpec } from './lock-spec.ts';
-import { isQueueEntry } from './name.ts';
-import type { QueueEntry } from './queue-entry.ts';
-import { awaitingRuns, keysOf, type Run, runsOfCaller } from './task-context.ts';
+import { DeadlockError, ReentryError } from '../errors.ts';
+import { HeldLocks } from '../holding/held-locks.ts';
+import type { LockSpec } from '../lock-spec.ts';
+import { objectIn } from '../queue/holder-info.ts';
+import { isQueueEntry } from '../queue/name.ts';
+import type { QueueEntry } from '../queue/queue-entry.ts';
+import { awaitingRuns, keysOf, type Run, runsOfCaller } from '../tasks/task-context.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
 
 /**

@@ -6,7 +6,7 @@ import {
   type TracedWait,
 } from '@lockstep/client';
 import { hasSubscribers, traceBegin, traceSettled, waitChannels } from '@lockstep/client/internal';
-import { LockLostError } from './errors.ts';
+import { LockLostError } from '../errors.ts';
 
 export interface WaitDetails extends Pick<TracedWait, 'kind' | 'name'> {
   readonly client: Client;

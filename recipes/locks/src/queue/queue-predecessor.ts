@@ -10,10 +10,10 @@ import {
   type Session,
 } from '@lockstep/client';
 import { backoffMs, type Turn, Turns, whenAborted } from '@lockstep/client/internal';
-import { entryGone } from './errors.ts';
+import { entryGone } from '../errors.ts';
+import { noDeadline } from '../waiting/wait-deadline.ts';
 import type { QueueRules, Relation } from './queue-rules.ts';
 import { type Queues, watchUntil } from './read-queues.ts';
-import { noDeadline } from './wait-deadline.ts';
 
 interface Entry {
   readonly session: Session;

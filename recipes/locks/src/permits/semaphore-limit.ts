@@ -1,7 +1,7 @@
 /** The stored limit of a semaphore. */
 import { type CallOptions, type Client, compare, type KeyValue, op } from '@lockstep/client';
 import { checkedOptions, invalid, optionRule as rule } from '@lockstep/client/internal';
-import { objectIn } from './holder-info.ts';
+import { objectIn } from '../queue/holder-info.ts';
 
 const earlierLimitsMax = 20;
 export const limitRules = { limit: rule.wholeFrom(0) };

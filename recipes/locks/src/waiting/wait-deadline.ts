@@ -1,7 +1,7 @@
 import { type Client, DeadlineError, type Session } from '@lockstep/client';
 import { admissionOf, whenAborted } from '@lockstep/client/internal';
+import { isUnderLock } from '../tasks/task-context.ts';
 import type { SessionSource } from './session-source.ts';
-import { isUnderLock } from './task-context.ts';
 
 /** The `timeoutMs` of requests during a wait. Only the signal of the {@link WaitDeadline} aborts them, so outages do not. */
 export const noDeadline = Number.POSITIVE_INFINITY;

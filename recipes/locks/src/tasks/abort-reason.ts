@@ -1,5 +1,5 @@
 import { LeaseLostError } from '@lockstep/client';
-import { LockLostError } from './errors.ts';
+import { LockLostError } from '../errors.ts';
 
 /** Returns true if the error is, or is caused by, the reason of the signal. */
 export function isCausedByAbort(error: unknown, { aborted, reason }: AbortSignal): boolean {

@@ -1,9 +1,9 @@
 import { DeadlineError, type TracedTask } from '@lockstep/client';
 import { hasSubscribers, taskChannels, traceBegin, traceSettled } from '@lockstep/client/internal';
+import { detectLoss } from '../holding/detect-loss.ts';
+import type { Lock } from '../lock.ts';
+import type { LockSpec } from '../lock-spec.ts';
 import { isCausedByAbort } from './abort-reason.ts';
-import { detectLoss } from './detect-loss.ts';
-import type { Lock } from './lock.ts';
-import type { LockSpec } from './lock-spec.ts';
 
 export interface TaskDetails extends Pick<TracedTask, 'kind' | 'name' | 'run' | 'attempt'> {
   readonly lock: Lock;

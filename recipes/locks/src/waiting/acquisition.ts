@@ -8,16 +8,16 @@ import {
   pause,
   type Session,
 } from '@lockstep/client';
-import { closedErrorMapper, isOutage } from './errors.ts';
-import type { Ownership } from './lock.ts';
-import type { LockSpec } from './lock-spec.ts';
-import { abandon, leave, QueueEntry } from './queue-entry.ts';
+import { closedErrorMapper, isOutage } from '../errors.ts';
+import type { Ownership } from '../lock.ts';
+import type { LockSpec } from '../lock-spec.ts';
+import { shedError, TimedWait } from '../overload/timed-wait.ts';
+import { admit } from '../overload/waiter-throttle.ts';
+import { abandon, leave, QueueEntry } from '../queue/queue-entry.ts';
+import { removeStaleEntries } from '../queue/stale-entry.ts';
 import { waitInQueues } from './queue-wait.ts';
 import type { SessionSource } from './session-source.ts';
-import { removeStaleEntries } from './stale-entry.ts';
-import { shedError, TimedWait } from './timed-wait.ts';
 import { noDeadline, WaitDeadline, type WaitEnds } from './wait-deadline.ts';
-import { admit } from './waiter-throttle.ts';
 
 /** One call of `acquire` or `tryAcquire`. */
 export interface LockRequest<Held> {

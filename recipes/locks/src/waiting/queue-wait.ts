@@ -1,9 +1,9 @@
 /** The wait for a lock that is not free. */
 
+import type { LockSpec } from '../lock-spec.ts';
+import type { TimedWait } from '../overload/timed-wait.ts';
+import { abandon, type QueueEntry, type TurnOptions } from '../queue/queue-entry.ts';
 import { type LockWait, waitWithDeadlockCheck } from './deadlock.ts';
-import type { LockSpec } from './lock-spec.ts';
-import { abandon, type QueueEntry, type TurnOptions } from './queue-entry.ts';
-import type { TimedWait } from './timed-wait.ts';
 
 interface QueueWait extends LockWait {
   readonly onQueued: ((position: number) => void) | undefined;
