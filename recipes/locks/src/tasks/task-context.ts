@@ -1,5 +1,11 @@
 import type { Client } from '@lockstep/client';
 import { AsyncLocalStorage } from '#async-context';
+import {
+  type AwaitMarker,
+  markersAwaitingCaller,
+  returnMarker,
+  takeMarker,
+} from './await-markers.ts';
 
 /** The fields of a lock spec that identify the lock. */
 interface LockId {
@@ -9,26 +15,6 @@ interface LockId {
 
 const enclosingRuns = new AsyncLocalStorage<readonly Run[]>();
 const noRuns: readonly Run[] = [];
-
-/** A uniquely named function that shows up in the stack traces of the task it awaits. */
-interface MarkerFrame {
-  readonly name: string;
-  readonly call: <Result>(task: () => Promise<Result> | Result) => Promise<Result>;
-}
-
-/**
- * Reusable frames from finished tasks. In V8, creating a new name costs more than the rest of a
- * run.
- */
-const framePool: MarkerFrame[] = [];
-const framePoolMax = 1_000;
-let frames = 0;
-
-function newFrame(): MarkerFrame {
-  const name = `lockstep-run-${++frames}`;
-  const named: Record<string, MarkerFrame['call']> = { [name]: async (task) => await task() };
-  return { name, call: named[name] as MarkerFrame['call'] };
-}
 
 /**
  * A task that holds one or more locks. Code that it starts may outlive it, and is then no longer
@@ -41,7 +27,7 @@ export class Run {
   id = '';
   readonly locks: readonly LockId[];
   #isOver = false;
-  #frame: MarkerFrame | undefined;
+  #marker: AwaitMarker | undefined;
 
   /** @param keys the keys of the held locks. */
   constructor(client: Client, specs: readonly LockId[], keys: readonly string[] = []) {
@@ -51,15 +37,15 @@ export class Run {
   }
 
   async perform<Result>(task: () => Promise<Result> | Result): Promise<Result> {
-    const frame = framePool.pop() ?? newFrame();
-    this.id = frame.name;
-    this.#frame = frame;
+    const marker = takeMarker();
+    this.id = marker.name;
+    this.#marker = marker;
     this.#isOver = false;
     try {
-      return await enclosingRuns.run([...runsOfCaller(), this], frame.call<Result>, task);
+      return await enclosingRuns.run([...runsOfCaller(), this], marker.call<Result>, task);
     } finally {
       this.#isOver = true;
-      if (framePool.length < framePoolMax) framePool.push(frame);
+      returnMarker(marker);
     }
   }
 
@@ -69,7 +55,7 @@ export class Run {
    */
   static awaitPart<Result>(part: () => Promise<Result> | Result): Promise<Result> | Result {
     const run = holderOfCaller();
-    return run === undefined || run.#frame === undefined ? part() : run.#frame.call(part);
+    return run === undefined || run.#marker === undefined ? part() : run.#marker.call(part);
   }
 
   get isOver(): boolean {
@@ -116,22 +102,12 @@ export function runsOf(client: Client): readonly Run[] {
 }
 
 /**
- * Returns the tasks that started the caller and are known to await it, based on V8's async stack
- * traces. Empty in other engines. Call it from an async function, after an `await`.
+ * Returns the tasks that started the caller and are known to await it. It may miss some; see
+ * `await-markers.ts`.
  */
 export function awaitingRuns(client: Client): readonly Run[] {
   const started = runsOf(client);
-  const { stackTraceLimit, prepareStackTrace } = Error;
-  // The application may have frozen the Error constructor.
-  if (started.length === 0 || !Reflect.set(Error, 'stackTraceLimit', 1_000)) return [];
-  try {
-    const namesOf = (_: Error, calls: NodeJS.CallSite[]): unknown =>
-      calls.map((call) => call.getFunctionName());
-    Reflect.set(Error, 'prepareStackTrace', namesOf);
-    const names: unknown = new Error().stack;
-    return Array.isArray(names) ? started.filter(({ id }) => names.includes(id)) : [];
-  } finally {
-    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
-    Reflect.set(Error, 'prepareStackTrace', prepareStackTrace);
-  }
+  if (started.length === 0) return started;
+  const markers = markersAwaitingCaller();
+  return started.filter(({ id }) => markers.includes(id));
 }
