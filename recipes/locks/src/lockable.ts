@@ -14,13 +14,15 @@ import { TaskLocks } from './tasks/job-task-locks.ts';
 import { type RunLimit, runLimitRules, runTask, type Task } from './tasks/run-task.ts';
 import { runsOf } from './tasks/task-context.ts';
 import { tracedKindOf } from './tasks/traced-task.ts';
-import { type LockRequest, tryLock, waitForLock } from './waiting/acquisition.ts';
+import { waitForLock } from './waiting/acquisition.ts';
+import type { LockRequest } from './waiting/lock-request.ts';
 import {
   type LockLeaseOptions,
   type SessionSource,
   sessionSource,
 } from './waiting/session-source.ts';
 import { measuredWait, type WaitDetails } from './waiting/traced-wait.ts';
+import { tryLock } from './waiting/try-lock.ts';
 
 export interface AcquireOptions {
   /** Aborts the wait. */

@@ -6,11 +6,6 @@ import { Contention } from './contention.ts';
 import type { LoadShedder } from './load-shedding.ts';
 import { abandonAndSample, type Blocker, lookUpHolder } from './queue-sampling.ts';
 
-/** Ends the attempt of a waiter that is shed. It never reaches the caller. */
-export const shedError: Error = new Error(
-  'the lock request was shed because the lock is overloaded',
-);
-
 /** How long before the timeout the holder is looked up, so that the error needn't wait for it. */
 const lookupLeadMs = 250;
 
@@ -26,8 +21,8 @@ interface TimedRequest {
  * finds out who holds the lock, and leaves early if the lock is collapsing (see `load-shedding.ts`).
  */
 export class TimedWait {
-  /** Set when the waiter is shed. It rejoins the queue if it is still waiting at this time. */
-  rejoinAt: number | undefined;
+  readonly #shed: (returnsAt: number) => void;
+  #wasShed = false;
   readonly #client: Client;
   readonly #specs: readonly LockSpec[];
   readonly #signal: AbortSignal | undefined;
@@ -41,7 +36,12 @@ export class TimedWait {
   /** The entries that are no longer blocked, in the order they were unblocked. */
   #unblocked: QueueEntry[] = [];
 
-  constructor({ client, specs, signal, timeoutMs = Infinity }: TimedRequest, beganAt: number) {
+  constructor(
+    { client, specs, signal, timeoutMs = Infinity }: TimedRequest,
+    beganAt: number,
+    shed: (returnsAt: number) => void,
+  ) {
+    this.#shed = shed;
     this.#client = client;
     this.#specs = specs;
     this.#signal = signal;
@@ -73,7 +73,7 @@ export class TimedWait {
       const blocker = this.#blocker();
       if (blocker !== undefined) lookUpHolder(blocker, this.#beganAt, deadline.signal);
     });
-    if (this.rejoinAt === undefined) this.#planShedding(deadline);
+    if (!this.#wasShed) this.#planShedding();
   }
 
   unblocked(entry: QueueEntry): void {
@@ -102,7 +102,7 @@ export class TimedWait {
     abandonAndSample(this.#entries, blocker);
   }
 
-  #planShedding(deadline: WaitDeadline): void {
+  #planShedding(): void {
     const signal = this.#signal;
     const known = this.#contention.sheddings(this.#specs);
     const aborts = signal === undefined ? [] : known.map((one) => one.predictAbortMs(signal));
@@ -111,17 +111,17 @@ export class TimedWait {
     // Decide late, because the collapse may begin during this wait.
     this.#scheduleAt(shortlyBefore(limitMs, windowMs), () => {
       const shedding = this.#contention.activeShedding(this.#specs);
-      if (shedding !== undefined) this.#shedBefore(limitMs, shedding, deadline);
+      if (shedding !== undefined) this.#shedBefore(limitMs, shedding);
     });
   }
 
-  #shedBefore(limitMs: number, shedding: LoadShedder, deadline: WaitDeadline): void {
+  #shedBefore(limitMs: number, shedding: LoadShedder): void {
     const windowMs = Math.min(shedding.windowMs, limitMs / 2);
     const endsAt = this.#beganAt + limitMs;
     const leave = (): void => {
       if (this.#entries.length > 0 && this.#firstBlocked() === undefined) return;
-      this.rejoinAt = limitMs < this.#timeoutMs ? endsAt + shedding.windowMs : Infinity;
-      deadline.end(shedError);
+      this.#wasShed = true;
+      this.#shed(limitMs < this.#timeoutMs ? endsAt + shedding.windowMs : Infinity);
     };
     this.#scheduleAt(limitMs - windowMs, () => {
       if (this.#admittedAfterMs === Infinity) return leave();

@@ -1,100 +1,198 @@
-/** Acquires a lock: gets a session, enters the queues, waits if that is necessary, and holds the entries. */
+/** Takes a request through the phases in `request-phases.ts` until it holds its lock. */
+import { DeadlineError, pause, type Session } from '@lockstep/client';
+import { closedErrorMapper } from '../errors.ts';
+import { TimedWait } from '../overload/timed-wait.ts';
+import { type Admission, admit } from '../overload/waiter-throttle.ts';
+import { abandon, QueueEntry } from '../queue/queue-entry.ts';
 import {
-  type CallOptions,
-  type Client,
-  type Compare,
-  DeadlineError,
-  LeaseLostError,
-  pause,
-  type Session,
-} from '@lockstep/client';
-import { closedErrorMapper, isOutage } from '../errors.ts';
-import type { Ownership } from '../lock.ts';
-import type { LockSpec } from '../lock-spec.ts';
-import { shedError, TimedWait } from '../overload/timed-wait.ts';
-import { admit } from '../overload/waiter-throttle.ts';
-import { abandon, leave, QueueEntry } from '../queue/queue-entry.ts';
-import { removeStaleEntries } from '../queue/stale-entry.ts';
+  abandonAndReject,
+  conditionsOf,
+  type LockRequest,
+  ownershipOf,
+  removeAllStale,
+  shouldRetry,
+} from './lock-request.ts';
 import { waitInQueues } from './queue-wait.ts';
-import type { SessionSource } from './session-source.ts';
-import { noDeadline, WaitDeadline, type WaitEnds } from './wait-deadline.ts';
-
-/** One call of `acquire` or `tryAcquire`. */
-export interface LockRequest<Held> {
-  readonly client: Client;
-  readonly source: SessionSource;
-  readonly name: string;
-  readonly specs: readonly LockSpec[];
-  readonly signal: AbortSignal | undefined;
-  readonly timeoutMs: number | undefined;
-  readonly onQueued: ((position: number) => void) | undefined;
-  hold(ownership: Ownership): Held;
-}
+import {
+  nextPhase,
+  type Phase,
+  type PhaseEvent,
+  type Queued,
+  waitedForIn,
+} from './request-phases.ts';
+import { noDeadline, WaitDeadline } from './wait-deadline.ts';
 
 /** Resolves when the lock is held. For errors, see `Lockable.acquire`. */
-export async function waitForLock<Held>(request: LockRequest<Held>): Promise<Held> {
-  const { client, source, name, specs, signal, timeoutMs } = request;
-  const beganAt = client.clock.now();
-  const what = `the lock ${JSON.stringify(name)}`;
-  const timed = (timeoutMs ?? signal) === undefined ? undefined : new TimedWait(request, beganAt);
-  const ends = {
-    signal,
-    timeoutMs,
-    beganAt,
-    what,
-    holder: timed?.holder.bind(timed),
-    outlastsClosing: true,
-  };
-  for (let isFirst = true; ; isFirst = false) {
-    if (timed?.rejoinAt !== undefined) await waitOutsideQueue(client, ends, timed.rejoinAt);
-    const explain = closedErrorMapper(client);
-    const deadline = new WaitDeadline({ client }, ends);
-    const admission = admit(client, name, specs);
-    let lock: Held | undefined;
-    try {
-      if (admission.turn !== undefined) {
-        deadline.queued();
-        timed?.heldBack(deadline);
-        await Promise.race([admission.turn, deadline.untilEnded()]);
-        timed?.admitted();
-      }
-      const session = deadline.openSession(source) ?? (await deadline.currentSession(source));
-      const entries = await enqueueAndWait(request, session, deadline, timed);
-      if (deadline.signal.aborted || deadline.isTooLate)
-        return await abandonAndReject(entries, deadline);
-      lock = request.hold(ownershipOf(session, specs, entries));
-      return lock;
-    } catch (error) {
-      if (error === shedError) continue;
-      // Retry through an outage while time remains. A first attempt without a timeout fails
-      // instead, because the endpoints may be wrong.
-      const hasTime = timeoutMs === undefined ? !isFirst : client.clock.now() - beganAt < timeoutMs;
-      const outlastsOutage = hasTime && signal?.aborted !== true;
-      if (!shouldRetry(error, source, outlastsOutage))
-        throw withCallerStack(explain(error), signal);
-    } finally {
-      admission.leave(lock !== undefined);
-      timed?.stop();
-      deadline.stop(lock !== undefined);
-    }
-  }
+export function waitForLock<Held>(request: LockRequest<Held>): Promise<Held> {
+  return new Acquisition(request).run();
 }
 
-/**
- * Parks a waiter that left the queue because of load shedding until `rejoinAt`. It still fails only
- * when it times out or its signal aborts.
- */
-async function waitOutsideQueue(client: Client, ends: WaitEnds, rejoinAt: number): Promise<void> {
-  const deadline = new WaitDeadline({ client }, ends);
-  deadline.queued();
-  try {
-    if (rejoinAt === Infinity) await deadline.untilEnded();
-    await pause(client.clock, rejoinAt - client.clock.now(), deadline.signal);
+class Acquisition<Held> {
+  readonly #request: LockRequest<Held>;
+  readonly #beganAt: number;
+  readonly #timed: TimedWait | undefined;
+  #phase: Phase = { kind: 'arriving' };
+  #isRetry = false;
+  /** Aborts the work of the current phase. It is replaced when the request leaves the queue. */
+  #deadline: WaitDeadline;
+  #admission: Admission | undefined;
+
+  constructor(request: LockRequest<Held>) {
+    this.#request = request;
+    this.#beganAt = request.client.clock.now();
+    const shed = (returnsAt: number): void => this.#dispatch({ kind: 'shed', returnsAt });
+    const canGiveUp = (request.timeoutMs ?? request.signal) !== undefined;
+    this.#timed = canGiveUp ? new TimedWait(request, this.#beganAt, shed) : undefined;
+    this.#deadline = this.#newDeadline();
+  }
+
+  async run(): Promise<Held> {
+    const { client, signal, specs, hold } = this.#request;
+    const explain = closedErrorMapper(client);
+    for (;;) {
+      const [phase, deadline] = [this.#phase, this.#deadline];
+      if (phase.kind === 'failed') throw withCallerStack(explain(phase.error), signal);
+      let event: PhaseEvent;
+      try {
+        if (phase.kind === 'granted' && !deadline.signal.aborted && !deadline.isTooLate) {
+          const lock = hold(ownershipOf(phase.session, specs, phase.entries));
+          this.#endAttempt(true);
+          return lock;
+        }
+        // Await only if necessary, so that requests reach the store in the order of their calls.
+        const work = this.#work(phase, deadline);
+        event = work instanceof Promise ? await work : work;
+      } catch (error) {
+        event = this.#mayRetry(error) ? { kind: 'retry' } : { kind: 'fail', error };
+      }
+      // A request that was shed in the meantime has a new deadline, and no use for this result.
+      if (deadline === this.#deadline) this.#dispatch(event);
+      else if (event.kind === 'join') abandon(event.entries);
+    }
+  }
+
+  /** Does the work of a phase, and returns the event that ends it. */
+  #work(
+    phase: Exclude<Phase, { kind: 'failed' }>,
+    deadline: WaitDeadline,
+  ): PhaseEvent | Promise<PhaseEvent> {
+    switch (phase.kind) {
+      case 'arriving':
+        return this.#arrive();
+      case 'deferred':
+        this.#timed?.heldBack(deadline);
+        return Promise.race([phase.admitted, deadline.untilEnded()]).then(() => {
+          this.#timed?.admitted();
+          return { kind: 'admit' };
+        });
+      case 'opening':
+        return this.#open(deadline);
+      case 'joining':
+        return this.#join(phase.session, deadline);
+      // One wait spans these three phases, and reports its progress along the way.
+      case 'locating':
+      case 'queued':
+      case 'claiming':
+        return this.#wait(phase, phase.kind === 'locating' && phase.wasFree, deadline);
+      case 'shed':
+        return this.#stayOut(phase.returnsAt, deadline);
+      // Only a grant that came too late gets here.
+      case 'granted':
+        return abandonAndReject(phase.entries, deadline);
+    }
+  }
+
+  #dispatch(event: PhaseEvent): void {
+    const previous = this.#phase;
+    this.#phase = nextPhase(previous, event);
+    const { kind } = this.#phase;
+    if (this.#phase === previous) return;
+    if (kind !== 'arriving' && kind !== 'shed' && kind !== 'failed') return;
+    if (kind === 'shed') this.#deadline.end('the request was shed');
+    this.#endAttempt(false);
+    if (kind === 'failed') return;
+    this.#isRetry = true;
+    this.#deadline = this.#newDeadline();
+  }
+
+  #arrive(): PhaseEvent {
+    const { client, name, specs } = this.#request;
+    this.#admission = admit(client, name, specs);
+    const admitted = this.#admission.turn;
+    return admitted === undefined ? { kind: 'admit' } : { kind: 'defer', admitted };
+  }
+
+  #open(deadline: WaitDeadline): PhaseEvent | Promise<PhaseEvent> {
+    const { source } = this.#request;
+    const session = deadline.openSession(source);
+    if (session !== undefined) return { kind: 'open', session };
+    return deadline.currentSession(source).then((opened) => ({ kind: 'open', session: opened }));
+  }
+
+  async #join(session: Session, { signal }: WaitDeadline): Promise<PhaseEvent> {
+    const { specs } = this.#request;
+    const call = { signal, timeoutMs: noDeadline };
+    signal.throwIfAborted();
+    if (specs.some(({ stale }) => stale !== undefined)) await removeAllStale(session, specs, call);
+    // A semaphore has an additional condition, its limit. Checking it first saves two round trips.
+    const hasLimit = specs.some(({ admit }) => admit !== undefined);
+    const conditions = hasLimit ? await conditionsOf(specs, call, true) : undefined;
+    const entries = await (hasLimit
+      ? QueueEntry.takeOrQueue(session, specs, conditions, call)
+      : QueueEntry.take(session, specs, call));
+    return { kind: 'join', entries, wasFree: conditions !== undefined };
+  }
+
+  async #wait({ entries }: Queued, wasFree: boolean, deadline: WaitDeadline): Promise<PhaseEvent> {
+    const { client, specs, onQueued } = this.#request;
+    const report = (event: PhaseEvent): void => {
+      if (deadline === this.#deadline) this.#dispatch(event);
+    };
+    const timed = this.#timed;
+    await waitInQueues({ client, specs, entries, deadline, onQueued, wasFree, timed, report });
+    return { kind: 'grant' };
+  }
+
+  /** A request that was shed still fails only when it times out or its signal aborts. */
+  async #stayOut(returnsAt: number, deadline: WaitDeadline): Promise<PhaseEvent> {
+    const { clock } = this.#request.client;
+    if (returnsAt === Infinity) await deadline.untilEnded();
+    await pause(clock, returnsAt - clock.now(), deadline.signal);
     deadline.signal.throwIfAborted();
-  } catch (error) {
-    throw withCallerStack(error, ends.signal);
-  } finally {
-    deadline.stop();
+    return { kind: 'retry' };
+  }
+
+  #mayRetry(error: unknown): boolean {
+    const { client, source, signal, timeoutMs } = this.#request;
+    if (this.#phase.kind === 'shed') return false;
+    // Retry through an outage while time remains. A first attempt without a timeout fails instead,
+    // because the endpoints may be wrong.
+    const hasTime =
+      timeoutMs === undefined ? this.#isRetry : client.clock.now() - this.#beganAt < timeoutMs;
+    return shouldRetry(error, source, hasTime && signal?.aborted !== true);
+  }
+
+  #newDeadline(): WaitDeadline {
+    const { client, name, signal, timeoutMs } = this.#request;
+    return new WaitDeadline(
+      { client },
+      {
+        signal,
+        timeoutMs,
+        beganAt: this.#beganAt,
+        what: `the lock ${JSON.stringify(name)}`,
+        waitedFor: () => waitedForIn(this.#phase),
+        holder: () => this.#timed?.holder(),
+        outlastsClosing: true,
+      },
+    );
+  }
+
+  #endAttempt(wasGranted: boolean): void {
+    this.#admission?.leave(wasGranted);
+    this.#admission = undefined;
+    this.#timed?.stop();
+    this.#deadline.stop(wasGranted);
   }
 }
 
@@ -106,132 +204,4 @@ function withCallerStack(error: unknown, signal: AbortSignal | undefined): unkno
   if (error instanceof DeadlineError && error !== signal?.reason)
     Error.captureStackTrace?.(error, withCallerStack);
   return error;
-}
-
-/** Resolves with undefined if the lock is not free. */
-export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | undefined> {
-  const { client, source, name, specs } = request;
-  const ends = { signal: request.signal, timeoutMs: undefined, what: name, outlastsClosing: true };
-  for (;;) {
-    const explain = closedErrorMapper(client);
-    const deadline = new WaitDeadline({ client }, ends);
-    try {
-      const { signal } = deadline;
-      const session = await deadline.currentSession(source);
-      await removeAllStale(session, specs, { signal });
-      const entries = await takeIfFree(session, specs, signal);
-      if (entries === undefined) return undefined;
-      if (deadline.isTooLate) return await abandonAndReject(entries, deadline);
-      return request.hold(ownershipOf(session, specs, entries));
-    } catch (error) {
-      if (!shouldRetry(error, source, false)) throw explain(error);
-    } finally {
-      deadline.stop();
-    }
-  }
-}
-
-/**
- * Returns whether to retry a failed attempt on the next session, which is safe because no lock was
- * held.
- */
-function shouldRetry(error: unknown, source: SessionSource, outlastsOutage: boolean): boolean {
-  if (source.outlastsLoss !== true) return false;
-  // Outage errors are safe to retry. An AmbiguousError comes from a lease grant, and any such lease
-  // just expires. An early DeadlineError comes from a single call.
-  return error instanceof LeaseLostError || (outlastsOutage && isOutage(error));
-}
-
-/** Joins the queues, and resolves when none of the entries is blocked. */
-async function enqueueAndWait(
-  { client, specs, onQueued }: LockRequest<unknown>,
-  session: Session,
-  deadline: WaitDeadline,
-  timed: TimedWait | undefined,
-): Promise<readonly QueueEntry[]> {
-  const call = { signal: deadline.signal, timeoutMs: noDeadline };
-  call.signal.throwIfAborted();
-  if (specs.some(({ stale }) => stale !== undefined)) await removeAllStale(session, specs, call);
-  // A semaphore has an additional condition, its limit. Checking it first saves two round trips.
-  const hasLimit = specs.some(({ admit }) => admit !== undefined);
-  const conditions = hasLimit ? await conditionsOf(specs, call, true) : undefined;
-  const entries = await (hasLimit
-    ? QueueEntry.takeOrQueue(session, specs, conditions, call)
-    : QueueEntry.take(session, specs, call));
-  if (entries.some(({ hasTurn }) => !hasTurn)) {
-    const wasFree = conditions !== undefined;
-    await waitInQueues({ client, specs, entries, deadline, onQueued, wasFree, timed });
-  }
-  return entries;
-}
-
-async function removeAllStale(
-  session: Session,
-  specs: readonly LockSpec[],
-  call: CallOptions,
-): Promise<void> {
-  for (const { stale } of specs) {
-    if (stale !== undefined) await removeStaleEntries(session, stale, call);
-  }
-}
-
-/** Returns the conditions for taking all the locks without waiting, or undefined if one is taken. */
-async function conditionsOf(
-  specs: readonly LockSpec[],
-  call: CallOptions,
-  willWait: boolean,
-): Promise<readonly Compare[] | undefined> {
-  const conditions = await Promise.all(specs.map((spec) => spec.free(call, willWait)));
-  return conditions.includes(undefined) ? undefined : conditions.flatMap((each) => each ?? []);
-}
-
-async function takeIfFree(
-  session: Session,
-  specs: readonly LockSpec[],
-  signal: AbortSignal,
-): Promise<readonly QueueEntry[] | undefined> {
-  const conditions = await conditionsOf(specs, { signal }, false);
-  if (conditions === undefined) return undefined;
-  // If the conditions fail, join the queue and check the position instead of retrying. Any new key
-  // below the name fails them, so a retry might never succeed.
-  const entries = await QueueEntry.takeOrQueue(session, specs, conditions, { signal });
-  if (entries.every(({ hasTurn }) => hasTurn)) return entries;
-  try {
-    const turns = entries.map(
-      (entry, at) => specs[at]?.tryAdmit?.(entry, signal) ?? entry.isNext(signal),
-    );
-    if (!(await Promise.all(turns)).includes(false)) return entries;
-    await leave(entries);
-    return undefined;
-  } catch (error) {
-    abandon(entries);
-    throw error;
-  }
-}
-
-/**
- * Leaves the queues, then rejects when the wait ends, which is at the latest when the client
- * closes.
- */
-function abandonAndReject(entries: readonly QueueEntry[], deadline: WaitDeadline): Promise<never> {
-  abandon(entries);
-  return deadline.untilEnded();
-}
-
-/** @throws LeaseLostError if the lease of the session has expired. */
-function ownershipOf(
-  session: Session,
-  specs: readonly LockSpec[],
-  entries: readonly QueueEntry[],
-): Ownership {
-  try {
-    session.assertValid();
-  } catch (error) {
-    // Try once to delete the entries, which only saves the handover delay. They expire with the
-    // lease anyway.
-    leave(entries).catch(() => {});
-    throw error;
-  }
-  const guards = entries.map((entry, at) => specs[at]?.guard?.(entry) ?? entry.condition);
-  return { session, places: entries, guards };
 }

@@ -4,12 +4,14 @@ import type { LockSpec } from '../lock-spec.ts';
 import type { TimedWait } from '../overload/timed-wait.ts';
 import { abandon, type QueueEntry, type TurnOptions } from '../queue/queue-entry.ts';
 import { type LockWait, waitWithDeadlockCheck } from './deadlock.ts';
+import type { PhaseEvent } from './request-phases.ts';
 
 interface QueueWait extends LockWait {
   readonly onQueued: ((position: number) => void) | undefined;
   /** True if a semaphore had free capacity, but another client joined its queue first. */
   readonly wasFree: boolean;
   readonly timed: TimedWait | undefined;
+  report(event: PhaseEvent): void;
 }
 
 /** Resolves when every entry holds its lock. On an error, leaves the queues. */
@@ -20,7 +22,7 @@ export async function waitInQueues(wait: QueueWait): Promise<void> {
     // Try for the permit before waiting. There is probably still capacity, and counting the queue
     // is cheaper than watching it.
     if (wasFree && (await tryAdmitSingle(specs, entries, deadline.signal))) return;
-    deadline.queued();
+    wait.report({ kind: 'block' });
     await waitWithDeadlockCheck(waitForTurns(wait), wait);
   } catch (error) {
     deadline.end(error);
@@ -40,7 +42,8 @@ async function tryAdmitSingle(
   return (await spec?.tryAdmit?.(entry, signal)) === true;
 }
 
-function waitForTurns({ specs, entries, deadline, onQueued, timed }: QueueWait): Promise<unknown> {
+function waitForTurns(wait: QueueWait): Promise<unknown> {
+  const { specs, entries, deadline, onQueued, timed } = wait;
   const { signal } = deadline;
   const positions = entries.map(() => 0);
   const report = (at: number, position: number): void => {
@@ -52,7 +55,10 @@ function waitForTurns({ specs, entries, deadline, onQueued, timed }: QueueWait):
   return Promise.all(
     entries.map(async (entry, at) => {
       const options: TurnOptions = { signal, onQueued: onQueued && ((place) => report(at, place)) };
-      const unblocked = (): void => timed?.unblocked(entry);
+      const unblocked = (): void => {
+        timed?.unblocked(entry);
+        wait.report({ kind: 'unblock', entry });
+      };
       await (specs[at]?.admit?.(entry, options, unblocked) ??
         entry.waitForTurn(options).then(unblocked));
       positions[at] = 0;

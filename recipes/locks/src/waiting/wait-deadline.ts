@@ -29,6 +29,8 @@ export interface WaitEnds {
   readonly beganAt?: number | undefined;
   /** What is being waited for, as named in the timeout error. */
   readonly what: string;
+  /** Returns what a timeout reports now. Default: `lock` after {@link WaitDeadline.queued}. */
+  readonly waitedFor?: (() => 'store' | 'lock') | undefined;
   /** Describes the lock's holder for the timeout error, if it is known. */
   readonly holder?: (() => string | undefined) | undefined;
   /**
@@ -66,7 +68,7 @@ export class WaitDeadline {
     if (timeoutMs === undefined || this.signal.aborted) return;
     const late = (): void => {
       const { state, reason } = client.connection;
-      const waitedFor = state === 'connected' ? this.#waitsFor : 'store';
+      const waitedFor = state === 'connected' ? (ends.waitedFor?.() ?? this.#waitsFor) : 'store';
       const outage =
         state === 'connected'
           ? 'the cluster did not respond in time'
