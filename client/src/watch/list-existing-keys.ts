@@ -6,7 +6,7 @@ import { pairBytes } from '../kv/key-value.ts';
 import { Scan } from '../kv/scan.ts';
 import { KnownKeys } from './known-keys.ts';
 import { WatchEvent } from './watch.ts';
-import type { Subscription } from './watch-state.ts';
+import type { Listing, Subscription } from './watch-state.ts';
 
 const eventBytes = 100;
 
@@ -21,8 +21,9 @@ export async function listExistingKeys(
   subscription: Subscription,
   requests: Requests,
   seenRevision: () => number,
-  signal: AbortSignal,
+  listing: Listing,
 ): Promise<number> {
+  const { signal } = listing.controller;
   const { options, ranges, queue } = subscription;
   const { noPut = false, noDelete = false, keysOnly = false } = options;
   const isInitial = subscription.list === 'initial';
@@ -45,7 +46,7 @@ export async function listExistingKeys(
         if (events.length > 0 && !noPut) {
           const bytes = changed.reduce((sum, kv) => sum + pairBytes(kv), 0);
           queue.push({ type: 'events', revision, events, isListed: true }, bytes);
-          await waitForSpace(subscription, signal);
+          await waitForSpace(subscription, listing);
         }
         signal.throwIfAborted();
       }
@@ -64,7 +65,7 @@ export async function listExistingKeys(
       if (found.hasKey(key)) continue;
       const events = [deleteEvent(key, revision)];
       queue.push({ type: 'events', revision, events, isListed: true }, eventBytes);
-      await waitForSpace(subscription, signal);
+      await waitForSpace(subscription, listing);
     }
   }
   const { initial = false, onCompaction } = options;
@@ -78,13 +79,14 @@ function deleteEvent(key: WireBytes, revision: number): WatchEvent {
 }
 
 /** Resolves once the queue is half empty; returns undefined if it is not full. */
-function waitForSpace(subscription: Subscription, signal: AbortSignal): Promise<void> | undefined {
+function waitForSpace(subscription: Subscription, listing: Listing): Promise<void> | undefined {
+  const { signal } = listing.controller;
   signal.throwIfAborted();
   if (!subscription.queue.isFull) return undefined;
   return new Promise((resolve, reject) => {
     const forget = onAbort(signal, () => reject(signal.reason));
-    subscription.resumeListing = () => {
-      subscription.resumeListing = undefined;
+    listing.resume = () => {
+      listing.resume = undefined;
       forget();
       resolve();
     };

@@ -22,23 +22,21 @@ import {
   UnavailableError,
   WatchCompactedError,
 } from '../errors/errors.ts';
-import { keyId } from '../kv/key-value.ts';
-import type { Sized } from './batch-queue.ts';
+import { coalesceByKey } from './coalesce-by-key.ts';
 import { listExistingKeys } from './list-existing-keys.ts';
-import {
-  WatchEvent,
-  type WatchItem,
-  type WatchMark,
-  type WatchOptions,
-  type WatchSource,
-} from './watch.ts';
+import { SyncRequests } from './sync-requests.ts';
+import { WatchEvent, type WatchItem, type WatchOptions, type WatchSource } from './watch.ts';
 import {
   createParams,
   createSubscription,
-  enterState,
+  enterPhase,
+  type Listing,
+  type MemberWatch,
+  memberWatchOf,
   noFailoverReasons,
   type Subscription,
   type WatchObserver,
+  type WatchPhase,
   watchBufferBytes,
 } from './watch-state.ts';
 
@@ -103,7 +101,7 @@ export class WatchRegistry {
       queue: subscription.queue,
       started: subscription.started.promise,
       get isRunning() {
-        return subscription.state === 'running';
+        return subscription.phase.kind === 'running';
       },
       get idleRevision() {
         return subscription.idleRevision;
@@ -137,8 +135,7 @@ export class WatchRegistry {
     this.#byId.clear();
     for (const subscription of this.#all) {
       // Listings continue, because their calls are retried.
-      if (subscription.state !== 'listing') enterState(subscription, 'stopped');
-      subscription.partial = undefined;
+      if (subscription.phase.kind !== 'listing') this.#enter(subscription, { kind: 'stopped' });
       subscription.cancelRetry?.();
       subscription.cancelRetry = undefined;
     }
@@ -148,7 +145,6 @@ export class WatchRegistry {
   replaced(): void {
     for (const subscription of this.#all) {
       this.#stop(subscription);
-      enterState(subscription, 'stopped');
       this.#onReplaced(subscription);
       this.#start(subscription);
     }
@@ -160,8 +156,9 @@ export class WatchRegistry {
       const subscription = this.#byId.get(watchId);
       if (subscription === undefined || params.revision < subscription.nextRevision) continue;
       events ??= params.events.map((event) => new WatchEvent(event));
-      if (params.fragment === true || subscription.partial !== undefined) {
-        this.#onFragment(subscription, params, events, bytes);
+      const watch = memberWatchOf(subscription);
+      if (watch !== undefined && (params.fragment === true || watch.partial !== undefined)) {
+        this.#onFragment(subscription, watch, params, events, bytes);
       } else this.#onReceived(subscription, params.revision, events, bytes);
     }
   }
@@ -179,9 +176,7 @@ export class WatchRegistry {
     const { watchId, reason, resumeRevision, compactRevision = resumeRevision - 1 } = params;
     const subscription = this.#byId.get(watchId);
     if (subscription === undefined) return;
-    this.#byId.delete(watchId);
-    enterState(subscription, 'stopped');
-    subscription.partial = undefined;
+    this.#enter(subscription, { kind: 'stopped' });
     subscription.nextRevision = Math.max(subscription.nextRevision, resumeRevision);
     if (reason === 'compacted') {
       this.#onCompacted(subscription, new WatchCompactedError(compactRevision, resumeRevision));
@@ -200,9 +195,8 @@ export class WatchRegistry {
   }
 
   #setRanges(subscription: Subscription, ranges: readonly KeySelector[]): void {
-    if (subscription.state === 'ended') return;
+    if (subscription.phase.kind === 'ended') return;
     this.#stop(subscription);
-    enterState(subscription, 'stopped');
     subscription.cancelRetry?.();
     subscription.cancelRetry = undefined;
     subscription.ranges = ranges;
@@ -214,12 +208,13 @@ export class WatchRegistry {
   /** Collects the fragments of a revision and delivers them as one batch. */
   #onFragment(
     subscription: Subscription,
+    watch: MemberWatch,
     { revision, fragment }: WatchEventsParams,
     events: readonly WatchEvent[],
     bytes: number,
   ): void {
-    subscription.partial ??= { revision, events: [], bytes: 0 };
-    const { partial } = subscription;
+    watch.partial ??= { revision, events: [], bytes: 0 };
+    const { partial } = watch;
     if (partial.revision !== revision) {
       // The fragments of the previous revision are incomplete. Reconnect, so that the member
       // resends it from its first event.
@@ -229,7 +224,7 @@ export class WatchRegistry {
     partial.events.push(...events);
     partial.bytes += bytes;
     if (fragment === true) return;
-    subscription.partial = undefined;
+    watch.partial = undefined;
     this.#onReceived(subscription, revision, partial.events, partial.bytes);
   }
 
@@ -250,7 +245,10 @@ export class WatchRegistry {
    * it, or is midway through a fragmented revision.
    */
   #onProgress(subscription: Subscription, revision: number): boolean {
-    if (subscription.partial !== undefined || revision < subscription.nextRevision - 1)
+    if (
+      memberWatchOf(subscription)?.partial !== undefined ||
+      revision < subscription.nextRevision - 1
+    )
       return false;
     subscription.nextRevision = revision + 1;
     if (subscription.queue.isAwaited) subscription.idleRevision = revision;
@@ -271,13 +269,11 @@ export class WatchRegistry {
 
   async #requestProgress(subscription: Subscription): Promise<number> {
     await subscription.started.promise;
-    if (subscription.state === 'ended') throw new ClosedError('the watch is closed');
-    const { watchId } = subscription;
+    const { phase } = subscription;
+    if (phase.kind === 'ended') throw new ClosedError('the watch is closed');
     const result =
-      subscription.state === 'running'
-        ? await this.#requests.call('watch.progress', {})
-        : undefined;
-    if (result === undefined || this.#byId.get(watchId) !== subscription) {
+      phase.kind === 'running' ? await this.#requests.call('watch.progress', {}) : undefined;
+    if (result === undefined || subscription.phase !== phase) {
       throw new UnavailableError('the watch is not connected to a member; try again');
     }
     const { revision } = result.header;
@@ -287,7 +283,8 @@ export class WatchRegistry {
   }
 
   #start(subscription: Subscription): void {
-    if (subscription.state !== 'stopped' || !this.#link.isUp || subscription.queue.isFull) return;
+    if (subscription.phase.kind !== 'stopped' || !this.#link.isUp || subscription.queue.isFull)
+      return;
     if (subscription.cancelRetry !== undefined) return;
     const { resumed } = subscription;
     subscription.resumed = undefined;
@@ -328,9 +325,8 @@ export class WatchRegistry {
 
   #create(subscription: Subscription): void {
     const watchId = this.#nextWatchId++;
-    enterState(subscription, 'creating');
-    subscription.watchId = watchId;
-    this.#byId.set(watchId, subscription);
+    const creating: MemberWatch = { kind: 'creating', watchId, partial: undefined };
+    this.#enter(subscription, creating);
     const minRevision = subscription.nextRevision === 0 ? this.#store.seenRevision : 0;
     const params: WatchCreateParams = {
       ...subscription.params,
@@ -338,10 +334,10 @@ export class WatchRegistry {
       startRevision: subscription.nextRevision || undefined,
       minRevision: minRevision || undefined,
     };
-    this.#requestWatch(subscription, params).then(
+    this.#requestWatch(subscription, watchId, params).then(
       (result) => {
         if (this.#byId.get(watchId) !== subscription) return;
-        enterState(subscription, 'running');
+        this.#enter(subscription, { kind: 'running', watchId, partial: creating.partial });
         // Don't move backward, because events can arrive before this reply.
         subscription.nextRevision = Math.max(subscription.nextRevision, result.startRevision);
         subscription.started.resolve(result.startRevision);
@@ -358,11 +354,12 @@ export class WatchRegistry {
    */
   #requestWatch(
     subscription: Subscription,
+    watchId: number,
     params: WatchCreateParams,
   ): Promise<ResultOf<'watch.create'>> {
     const create = (): Promise<ResultOf<'watch.create'>> =>
       this.#requests.call('watch.create', params);
-    const { observer, ranges, watchId } = subscription;
+    const { observer, ranges } = subscription;
     if (observer === undefined || this.#link.failover.problem === undefined) return create();
     return this.#requests.call('kv.range', { countOnly: true, ...ranges[0] }).then(() => {
       if (this.#byId.get(watchId) !== subscription) throw new ClosedError();
@@ -378,28 +375,30 @@ export class WatchRegistry {
       this.#push(subscription, { type: 'synced', revision: startRevision - 1 }, markerBytes);
       return;
     }
-    this.#syncRequests.add(subscription);
+    const watch = memberWatchOf(subscription);
+    if (watch !== undefined) this.#syncRequests.add(watch.watchId, subscription);
   }
 
   #list(subscription: Subscription): void {
-    const giveUp = new AbortController();
-    const { signal } = giveUp;
-    enterState(subscription, 'listing');
-    subscription.listing = giveUp;
-    listExistingKeys(subscription, this.#requests, () => this.#store.seenRevision, signal).then(
+    const listing: Listing = {
+      kind: 'listing',
+      controller: new AbortController(),
+      resume: undefined,
+    };
+    this.#enter(subscription, listing);
+    listExistingKeys(subscription, this.#requests, () => this.#store.seenRevision, listing).then(
       (revision) => {
-        if (subscription.listing === giveUp) this.#onListed(subscription, revision);
+        if (subscription.phase === listing) this.#onListed(subscription, revision);
       },
       (error: unknown) => {
-        if (subscription.listing === giveUp) this.#onListFailed(subscription, error);
+        if (subscription.phase === listing) this.#onListFailed(subscription, error);
       },
     );
   }
 
   #onListed(subscription: Subscription, revision: number): void {
-    subscription.listing = undefined;
     subscription.nextRevision = revision + 1;
-    enterState(subscription, 'stopped');
+    this.#enter(subscription, { kind: 'stopped' });
     const { list, knowsAllKeys: complete, isReplaced } = subscription;
     subscription.list = undefined;
     subscription.isReplaced = false;
@@ -416,8 +415,7 @@ export class WatchRegistry {
   }
 
   #onListFailed(subscription: Subscription, error: unknown): void {
-    subscription.listing = undefined;
-    enterState(subscription, 'stopped');
+    this.#enter(subscription, { kind: 'stopped' });
     // Retrying delivers no duplicates, because the next listing skips the keys in `known`.
     if (this.#mayRetry(subscription, error) || error instanceof CompactedError)
       this.#retryLater(subscription);
@@ -433,8 +431,7 @@ export class WatchRegistry {
 
   #onRefused(subscription: Subscription, watchId: number, error: unknown): void {
     if (this.#byId.get(watchId) !== subscription) return;
-    this.#byId.delete(watchId);
-    enterState(subscription, 'stopped');
+    this.#enter(subscription, { kind: 'stopped' });
     if (error instanceof CompactedError) {
       const { compactRevision } = error;
       // The compacted revision itself can still be watched.
@@ -474,15 +471,15 @@ export class WatchRegistry {
     subscription.cancelRetry?.();
     subscription.cancelRetry = this.#clock.after(this.#clock.random() * msMax, () => {
       subscription.cancelRetry = undefined;
-      if (subscription.state === 'running') this.#sync(subscription, 0, 0);
+      if (subscription.phase.kind === 'running') this.#sync(subscription, 0, 0);
       else this.#start(subscription);
     });
   }
 
   #onTaken(subscription: Subscription): void {
     if (!subscription.queue.isHalfEmpty) return;
-    subscription.resumeListing?.();
-    if (subscription.state === 'stopped') this.#start(subscription);
+    if (subscription.phase.kind === 'listing') subscription.phase.resume?.();
+    else this.#start(subscription);
   }
 
   /**
@@ -490,13 +487,19 @@ export class WatchRegistry {
    * restart.
    */
   #stop(subscription: Subscription): void {
-    subscription.listing?.abort(new ClosedError('the watch is closed'));
-    subscription.listing = undefined;
-    if (subscription.state !== 'creating' && subscription.state !== 'running') return;
-    enterState(subscription, 'stopped');
-    subscription.partial = undefined;
-    this.#byId.delete(subscription.watchId);
-    this.#cancelAtMember(subscription.watchId);
+    const { phase } = subscription;
+    if (phase.kind === 'stopped' || phase.kind === 'ended') return;
+    this.#enter(subscription, { kind: 'stopped' });
+    if (phase.kind === 'listing') phase.controller.abort(new ClosedError('the watch is closed'));
+    else this.#cancelAtMember(phase.watchId);
+  }
+
+  /** Changes a watch's phase, and routes events to it only while it has a watch on a member. */
+  #enter(subscription: Subscription, phase: WatchPhase): void {
+    const previous = memberWatchOf(subscription);
+    if (previous !== undefined) this.#byId.delete(previous.watchId);
+    if ('watchId' in phase) this.#byId.set(phase.watchId, subscription);
+    enterPhase(subscription, phase);
   }
 
   #cancelAtMember(watchId: number): void {
@@ -505,114 +508,20 @@ export class WatchRegistry {
   }
 
   #close(subscription: Subscription): void {
-    if (subscription.state === 'ended') return;
+    if (subscription.phase.kind === 'ended') return;
     this.#stop(subscription);
     subscription.queue.finish();
     this.#fail(subscription, new ClosedError('the watch is closed'));
   }
 
   #fail(subscription: Subscription, error: unknown): void {
-    if (subscription.state === 'ended') return;
-    subscription.listing?.abort(error);
-    subscription.listing = undefined;
-    enterState(subscription, 'ended');
-    this.#byId.delete(subscription.watchId);
+    if (subscription.phase.kind === 'ended') return;
+    if (subscription.phase.kind === 'listing') subscription.phase.controller.abort(error);
+    this.#enter(subscription, { kind: 'ended' });
     this.#all.delete(subscription);
     subscription.cancelRetry?.();
     subscription.release();
     subscription.started.reject(error);
     subscription.queue.fail(error);
   }
-}
-
-interface SyncHandler {
-  /** Returns whether the member still serves the watch under this id. */
-  isServed(watchId: number, subscription: Subscription): boolean;
-  /** Called when the watch has received all events up to `revision`. */
-  synced(subscription: Subscription, revision: number): void;
-  /** Called when the member did not respond. */
-  retry(subscription: Subscription): void;
-}
-
-/**
- * Asks when watches have received all events from before their start. One request serves all watches that have started
- * since the last one, because the response applies to the whole connection.
- */
-class SyncRequests {
-  readonly #requests: Requests;
-  readonly #handler: SyncHandler;
-  readonly #waiting = new Map<number, Subscription>();
-  #isRequesting = false;
-
-  constructor(requests: Requests, handler: SyncHandler) {
-    this.#requests = requests;
-    this.#handler = handler;
-  }
-
-  add(subscription: Subscription): void {
-    this.#waiting.set(subscription.watchId, subscription);
-    this.#request();
-  }
-
-  #request(): void {
-    if (this.#isRequesting || this.#waiting.size === 0) return;
-    const asked = [...this.#waiting];
-    this.#waiting.clear();
-    this.#isRequesting = true;
-    const served = (): Subscription[] =>
-      asked.flatMap(([id, one]) => (this.#handler.isServed(id, one) ? one : []));
-    this.#requests
-      .call('watch.progress', {})
-      .then(
-        ({ header: { revision } }) => {
-          for (const one of served()) if (!one.synced) this.#handler.synced(one, revision);
-        },
-        // After a lost connection, the next watch on a member sends this request again.
-        () => {
-          for (const one of served()) this.#handler.retry(one);
-        },
-      )
-      .finally(() => {
-        this.#isRequesting = false;
-        this.#request();
-      })
-      .catch(() => {});
-  }
-}
-
-/**
- * Merges the queued items into one batch with the last event of each key, in revision order, followed by the last
- * mark of each type.
- */
-function coalesceByKey(waiting: readonly Sized<WatchItem>[]): readonly Sized<WatchItem>[] {
-  const latest = new Map<string, { readonly event: WatchEvent; readonly size: number }>();
-  const marks = new Map<WatchMark['type'], Sized<WatchItem>>();
-  let revision = 0;
-  let isListed = false;
-  for (const { batch: item, size } of waiting) {
-    if (item.type !== 'events') {
-      const before = marks.get(item.type)?.batch;
-      // Keep only the last marker of each type. A merged `relisted` is complete only if both were,
-      // because a later listing doesn't recover missed deletes.
-      marks.delete(item.type);
-      const isAgain = before?.type === 'relisted' && item.type === 'relisted';
-      const complete = isAgain && before.complete && item.complete;
-      marks.set(item.type, { batch: isAgain ? { ...before, ...item, complete } : item, size });
-      continue;
-    }
-    revision = item.revision;
-    // The queue may contain both a listing and later revisions. The merged batch takes `isListed`
-    // from the last batch.
-    isListed = item.isListed;
-    for (const event of item.events) {
-      const id = keyId(event.kv.wireKey);
-      latest.delete(id);
-      latest.set(id, { event, size: size / item.events.length });
-    }
-  }
-  const kept = [...latest.values()].sort((one, other) => one.event.revision - other.event.revision);
-  if (kept.length === 0) return [...marks.values()];
-  const size = kept.reduce((sum, { size: each }) => sum + each, 0);
-  const events = kept.map(({ event }) => event);
-  return [{ batch: { type: 'events', revision, events, isListed }, size }, ...marks.values()];
 }

@@ -19,22 +19,45 @@ export const noFailoverReasons: ReadonlySet<WatchEndReason> = new Set([
 ]);
 
 /**
- * A watch of the client. After each interruption, it creates a new watch on a member, starting at `nextRevision`:
+ * What a watch is doing. After each interruption, it creates a new watch on a member, starting at
+ * `nextRevision`:
  *
- *     stopped -> (start) [listing ->] creating -> (reply) running -> (lost, full, ended) stopped -> ...
+ *     stopped -> (start) [listing ->] creating -> (reply) running -> (lost, full) stopped -> ...
+ *
+ * Any phase can lead to `ended`.
  */
+export type WatchPhase =
+  | { readonly kind: 'stopped' }
+  | Listing
+  | MemberWatch
+  | { readonly kind: 'ended' };
+
+/** Reads the existing keys. */
+export interface Listing {
+  readonly kind: 'listing';
+  readonly controller: AbortController;
+  /** Set while the listing waits for space in the queue. */
+  resume: (() => void) | undefined;
+}
+
+/** Has a watch on a member. Its events can arrive before the member confirms it. */
+export interface MemberWatch {
+  readonly kind: 'creating' | 'running';
+  /** Each watch on a member gets a new ID, so late events of an earlier one are ignored. */
+  readonly watchId: number;
+  /** The fragments received so far of a revision that spans several frames. */
+  partial: PartialRevision | undefined;
+}
+
+/** A watch of the client, with the data that outlasts its phases. */
 export interface Subscription {
   params: CreateParams;
   ranges: readonly KeySelector[];
   readonly options: WatchOptions;
   readonly queue: BatchQueue<WatchItem>;
   readonly started: PromiseWithResolvers<number>;
-  state: 'stopped' | 'listing' | 'creating' | 'running' | 'ended';
-  /**
-   * The id on the current connection. Each watch on a member gets a new id, so late events of an earlier watch are
-   * ignored.
-   */
-  watchId: number;
+  /** Changed only by {@link enterPhase}. */
+  phase: WatchPhase;
   /** The lowest revision not yet received; 0 until a member has started a watch without a start revision. */
   nextRevision: number;
   /** See {@link WatchSource.idleRevision}. */
@@ -55,10 +78,6 @@ export interface Subscription {
   /** False if the consumer may have keys that are not in `known`. */
   knowsAllKeys: boolean;
   synced: boolean;
-  listing: AbortController | undefined;
-  /** Resumes a listing that waits for space in the queue. */
-  resumeListing: (() => void) | undefined;
-  partial: PartialRevision | undefined;
   cancelRetry: (() => void) | undefined;
   readonly observer: WatchObserver | undefined;
   release: () => void;
@@ -90,8 +109,7 @@ export function createSubscription(
     options,
     queue: new BatchQueue(bufferBytes, onTaken),
     started: withResolvers(),
-    state: 'stopped',
-    watchId: 0,
+    phase: { kind: 'stopped' },
     ...startPosition(options),
     idleRevision: 0,
     history: undefined,
@@ -100,9 +118,6 @@ export function createSubscription(
     known: undefined,
     knowsAllKeys: initial,
     synced: false,
-    listing: undefined,
-    resumeListing: undefined,
-    partial: undefined,
     cancelRetry: undefined,
     observer,
     release: () => {},
@@ -113,18 +128,23 @@ export function createSubscription(
   return subscription;
 }
 
-/** Sets the watch's state, and notifies the observer and the diagnostics channel. */
-export function enterState(subscription: Subscription, state: Subscription['state']): void {
-  const previous = subscription.state;
-  subscription.state = state;
-  const changed = (previous === 'running') !== (state === 'running');
-  if (changed) subscription.observer?.running(state === 'running');
-  if ((changed || state === 'ended') && watchChannel.hasSubscribers) {
-    watchChannel.publish({ change: state, nextRevision: subscription.nextRevision });
+/** Ends the watch's current phase, and notifies the observer and the diagnostics channel. */
+export function enterPhase(subscription: Subscription, phase: WatchPhase): void {
+  const previous = subscription.phase;
+  const { kind } = phase;
+  subscription.phase = phase;
+  const changed = (previous.kind === 'running') !== (kind === 'running');
+  if (changed) subscription.observer?.running(kind === 'running');
+  if ((changed || kind === 'ended') && watchChannel.hasSubscribers) {
+    watchChannel.publish({ change: kind, nextRevision: subscription.nextRevision });
   }
 }
 
-export interface PartialRevision {
+export function memberWatchOf({ phase }: Subscription): MemberWatch | undefined {
+  return phase.kind === 'creating' || phase.kind === 'running' ? phase : undefined;
+}
+
+interface PartialRevision {
   readonly revision: number;
   readonly events: WatchEvent[];
   bytes: number;
