@@ -1,12 +1,9 @@
 /** Leader election over a client. */
+
+export type { CampaignOptions, ElectionOptions } from './candidacy.ts';
 export type { ElectionCandidate } from './candidate.ts';
 export type { ElectionState } from './candidate-queue.ts';
-export {
-  type CampaignOptions,
-  Election,
-  type ElectionOptions,
-  inspectElection,
-} from './election.ts';
+export { Election, inspectElection } from './election.ts';
 export { MissedRunError, OverdueRunError, TransferError } from './errors.ts';
 export type { JobErrorContext } from './jobs/job-error-reporter.ts';
 export { listJobs } from './jobs/job-list.ts';
@@ -37,5 +34,6 @@ export type {
   ScheduledTask,
 } from './jobs/task-types.ts';
 export type { Leader } from './leader.ts';
-export type { LeaderCallbacks, LeaderTask, RunOptions } from './leader-loop.ts';
+export type { LeaderTask, RunOptions } from './leader-loop.ts';
+export type { LeaderCallbacks } from './leader-task.ts';
 export type { Term } from './term.ts';

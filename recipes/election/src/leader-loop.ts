@@ -11,6 +11,8 @@ import {
   keepOpen,
   LinkedController,
   messageOf,
+  type OptionRules,
+  optionRule as rule,
   stoppingOf,
   warn,
 } from '@lockstep/client/internal';
@@ -21,7 +23,6 @@ import {
   isOutage,
   RightsGap,
   Run,
-  traceTask,
   whenAborted,
 } from '@lockstep/locks/internal';
 import type { Term } from './term.ts';
@@ -37,19 +38,6 @@ export type LeaderTask<Value> = (term: Term<Value>, stop: AbortSignal) => Promis
 
 /** A {@link LeaderTask} that can return any value. The value is ignored. */
 export type LeaderWork<Value> = (term: Term<Value>, stop: AbortSignal) => unknown;
-
-/**
- * For programs that start something when elected and stop it when they are no longer the leader.
- */
-export interface LeaderCallbacks<Value> {
-  onElected(term: Term<Value>): Promise<void> | void;
-  /**
-   * Called when the leader must stop. Unless the term was lost, the next leader is not elected
-   * until the returned promise settles. If the promise from `onElected` is still pending at the
-   * time, `onEnded` is called again once it settles.
-   */
-  onEnded(reason: unknown): Promise<void> | void;
-}
 
 // `undefined` is a separate member because option values are listed only from string unions.
 type RestartOption =
@@ -87,27 +75,29 @@ const backoffMsBase = 200;
 const backoffMsMax = 10_000;
 /** Maximum random delay after a loss, so that not all clients campaign at the same time after an outage. */
 const jitterMs = 500;
-/**
- * Terms shorter than this are suspicious: the task has probably started background work and
- * returned.
- */
-const shortTermMs = 1_000;
+/** A term that ends this soon suggests a mistake. */
+export const shortTermMs = 1_000;
 /** Losing this many short terms in a row indicates that something is wrong. */
 const shortLossesMax = 10;
 
-interface Candidacy<Value> {
+export const termRules: OptionRules<Omit<RunOptions, 'restartOnError'>> = {
+  signal: rule.signal,
+  restart: rule.oneOf('always', 'never'),
+  onError: rule.function,
+};
+
+interface Role<Value> {
   campaign(call: { readonly signal: AbortSignal; onQueued(): void }): Promise<Term<Value>>;
-  /**
-   * The task's label in the warning if a shutdown interrupts it. Undefined for jobs, which label
-   * each run instead.
-   */
-  readonly workName: string | undefined;
+  /** The task's label in the warning if a shutdown interrupts it. */
+  readonly label?: string;
+  /** Called when the task has returned without being asked to stop. */
+  onReturn?(termMs: number): void;
 }
 
 /** Campaigns and runs the task, repeatedly. A campaign only begins when the task of the last term has finished. */
 export async function runTerms<Value>(
   client: Client,
-  { campaign, workName }: Candidacy<Value>,
+  { campaign, label, onReturn }: Role<Value>,
   task: LeaderWork<Value>,
   options: RunOptions,
 ): Promise<void> {
@@ -145,7 +135,7 @@ export async function runTerms<Value>(
       term,
       task,
       signal,
-      workName,
+      label,
     );
     const failed = 'error' in outcome && !onlyStopped;
     if (clock.now() - startedMs >= backoffMsMax) taskFailures = 0;
@@ -157,9 +147,7 @@ export async function runTerms<Value>(
     const triesAgain = metOutage && restart === 'always' && !isStopped();
     if (!wasLost && !triesAgain) {
       if (failed) throw outcome.error;
-      // A job ends its terms on purpose, so only a plain election's short term is suspicious.
-      const isShort = workName !== undefined && clock.now() - startedMs < shortTermMs;
-      if (isShort && !isStopped() && !stopping.aborted) warnOfShortTerm();
+      if (!isStopped() && !stopping.aborted) onReturn?.(clock.now() - startedMs);
       return;
     }
     if (restart === 'never' && !isStopped()) {
@@ -174,43 +162,10 @@ export async function runTerms<Value>(
   }
 }
 
-function untilAborted(signal: AbortSignal): Promise<void> {
+export function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     whenAborted(signal, () => resolve());
   });
-}
-
-/** Adapts `{ onElected, onEnded }` to a task that lasts until the leader must stop. */
-export function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Value> {
-  return async (term, stop) => {
-    let isStarting = true;
-    const starting = (async () => {
-      try {
-        await Run.awaitPart(() => callbacks.onElected(term));
-      } finally {
-        isStarting = false;
-      }
-    })();
-    const stopped = untilAborted(stop);
-    try {
-      await Promise.race([starting, stopped]);
-      await stopped;
-      // If `onElected` is still pending, call `onEnded` now and again once it settles. It may be
-      // waiting for `onEnded`, or may start its work only afterward.
-      if (isStarting) await callbacks.onEnded(stop.reason);
-      await starting;
-    } finally {
-      await callbacks.onEnded(stop.reason);
-    }
-  };
-}
-
-export function tracedWork<Value>(name: string, work: LeaderWork<Value>): LeaderWork<Value> {
-  return (term, signal) =>
-    traceTask(
-      () => ({ kind: 'election', name, lock: term, signal }),
-      () => work(term, signal),
-    );
 }
 
 function shortLossesError(cause: unknown): Error {
@@ -218,17 +173,6 @@ function shortLossesError(cause: unknown): Error {
   return new Error(`${what}; if you use replaceOwn, make sure each process has a unique identity`, {
     cause,
   });
-}
-
-let hasWarned = false;
-
-function warnOfShortTerm(): void {
-  if (hasWarned) return;
-  hasWarned = true;
-  warn(
-    'the task passed to election.run() returned immediately, so this leader has resigned; return a promise that stays pending ' +
-      "until the leader's work is done, or pass { onElected, onEnded }",
-  );
 }
 
 interface TermOutcome {

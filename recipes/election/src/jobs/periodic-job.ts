@@ -12,13 +12,15 @@ import {
   whyMisleading,
 } from '@lockstep/client/internal';
 import { Run } from '@lockstep/locks/internal';
-import { candidateRules, Election, type ElectionOptions, jobRunRules } from '../election.ts';
+import type { ElectionOptions } from '../candidacy.ts';
+import { candidateRules, Election } from '../election.ts';
 import { ElectionKeys } from '../keys.ts';
-import type { RunOptions } from '../leader-loop.ts';
+import { type RunOptions, termRules } from '../leader-loop.ts';
 import type { Term } from '../term.ts';
 import { CronSchedule } from './cron-schedule.ts';
 import { CronScheduler } from './cron-scheduler.ts';
 import { IntervalScheduler } from './interval-scheduler.ts';
+import { leadJob } from './job-campaign.ts';
 import { type JobErrorContext, JobErrorReporter } from './job-error-reporter.ts';
 import { type JobPause, pauseJob, resumeJob } from './job-pause.ts';
 import { type Job, JobRunner, type LocalJobState } from './job-runner.ts';
@@ -258,7 +260,7 @@ export class PeriodicJob {
    * @throws DeniedError if a permission is missing at the start, or stays missing for 30 seconds.
    */
   async run(given: JobRunOptions = {}): Promise<void> {
-    const options = checkedOptions('job.run()', given, jobRunRules);
+    const options = checkedOptions('job.run()', given, termRules);
     const { client, name } = this.#job;
     if (this.#active !== undefined) {
       throw invalid(`run() is already active for the job ${JSON.stringify(name)}`);
@@ -270,19 +272,15 @@ export class PeriodicJob {
     const replica = { job: this.#job, memory: this.#memory, reports, ended: signal };
     const lead = (term: Term, stop: AbortSignal): Promise<void> =>
       context.perform(() => new JobRunner(replica, term, stop).lead());
-    const campaign = async (): Promise<void> => {
-      const onError = (error: unknown): void => reports.error(error);
-      // Campaign again after a resignation or a transfer, which makes `election.run` resolve.
-      do await this.#election.run(lead, { ...options, signal, onError });
-      while (!signal.aborted && !client.closing.aborted);
-    };
     const stopListening = onStoreReplaced(client, () => {
       this.#memory.restoredAt = client.clock.wall();
     });
     const siblings = activeJobs.get(client) ?? new Set();
     this.#warnOfDuplicate(siblings);
     activeJobs.set(client, siblings.add(this));
-    const running = campaign().finally(stopListening);
+    const running = leadJob(Election.candidacyOf(this.#election), replica, lead, options).finally(
+      stopListening,
+    );
     this.#active = { end, context, running };
     try {
       await running;

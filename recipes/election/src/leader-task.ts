@@ -1,0 +1,85 @@
+/** Runs the task of `Election.run` in the campaign loop. */
+import { warn } from '@lockstep/client/internal';
+import { Run, traceTask, workUnder } from '@lockstep/locks/internal';
+import type { CampaignOptions, Candidacy } from './candidacy.ts';
+import {
+  type LeaderTask,
+  type LeaderWork,
+  type RunOptions,
+  runTerms,
+  shortTermMs,
+  untilAborted,
+} from './leader-loop.ts';
+import { openOwnSession } from './session-handle.ts';
+import type { Term } from './term.ts';
+
+/**
+ * For programs that start something when elected and stop it when they are no longer the leader.
+ */
+export interface LeaderCallbacks<Value> {
+  onElected(term: Term<Value>): Promise<void> | void;
+  /**
+   * Called when the leader must stop. Unless the term was lost, the next leader is not elected
+   * until the returned promise settles. If the promise from `onElected` is still pending at the
+   * time, `onEnded` is called again once it settles.
+   */
+  onEnded(reason: unknown): Promise<void> | void;
+}
+
+export function leadElection<Value>(
+  candidacy: Candidacy<Value>,
+  task: LeaderWork<Value> | LeaderCallbacks<Value>,
+  options: RunOptions,
+): Promise<void> {
+  const { client, name } = candidacy;
+  const work = tracedWork(name, typeof task === 'function' ? task : taskOf(task));
+  const campaign = (call: CampaignOptions): Promise<Term<Value>> =>
+    candidacy.campaign(call, { openSession: openOwnSession });
+  const role = { campaign, label: workUnder([name]), onReturn: warnIfShort };
+  return candidacy.runExclusively(() => runTerms(client, role, work, options));
+}
+
+/** Adapts `{ onElected, onEnded }` to a task that lasts until the leader must stop. */
+function taskOf<Value>(callbacks: LeaderCallbacks<Value>): LeaderTask<Value> {
+  return async (term, stop) => {
+    let isStarting = true;
+    const starting = (async () => {
+      try {
+        await Run.awaitPart(() => callbacks.onElected(term));
+      } finally {
+        isStarting = false;
+      }
+    })();
+    const stopped = untilAborted(stop);
+    try {
+      await Promise.race([starting, stopped]);
+      await stopped;
+      // If `onElected` is still pending, call `onEnded` now and again once it settles. It may be
+      // waiting for `onEnded`, or may start its work only afterward.
+      if (isStarting) await callbacks.onEnded(stop.reason);
+      await starting;
+    } finally {
+      await callbacks.onEnded(stop.reason);
+    }
+  };
+}
+
+function tracedWork<Value>(name: string, work: LeaderWork<Value>): LeaderWork<Value> {
+  return (term, signal) =>
+    traceTask(
+      () => ({ kind: 'election', name, lock: term, signal }),
+      () => work(term, signal),
+    );
+}
+
+let hasWarned = false;
+
+/** A task that returns this soon has probably started background work without awaiting it. */
+function warnIfShort(termMs: number): void {
+  if (hasWarned || termMs >= shortTermMs) return;
+  hasWarned = true;
+  warn(
+    'the task passed to election.run() returned immediately, so this leader has resigned; return a promise that stays pending ' +
+      "until the leader's work is done, or pass { onElected, onEnded }",
+  );
+}
