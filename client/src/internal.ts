@@ -14,6 +14,7 @@ export { toWireBytes } from './kv/key-value.ts';
 export * from './live-document/folder-watch.ts';
 export * from './recipe-support/client-hooks.ts';
 export { type Turn, Turns } from './recipe-support/lock-queue-calls.ts';
+export { outageOf } from './recipe-support/outage.ts';
 export { limitsOf } from './recipe-support/server-limits.ts';
 export { type LeaseHold, simulateThread } from './session/renewer-controller.ts';
 export { leaseOptionRules } from './session/session.ts';

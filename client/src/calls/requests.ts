@@ -94,6 +94,8 @@ export class Requests {
   #inFlight = new TransientMap<number, Call>();
   readonly #delayed = new TransientMap<number, Call>();
   #nextId = 1;
+  /** When a call last succeeded, or when the first of the pending calls began if that is later. */
+  #progressAt = 0;
   #flushing = false;
   #whenIdle: (() => void) | undefined;
   #sequence: RequestSequence | undefined;
@@ -211,6 +213,17 @@ export class Requests {
     }
   }
 
+  /** How long calls have been pending without any of them succeeding. */
+  get stalledMs(): number {
+    return this.#isIdle ? 0 : this.#clock.now() - this.#progressAt;
+  }
+
+  get #isIdle(): boolean {
+    return (
+      this.#unnumbered.size + this.#inFlight.size + this.#waiting.size + this.#delayed.size === 0
+    );
+  }
+
   callsInFlight(): Iterable<Call> {
     return this.#inFlight.values();
   }
@@ -224,6 +237,7 @@ export class Requests {
     this.#inFlight.delete(id);
     if (this.#waiting.size > 0) this.#flushSoon();
     if (error === undefined) {
+      this.#progressAt = this.#clock.now();
       this.#settle(call);
       call.resolve(result);
       return;
@@ -249,7 +263,7 @@ export class Requests {
 
   /** Resolves when all pending calls have finished. */
   drain(): Promise<void> {
-    if (this.#all().length === 0) return Promise.resolve();
+    if (this.#isIdle) return Promise.resolve();
     return new Promise((resolve) => {
       this.#whenIdle = resolve;
     });
@@ -269,6 +283,7 @@ export class Requests {
   }
 
   #begin(call: Call): void {
+    if (this.#isIdle) this.#progressAt = this.#clock.now();
     // Take a request number only if no earlier call is waiting for one, to keep the calls in order.
     if (call.numbered && this.#unnumbered.size === 0) call.ticket = this.#sequence?.issue();
     this.#enqueue(call);
@@ -487,6 +502,6 @@ export class Requests {
     this.#releaseNumber(call);
     if (this.#delayed.delete(call.id)) call.cancelRetry?.();
     call.release?.();
-    if (this.#whenIdle !== undefined && this.#all().length === 0) this.#whenIdle();
+    if (this.#whenIdle !== undefined && this.#isIdle) this.#whenIdle();
   }
 }
