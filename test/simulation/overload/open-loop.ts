@@ -18,11 +18,15 @@ export interface Load {
   readonly taskMs: number;
   readonly timeoutMs: number;
   readonly clients: number;
+  /** Each client's relative share of the requests, as a whole number. Default: 1. */
+  readonly traffic?: readonly number[];
   readonly seed: number;
   readonly versions?: readonly Version[];
 }
 
 export interface Request {
+  /** The index of the client that made the request. */
+  readonly client: number;
   readonly arrivedAt: number;
   grantedAt?: number;
   token?: number;
@@ -37,6 +41,8 @@ export class OpenLoop {
   readonly #load: Load;
   readonly #random: Random;
   readonly #clients: readonly { readonly client: Client; readonly version: Version }[];
+  /** The clients' indexes, each repeated in proportion to its traffic. */
+  readonly #senders: readonly number[];
   readonly #pending: Promise<void>[] = [];
   #inUse = 0;
   #newest = { token: 0, weight: 0 };
@@ -49,6 +55,7 @@ export class OpenLoop {
       const version = versionAt(load.versions ?? [present], at);
       return { version, client: clientOf(cluster, version) };
     });
+    this.#senders = this.#clients.flatMap((_, at) => Array(load.traffic?.[at] ?? 1).fill(at));
   }
 
   /** Opens the connections and sessions. */
@@ -59,15 +66,21 @@ export class OpenLoop {
     await this.#cluster.advanceUntil(Promise.all(runs));
   }
 
-  /** Sends Poisson arrivals for the length of the phase. Returns the grants per second. */
-  async run({ ms, perSecond, burst = 1 }: Phase): Promise<number> {
-    const { clock, now: beganAt } = this.#cluster;
+  /** Schedules Poisson arrivals for the length of the phase. */
+  schedule({ ms, perSecond, burst = 1 }: Phase): void {
+    const { clock } = this.#cluster;
     const gapMs = (): number => (-Math.log(1 - this.#fraction()) * 1_000 * burst) / perSecond;
     for (let at = gapMs(); at < ms; at += gapMs()) {
       clock.after(Math.floor(at), () => {
         for (let sent = 0; sent < burst; sent++) this.#pending.push(this.#request());
       });
     }
+  }
+
+  /** Runs a phase, and returns the grants per second. */
+  async run(phase: Phase): Promise<number> {
+    const [{ ms }, beganAt] = [phase, this.#cluster.now];
+    this.schedule(phase);
     await this.#cluster.advance(ms);
     return (this.requests.filter(({ grantedAt = 0 }) => grantedAt > beganAt).length * 1_000) / ms;
   }
@@ -90,9 +103,10 @@ export class OpenLoop {
   async #request(): Promise<void> {
     const { kind, method, taskMs, timeoutMs } = this.#load;
     const cluster = this.#cluster;
-    const { client, version } = this.#random.pick(this.#clients);
+    const sender = this.#random.pick(this.#senders);
+    const { client, version } = this.#clients[sender];
     const { lock, weight } = kind.request(version.locks, client, this.#random);
-    const request: Request = { arrivedAt: cluster.now };
+    const request: Request = { client: sender, arrivedAt: cluster.now };
     this.requests.push(request);
     const task = async ({ token }: { readonly token: number }): Promise<void> => {
       Object.assign(request, { grantedAt: cluster.now, token });
