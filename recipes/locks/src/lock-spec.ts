@@ -24,8 +24,8 @@ export interface LockSpec extends QueueRules {
    * @param onFit called when only the write that claims the lock remains.
    */
   admit?(entry: QueueEntry, options: TurnOptions, onFit: () => void): Promise<void>;
-  /** For a lock with a limit, returns the share of it that is reserved for waiters but not yet claimed. */
-  idleShare?(): number;
+  /** For a lock with a limit, returns the token of the newest entry that is known to fit, or 0. */
+  front?(): number;
   /** Admits the entry if that needs no wait. By default, a lock admits an entry that no older key blocks. */
   tryAdmit?(entry: QueueEntry, signal: AbortSignal): Promise<boolean>;
   /**

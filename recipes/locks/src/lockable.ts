@@ -29,7 +29,7 @@ export interface AcquireOptions {
   readonly signal?: AbortSignal | undefined;
   /**
    * The maximum time to wait, in milliseconds. By default, waits for as long as the session lasts.
-   * If the lock is overloaded, a waiter may give up its place shortly before it times out.
+   * If the lock is overloaded, newer requests may overtake this one.
    */
   readonly timeoutMs?: number | undefined;
   /**
@@ -57,7 +57,8 @@ const acquireRules: OptionRules<AcquireOptions> = {
 };
 
 /**
- * The base class of all locks. Clients acquire a lock in the order they requested it.
+ * The base class of all locks. Unless a lock is overloaded, clients acquire it in the order they
+ * requested it.
  *
  * Each client puts at most 100 waiters into a lock's queue, so that a burst of requests doesn't
  * slow down the cluster. Additional waiters are queued inside the process, where other processes
@@ -194,7 +195,7 @@ function waitWithinTask<Held extends Lock>(
 ): Promise<Held> {
   if (TaskLocks.deadline() === undefined) return waitForLock(request);
   const linked = new LinkedController(request.signal);
-  const waiting = linked.during((signal) => waitForLock({ ...request, signal }));
+  const waiting = linked.during((signal) => waitForLock({ ...request, signal }, request));
   return TaskLocks.limit(waiting, (reason) => linked.abort(reason));
 }
 

@@ -17,6 +17,7 @@ import { entryGone, LimitMismatchError, NoLimitError } from './errors.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable, type TryOptions } from './lockable.ts';
+import { Contention } from './overload/contention.ts';
 import { permitIn } from './permits/permit-queue.ts';
 import { waitUntilFits } from './permits/permit-wait.ts';
 import { PermitWatch } from './permits/permit-watch.ts';
@@ -151,7 +152,7 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
           return [sameLimit, noKeysAfter(permits, all.revision)];
         },
         admit: (entry, waiting, onFit) => this.#admit(entry, weight, waiting, onFit),
-        idleShare: () => PermitWatch.find(this.session.client, this.name)?.idleShare() ?? 0,
+        front: () => PermitWatch.find(this.session.client, this.name)?.front ?? 0,
         tryAdmit: (entry, signal) => this.#tryAdmit(entry, weight, signal),
         // The entry depends on `others` only if it can't fit alongside them even after all other
         // holders release.
@@ -235,7 +236,8 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
     onFit: () => void,
   ): Promise<void> {
     const { signal } = waiting;
-    const watch = PermitWatch.open(this.session.client, this.name);
+    const { client } = this.session;
+    const watch = PermitWatch.open(client, this.name);
     try {
       for (;;) {
         const stored = await waitUntilFits(watch, entry, weight, waiting);
@@ -247,7 +249,7 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
         if (await this.#tryAdmit(entry, weight, signal)) return;
       }
     } finally {
-      watch.release();
+      watch.release(Contention.of(client).findLimited(this[lockSpecsOf]())?.policy.windowMs ?? 0);
     }
   }
 

@@ -222,3 +222,60 @@ test('a release after the loss of the lease does not shorten handoverDelayMs', a
   await cluster.advanceUntil(new Mutex(cluster.client(), 'a').acquire(), 30_000);
   assert.ok(cluster.now - lostAt >= 15_000, `${cluster.now - lostAt} ms`);
 });
+
+for (const [kind, lockOf] of [
+  ['mutex', (client) => new Mutex(client, 'a')],
+  ['semaphore', (client) => new Semaphore(client, 'a', { limit: 1 })],
+]) {
+  for (const isHeld of [false, true]) {
+    test(`without a quorum, every timeout on a ${isHeld ? 'held' : 'free'} ${kind} reports the store`, async (t) => {
+      const cluster = await startCluster(t, 3);
+      const { name, address } = cluster.leader;
+      const lock = lockOf(cluster.client({ endpoints: address, learnEndpoints: false }));
+      const held = await cluster.advanceUntil(lock.acquire());
+      const causes = [];
+      // A backlog without timeouts keeps the later requests from ever reaching the store.
+      if (isHeld) for (let at = 0; at < 150; at++) lock.acquire().catch(() => {});
+      else await held.release();
+      await cluster.advance(100);
+      for (const member of cluster.members) if (member.name !== name) cluster.kill(member.name);
+      for (let at = 0; at < 250; at++) {
+        causes.push(
+          lock.acquire({ timeoutMs: isHeld ? 4_000 : 1_500 }).catch(({ waitedFor }) => waitedFor),
+        );
+        await cluster.advance(5);
+      }
+      const reported = new Set(await cluster.advanceUntil(Promise.all(causes)));
+      assert.deepEqual([...reported], ['store']);
+    });
+  }
+
+  test(`timeouts in a long backlog for a ${kind} report the lock`, async (t) => {
+    const cluster = await startCluster(t, 1);
+    const lock = lockOf(cluster.client());
+    await lock.acquire();
+    const requests = Array.from({ length: 250 }, () => lock.acquire({ timeoutMs: 3_000 }));
+    const results = await cluster.advanceUntil(Promise.allSettled(requests));
+    assert.deepEqual([...new Set(results.map(({ reason }) => reason.waitedFor))], ['lock']);
+  });
+}
+
+test('a timeout during an outage is final, even at a fractional time', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const lock = new Mutex(cluster.client(), 'a', { ttl: 60 });
+  await lock.run(() => {});
+  cluster.kill('a');
+  for (let round = 0; round < 20; round++) {
+    await cluster.advance(0.1);
+    const request = cluster.advanceUntil(lock.acquire({ timeoutMs: 1_000 }));
+    await assert.rejects(request, { name: 'DeadlineError', waitedFor: 'store' });
+  }
+});
+
+test("a request whose signal reports another session's loss is not retried", async (t) => {
+  const cluster = await startCluster(t, 1);
+  const lock = new Mutex(cluster.client(), 'a');
+  const signal = AbortSignal.abort(new LeaseLostError('another session was lost'));
+  await assert.rejects(lock.acquire({ signal }), signal.reason);
+  await assert.rejects(lock.tryAcquire({ signal }), signal.reason);
+});

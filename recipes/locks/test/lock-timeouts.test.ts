@@ -107,3 +107,12 @@ test('a timeout on a slow cluster does not report an outage', async () => {
   assert.match(message, /within 100 ms: the cluster did not respond in time$/);
   assert.equal(waitedFor, 'store');
 });
+
+test('a backlog on one lock does not delay another kind of lock with the same name', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const client = cluster.client();
+  await mutex(client).acquire();
+  for (let at = 0; at < 150; at++) timeoutOf(mutex(client), 60_000);
+  const run = permit(client).run(() => 'ran', { timeoutMs: 1_000 });
+  assert.equal(await cluster.advanceUntil(run), 'ran');
+});

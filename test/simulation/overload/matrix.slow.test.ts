@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as gateways from '../../support/gateway-clusters.ts';
-import { nameOf, overload, runCell, startSlowCluster } from './matrix.ts';
+import { cells, nameOf, overload, runCell, startSlowCluster } from './matrix.ts';
 
 const hotMutex = { kind: 'mutex', method: 'run', taskMs: 1, burst: 1 };
 
@@ -19,6 +19,18 @@ for (const changes of [
 ]) {
   const cell = { ...hotMutex, ...changes };
   test(`an overloaded lock keeps working and recovers: ${nameOf(cell)}`, async () => {
+    assert.deepEqual((await runCell(cell, 1)).violations, []);
+  });
+}
+
+for (const name of [
+  'mutex, uneven replicas, run',
+  'semaphore of 1, mild overload, signal',
+  'mutex and permit, slow replicas, run',
+  'mutex, many clients, signal',
+]) {
+  test(`an overloaded lock keeps working, fairly: ${name}`, async () => {
+    const cell = cells.find((one) => nameOf(one) === name);
     assert.deepEqual((await runCell(cell, 1)).violations, []);
   });
 }

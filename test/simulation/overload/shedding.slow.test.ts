@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { type Client, pause } from '@lockstep/client';
+import { PeriodicJob } from '@lockstep/election';
 import { Mutex, Semaphore } from '@lockstep/locks';
 import { startSlowCluster, writeMs } from './matrix.ts';
 import { OpenLoop } from './open-loop.ts';
@@ -10,7 +12,9 @@ const timeoutMs = 200;
 /** Overloads a mutex from one client, and returns that client's mutex. */
 async function overloaded(cluster, method, perSecond = 350, options = {}) {
   let mutex: Mutex;
+  let ownClient: Client;
   const request = (locks, client) => {
+    ownClient = client;
     mutex = new locks.Mutex(client, 'hot');
     return { lock: mutex, weight: 1 };
   };
@@ -26,7 +30,7 @@ async function overloaded(cluster, method, perSecond = 350, options = {}) {
   });
   const keepLoading = () => loop.run({ ms: 1_000, perSecond });
   await keepLoading();
-  return { mutex, loop, keepLoading };
+  return { mutex, loop, keepLoading, client: ownClient };
 }
 
 async function assertGrantedAtLastMoment(cluster, lock, handoverMs) {
@@ -77,7 +81,7 @@ test('patient requests get the lock while the signals of others time out', async
   for (const ms of others) assert.ok(ms < 1.5 * timeoutMs, `${others} ms: they keep their places`);
 });
 
-test('at twelve times capacity, a client serves its waiters in order with few extra writes', async () => {
+test('at twelve times capacity, a client serves its waiters with few extra writes', async () => {
   await using cluster = await startSlowCluster();
   const { loop, keepLoading } = await overloaded(cluster, methods.run, 1_300);
   for (let second = 0; second < 7; second++) {
@@ -88,11 +92,6 @@ test('at twelve times capacity, a client serves its waiters in order with few ex
   }
   await loop.finish();
   assert.deepEqual([...loop.violations], []);
-  const grantTimes = loop.requests.flatMap(({ grantedAt }) => grantedAt ?? []);
-  assert.deepEqual(
-    grantTimes,
-    grantTimes.toSorted((one, other) => one - other),
-  );
 });
 
 test('workers without timeouts do not starve a client that is shedding load', async () => {
@@ -110,4 +109,96 @@ test('workers without timeouts do not starve a client that is shedding load', as
   isWorking = false;
   await cluster.advanceUntil(Promise.all(workers));
   assert.ok(grants > 0);
+});
+
+/** Makes a request every `gapMs`, and returns the numbers of those that ran, in order. */
+async function grantOrder(cluster, count, gapMs, optionsOf) {
+  const [locks, order] = [
+    [cluster.client(), cluster.client()].map((one) => new Mutex(one, 'a')),
+    [],
+  ];
+  await cluster.advanceUntil(Promise.all(locks.map((lock) => lock.run(() => {}))));
+  const requests = [];
+  for (let at = 0; at < count; at++) {
+    const { taskMs, ...options } = optionsOf(at);
+    const task = () => order.push(at) && pause(cluster.clock, taskMs);
+    // One client is busier, so that taking turns between them would change the order.
+    requests.push(locks[Number(at % 4 === 0)].run(task, options).catch(() => {}));
+    await cluster.advance(gapMs);
+  }
+  await cluster.advanceUntil(Promise.all(requests));
+  return order;
+}
+
+const sorted = (numbers) => numbers.toSorted((one, other) => one - other);
+
+test('a lock stays FIFO after a slow holder has caused timeouts', async () => {
+  await using cluster = await startSlowCluster();
+  const optionsOf = (at) => ({ timeoutMs: 1_000, taskMs: at === 5 ? 3_000 : 10 });
+  const order = await grantOrder(cluster, 200, 40, optionsOf);
+  assert.deepEqual(order, sorted(order));
+  assert.ok(order.length >= 148 && order.length < 160, `${order.length} requests ran`);
+});
+
+test('a busy lock stays FIFO when callers cancel at random times', async () => {
+  await using cluster = await startSlowCluster();
+  const optionsOf = (at) => {
+    const caller = new AbortController();
+    if (at % 3 === 2) cluster.clock.after(10 + ((at * 97) % 400), () => caller.abort());
+    return { signal: caller.signal, taskMs: at === 0 ? 500 : 22 };
+  };
+  const order = await grantOrder(cluster, 300, 20, optionsOf);
+  assert.deepEqual(order, sorted(order));
+  assert.equal(order.filter((at) => at % 3 !== 2).length, 200);
+  assert.ok(order.length < 230, `${order.length} requests ran`);
+});
+
+test('a burst that just meets its timeout is served in order', async () => {
+  await using cluster = await startSlowCluster();
+  const [lock, order] = [new Mutex(cluster.client(), 'a'), []];
+  const numbers = Array.from({ length: 300 }, (_, at) => at);
+  const timeoutMs = 310 * writeMs;
+  await cluster.advanceUntil(
+    Promise.all(numbers.map((at) => lock.run(() => order.push(at), { timeoutMs }))),
+  );
+  assert.deepEqual(order, numbers);
+});
+
+test('a replica that starts during an overload soon gets no more than its share', async () => {
+  await using cluster = await startSlowCluster();
+  const load = { kind: kinds.mutex, method: methods.run, taskMs: 40, timeoutMs: 2_000 };
+  const early = new OpenLoop(cluster, { ...load, clients: 3, seed: 1 });
+  const late = new OpenLoop(cluster, { ...load, clients: 1, seed: 2 });
+  await early.run({ ms: 10_000, perSecond: 60 });
+  const run = async (ms) => {
+    late.schedule({ ms, perSecond: 15 });
+    const from = cluster.now;
+    const rate = await early.run({ ms, perSecond: 45 });
+    return [
+      rate / 3,
+      (late.requests.filter(({ grantedAt }) => grantedAt > from).length * 1_000) / ms,
+    ];
+  };
+  await run(12_000);
+  const [earlyRate, lateRate] = await run(16_000);
+  assert.ok(lateRate < 2 * earlyRate && earlyRate < 2 * lateRate, `${earlyRate} and ${lateRate}`);
+});
+
+test("a job's requests without a timeout or a signal are never shed", async () => {
+  await using cluster = await startSlowCluster();
+  const { mutex, keepLoading, client } = await overloaded(cluster, methods.signal);
+  const [end, waitsMs] = [new AbortController(), []];
+  const task = async () => {
+    while (waitsMs.length < 8) {
+      const beganAt = cluster.now;
+      await mutex.run(() => waitsMs.push(cluster.now - beganAt));
+    }
+  };
+  const job = new PeriodicJob(client, 'job', { everyMs: 60_000, keepAlive: 'loop', task });
+  const running = job.run({ signal: end.signal });
+  for (let second = 0; second < 3; second++) await keepLoading();
+  end.abort();
+  await cluster.advanceUntil(running);
+  assert.equal(waitsMs.length, 8);
+  assert.ok(Math.max(...waitsMs) < timeoutMs, `${waitsMs}`);
 });

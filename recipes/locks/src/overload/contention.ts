@@ -1,7 +1,7 @@
-/** What a client has recently learned about the locks for which its requests time out. */
+/** What a client has recently learned about the locks for which its requests give up. */
 import type { Client, Clock } from '@lockstep/client';
 import type { LockSpec } from '../lock-spec.ts';
-import { LoadShedder } from './load-shedding.ts';
+import { OverloadPolicy } from './policy.ts';
 
 const locksMax = 1_000;
 /**
@@ -12,7 +12,8 @@ const lookupCostMs = 100;
 const lookupBudgetMs = 1_000;
 
 export interface LockContention {
-  readonly shedding: LoadShedder;
+  readonly spec: LockSpec;
+  readonly policy: OverloadPolicy;
   /** The latest description of the holder, and when it was read. */
   holder?: { readonly text: string; readonly at: number };
   /** When the queue may be sampled again. Infinity while a sample is in flight. */
@@ -40,17 +41,23 @@ export class Contention {
     return this.#locks.get(lock);
   }
 
-  sheddings(specs: readonly LockSpec[]): readonly LoadShedder[] {
-    return specs.flatMap((spec) => this.find(spec)?.shedding ?? []);
+  findAny(specs: readonly LockSpec[]): LockContention | undefined {
+    return specs.map((spec) => this.find(spec)).find((lock) => lock !== undefined);
   }
 
-  activeShedding(specs: readonly LockSpec[]): LoadShedder | undefined {
-    return this.sheddings(specs).find(({ isActive }) => isActive);
+  findLimited(specs: readonly LockSpec[]): LockContention | undefined {
+    for (const spec of specs) {
+      const lock = this.find(spec);
+      if (lock?.policy.isLimited(this.#clock.now())) return lock;
+    }
+    return undefined;
   }
 
-  track({ lock }: LockSpec): LockContention {
-    const tracked = this.#locks.get(lock) ?? {
-      shedding: new LoadShedder(this.#clock),
+  track(spec: LockSpec): LockContention {
+    const { lock } = spec;
+    const tracked = this.find(spec) ?? {
+      spec,
+      policy: new OverloadPolicy(),
       nextSampleAt: -Infinity,
     };
     this.#locks.delete(lock);

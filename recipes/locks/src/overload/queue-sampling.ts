@@ -1,7 +1,16 @@
-/** Samples a lock's queue for waiters that are giving up, and records the results in {@link Contention}. */
-import type { KeyValue } from '@lockstep/client';
+/**
+ * Samples a lock's queue when requests give up. A sample names the holder for timeout errors, and
+ * shows whether the lock is changing hands.
+ */
+import type { Client } from '@lockstep/client';
 import type { LockSpec } from '../lock-spec.ts';
-import { describeHolder, type KeyRead, nearestKeys, oldestKeys } from '../queue/holder-lookup.ts';
+import {
+  describeHolder,
+  holderAmong,
+  type KeyRead,
+  nearestKeys,
+  oldestKeys,
+} from '../queue/holder-lookup.ts';
 import { abandon, type QueueEntry } from '../queue/queue-entry.ts';
 import { Contention } from './contention.ts';
 
@@ -19,56 +28,72 @@ const sampleIntervalMs = 40;
 const holderFreshMs = 1_000;
 
 /** Removes the entries in the background, and samples the queue in the same call. */
-export function abandonAndSample(entries: readonly QueueEntry[], blocker: Blocker): void {
-  const { spec, entry } = blocker;
+export function abandonAndSample(entries: readonly QueueEntry[], { spec, entry }: Blocker): void {
   const { client, lost } = entry.session;
-  const contention = Contention.of(client);
-  const { shedding, nextSampleAt } = contention.track(spec);
-  const sentAt = client.clock.now();
-  contention.charge();
-  if (sentAt < nextSampleAt || lost.aborted) {
-    abandon(entries);
-    return;
-  }
-  const idleShare = spec.idleShare?.();
-  sample(blocker, [nearestKeys(spec, entry), ...entries.flatMap(({ removal }) => removal)]).then(
-    ([nearest = []]) => {
-      const hadTurn = !nearest.some((kv) => spec.judge(kv) === 'blocks');
-      shedding.recordRemoval(idleShare ?? Number(hadTurn), client.clock.now() - sentAt);
-    },
-    () => abandon(entries),
-  );
+  Contention.of(client).charge();
+  if (lost.aborted || !isDue(client, spec)) return abandon(entries);
+  const removals = entries.flatMap(({ removal }) => removal);
+  sample(client, spec, entry, removals).catch(() => abandon(entries));
+}
+
+/** Samples the queue in the background, unless that was done recently. */
+export function sampleQueue(client: Client, spec: LockSpec): void {
+  // A failed sample only leaves the client without news of the lock.
+  if (isDue(client, spec)) sample(client, spec, undefined, []).catch(() => {});
 }
 
 /** Reads the holder in the background, unless it was read recently and after `since`. */
-export function lookUpHolder(blocker: Blocker, since: number, signal: AbortSignal): void {
-  const { client } = blocker.entry.session;
+export function lookUpHolder({ spec, entry }: Blocker, since: number, signal: AbortSignal): void {
+  const { client } = entry.session;
   const contention = Contention.of(client);
   if (!contention.mayLookUp) return;
-  const { holder, nextSampleAt } = contention.track(blocker.spec);
+  const { holder, nextSampleAt } = contention.track(spec);
   const freshAfter = Math.max(since, client.clock.now() - holderFreshMs);
   if (nextSampleAt === Infinity || (holder !== undefined && holder.at > freshAfter)) return;
   contention.charge();
   // If the read fails, the timeout just doesn't name the holder.
-  sample(blocker, [], signal).catch(() => {});
+  sample(client, spec, entry, [], signal).catch(() => {});
 }
 
-/** Records the holder, and returns the results of the operations, which share its transaction. */
+/** Describes a holder of one of the locks that was seen after `since`. */
+export function knownHolder(
+  client: Client,
+  specs: readonly LockSpec[],
+  since: number,
+): string | undefined {
+  return specs
+    .map((spec) => Contention.of(client).find(spec)?.holder)
+    .find((holder) => holder !== undefined && holder.at > since)?.text;
+}
+
+function isDue(client: Client, spec: LockSpec): boolean {
+  return client.clock.now() >= Contention.of(client).track(spec).nextSampleAt;
+}
+
 async function sample(
-  { spec, entry }: Blocker,
-  operations: readonly KeyRead[],
+  client: Client,
+  spec: LockSpec,
+  entry: QueueEntry | undefined,
+  removals: readonly KeyRead[],
   signal?: AbortSignal,
-): Promise<readonly (readonly KeyValue[])[]> {
-  const { client } = entry.session;
+): Promise<void> {
+  const { clock } = client;
   const lock = Contention.of(client).track(spec);
-  const at = client.clock.now();
+  const at = clock.now();
+  const watchedFront = spec.front?.();
+  // An entry that leaves with nothing ahead of it has had its turn.
+  const isLeaving = entry !== undefined && removals.length > 0 && watchedFront === undefined;
+  const reads = [oldestKeys(spec, entry), ...(isLeaving ? [nearestKeys(spec, entry)] : [])];
   lock.nextSampleAt = Infinity;
   try {
-    const success = [oldestKeys(spec, entry), ...operations];
-    const [oldest = [], ...results] = (await client.txn({ success }, { signal })).results;
-    const text = describeHolder(spec, oldest, client.clock.wall());
-    if (text !== undefined) lock.holder = { text, at };
-    return results;
+    const { results } = await client.txn({ success: [...reads, ...removals] }, { signal });
+    const [oldest = [], nearest = []] = results;
+    const holder = holderAmong(spec, oldest);
+    if (holder !== undefined)
+      lock.holder = { text: describeHolder(spec, holder, clock.wall()), at };
+    const hadTurn = isLeaving && !nearest.some((kv) => spec.judge(kv) === 'blocks');
+    const front = hadTurn ? entry.token : Math.max(holder?.createRevision ?? 0, watchedFront ?? 0);
+    lock.policy.sampled(front, clock.now() - at, clock.now());
   } finally {
     lock.nextSampleAt = at + sampleIntervalMs;
   }

@@ -2,13 +2,18 @@ import type { KeyValue } from '@lockstep/client';
 import { objectIn } from '../queue/holder-info.ts';
 
 export interface Permit {
+  readonly token: number;
   readonly weight: number;
   readonly isHeld: boolean;
 }
 
 export function permitIn(kv: KeyValue): Permit {
   const { weight, held } = objectIn(kv);
-  return { weight: typeof weight === 'number' ? Math.max(0, weight) : 1, isHeld: held === true };
+  return {
+    token: kv.createRevision,
+    weight: typeof weight === 'number' ? Math.max(0, weight) : 1,
+    isHeld: held === true,
+  };
 }
 
 /**
@@ -17,6 +22,8 @@ export function permitIn(kv: KeyValue): Permit {
  * amortized time.
  */
 export class PermitQueue {
+  /** The token of the newest entry that has fit, or 0. */
+  front = 0;
   #limit = 0;
   // The entries that fit within the limit, and those that don't. Both are by key, in queue order.
   readonly #fitting = new Map<string, Permit>();
@@ -29,13 +36,6 @@ export class PermitQueue {
 
   fits(key: string): boolean {
     return this.#fitting.has(key);
-  }
-
-  /** Returns the share of the limit that is reserved for entries that don't hold a permit yet. */
-  idleShare(): number {
-    let idle = 0;
-    for (const { weight, isHeld } of this.#fitting.values()) if (!isHeld) idle += weight;
-    return idle / Math.max(1, this.#limit);
   }
 
   /** Updates an entry, or appends a new one. */
@@ -66,6 +66,7 @@ export class PermitQueue {
       this.#blocked.delete(key);
       this.#fitting.set(key, permit);
       this.#fittingWeight += permit.weight;
+      this.front = Math.max(this.front, permit.token);
       keys.push(key);
     }
     return keys;

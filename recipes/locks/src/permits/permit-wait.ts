@@ -8,7 +8,7 @@ export async function waitUntilFits(
   watch: PermitWatch,
   entry: QueueEntry,
   weight: number,
-  { signal, onQueued }: TurnOptions,
+  { signal, onQueued, onBlocked: report }: TurnOptions,
 ): Promise<StoredLimit | undefined> {
   let onBlocked = (): void => {};
   const blocked = new Promise<'blocked'>((resolve) => {
@@ -16,6 +16,7 @@ export async function waitUntilFits(
   });
   const fits = watch.untilFits({ entry, weight, signal, onBlocked });
   if ((await Promise.race([fits, blocked])) !== 'blocked') return fits;
+  report?.();
   const traced = traceWait(entry.rules.prefix, undefined, fits);
   if (onQueued === undefined) return traced;
   const reporting = new LinkedController(signal);

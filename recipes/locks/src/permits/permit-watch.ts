@@ -1,8 +1,9 @@
-import type { Client, KeyValue, WatchEvent } from '@lockstep/client';
+import { type Client, type KeyValue, pause, type WatchEvent } from '@lockstep/client';
 import {
   follow,
   inBackground,
   type KeySource,
+  LinkedController,
   TransientMap,
   whenAborted,
 } from '@lockstep/client/internal';
@@ -79,14 +80,19 @@ export class PermitWatch {
     return watch;
   }
 
-  release(): void {
+  /** @param lingerMs how long to keep the watch for the next waiter, which saves it two reads. */
+  release(lingerMs: number): void {
+    const { clock, closing } = this.#client;
     const closeIfUnused = (): void => {
       if (--this.#users > 0) return;
       this.#following?.abort();
       PermitWatch.#byClient.get(this.#client)?.delete(this.#name);
     };
-    // Deferred, so that closing the watch doesn't delay the new holder.
-    inBackground(() => this.#client.clock.after(0, closeIfUnused));
+    // Always deferred, so that closing the watch doesn't delay the new holder.
+    const linger = new LinkedController(closing);
+    inBackground(
+      () => void linger.during((end) => pause(clock, lingerMs, end)).then(closeIfUnused),
+    );
   }
 
   /** The semaphore's limit as last seen by the watch. May be stale. */
@@ -94,8 +100,9 @@ export class PermitWatch {
     return this.#limit;
   }
 
-  idleShare(): number {
-    return this.#queue.idleShare();
+  /** The token of the newest entry that has fit, or 0. */
+  get front(): number {
+    return this.#queue.front;
   }
 
   /**

@@ -12,12 +12,19 @@ export type KeyRead = Operation<readonly KeyValue[]>;
  * Returns a read of the keys older than an entry. It fetches a few, because unrelated keys may be
  * stored below a lock's name.
  */
-function olderKeys(prefix: string, { token }: QueueEntry, order: RangeOptions): KeyRead {
-  const older = { maxCreateRevision: token - 1, sortTarget: 'create', limit: 4 } as const;
+function olderKeys(prefix: string, entry: QueueEntry | undefined, order: RangeOptions): KeyRead {
+  const older = {
+    maxCreateRevision: entry && entry.token - 1,
+    sortTarget: 'create',
+    limit: 4,
+  } as const;
   return op.range({ prefix }, { ...older, ...order }).map(({ kvs }) => kvs);
 }
 
-export function oldestKeys({ kind, name, scope }: LockSpec, entry: QueueEntry): KeyRead {
+export function oldestKeys(
+  { kind, name, scope }: LockSpec,
+  entry: QueueEntry | undefined,
+): KeyRead {
   // Search both queues of a read-write lock. A reader waits only for writers, but they may be
   // waiting for another reader.
   return olderKeys(kind === 'rwlock' ? `${name}/` : scope, entry, { sortOrder: 'ascend' });
@@ -27,18 +34,20 @@ export function nearestKeys({ scope }: LockSpec, entry: QueueEntry): KeyRead {
   return olderKeys(scope, entry, { sortOrder: 'descend', keysOnly: true });
 }
 
-/** Describes the oldest holder, if it is among the {@link oldestKeys}. */
-export function describeHolder(
+/** Returns the oldest holder's entry, if it is among the {@link oldestKeys}. */
+export function holderAmong(
   { name, kind }: LockSpec,
   oldest: readonly KeyValue[],
-  wallMs: number,
-): string | undefined {
+): KeyValue | undefined {
   const kv = oldest.find((one) => {
     const queue = queueOfEntry(one);
     return queue?.name === name && (queue.kind ?? 'mutex') === kind;
   });
+  return kv === undefined || (kind === 'semaphore' && !permitIn(kv).isHeld) ? undefined : kv;
+}
+
+export function describeHolder({ name, kind }: LockSpec, kv: KeyValue, wallMs: number): string {
   const isPermit = kind === 'semaphore';
-  if (kv === undefined || (isPermit && !permitIn(kv).isHeld)) return undefined;
   const { identity, process, lease, since } = holderOf(kv);
   const details = [...(identity && process ? [JSON.stringify(process)] : []), `lease ${lease}`];
   const who = identity || process ? JSON.stringify(identity || process) : 'another program';

@@ -43,6 +43,8 @@ export interface TurnOptions {
    * Called with the number of entries ahead (1 or more) when waiting begins, and when the entry directly ahead is deleted.
    */
   readonly onQueued?: ((position: number) => void) | undefined;
+  /** Called, possibly several times, once it is known that the entry has to wait. */
+  readonly onBlocked?: (() => void) | undefined;
 }
 
 /**
@@ -217,12 +219,13 @@ export class QueueEntry {
    * Resolves when no older key blocks this entry.
    * @throws LockLostError if this entry was deleted; the signal's reason.
    */
-  async waitForTurn({ signal, onQueued }: TurnOptions): Promise<void> {
+  async waitForTurn({ signal, onQueued, onBlocked }: TurnOptions): Promise<void> {
     let reported = 0;
     for (;;) {
       const view = this.#view ?? (await findPredecessor(this, signal));
       this.#view = view;
       if (view.ahead === undefined) return;
+      onBlocked?.();
       if (onQueued !== undefined) {
         const position = await this.#position(signal);
         if (position > 0 && position !== reported) onQueued(position);

@@ -1,8 +1,13 @@
 /** Takes a request through the phases in `request-phases.ts` until it holds its lock. */
 import { DeadlineError, pause, type Session } from '@lockstep/client';
 import { closedErrorMapper } from '../errors.ts';
-import { TimedWait } from '../overload/timed-wait.ts';
-import { type Admission, admit } from '../overload/waiter-throttle.ts';
+import { Admission, type Applicant } from '../overload/admission.ts';
+import {
+  abandonAndSample,
+  type Blocker,
+  knownHolder,
+  lookUpHolder,
+} from '../overload/queue-sampling.ts';
 import { abandon, QueueEntry } from '../queue/queue-entry.ts';
 import {
   abandonAndReject,
@@ -22,27 +27,37 @@ import {
 } from './request-phases.ts';
 import { noDeadline, WaitDeadline } from './wait-deadline.ts';
 
-/** Resolves when the lock is held. For errors, see `Lockable.acquire`. */
-export function waitForLock<Held>(request: LockRequest<Held>): Promise<Held> {
-  return new Acquisition(request).run();
+/** How long before the timeout the holder is looked up, so that the error needn't wait for it. */
+const lookupLeadMs = 250;
+
+/**
+ * Resolves when the lock is held. For errors, see `Lockable.acquire`.
+ * @param caller has the caller's own signal, if the request's also aborts for other reasons.
+ */
+export function waitForLock<Held>(
+  request: LockRequest<Held>,
+  caller: Pick<Applicant, 'signal'> = request,
+): Promise<Held> {
+  return new Acquisition(request, caller.signal).run();
 }
 
 class Acquisition<Held> {
   readonly #request: LockRequest<Held>;
+  readonly #ownSignal: AbortSignal | undefined;
   readonly #beganAt: number;
-  readonly #timed: TimedWait | undefined;
   #phase: Phase = { kind: 'arriving' };
   #isRetry = false;
   /** Aborts the work of the current phase. It is replaced when the request leaves the queue. */
   #deadline: WaitDeadline;
   #admission: Admission | undefined;
+  /** The lock that the request is waiting for, or waited for last. */
+  #blocker: Blocker | undefined;
+  #cancelLookup: (() => void) | undefined;
 
-  constructor(request: LockRequest<Held>) {
+  constructor(request: LockRequest<Held>, ownSignal: AbortSignal | undefined) {
     this.#request = request;
+    this.#ownSignal = ownSignal;
     this.#beganAt = request.client.clock.now();
-    const shed = (returnsAt: number): void => this.#dispatch({ kind: 'shed', returnsAt });
-    const canGiveUp = (request.timeoutMs ?? request.signal) !== undefined;
-    this.#timed = canGiveUp ? new TimedWait(request, this.#beganAt, shed) : undefined;
     this.#deadline = this.#newDeadline();
   }
 
@@ -56,7 +71,9 @@ class Acquisition<Held> {
       try {
         if (phase.kind === 'granted' && !deadline.signal.aborted && !deadline.isTooLate) {
           const lock = hold(ownershipOf(phase.session, specs, phase.entries));
-          this.#endAttempt(true);
+          this.#admission?.recordGrant(phase.entries[0]?.token ?? 0, this.#blocker?.spec);
+          this.#endAttempt();
+          deadline.stop(true);
           return lock;
         }
         // Await only if necessary, so that requests reach the store in the order of their calls.
@@ -67,7 +84,6 @@ class Acquisition<Held> {
       }
       // A request that was shed in the meantime has a new deadline, and no use for this result.
       if (deadline === this.#deadline) this.#dispatch(event);
-      else if (event.kind === 'join') abandon(event.entries);
     }
   }
 
@@ -80,11 +96,9 @@ class Acquisition<Held> {
       case 'arriving':
         return this.#arrive();
       case 'deferred':
-        this.#timed?.heldBack(deadline);
-        return Promise.race([phase.admitted, deadline.untilEnded()]).then(() => {
-          this.#timed?.admitted();
-          return { kind: 'admit' };
-        });
+        return Promise.race([phase.admitted, deadline.untilEnded()]).then(() => ({
+          kind: 'admit',
+        }));
       case 'opening':
         return this.#open(deadline);
       case 'joining':
@@ -102,23 +116,56 @@ class Acquisition<Held> {
     }
   }
 
+  /** Makes a transition, and cleans up after the previous phase. */
   #dispatch(event: PhaseEvent): void {
     const previous = this.#phase;
-    this.#phase = nextPhase(previous, event);
-    const { kind } = this.#phase;
-    if (this.#phase === previous) return;
-    if (kind !== 'arriving' && kind !== 'shed' && kind !== 'failed') return;
-    if (kind === 'shed') this.#deadline.end('the request was shed');
-    this.#endAttempt(false);
-    if (kind === 'failed') return;
+    const phase = nextPhase(previous, event);
+    if (phase === previous) return;
+    this.#phase = phase;
+    if (phase.kind === 'queued') this.#noteBlocker(phase.entries, phase.pending);
+    if (phase.kind !== 'arriving' && phase.kind !== 'shed' && phase.kind !== 'failed') return;
+    const gaveUp = phase.kind === 'failed' && this.#hasGivenUp();
+    this.#deadline.end(phase.kind === 'failed' ? phase.error : 'the request left the queue');
+    this.#deadline.stop();
+    this.#leaveQueues(previous, gaveUp, gaveUp || phase.kind === 'shed');
+    if (phase.kind === 'failed') return;
     this.#isRetry = true;
     this.#deadline = this.#newDeadline();
   }
 
+  #leaveQueues(previous: Phase, gaveUp: boolean, lostPlace: boolean): void {
+    // A granted request has removed its entries already.
+    const entries = 'entries' in previous && previous.kind !== 'granted' ? previous.entries : [];
+    const blocker = this.#blocker?.entry.token === entries[0]?.token ? this.#blocker : undefined;
+    if (gaveUp && waitedForIn(previous) === 'lock')
+      this.#admission?.recordGiveUp(
+        !this.#deadline.hasTimedOut,
+        this.#blocker?.spec,
+        blocker !== undefined,
+      );
+    if (lostPlace && blocker !== undefined) abandonAndSample(entries, blocker);
+    else abandon(entries);
+    this.#endAttempt();
+  }
+
+  #noteBlocker(entries: readonly QueueEntry[], [entry]: readonly QueueEntry[]): void {
+    const { client, specs, timeoutMs = Infinity } = this.#request;
+    const spec = entry && specs[entries.indexOf(entry)];
+    this.#blocker = entry && spec && { spec, entry };
+    if (timeoutMs === Infinity) return;
+    const lookupAt = this.#beganAt + Math.max(timeoutMs / 2, timeoutMs - lookupLeadMs);
+    const delayMs = Math.max(0, Math.round(lookupAt - client.clock.now()));
+    this.#cancelLookup ??= client.clock.after(delayMs, () => {
+      if (this.#blocker) lookUpHolder(this.#blocker, this.#beganAt, this.#deadline.signal);
+    });
+  }
+
   #arrive(): PhaseEvent {
-    const { client, name, specs } = this.#request;
-    this.#admission = admit(client, name, specs);
-    const admitted = this.#admission.turn;
+    const shed = (returnsAt: number): void => this.#dispatch({ kind: 'shed', returnsAt });
+    const { client, specs, timeoutMs } = this.#request;
+    const applicant = { client, specs, timeoutMs, signal: this.#ownSignal, beganAt: this.#beganAt };
+    this.#admission = new Admission(applicant, shed);
+    const { admitted } = this.#admission;
     return admitted === undefined ? { kind: 'admit' } : { kind: 'defer', admitted };
   }
 
@@ -145,35 +192,34 @@ class Acquisition<Held> {
 
   async #wait({ entries }: Queued, wasFree: boolean, deadline: WaitDeadline): Promise<PhaseEvent> {
     const { client, specs, onQueued } = this.#request;
-    const report = (event: PhaseEvent): void => {
+    const dispatch = (event: PhaseEvent): void => {
       if (deadline === this.#deadline) this.#dispatch(event);
     };
-    const timed = this.#timed;
-    await waitInQueues({ client, specs, entries, deadline, onQueued, wasFree, timed, report });
+    await waitInQueues({ client, specs, entries, deadline, onQueued, wasFree, dispatch });
     return { kind: 'grant' };
   }
 
   /** A request that was shed still fails only when it times out or its signal aborts. */
   async #stayOut(returnsAt: number, deadline: WaitDeadline): Promise<PhaseEvent> {
     const { clock } = this.#request.client;
-    if (returnsAt === Infinity) await deadline.untilEnded();
     await pause(clock, returnsAt - clock.now(), deadline.signal);
     deadline.signal.throwIfAborted();
     return { kind: 'retry' };
   }
 
+  #hasGivenUp(): boolean {
+    return this.#deadline.hasTimedOut || this.#request.signal?.aborted === true;
+  }
+
   #mayRetry(error: unknown): boolean {
-    const { client, source, signal, timeoutMs } = this.#request;
-    if (this.#phase.kind === 'shed') return false;
     // Retry through an outage while time remains. A first attempt without a timeout fails instead,
     // because the endpoints may be wrong.
-    const hasTime =
-      timeoutMs === undefined ? this.#isRetry : client.clock.now() - this.#beganAt < timeoutMs;
-    return shouldRetry(error, source, hasTime && signal?.aborted !== true);
+    const outlastsOutage = this.#isRetry || this.#request.timeoutMs !== undefined;
+    return !this.#deadline.hasTimedOut && shouldRetry(this.#request, error, outlastsOutage);
   }
 
   #newDeadline(): WaitDeadline {
-    const { client, name, signal, timeoutMs } = this.#request;
+    const { client, name, specs, signal, timeoutMs } = this.#request;
     return new WaitDeadline(
       { client },
       {
@@ -182,17 +228,17 @@ class Acquisition<Held> {
         beganAt: this.#beganAt,
         what: `the lock ${JSON.stringify(name)}`,
         waitedFor: () => waitedForIn(this.#phase),
-        holder: () => this.#timed?.holder(),
+        holder: () =>
+          knownHolder(client, this.#blocker ? [this.#blocker.spec] : specs, this.#beganAt),
         outlastsClosing: true,
       },
     );
   }
 
-  #endAttempt(wasGranted: boolean): void {
-    this.#admission?.leave(wasGranted);
-    this.#admission = undefined;
-    this.#timed?.stop();
-    this.#deadline.stop(wasGranted);
+  #endAttempt(): void {
+    this.#admission?.leave();
+    this.#cancelLookup?.();
+    this.#cancelLookup = undefined;
   }
 }
 

@@ -31,11 +31,11 @@ export interface LockRequest<Held> {
  * held.
  */
 export function shouldRetry(
+  { source, signal }: LockRequest<unknown>,
   error: unknown,
-  source: SessionSource,
   outlastsOutage: boolean,
 ): boolean {
-  if (source.outlastsLoss !== true) return false;
+  if (source.outlastsLoss !== true || signal?.aborted) return false;
   // Outage errors are safe to retry. An AmbiguousError comes from a lease grant, and any such lease
   // just expires. An early DeadlineError comes from a single call.
   return error instanceof LeaseLostError || (outlastsOutage && isOutage(error));

@@ -1,8 +1,7 @@
 /** The wait for a lock that is not free. */
 
 import type { LockSpec } from '../lock-spec.ts';
-import type { TimedWait } from '../overload/timed-wait.ts';
-import { abandon, type QueueEntry, type TurnOptions } from '../queue/queue-entry.ts';
+import type { QueueEntry, TurnOptions } from '../queue/queue-entry.ts';
 import { type LockWait, waitWithDeadlockCheck } from './deadlock.ts';
 import type { PhaseEvent } from './request-phases.ts';
 
@@ -10,26 +9,16 @@ interface QueueWait extends LockWait {
   readonly onQueued: ((position: number) => void) | undefined;
   /** True if a semaphore had free capacity, but another client joined its queue first. */
   readonly wasFree: boolean;
-  readonly timed: TimedWait | undefined;
-  report(event: PhaseEvent): void;
+  dispatch(event: PhaseEvent): void;
 }
 
-/** Resolves when every entry holds its lock. On an error, leaves the queues. */
+/** Resolves when every entry holds its lock. */
 export async function waitInQueues(wait: QueueWait): Promise<void> {
-  const { specs, entries, deadline, wasFree, timed } = wait;
-  timed?.queued(deadline, entries);
-  try {
-    // Try for the permit before waiting. There is probably still capacity, and counting the queue
-    // is cheaper than watching it.
-    if (wasFree && (await tryAdmitSingle(specs, entries, deadline.signal))) return;
-    wait.report({ kind: 'block' });
-    await waitWithDeadlockCheck(waitForTurns(wait), wait);
-  } catch (error) {
-    deadline.end(error);
-    if (timed === undefined) abandon(entries);
-    else timed.abandon();
-    throw error;
-  }
+  const { specs, entries, deadline, wasFree } = wait;
+  // Try for the permit before waiting. There is probably still capacity, and counting the queue is
+  // cheaper than watching it.
+  if (wasFree && (await tryAdmitSingle(specs, entries, deadline.signal))) return;
+  await waitWithDeadlockCheck(waitForTurns(wait), wait);
 }
 
 /** Admits the entry of a single-lock request, if it doesn't have to wait. */
@@ -43,7 +32,7 @@ async function tryAdmitSingle(
 }
 
 function waitForTurns(wait: QueueWait): Promise<unknown> {
-  const { specs, entries, deadline, onQueued, timed } = wait;
+  const { specs, entries, deadline, onQueued } = wait;
   const { signal } = deadline;
   const positions = entries.map(() => 0);
   const report = (at: number, position: number): void => {
@@ -54,11 +43,12 @@ function waitForTurns(wait: QueueWait): Promise<unknown> {
   };
   return Promise.all(
     entries.map(async (entry, at) => {
-      const options: TurnOptions = { signal, onQueued: onQueued && ((place) => report(at, place)) };
-      const unblocked = (): void => {
-        timed?.unblocked(entry);
-        wait.report({ kind: 'unblock', entry });
+      const options: TurnOptions = {
+        signal,
+        onQueued: onQueued && ((place) => report(at, place)),
+        onBlocked: () => wait.dispatch({ kind: 'block', entry }),
       };
+      const unblocked = (): void => wait.dispatch({ kind: 'unblock', entry });
       await (specs[at]?.admit?.(entry, options, unblocked) ??
         entry.waitForTurn(options).then(unblocked));
       positions[at] = 0;

@@ -19,6 +19,11 @@ export interface Queued {
   readonly entries: readonly QueueEntry[];
 }
 
+interface Waiting extends Queued {
+  /** The entries that aren't known to have their turn. */
+  readonly pending: readonly QueueEntry[];
+}
+
 interface AwaitsStore {
   /** True if the request has already had to wait for other requests. */
   readonly wasDelayed: boolean;
@@ -34,11 +39,11 @@ export type Phase =
   /** Writes its entries. */
   | ({ readonly kind: 'joining'; readonly session: Session } & AwaitsStore)
   /** Finds out whether anything blocks them. `wasFree`: a semaphore had room just before. */
-  | ({ readonly kind: 'locating'; readonly wasFree: boolean } & Queued & AwaitsStore)
-  /** Waits for the entries ahead. `blocked` lists the entries that don't have their turn yet. */
-  | ({ readonly kind: 'queued'; readonly blocked: readonly QueueEntry[] } & Queued)
+  | ({ readonly kind: 'locating'; readonly wasFree: boolean } & Waiting & AwaitsStore)
+  /** Waits for the entries ahead. */
+  | ({ readonly kind: 'queued' } & Waiting)
   /** Has its turn. A semaphore's permit takes one more write. */
-  | ({ readonly kind: 'claiming' } & Queued)
+  | ({ readonly kind: 'claiming' } & Queued & AwaitsStore)
   /** Has given up its place in an overloaded lock's queue, and returns only at `returnsAt`. */
   | { readonly kind: 'shed'; readonly returnsAt: number }
   | ({ readonly kind: 'granted' } & Queued)
@@ -49,7 +54,7 @@ export type PhaseEvent =
   | { readonly kind: 'admit' }
   | { readonly kind: 'open'; readonly session: Session }
   | { readonly kind: 'join'; readonly entries: readonly QueueEntry[]; readonly wasFree: boolean }
-  | { readonly kind: 'block' }
+  | { readonly kind: 'block'; readonly entry: QueueEntry }
   | { readonly kind: 'unblock'; readonly entry: QueueEntry }
   | { readonly kind: 'grant' }
   | { readonly kind: 'shed'; readonly returnsAt: number }
@@ -72,25 +77,28 @@ export function nextPhase(phase: Phase, event: PhaseEvent): Phase {
       const { session, wasDelayed } = phase;
       const { entries, wasFree } = event;
       if (entries.every(({ hasTurn }) => hasTurn)) return { kind: 'granted', session, entries };
-      return { kind: 'locating', session, entries, wasFree, wasDelayed };
+      return { kind: 'locating', session, entries, pending: entries, wasFree, wasDelayed };
     }
     case 'block': {
-      if (phase.kind !== 'locating') return phase;
+      // A permit can stop fitting during its claim, if the semaphore is resized.
+      if (phase.kind !== 'locating' && phase.kind !== 'claiming') return phase;
       const { session, entries } = phase;
-      return { kind: 'queued', session, entries, blocked: entries };
+      const pending = phase.kind === 'locating' ? phase.pending : [event.entry];
+      return { kind: 'queued', session, entries, pending };
     }
     case 'unblock': {
-      if (phase.kind !== 'queued') return phase;
+      if (phase.kind !== 'locating' && phase.kind !== 'queued') return phase;
       const { session, entries } = phase;
-      const blocked = phase.blocked.filter((entry) => entry !== event.entry);
-      if (blocked.length === 0) return { kind: 'claiming', session, entries };
-      return { kind: 'queued', session, entries, blocked };
+      const pending = phase.pending.filter((entry) => entry !== event.entry);
+      if (pending.length > 0) return { ...phase, pending };
+      const wasDelayed = phase.kind === 'queued' || phase.wasDelayed;
+      return { kind: 'claiming', session, entries, wasDelayed };
     }
     case 'grant':
       if (!('entries' in phase)) return phase;
       return { kind: 'granted', session: phase.session, entries: phase.entries };
     case 'shed':
-      if (phase.kind === 'claiming' || phase.kind === 'granted') return phase;
+      if (phase.kind !== 'deferred' && phase.kind !== 'queued') return phase;
       return { kind: 'shed', returnsAt: event.returnsAt };
     case 'retry':
       return { kind: 'arriving' };
@@ -104,15 +112,15 @@ export function waitedForIn(phase: Phase): 'lock' | 'store' {
   switch (phase.kind) {
     case 'deferred':
     case 'queued':
-    case 'claiming':
     case 'shed':
-    case 'granted':
       return 'lock';
     case 'opening':
     case 'joining':
     case 'locating':
+    case 'claiming':
       return phase.wasDelayed ? 'lock' : 'store';
     case 'arriving':
+    case 'granted':
     case 'failed':
       return 'store';
   }

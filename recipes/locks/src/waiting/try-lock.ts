@@ -29,7 +29,7 @@ export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | 
       if (deadline.isTooLate) return await abandonAndReject(entries, deadline);
       return request.hold(ownershipOf(session, specs, entries));
     } catch (error) {
-      if (!shouldRetry(error, source, false)) throw explain(error);
+      if (!shouldRetry(request, error, false)) throw explain(error);
     } finally {
       deadline.stop();
     }

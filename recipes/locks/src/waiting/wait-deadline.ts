@@ -1,5 +1,5 @@
 import { type Client, DeadlineError, type Session } from '@lockstep/client';
-import { admissionOf, whenAborted } from '@lockstep/client/internal';
+import { admissionOf, outageOf, whenAborted } from '@lockstep/client/internal';
 import { isUnderLock } from '../tasks/task-context.ts';
 import type { SessionSource } from './session-source.ts';
 
@@ -50,6 +50,7 @@ export class WaitDeadline {
   readonly #cleanups: (() => void)[] = [];
   readonly #isAdmitted: () => boolean;
   #waitsFor: 'store' | 'lock' = 'store';
+  #hasTimedOut = false;
 
   /**
    * @param session may contain just the client if the wait starts before the session is known; see
@@ -67,13 +68,11 @@ export class WaitDeadline {
     if (!outlastsClosing) this.#endOn(client.closing);
     if (timeoutMs === undefined || this.signal.aborted) return;
     const late = (): void => {
-      const { state, reason } = client.connection;
-      const waitedFor = state === 'connected' ? (ends.waitedFor?.() ?? this.#waitsFor) : 'store';
-      const outage =
-        state === 'connected'
-          ? 'the cluster did not respond in time'
-          : `no member is responding${reason ? ` (${reason})` : ''}`;
-      const why = waitedFor === 'lock' ? ends.holder?.() : outage;
+      const outage = outageOf(client, timeoutMs);
+      const waitedFor = outage === undefined ? (ends.waitedFor?.() ?? this.#waitsFor) : 'store';
+      const why =
+        waitedFor === 'lock' ? ends.holder?.() : (outage ?? 'the cluster did not respond in time');
+      this.#hasTimedOut = true;
       const message = `${what} could not be acquired within ${timeoutMs} ms${why ? `: ${why}` : ''}`;
       this.end(new DeadlineError(message, undefined, waitedFor));
     };
@@ -84,6 +83,10 @@ export class WaitDeadline {
 
   get signal(): AbortSignal {
     return this.#ended.signal;
+  }
+
+  get hasTimedOut(): boolean {
+    return this.#hasTimedOut;
   }
 
   /** Notes that others are ahead in the queue, so that a timeout means that the lock is taken. */
