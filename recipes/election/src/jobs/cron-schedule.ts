@@ -1,6 +1,9 @@
 import { findOffsetChange, invalid, messageOf } from '@lockstep/client/internal';
 import { Cron, CronPattern } from 'croner';
 
+/** `sloppyRanges` accepts `0/5`, which Quartz and NestJS users write. */
+const cronOptions = { utcOffset: 0, sloppyRanges: true };
+
 /**
  * A cron expression's scheduled times. Across daylight saving time changes, hourly expressions
  * follow elapsed time. For all others, a repeated local time fires only on its first occurrence,
@@ -22,13 +25,13 @@ export class CronSchedule {
     const refusal = (why: unknown): Error => invalid(`${given}: ${messageOf(why)}`);
     try {
       this.#zone = new TimeZone(timeZone);
-      this.#localTimes = new Cron(cron, { utcOffset: 0 });
+      this.#localTimes = new Cron(cron, cronOptions);
     } catch (error) {
       throw refusal(error);
     }
     if (this.#localTimes.getOnce() !== null)
       throw refusal('expected a cron expression, not a date');
-    this.#isHourly = new CronPattern(cron).hour.every(Boolean);
+    this.#isHourly = new CronPattern(cron, undefined, cronOptions).hour.every(Boolean);
     if (this.#nextAt(0, 0) === Infinity) throw refusal('the expression never matches any date');
   }
 
@@ -58,7 +61,7 @@ export class CronSchedule {
     const isPlain = [day, weekday].some((field) => /^(?:[*?]$|\+)/.test(field));
     if (fields.length !== 5 || !hasStar || isPlain) return undefined;
     const daysOf = (last: string): string =>
-      String(new Cron(`0 0 ${day} * ${last}`, { utcOffset: 0 }).nextRuns(60, new Date(0)));
+      String(new Cron(`0 0 ${day} * ${last}`, cronOptions).nextRuns(60, new Date(0)));
     if (daysOf(weekday) === daysOf(`+${weekday}`)) return undefined;
     const both = [...fields.slice(0, -1), `+${weekday}`].join(' ');
     return (
