@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
+import { pause } from '@lockstep/client';
 import { PeriodicJob } from '@lockstep/election';
 import { startCluster } from '../../../test/support/contenders.ts';
+import { NodeProcess } from '../../../test/support/node-process.ts';
 
 const succeed = () => {};
 const fail = () => Promise.reject(new Error('no database'));
@@ -46,3 +48,43 @@ const cases = [
 for (const [title, a, task, expected] of cases) {
   test(title, async (t) => assert.equal(await attemptsOf(t, { a, b: { task } }), expected));
 }
+
+/** Returns how long after a failure a second replica retries, if it joins this much later. */
+async function retryGapMs(t, aheadMs, joinsAfterMs) {
+  const cluster = await startCluster(t, 1);
+  const [first, second, starts] = [new AbortController(), new AbortController(), []];
+  t.after(() => second.abort());
+  const start = (client, signal) => {
+    const task = async () => {
+      if (starts.push(cluster.now) > 1) return;
+      await pause(cluster.clock, 1_000);
+      await fail();
+    };
+    const options = { everyMs: 86_400_000, retries: 1, retryDelayMs: 30_000, task };
+    void new PeriodicJob(client, 'report', options).run({ signal, onError: () => {} });
+  };
+  start(cluster.client(), first.signal);
+  await cluster.advance(1_000 + joinsAfterMs);
+  start(new NodeProcess(cluster, { aheadMs }).client, second.signal);
+  await cluster.advance(1_000);
+  first.abort();
+  await cluster.advance(60_000);
+  return starts[1] - starts[0] - 1_000;
+}
+
+for (const aheadMs of [-3_600_000, -200, 0, 200, 3_600_000]) {
+  test(`a standby whose clock is ${aheadMs} ms ahead waits for retryDelayMs`, async (t) => {
+    const gapMs = await retryGapMs(t, aheadMs, -500);
+    assert.ok(gapMs >= 30_000 && gapMs < 30_100, `${gapMs} ms`);
+  });
+}
+
+test('a replica that starts during the retry delay waits only for the rest of it', async (t) => {
+  const gapMs = await retryGapMs(t, 0, 20_000);
+  assert.ok(gapMs >= 30_000 && gapMs < 30_100, `${gapMs} ms`);
+});
+
+test('a new replica with a slow clock waits for at most one more retry delay', async (t) => {
+  const gapMs = await retryGapMs(t, -3_600_000, 20_000);
+  assert.ok(gapMs >= 30_000 && gapMs < 51_100, `${gapMs} ms`);
+});

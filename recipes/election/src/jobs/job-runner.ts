@@ -38,6 +38,7 @@ import {
   stopStep,
   type TaskCallState,
 } from './job-step.ts';
+import { RetryTimer } from './retry-timer.ts';
 import { answerTo } from './run-requests.ts';
 import { claimsPrefixOf } from './running-task-claims.ts';
 import type { ContextTask } from './task-types.ts';
@@ -98,6 +99,7 @@ export class JobRunner {
    */
   readonly #halt: LinkedController;
   readonly #reader: JobKeyReader;
+  readonly #retryTimer: RetryTimer;
   /** When to next report the runs skipped by a pause, on the monotonic clock. */
   #pauseReport = { atMs: 0, afterMs: reportMsMin };
   /**
@@ -116,6 +118,7 @@ export class JobRunner {
     this.#stop = stop;
     this.#halt = new LinkedController(stop, stoppingOf(job.client));
     this.#reader = new JobKeyReader(job.client, job.name, reports);
+    this.#retryTimer = new RetryTimer(job.client.clock, job.rules.retryDelayMs, term.token);
   }
 
   /** Resolves when no run may start any more, and a running task has finished or was abandoned. */
@@ -141,7 +144,8 @@ export class JobRunner {
     return nextStep(this.#viewOf(keys), this.#now(keys.record));
   }
 
-  #viewOf({ record, pause, request, isClaimed, clusterId }: JobKeys): JobView {
+  #viewOf(keys: JobKeys): JobView {
+    const { record, pause, request, isClaimed, clusterId } = keys;
     const { client, rules } = this.#job;
     const { call, restoredAt } = this.#memory;
     return {
@@ -154,6 +158,7 @@ export class JobRunner {
       token: this.#term.token,
       call,
       restoredAt,
+      retryInMs: this.#retryTimer.remainingMs(keys, call),
       pauseReportInMs: this.#pauseReport.atMs - client.clock.now(),
     };
   }

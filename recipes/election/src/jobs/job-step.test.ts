@@ -45,6 +45,7 @@ const idle: JobView = {
   token: 2,
   call: { kind: 'none' },
   restoredAt: undefined,
+  retryInMs: 0,
   pauseReportInMs: 0,
 };
 
@@ -143,7 +144,6 @@ const table: readonly (readonly [string, readonly Fact[], seconds: number, step:
   ],
   ['an early retry', [retrying], 72, 'wait 3'],
   ['a retry and a time due', [retrying], 120, 'start 1.2'],
-  ['a retry by a fast clock', [retrying], 10, 'start 1.2'],
   ['a late retry', [retrying], 676, 'drop retry 1.1: interrupted'],
   ['a request', [requested], 80, 'start on request 2.1'],
   ['a request and a time due', [requested], 120, 'start 2.1'],
@@ -189,7 +189,10 @@ function shown(step: Step): string {
 
 for (const [what, facts, seconds, expected] of table) {
   test(`the step of a leader for ${what} is "${expected}"`, () => {
-    const view = facts.reduce((before, fact) => fact(before), idle);
+    const view = facts.reduce((before, fact) => fact(before), {
+      ...idle,
+      retryInMs: 75_000 - seconds * 1_000,
+    });
     const step = nextStep(view, { wallMs: seconds * 1_000, sinceStartMs: (seconds - 60) * 1_000 });
     assert.equal(shown(step), expected);
     if ('record' in step)

@@ -59,6 +59,8 @@ export interface JobView {
   readonly call: TaskCallState;
   /** When this process detected a store restore that it hasn't handled yet. */
   readonly restoredAt: number | undefined;
+  /** The time until the planned retry, if there is one. See `retry-timer.ts`. */
+  readonly retryInMs: number;
   /** The time until runs skipped by a pause are next reported. */
   readonly pauseReportInMs: number;
 }
@@ -175,7 +177,7 @@ function hasRetry({ attempt, stops }: Attempt, { retries }: JobRules): boolean {
   return attempt - stops <= retries;
 }
 
-function isSameAttempt(one: Attempt, other: Attempt): boolean {
+export function isSameAttempt(one: Attempt, other: Attempt): boolean {
   return one.attempt === other.attempt && one.startedAt === other.startedAt;
 }
 
@@ -295,12 +297,9 @@ function scheduledStep(view: JobView, now: ClockReading): Step {
 }
 
 function retryStep(view: JobView, phase: RetryingPhase, now: ClockReading): Step {
-  const { retryDelayMs, startWithinMs } = view.rules;
-  const ms = phase.retryAt - now.wallMs;
-  // Wait for the retry, unless it is further off than `retryDelayMs`, which suggests that the last
-  // leader's clock was ahead.
-  if (ms > 0 && ms <= retryDelayMs) return { kind: 'wait', ms };
-  if (-ms > startWithinMs) return dropRetry(view.record, phase);
+  const { retryInMs, rules } = view;
+  if (retryInMs > 0) return { kind: 'wait', ms: retryInMs };
+  if (-retryInMs > rules.startWithinMs) return dropRetry(view.record, phase);
   return { kind: 'start', ...nextAttempt(view, phase, now) };
 }
 
