@@ -1,7 +1,8 @@
 /**
  * Warns about transactions that are awaited instead of committed. Returning a builder from an async
  * function looks exactly like awaiting it, so the warning waits until no commit can follow: the
- * builder is garbage collected, its client is closed, or the process runs out of work.
+ * builder is garbage collected, its lock is released, its client is closed, or the process runs out
+ * of work.
  */
 
 import type { TxnOperation } from '@lockstep/client/protocol';

@@ -9,7 +9,7 @@ import {
   type TxnReply,
   type TxnRequest,
 } from '@lockstep/client';
-import { warnOnce, whenAborted } from '@lockstep/client/internal';
+import { reportAwaitedTxns, warnOnce, whenAborted } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
 import { detectLoss } from './holding/detect-loss.ts';
 import { type HeldLock, HeldLocks } from './holding/held-locks.ts';
@@ -59,6 +59,8 @@ export class Lock implements AsyncDisposable {
   #signalWithoutTask: AbortSignal | undefined;
   #releasing: Promise<boolean> | undefined;
   #isGivenUp = false;
+  /** Shared by this lock's transactions, so that uncommitted ones can be traced to it. */
+  #runTxn: ConstructorParameters<typeof TxnBuilder>[0] | undefined;
 
   /** @internal Use `acquire`. */
   constructor(ownership: Ownership) {
@@ -186,7 +188,8 @@ export class Lock implements AsyncDisposable {
    * `succeeded` reflects only your own conditions.
    */
   txn(): TxnBuilder<readonly [], readonly []> {
-    return new TxnBuilder((request, options) => this.#run(request, options), [], [], []);
+    this.#runTxn ??= (request, options) => this.#run(request, options);
+    return new TxnBuilder(this.#runTxn, [], [], []);
   }
 
   async #run<const Success extends Operations, const Failure extends Operations>(
@@ -220,6 +223,7 @@ export class Lock implements AsyncDisposable {
 
   async #release(): Promise<boolean> {
     const wasHeld = !this.#isLost;
+    if (this.#runTxn !== undefined) reportAwaitedTxns(this.#runTxn);
     const { places: entries, session } = this.#ownership;
     // Let the keys expire with the lease, which outlives the loss by the handover delay.
     if (session.handoverDelayMs > 0 && session.remainingMs() <= 0) return false;
@@ -282,6 +286,7 @@ export class Lock implements AsyncDisposable {
     this.#lostReason = reason;
     this.#endedBy = endedBy;
     HeldLocks.of(this.#ownership.session).remove(this.#held);
+    if (endedBy === 'close' && this.#runTxn !== undefined) reportAwaitedTxns(this.#runTxn);
     if (endedBy !== 'release') this.#onLoss?.(this.#reason);
     this.#lost?.abort(this.#reason);
   }
