@@ -26,12 +26,16 @@ export interface CandidateDetails
   readonly replaceOwn: boolean;
 }
 
+/** Runs a step of a campaign that calls the store, possibly after other campaigns' steps. */
+export type Pace = <Result>(step: () => Promise<Result>, signal: AbortSignal) => Promise<Result>;
+
 interface CampaignHooks extends TurnOptions {
   /**
    * Called with each queue entry created for this candidate. After an error, the caller deletes the
    * last one.
    */
   entered(entry: QueueEntry): void;
+  readonly pace: Pace;
 }
 
 /**
@@ -43,43 +47,46 @@ export async function waitUntilElected(
   session: Session,
   keys: ElectionKeys,
   proposal: CandidateDetails,
-  { signal, onQueued, entered }: CampaignHooks,
+  hooks: CampaignHooks,
 ): Promise<QueueEntry> {
+  const { signal, onQueued, onBlocked, entered, pace } = hooks;
   const call = { signal, timeoutMs: noDeadline };
   const { client, leaseId: lease } = session;
-  if (proposal.replaceOwn) await removeStaleCandidates(session, keys, proposal.identity, call);
-  const since = client.clock.wall();
-  const inOffice = rulesOf(keys, proposal, { inOffice: true, since });
-  const noCandidates = compare.missing({ prefix: keys.candidates });
-  const [first] = (await QueueEntry.takeIf(session, [inOffice], [noCandidates], call)) ?? [];
-  if (first !== undefined) {
-    entered(first);
-    return first;
-  }
-  const waiting = { inOffice: false, since };
-  let entry = await enqueue(session, rulesOf(keys, proposal, waiting), call);
+  const waiting = { inOffice: false, since: client.clock.wall() };
+  let isElected = false;
+
+  const join = async (): Promise<QueueEntry> => {
+    if (proposal.replaceOwn) await removeStaleCandidates(session, keys, proposal.identity, call);
+    const inOffice = rulesOf(keys, proposal, { inOffice: true, since: client.clock.wall() });
+    const noCandidates = compare.missing({ prefix: keys.candidates });
+    const [only] = (await QueueEntry.takeIf(session, [inOffice], [noCandidates], call)) ?? [];
+    isElected = only !== undefined;
+    return only ?? (await enqueue(session, rulesOf(keys, proposal, waiting), call));
+  };
+  const takeOfficeOrRequeue = async (entry: QueueEntry): Promise<QueueEntry> => {
+    const queue = await readCandidates(client, keys, call);
+    if (queue.candidates[0]?.id !== entry.id) throw entryGone(entry.key);
+    if (!mayLead(queue))
+      return enqueue(session, rulesOf(keys, proposal, { ...waiting, firstToken }), call, entry);
+    const record = recordOf(proposal, { inOffice: true, since: client.clock.wall() });
+    const { succeeded } = await client
+      .txn()
+      .if(entry.condition)
+      .do(op.put(keys.record(entry.id), record, { lease }), op.delete(keys.successor))
+      .commit(call);
+    if (!succeeded) throw entryGone(entry.key);
+    isElected = true;
+    return entry;
+  };
+
+  let entry = await pace(join, signal);
   const firstToken = entry.token;
   for (;;) {
     entered(entry);
-    await entry.waitForTurn({ signal, onQueued });
-    const queue = await readCandidates(client, keys, call);
-    if (queue.candidates[0]?.id !== entry.id) throw entryGone(entry.key);
-    if (mayLead(queue)) break;
-    entry = await enqueue(
-      session,
-      rulesOf(keys, proposal, { ...waiting, firstToken }),
-      call,
-      entry,
-    );
+    if (isElected) return entry;
+    await entry.waitForTurn({ signal, onQueued, onBlocked });
+    entry = await pace(() => takeOfficeOrRequeue(entry), signal);
   }
-  const record = recordOf(proposal, { inOffice: true, since: client.clock.wall() });
-  const { succeeded } = await client
-    .txn()
-    .if(entry.condition)
-    .do(op.put(keys.record(entry.id), record, { lease }), op.delete(keys.successor))
-    .commit(call);
-  if (!succeeded) throw entryGone(entry.key);
-  return entry;
 }
 
 type CampaignState = Pick<CandidateRecord, 'inOffice' | 'since' | 'firstToken'>;

@@ -9,7 +9,7 @@ import {
 } from '@lockstep/client';
 import { invalid, messageOf } from '@lockstep/client/internal';
 import { measuredWait, type QueueEntry, WaitDeadline } from '@lockstep/locks/internal';
-import { waitUntilElected } from './campaign.ts';
+import { type Pace, waitUntilElected } from './campaign.ts';
 import type { ElectionKeys } from './keys.ts';
 import { type AcquireSession, leaseOptionsIn } from './session-handle.ts';
 import { Term } from './term.ts';
@@ -60,6 +60,9 @@ export interface CampaignMethod {
   readonly openSession: AcquireSession;
   /** See `WaitEnds.outlastsClosing`. */
   readonly outlastsClosing?: boolean;
+  /** Called once the candidate is known to be waiting behind another. */
+  readonly onBlocked?: () => void;
+  readonly pace?: Pace;
 }
 
 /** One candidate in an election, which has at most one campaign or term at a time. */
@@ -120,7 +123,7 @@ export class Candidacy<Value> {
   async #waitForTerm(
     value: Bytes,
     { signal, timeoutMs, onQueued }: CampaignOptions,
-    { openSession, outlastsClosing }: CampaignMethod,
+    { openSession, outlastsClosing, onBlocked, pace = (step) => step() }: CampaignMethod,
   ): Promise<Term<Value>> {
     const { identity = '', metadata = {}, priority = 0, replaceOwn = false } = this.#options;
     const { clock } = this.client;
@@ -142,7 +145,7 @@ export class Candidacy<Value> {
       deadline.queued();
     };
     try {
-      const waiting = { signal: deadline.signal, onQueued, entered };
+      const waiting = { signal: deadline.signal, onQueued, onBlocked, entered, pace };
       const proposal = { value, identity, metadata, priority, replaceOwn };
       const entry = await waitUntilElected(session, this.#keys, proposal, waiting);
       session.assertValid();

@@ -87,7 +87,7 @@ export const termRules: OptionRules<Omit<RunOptions, 'restartOnError'>> = {
 };
 
 interface Role<Value> {
-  campaign(call: { readonly signal: AbortSignal; onQueued(): void }): Promise<Term<Value>>;
+  campaign(signal: AbortSignal, onBlocked: () => void): Promise<Term<Value>>;
   /** The task's label in the warning if a shutdown interrupts it. */
   readonly label?: string;
   /** Called when the task has returned without being asked to stop. */
@@ -119,7 +119,7 @@ export async function runTerms<Value>(
     let term: Term<Value>;
     try {
       term = await new LinkedController(signal, stopping).during((end) =>
-        campaign({ signal: end, onQueued: () => permissions.permitted() }),
+        campaign(end, () => permissions.permitted()),
       );
     } catch (error) {
       if (isStopped() || stopping.aborted) continue;

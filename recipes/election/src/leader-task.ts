@@ -1,7 +1,7 @@
 /** Runs the task of `Election.run` in the campaign loop. */
 import { warn } from '@lockstep/client/internal';
 import { Run, traceTask, workUnder } from '@lockstep/locks/internal';
-import type { CampaignOptions, Candidacy } from './candidacy.ts';
+import type { Candidacy } from './candidacy.ts';
 import {
   type LeaderTask,
   type LeaderWork,
@@ -33,8 +33,8 @@ export function leadElection<Value>(
 ): Promise<void> {
   const { client, name } = candidacy;
   const work = tracedWork(name, typeof task === 'function' ? task : taskOf(task));
-  const campaign = (call: CampaignOptions): Promise<Term<Value>> =>
-    candidacy.campaign(call, { openSession: openOwnSession });
+  const campaign = (signal: AbortSignal, onBlocked: () => void): Promise<Term<Value>> =>
+    candidacy.campaign({ signal }, { openSession: openOwnSession, onBlocked });
   const role = { campaign, label: workUnder([name]), onReturn: warnIfShort };
   return candidacy.runExclusively(() => runTerms(client, role, work, options));
 }

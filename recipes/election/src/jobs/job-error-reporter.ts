@@ -1,4 +1,6 @@
+import { LeaseLostError } from '@lockstep/client';
 import { messageOf, warn } from '@lockstep/client/internal';
+import { isOutage } from '@lockstep/locks/internal';
 import type { Attempt } from './job-record.ts';
 
 /** The second argument passed to a job's `onError`. */
@@ -33,6 +35,7 @@ export class JobErrorReporter {
   readonly #name: string;
   readonly #shownName: string;
   readonly #onError: OnError | undefined;
+  #hasReportedOutage = false;
 
   constructor(name: string, onError: OnError | undefined) {
     this.#name = name;
@@ -40,7 +43,17 @@ export class JobErrorReporter {
     this.#onError = onError;
   }
 
+  /** Ends an outage, so that the next one is reported too. */
+  storeResponded(): void {
+    this.#hasReportedOutage = false;
+  }
+
+  /** Reports an error that is not the task's. Of those that an outage causes, only the first. */
   error(error: unknown, details: RunDetails = {}): void {
+    if (isOutage(error) || error instanceof LeaseLostError) {
+      if (this.#hasReportedOutage) return;
+      this.#hasReportedOutage = true;
+    }
     this.#report(error, details, () =>
       textOf(error).includes(this.#shownName) ? error : this.#withJobName(error),
     );

@@ -55,6 +55,8 @@ export interface Job {
 /** What a process remembers of a job from one term to the next. */
 export interface LocalJobState {
   call: TaskCallState;
+  /** The latest call whose outcome is known to be in the record. */
+  recorded?: TaskCallState;
   restoredAt: number | undefined;
   /**
    * The latest scheduled time already reported, so that a failed write doesn't cause a duplicate
@@ -128,6 +130,7 @@ export class JobRunner {
     while (!halt.aborted) {
       try {
         const keys = await this.#reader.read({ signal: halt });
+        this.#reports.storeResponded();
         await this.#runStep(this.#stepFor(keys), keys);
         refusals.note();
       } catch (error) {
@@ -355,16 +358,19 @@ export class JobRunner {
    */
   async #recordEnd(known: JobKeys): Promise<void> {
     for (let keys = known; ; keys = await this.#reader.read({})) {
-      const step = endStep(this.#viewOf(keys));
-      if (step === undefined || (await this.#write(step, keys))) return;
+      const view = this.#viewOf(keys);
+      const step = endStep(view);
+      if (step !== undefined && !(await this.#write(step, keys))) continue;
+      this.#memory.recorded = view.call;
+      return;
     }
   }
 
   /** Records a run that has ended during an outage, so that another leader need not repeat it. */
   async #recordEndLater(): Promise<void> {
     const { client } = this.#job;
-    const { call } = this.#memory;
-    if (call.kind !== 'ended' || call.end.state === 'interrupted') return;
+    const { call, recorded } = this.#memory;
+    if (call.kind !== 'ended' || call.end.state === 'interrupted' || call === recorded) return;
     while (this.#memory.call === call && !this.#ended.aborted && !client.closing.aborted) {
       try {
         return await this.#recordEnd(await this.#reader.read({ signal: this.#ended }));

@@ -109,8 +109,8 @@ export interface CronJobOptions extends JobOptions {
 
 interface JobRunOptions extends Pick<RunOptions, 'signal'> {
   /**
-   * Receives task errors, missed runs and failed campaigns, none of which stop the job. By default,
-   * they are emitted as process warnings that include the job name.
+   * Receives task errors, missed runs and failed campaigns, none of which stop the job. An outage
+   * is reported once. By default, they are emitted as process warnings that include the job name.
    */
   readonly onError?: ((error: unknown, context: JobErrorContext) => void) | undefined;
 }
