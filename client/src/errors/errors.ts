@@ -276,7 +276,7 @@ export function errorFromCode(
 }
 
 export const bundleAdvice =
-  "exclude Lockstep from your bundle (in esbuild: --external:lockstep '--external:@lockstep/*'; in Next.js: serverExternalPackages: ['lockstep'])";
+  "exclude Lockstep from your bundle (in esbuild: --external:lockstep '--external:@lockstep/*'; in webpack: externals: [/^@?lockstep\\b/] with externalsType: 'commonjs'; in Next.js: serverExternalPackages: ['lockstep'])";
 
 export function invalid(message: string): InvalidError {
   return new InvalidError('invalid_params', message);
