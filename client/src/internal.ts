@@ -1,6 +1,5 @@
 /** Internals shared between Lockstep's packages. They may change in any release. */
 
-export { reportAwaitedTxns } from '#platform';
 export * from './base/index.ts';
 export * from './base/time-zones.ts';
 export * from './cache/follow-keys.ts';
