@@ -15,6 +15,8 @@ export const modules: readonly ModuleRule[] = [
       'reboot: Node alone',
     ],
     libraries: [
+      '@nestjs/common',
+      '@nestjs/core',
       '@opentelemetry/api',
       '@opentelemetry/context-async-hooks',
       '@opentelemetry/sdk-metrics',

@@ -1,67 +1,18 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { openSync, readFileSync } from 'node:fs';
 import { Agent, request } from 'node:http';
-import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { http, temporaryDirectory, until } from '../../support/processes.ts';
+import { http } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
+import { Service, stop } from './replicas.ts';
 
 const service = fileURLToPath(new URL('../../../examples/14-service/service.js', import.meta.url));
-
-/** Replicas of the service append to one file, so that it has the order of their writes. */
-class Service {
-  readonly #folder = temporaryDirectory();
-  readonly #output = join(this.#folder, 'output');
-  readonly #errors = join(this.#folder, 'errors');
-
-  lines(): string[] {
-    return readFileSync(this.#output, 'utf8').split('\n').slice(0, -1);
-  }
-
-  errors(): string {
-    return readFileSync(this.#errors, 'utf8');
-  }
-
-  find(pattern: RegExp, after = 0): Promise<RegExpExecArray> {
-    return until(
-      `${pattern}`,
-      () =>
-        this.lines()
-          .slice(after)
-          .map((line) => pattern.exec(line))
-          .find((match) => match !== null),
-      { describe: () => readFileSync(this.#output, 'utf8') + this.errors() },
-    );
-  }
-
-  start(t: TestContext, endpoints: readonly string[], name: string): ChildProcess {
-    const variables = { LOCKSTEP_ENDPOINTS: endpoints.join(), PORT: '0', EVERY_MS: '1000' };
-    const env = { ...process.env, ...variables, REPLICA: name };
-    const files = [openSync(this.#output, 'a'), openSync(this.#errors, 'a')];
-    const child = spawn(process.execPath, [service], { env, stdio: ['ignore', ...files] });
-    t.after(() => child.kill('SIGKILL'));
-    return child;
-  }
-
-  async address(name: string): Promise<string> {
-    const [, address = ''] = await this.find(new RegExp(`^${name}: http://(.*)/$`));
-    return address;
-  }
-}
-
-async function stop(child: ChildProcess, signal: NodeJS.Signals): Promise<void> {
-  child.kill(signal);
-  assert.deepEqual(await once(child, 'exit'), [null, signal]);
-}
 
 test('a stopping service answers all accepted requests, and closes connections that a proxy would keep', {
   timeout: 60_000,
 }, async (t) => {
   const { endpoints } = await startCluster(t, 1);
-  const replicas = new Service();
+  const replicas = new Service(service);
   const child = replicas.start(t, endpoints, 'one');
   const url = `http://${await replicas.address('one')}/orders/7`;
   const agent = new Agent({ keepAlive: true });
@@ -87,7 +38,7 @@ test('a stopping service answers all accepted requests, and closes connections t
 
 test('a service finishes its job and its requests after a signal, and only then another replica takes over', async (t) => {
   const { endpoints } = await startCluster(t, 1);
-  const both = new Service();
+  const both = new Service(service);
   const replicas = {
     one: both.start(t, endpoints, 'one'),
     two: both.start(t, endpoints, 'two'),
