@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { DeadlineError, LeaseLostError, op, Session } from '@lockstep/client';
 import { type Lock, LockLostError, Mutex, Semaphore } from '@lockstep/locks';
+import { createTestCluster } from '@lockstep/server/testing';
 import { connect, startMember } from '../../../test/support/clients.ts';
 import { contender, startCluster } from '../../../test/support/contenders.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
@@ -278,4 +279,17 @@ test("a request whose signal reports another session's loss is not retried", asy
   const signal = AbortSignal.abort(new LeaseLostError('another session was lost'));
   await assert.rejects(lock.acquire({ signal }), signal.reason);
   await assert.rejects(lock.tryAcquire({ signal }), signal.reason);
+});
+
+test("a request that is aborted by another lock's loss leaves no entry behind", async () => {
+  await using cluster = await createTestCluster({ members: 1, networkDelayMs: 5 });
+  const lock = new Mutex(cluster.client(), 'a');
+  await cluster.advanceUntil(lock.run(() => {}));
+  const outer = new AbortController();
+  const request = assert.rejects(lock.acquire({ signal: outer.signal }), LockLostError);
+  await cluster.advance(1);
+  outer.abort(new LockLostError('the outer lock was lost'));
+  await request;
+  await cluster.advance(1_000);
+  assert.equal((await cluster.advanceUntil(lock.inspect())).holder, undefined);
 });

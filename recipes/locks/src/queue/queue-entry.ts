@@ -128,7 +128,7 @@ export class QueueEntry {
         (turn) => [
           new QueueEntry({ session, rules, id, token: turn.revision, value }, viewFromTurn(turn)),
         ],
-        (error: unknown) => handleEnqueueError(session, [put.key], error),
+        (error: unknown) => handleEnqueueError(session, [put.key], error, call),
       );
   }
 
@@ -138,7 +138,7 @@ export class QueueEntry {
     call: CallOptions,
     insteadOf: QueueEntry | undefined,
   ): Promise<readonly QueueEntry[]> {
-    return withNewIds(session, queues, async (ids) => {
+    return withNewIds(session, queues, call, async (ids) => {
       const replaced = insteadOf === undefined ? [] : keysOf(insteadOf.rules, insteadOf.id);
       const limit = 2 + replaced.length;
       const newest = queues.map(({ scope }) =>
@@ -171,7 +171,7 @@ export class QueueEntry {
     conditions: readonly Compare[],
     call: CallOptions,
   ): Promise<readonly QueueEntry[] | undefined> {
-    return withNewIds(session, queues, async (ids) => {
+    return withNewIds(session, queues, call, async (ids) => {
       const values = queues.map((rules) => rules.value(true));
       const puts = putsOf(session, queues, ids, values);
       const reply = await session.client.txn({ compare: conditions, success: puts }, call);
@@ -197,7 +197,7 @@ export class QueueEntry {
     conditions: readonly Compare[] | undefined,
     call: CallOptions,
   ): Promise<readonly QueueEntry[]> {
-    return withNewIds(session, queues, async (ids) => {
+    return withNewIds(session, queues, call, async (ids) => {
       const held = queues.map((rules) => rules.value(true));
       const waiting = queues.map((rules) => rules.value(false));
       const join = putsOf(session, queues, ids, waiting);
@@ -332,6 +332,7 @@ export function abandon(entries: readonly QueueEntry[]): void {
 async function withNewIds<Result>(
   session: Session,
   queues: readonly QueueRules[],
+  call: CallOptions,
   enter: (ids: readonly string[]) => Promise<Result>,
 ): Promise<Result> {
   const ids = queues.map(({ kind }) => newEntryId(session.leaseId, kind));
@@ -339,18 +340,25 @@ async function withNewIds<Result>(
     return await enter(ids);
   } catch (error) {
     const keys = queues.flatMap((rules, at) => keysOf(rules, ids[at] ?? ''));
-    return handleEnqueueError(session, keys, error);
+    return handleEnqueueError(session, keys, error, call);
   }
 }
 
 /** Throws the error for the caller. If the keys may have been written, deletes them in the background. */
-function handleEnqueueError(session: Session, keys: readonly string[], error: unknown): never {
-  if (error instanceof LeaseNotFoundError) {
+function handleEnqueueError(
+  session: Session,
+  keys: readonly string[],
+  error: unknown,
+  { signal }: CallOptions,
+): never {
+  // An aborted call rejects with the signal's reason, which says nothing about the write.
+  const isResponse = !signal?.aborted || error !== signal.reason;
+  if (isResponse && error instanceof LeaseNotFoundError) {
     // Mark the session as lost, so that the next acquisition opens a new one.
     session.leaseGone();
     throw new LeaseLostError('the session was lost: its lease expired or was revoked', error);
   }
-  if (hadNoEffect(error)) throw error;
+  if (isResponse && hadNoEffect(error)) throw error;
   removeIfWritten(session, keys);
   throw error;
 }
