@@ -30,6 +30,8 @@ for (const [history, kind, waitedFor] of [
   ['admit open joinBoth unblockOther block', 'queued', 'lock'],
   ['admit open joinBoth unblockOther block unblock', 'claiming', 'lock'],
   ['admit open join block retry admit', 'opening', 'store'],
+  ['admit open joinBoth block unblock block unblockOther', 'queued', 'lock'],
+  ['defer shed retry admit', 'opening', 'lock'],
   ['defer', 'deferred', 'lock'],
   ['defer admit open', 'joining', 'lock'],
   ['defer shed', 'shed', 'lock'],
@@ -39,9 +41,10 @@ for (const [history, kind, waitedFor] of [
   ['admit open join block unblock shed', 'claiming', 'lock'],
 ]) {
   test(`after "${history}", a request is ${kind} and waits for the ${waitedFor}`, () => {
-    const phase = history
-      .split(' ')
-      .reduce((before, name) => nextPhase(before, events[name]), { kind: 'arriving' });
+    const phase = history.split(' ').reduce((before, name) => nextPhase(before, events[name]), {
+      kind: 'arriving',
+      wasDelayed: false,
+    });
     assert.deepEqual([phase.kind, waitedForIn(phase)], [kind, waitedFor]);
   });
 }

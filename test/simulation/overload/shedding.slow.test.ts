@@ -202,3 +202,15 @@ test("a job's requests without a timeout or a signal are never shed", async () =
   assert.equal(waitsMs.length, 8);
   assert.ok(Math.max(...waitsMs) < timeoutMs, `${waitsMs}`);
 });
+
+test('closing the client ends the requests that were shed', async () => {
+  await using cluster = await startSlowCluster();
+  const { loop, client } = await overloaded(cluster, methods.run);
+  await cluster.advance(timeoutMs - 60);
+  await cluster.advanceUntil(client.close());
+  await cluster.advance(1);
+  assert.deepEqual(
+    loop.requests.filter(({ grantedAt, failedAt }) => !grantedAt && !failedAt),
+    [],
+  );
+});

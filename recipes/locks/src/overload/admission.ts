@@ -6,7 +6,7 @@ import { Contention } from './contention.ts';
 import { LocalQueue, type Ticket } from './local-queue.ts';
 import { isLate, type Outcome, type OverloadPolicy } from './policy.ts';
 import { sampleQueue } from './queue-sampling.ts';
-import type { Limits } from './recent-deadlines.ts';
+import { type Limits, withTolerance } from './recent-deadlines.ts';
 
 export interface Applicant extends Limits {
   readonly client: Client;
@@ -19,33 +19,38 @@ export class Admission {
   /** Resolves when the request may join the queue. Undefined if it may join now. */
   readonly admitted: Promise<void> | undefined;
   readonly #applicant: Applicant;
+  /** How long the request is expected to wait at most. */
   readonly #deadlineMs: number;
   readonly #queue: LocalQueue;
   readonly #ticket: Ticket;
   #cancelTimer: (() => void) | undefined;
+  #wasShed: boolean;
   #hasLeft = false;
 
-  /** @param shed tells the request to give up its place, and when to return if it still waits. */
-  constructor(applicant: Applicant, shed: (returnsAt: number) => void) {
-    const { client, specs, beganAt, timeoutMs, signal } = applicant;
+  /**
+   * @param shed tells the request to give up its place, and when to return if it still waits.
+   * @param earlier the request's previous admission, if it has started over.
+   */
+  constructor(applicant: Applicant, shed: (returnsAt: number) => void, earlier?: Admission) {
+    const { client, specs, beganAt, timeoutMs = Infinity } = applicant;
     const contention = Contention.of(client);
     const limited = contention.findLimited(specs);
     const policy = (limited ?? contention.findAny(specs))?.policy;
-    const deadlineMs = policy?.deadlines.expectedMs(applicant) ?? timeoutMs ?? Infinity;
-    const waitsMs = Math.max(deadlineMs, client.clock.now() - beganAt);
-    const isPatient =
-      limited === undefined
-        ? (timeoutMs ?? signal) === undefined
-        : waitsMs > limited.policy.deadlines.outlastedMs;
     this.#applicant = applicant;
-    this.#deadlineMs = deadlineMs;
+    this.#wasShed = earlier === undefined ? false : earlier.#wasShed;
+    // A request that is back from being shed has outlasted the estimate for its signal.
+    if (earlier === undefined)
+      this.#deadlineMs = policy?.deadlines.expectedMs(applicant) ?? timeoutMs;
+    else this.#deadlineMs = this.#wasShed ? timeoutMs : earlier.#deadlineMs;
+    const isPatient =
+      limited?.policy.deadlines.isOutlasted(this.#deadlineMs) ?? !canGiveUp(applicant);
     this.#ticket = { beganAt, isPatient };
     // A request for several locks shares the local queue of the one that is overloaded.
     this.#queue = LocalQueue.of(client, limited === undefined ? specs : [limited.spec]);
     this.admitted = this.#queue.enter(this.#ticket);
     // Decide halfway, because the overload may begin during this wait.
-    if (policy !== undefined && !isPatient)
-      this.#after(deadlineMs / 2, () => this.#planShedding(policy, shed));
+    if (policy !== undefined && !isPatient && !this.#wasShed)
+      this.#after(this.#deadlineMs / 2, () => this.#planShedding(policy, shed));
   }
 
   /** Gives up the request's place. Further calls do nothing. */
@@ -86,10 +91,13 @@ export class Admission {
 
   #planShedding(policy: OverloadPolicy, shed: (returnsAt: number) => void): void {
     const { client, beganAt } = this.#applicant;
-    const { outlastedMs } = policy.deadlines;
-    if (!policy.isOverloaded(client.clock.now()) || this.#deadlineMs > outlastedMs) return;
-    const shedAfterMs = policy.shedAfterMs(this.#deadlineMs, client.clock.random());
-    this.#after(shedAfterMs, () => shed(beganAt + outlastedMs + 1));
+    const deadlineMs = this.#deadlineMs;
+    if (!policy.isOverloaded(client.clock.now()) || policy.deadlines.isOutlasted(deadlineMs))
+      return;
+    this.#after(policy.shedAfterMs(deadlineMs, client.clock.random()), () => {
+      this.#wasShed = true;
+      shed(beganAt + withTolerance(deadlineMs) + 1);
+    });
   }
 
   /** Calls `run` once the request has waited for this long, which may be never. */
@@ -108,4 +116,8 @@ export class Admission {
       queued: this.#queue.queued,
     };
   }
+}
+
+function canGiveUp({ timeoutMs, signal }: Limits): boolean {
+  return timeoutMs !== undefined || signal !== undefined;
 }

@@ -94,7 +94,7 @@ export class LocalQueue {
     const oldest = this.#oldest;
     if (oldest === undefined || policy === undefined) return oldest;
     const now = this.#client.clock.now();
-    oldest.isPatient ||= now - oldest.beganAt > policy.deadlines.outlastedMs;
+    oldest.isPatient ||= policy.deadlines.isOutlasted(now - oldest.beganAt);
     return oldest.isPatient || !policy.isOverloaded(now) ? oldest : this.#newest;
   }
 

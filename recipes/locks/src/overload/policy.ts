@@ -22,7 +22,7 @@ const failuresPerGrant = 1 / 8;
 /** An overload also ends when one deadline and this much time pass without a failure. */
 const calmAfterMs = 5_000;
 /** How early a request may give up its place, in round trips. */
-const leadRoundTrips = 10;
+const leadRoundTrips = 16;
 /** About one request in 20 (e^3) keeps its place until its deadline. */
 const decay = 3;
 
@@ -32,7 +32,7 @@ export class OverloadPolicy {
   /** How often a request gave up and the lock then changed hands, less a little for each grant. */
   #failures = 0;
   #failedAt = -Infinity;
-  /** Whether a request has given up since the last news of the lock. */
+  /** Whether a request has given up since the last grant or sample, which decides if it counts. */
   #hasGivenUp = false;
   /** The newest entry that is known to have had its turn, by token. */
   #front = 0;

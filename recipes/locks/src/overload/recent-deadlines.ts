@@ -8,7 +8,7 @@ const remembered = 8;
 /** Waits within this factor of each other count as equally long, since timers can be late. */
 const tolerance = 1.25;
 /** How many aborts must agree before the next one is predicted, in all and as a share. */
-const agreeingMin = 4;
+const agreeingMin = 3;
 const agreeingShare = 3 / 4;
 
 /** The deadlines that a client's requests for one lock have recently run into. */
@@ -20,9 +20,9 @@ export class RecentDeadlines {
   #abortMs: number | undefined;
   readonly #signals = new WeakSet<AbortSignal>();
 
-  /** A request that waits for longer than this has outlasted the others. */
-  get outlastedMs(): number {
-    return Math.ceil(tolerance * this.longestMs);
+  /** Returns whether a request that waits for this long outlasts the others. */
+  isOutlasted(waitMs: number): boolean {
+    return waitMs > withTolerance(this.longestMs);
   }
 
   addTimeout(ms: number): void {
@@ -50,13 +50,18 @@ export class RecentDeadlines {
   }
 }
 
+export function withTolerance(deadlineMs: number): number {
+  return Math.ceil(tolerance * deadlineMs);
+}
+
 /**
  * A signal doesn't reveal its deadline, but timeouts abort their requests after about the same
  * time, whereas users cancel at any time. Returns that time, if there is one.
  */
 function commonWaitMs(waitsMs: readonly number[]): number | undefined {
   const median = waitsMs.toSorted((one, other) => one - other)[waitsMs.length >> 1] ?? 0;
-  const spread = Math.sqrt(tolerance);
+  // A few waits can agree by chance, so they have to agree more closely.
+  const spread = 1 + ((tolerance - 1) / 2) * (waitsMs.length / remembered);
   const agreeing = waitsMs.filter((ms) => ms * spread >= median && ms <= median * spread).length;
   return agreeing >= Math.max(agreeingMin, agreeingShare * waitsMs.length) ? median : undefined;
 }

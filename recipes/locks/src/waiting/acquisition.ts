@@ -1,5 +1,6 @@
 /** Takes a request through the phases in `request-phases.ts` until it holds its lock. */
 import { DeadlineError, pause, type Session } from '@lockstep/client';
+import { LinkedController } from '@lockstep/client/internal';
 import { closedErrorMapper } from '../errors.ts';
 import { Admission, type Applicant } from '../overload/admission.ts';
 import {
@@ -45,7 +46,7 @@ class Acquisition<Held> {
   readonly #request: LockRequest<Held>;
   readonly #ownSignal: AbortSignal | undefined;
   readonly #beganAt: number;
-  #phase: Phase = { kind: 'arriving' };
+  #phase: Phase = { kind: 'arriving', wasDelayed: false };
   #isRetry = false;
   /** Aborts the work of the current phase. It is replaced when the request leaves the queue. */
   #deadline: WaitDeadline;
@@ -116,7 +117,10 @@ class Acquisition<Held> {
     }
   }
 
-  /** Makes a transition, and cleans up after the previous phase. */
+  /**
+   * Makes a transition. Events come from the work of a phase, from the wait in the queues, and from
+   * the timer that sheds the request. If the request leaves the queues, this aborts its work.
+   */
   #dispatch(event: PhaseEvent): void {
     const previous = this.#phase;
     const phase = nextPhase(previous, event);
@@ -124,16 +128,16 @@ class Acquisition<Held> {
     this.#phase = phase;
     if (phase.kind === 'queued') this.#noteBlocker(phase.entries, phase.pending);
     if (phase.kind !== 'arriving' && phase.kind !== 'shed' && phase.kind !== 'failed') return;
-    const gaveUp = phase.kind === 'failed' && this.#hasGivenUp();
     this.#deadline.end(phase.kind === 'failed' ? phase.error : 'the request left the queue');
     this.#deadline.stop();
-    this.#leaveQueues(previous, gaveUp, gaveUp || phase.kind === 'shed');
+    this.#leaveQueues(previous);
     if (phase.kind === 'failed') return;
     this.#isRetry = true;
     this.#deadline = this.#newDeadline();
   }
 
-  #leaveQueues(previous: Phase, gaveUp: boolean, lostPlace: boolean): void {
+  #leaveQueues(previous: Phase): void {
+    const gaveUp = this.#deadline.hasTimedOut || this.#request.signal?.aborted === true;
     // A granted request has removed its entries already.
     const entries = 'entries' in previous && previous.kind !== 'granted' ? previous.entries : [];
     const blocker = this.#blocker?.entry.token === entries[0]?.token ? this.#blocker : undefined;
@@ -143,7 +147,8 @@ class Acquisition<Held> {
         this.#blocker?.spec,
         blocker !== undefined,
       );
-    if (lostPlace && blocker !== undefined) abandonAndSample(entries, blocker);
+    if ((gaveUp || this.#phase.kind === 'shed') && blocker !== undefined)
+      abandonAndSample(entries, blocker);
     else abandon(entries);
     this.#endAttempt();
   }
@@ -164,7 +169,7 @@ class Acquisition<Held> {
     const shed = (returnsAt: number): void => this.#dispatch({ kind: 'shed', returnsAt });
     const { client, specs, timeoutMs } = this.#request;
     const applicant = { client, specs, timeoutMs, signal: this.#ownSignal, beganAt: this.#beganAt };
-    this.#admission = new Admission(applicant, shed);
+    this.#admission = new Admission(applicant, shed, this.#admission);
     const { admitted } = this.#admission;
     return admitted === undefined ? { kind: 'admit' } : { kind: 'defer', admitted };
   }
@@ -201,14 +206,12 @@ class Acquisition<Held> {
 
   /** A request that was shed still fails only when it times out or its signal aborts. */
   async #stayOut(returnsAt: number, deadline: WaitDeadline): Promise<PhaseEvent> {
-    const { clock } = this.#request.client;
-    await pause(clock, returnsAt - clock.now(), deadline.signal);
+    const { clock, closing } = this.#request.client;
+    // Return early if the client is closing, so that the request ends with its session.
+    const end = new LinkedController(deadline.signal, closing);
+    await end.during((signal) => pause(clock, returnsAt - clock.now(), signal));
     deadline.signal.throwIfAborted();
     return { kind: 'retry' };
-  }
-
-  #hasGivenUp(): boolean {
-    return this.#deadline.hasTimedOut || this.#request.signal?.aborted === true;
   }
 
   #mayRetry(error: unknown): boolean {

@@ -31,7 +31,7 @@ interface AwaitsStore {
 
 export type Phase =
   /** Asks for admission to the lock's queue. */
-  | { readonly kind: 'arriving' }
+  | ({ readonly kind: 'arriving' } & AwaitsStore)
   /** Waits inside the process for admission. */
   | { readonly kind: 'deferred'; readonly admitted: Promise<void> }
   /** Waits for a session, whose lease its entries need. */
@@ -68,7 +68,7 @@ export function nextPhase(phase: Phase, event: PhaseEvent): Phase {
       return phase.kind === 'arriving' ? { kind: 'deferred', admitted: event.admitted } : phase;
     case 'admit':
       if (phase.kind !== 'arriving' && phase.kind !== 'deferred') return phase;
-      return { kind: 'opening', wasDelayed: phase.kind === 'deferred' };
+      return { kind: 'opening', wasDelayed: phase.kind === 'deferred' || phase.wasDelayed };
     case 'open':
       if (phase.kind !== 'opening') return phase;
       return { kind: 'joining', session: event.session, wasDelayed: phase.wasDelayed };
@@ -80,10 +80,12 @@ export function nextPhase(phase: Phase, event: PhaseEvent): Phase {
       return { kind: 'locating', session, entries, pending: entries, wasFree, wasDelayed };
     }
     case 'block': {
-      // A permit can stop fitting during its claim, if the semaphore is resized.
-      if (phase.kind !== 'locating' && phase.kind !== 'claiming') return phase;
+      if (phase.kind !== 'locating' && phase.kind !== 'queued' && phase.kind !== 'claiming')
+        return phase;
       const { session, entries } = phase;
-      const pending = phase.kind === 'locating' ? phase.pending : [event.entry];
+      // A permit that had its turn is blocked again if the semaphore shrinks.
+      const before = phase.kind === 'claiming' ? [] : phase.pending;
+      const pending = before.includes(event.entry) ? before : [...before, event.entry];
       return { kind: 'queued', session, entries, pending };
     }
     case 'unblock': {
@@ -101,7 +103,7 @@ export function nextPhase(phase: Phase, event: PhaseEvent): Phase {
       if (phase.kind !== 'deferred' && phase.kind !== 'queued') return phase;
       return { kind: 'shed', returnsAt: event.returnsAt };
     case 'retry':
-      return { kind: 'arriving' };
+      return { kind: 'arriving', wasDelayed: phase.kind === 'shed' };
     case 'fail':
       return { kind: 'failed', error: event.error };
   }
@@ -114,12 +116,12 @@ export function waitedForIn(phase: Phase): 'lock' | 'store' {
     case 'queued':
     case 'shed':
       return 'lock';
+    case 'arriving':
     case 'opening':
     case 'joining':
     case 'locating':
     case 'claiming':
       return phase.wasDelayed ? 'lock' : 'store';
-    case 'arriving':
     case 'granted':
     case 'failed':
       return 'store';
