@@ -26,12 +26,22 @@ export interface TurnRule {
 /** Turns `kv.put` into a lock request. WebSocket only. */
 export interface TurnOption {
   readonly turn?: TurnRule | undefined;
+  /** Accept a turn as soon as the holder announces its release [W-108]. */
+  readonly handoff?: boolean | undefined;
+}
+
+/** Makes `kv.deleteRange` announce the release of a lock before it commits [W-108]. */
+export interface HandoffOption {
+  /** The latest revision that the holder has seen. */
+  readonly handoffAfter?: number | undefined;
 }
 
 export interface WatchTurnParams {
   readonly key: WireBytes;
   readonly createRevision: number;
   readonly turn: TurnRule;
+  /** See {@link TurnOption.handoff}. */
+  readonly handoff?: boolean | undefined;
 }
 
 export interface TurnState {

@@ -24,6 +24,7 @@ import type {
 import type {
   CountQueueParams,
   CountQueueResult,
+  HandoffOption,
   PutTurn,
   TurnOption,
   WatchTurnParams,
@@ -101,7 +102,11 @@ export interface Methods {
     result: PutResult & PutTurn;
     changes: true;
   };
-  'kv.deleteRange': { params: DeleteRangeParams; result: DeleteRangeResult; changes: true };
+  'kv.deleteRange': {
+    params: DeleteRangeParams & HandoffOption;
+    result: DeleteRangeResult;
+    changes: true;
+  };
   'kv.scan': { params: ScanParams; result: ScanResult };
   'kv.countQueue': { params: CountQueueParams; result: CountQueueResult };
   'kv.history': { params: HistoryParams; result: HistoryResult };

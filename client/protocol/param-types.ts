@@ -95,9 +95,15 @@ const methods: {
     ignoreValue: optional('flag'),
     ignoreLease: optional('flag'),
     turn: optional('turn'),
+    handoff: optional('flag'),
     ...once,
   },
-  'kv.deleteRange': { ...selector, prevKv: optional('flag'), ...once },
+  'kv.deleteRange': {
+    ...selector,
+    prevKv: optional('flag'),
+    handoffAfter: optional('count'),
+    ...once,
+  },
   'kv.scan': {
     ...selector,
     after: optional('bytes'),
@@ -163,6 +169,7 @@ const methods: {
     key: required('bytes'),
     createRevision: required('count'),
     turn: required('turn'),
+    handoff: optional('flag'),
   },
   'cluster.members': { linearizable: optional('flag') },
   'cluster.memberAdd': { peerAddress: required('address'), learner: optional('flag') },
@@ -259,8 +266,12 @@ export const methodTables: ReadonlyMap<string, FieldTable> = new Map(
   Object.entries(methods).map(([method, fields]) => [method, new FieldTable(method, fields)]),
 );
 
-const { once: _once, turn: _turn, ...nestedPut } = methods['kv.put'];
-const { once: _deleteOnce, ...nestedDelete } = methods['kv.deleteRange'];
+const { once: _once, turn: _turn, handoff: _handoff, ...nestedPut } = methods['kv.put'];
+const {
+  once: _deleteOnce,
+  handoffAfter: _handoffAfter,
+  ...nestedDelete
+} = methods['kv.deleteRange'];
 const { once: _txnOnce, large: _large, ...nestedTxn } = methods['kv.txn'];
 const { minRevision: _, ...nestedRange } = methods['kv.range'];
 

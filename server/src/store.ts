@@ -432,11 +432,23 @@ export interface StoreStatus {
   readonly clusterVersions: { readonly lowest: number; readonly highest: number };
 }
 
+/** Lets a lock change hands before its release has committed [W-108]. */
+export interface Handoffs {
+  /** Tells all members that the holder of this entry is done, having seen up to `revision`. */
+  announce(key: ByteString, revision: number): void;
+  /**
+   * Calls `wake` with the applied revision, possibly immediately, if `ahead` is announced and the
+   * waiter's own `key` exists. The returned function cancels this.
+   */
+  whenAnnounced(ahead: ByteString, key: ByteString, wake: (revision: number) => void): () => void;
+}
+
 /**
  * A member's replicated key-value store, as the service sees it. Promises reject only with a
  * TableError.
  */
 export interface Store {
+  readonly handoffs: Handoffs;
   /** Runs a method. The reply has the revision and the term of the data in it. */
   run<Name extends StoreMethod>(
     name: Name,

@@ -28,6 +28,7 @@ import { Health } from './health/health.ts';
 import { StepDown } from './health/step-down.ts';
 import { LeaderTracker } from './leader-tracker.ts';
 import { LinearizableReads } from './linearizable-reads.ts';
+import { LockHandoffs } from './lock-handoffs.ts';
 import { LogConflict } from './log-conflict.ts';
 import { LongReadScheduler } from './long-read-scheduler.ts';
 import { LostEntryTracker } from './lost-entry-tracker.ts';
@@ -100,6 +101,7 @@ export class Member {
   readonly #writes: DurableWrites;
   readonly #joining: EmptyDiskVoteGuard;
   readonly proposals: Proposals;
+  readonly handoffs: LockHandoffs = new LockHandoffs(this);
   readonly reads: LinearizableReads;
   readonly #revisionWaits = new RevisionWaits();
   readonly applying: ApplyLoop;
@@ -422,6 +424,7 @@ export class Member {
     this.#stepDown.tick();
     this.#conflict.tick();
     this.membership.tick();
+    this.handoffs.tick();
     this.#submitPending();
   }
 
@@ -577,6 +580,7 @@ export class Member {
       raftStatus: () => ({ term: this.raft.term, leads: this.raft.role === 'leader' }),
       messages: (messages) => this.#onMessages(messages),
       request: (link, frame) => {
+        if (frame.type === 'handoff') return this.handoffs.received(frame.key, frame.revision);
         if (!this.joined && frame.type === 'inquiry') return;
         if (!this.joined) return link.answer({ type: 'snapshotReply', ok: false });
         if (frame.type === 'changeRequest') return this.membership.requested(link, frame);

@@ -454,6 +454,10 @@ export class MemberStore implements Store {
     return readingsOf(this.#member);
   }
 
+  get handoffs(): Store['handoffs'] {
+    return this.#member.handoffs;
+  }
+
   shareRequests(totals: () => RequestTotals): void {
     this.#member.links.requestTotals = totals;
   }

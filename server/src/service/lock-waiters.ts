@@ -19,11 +19,14 @@ export interface TurnRequest {
   readonly caller: Caller;
   /** True if the entry may have been created at another member. */
   readonly linearizable: boolean;
+  /** True to be woken as soon as the holder ahead announces its release [W-108]. */
+  readonly handoff?: boolean | undefined;
   readonly onWake: WakeCallback;
 }
 
 interface Waiter extends Pick<TurnRequest, 'place' | 'caller' | 'onWake'> {
   readonly isOnly: boolean;
+  cancelHandoff?: (() => void) | undefined;
 }
 
 const resolved = Promise.resolve();
@@ -52,7 +55,13 @@ export class LockWaiters {
    * {@link close} is called first.
    * @throws TableError (rejects) any read or watch error.
    */
-  async ask({ place, caller, linearizable, onWake }: TurnRequest): Promise<Stamped<QueuePosition>> {
+  async ask({
+    place,
+    caller,
+    linearizable,
+    handoff,
+    onWake,
+  }: TurnRequest): Promise<Stamped<QueuePosition>> {
     const queuePosition = await this.#service.queuePosition(place, caller, linearizable);
     const { ahead, isOnly, stamp } = queuePosition;
     if (ahead === undefined || this.#isClosed) return queuePosition;
@@ -64,14 +73,18 @@ export class LockWaiters {
     if (prepared !== undefined) await prepared;
     if (this.#isClosed) return queuePosition;
     const id = ++this.#lastId;
-    const wait = { place, caller: longLived, onWake, isOnly };
+    const wait: Waiter = { place, caller: longLived, onWake, isOnly };
     watches.create(id, request, longLived, () => this.#waiters.set(id, wait));
+    if (handoff && this.#waiters.has(id)) {
+      const wake = (revision: number): void => this.#handOff(id, revision);
+      wait.cancelHandoff = this.#service.handoffs?.whenAnnounced(ahead, place.key, wake);
+    }
     return queuePosition;
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#waiters.clear();
+    for (const id of [...this.#waiters.keys()]) this.#removeWaiter(id);
     this.#watches?.close();
   }
 
@@ -110,6 +123,12 @@ export class LockWaiters {
     });
   }
 
+  /** Only a holder announces, so every entry ahead of it has been released too. */
+  #handOff(id: number, revision: number): void {
+    this.#removeWaiter(id)?.onWake(revision);
+    void resolved.then(() => this.#watches?.cancel(id));
+  }
+
   async #recheck({ place, caller, onWake }: Waiter): Promise<void> {
     let revision: number | undefined;
     try {
@@ -124,6 +143,7 @@ export class LockWaiters {
   #removeWaiter(id: number): Waiter | undefined {
     const wait = this.#waiters.get(id);
     this.#waiters.delete(id);
+    wait?.cancelHandoff?.();
     return wait;
   }
 }

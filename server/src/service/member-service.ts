@@ -7,9 +7,10 @@ import { AuthorizedStore, type AuthorizedStoreSetup } from './authorized-store.t
 import { anyone, authorize, type Caller, withoutExpiry } from './caller.ts';
 import { AccessControl } from './caller-permissions.ts';
 import type { CountedMethod } from './request-counts.ts';
+import { authorizeDelete } from './request-permissions.ts';
 import type { AsyncSchemaValidator } from './schemas/validate-folder.ts';
 import { ValidatedWrites } from './schemas/validated-writes.ts';
-import { type CallerStore, Service, type ServiceOptions } from './service.ts';
+import { type CallerHandoffs, type CallerStore, Service, type ServiceOptions } from './service.ts';
 import { type ShapeReply, VisibleShapes } from './visible-shapes.ts';
 import { Watches, WatchPermissions, type WatchSource } from './watches.ts';
 
@@ -32,6 +33,13 @@ const anonymousMethods: ReadonlySet<CountedMethod> = new Set<CountedMethod>([
 /** Identifies and authorizes callers by the users in the store of a member. Only the service calls a {@link Store}. */
 export class MemberService extends Service {
   readonly authentication: MemberAuthenticator;
+  override readonly handoffs: CallerHandoffs = {
+    announce: (release, revision, caller) => {
+      authorizeDelete(this.#access.withCurrentPermissions(caller), release);
+      this.#store.handoffs.announce(release.key, revision);
+    },
+    whenAnnounced: (ahead, key, wake) => this.#store.handoffs.whenAnnounced(ahead, key, wake),
+  };
   readonly #store: Store;
   readonly #access: AccessControl;
   readonly #shapes: VisibleShapes;

@@ -11,6 +11,7 @@ import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { ServiceReadings, StoreReadings } from '../metrics/metric-types.ts';
 import type {
   BackupOptions,
+  Handoffs,
   ReplyOf,
   RequestOf,
   RunOptions,
@@ -58,6 +59,11 @@ export type StoreReports = Pick<
 /** One caller's view of the store. Promises reject only with a TableError. */
 export type CallerStore = Pick<Store, 'run' | 'snapshot'>;
 
+export interface CallerHandoffs extends Pick<Handoffs, 'whenAnnounced'> {
+  /** @throws TableError unless the caller may make this delete. */
+  announce(release: RequestOf<'kv.deleteRange'>, revision: number, caller: Caller): void;
+}
+
 /** Reserves buffer space for a response to a client. */
 export interface ResponseBudget {
   /**
@@ -96,6 +102,8 @@ export abstract class Service {
   readonly ownsReplies: boolean = false;
   /** Lets a gateway forward JSON calls to an upstream Lockstep member. Undefined on a member. */
   readonly forward: Forward | undefined;
+  /** Undefined on a gateway, whose locks change hands when their release commits. */
+  readonly handoffs: CallerHandoffs | undefined;
   protected readonly watchEnds = new Map<string, number>();
   readonly #store: StoreReports;
   readonly #onInternalError: ((thrown: unknown) => void) | undefined;

@@ -334,6 +334,7 @@ test('[W-10] the member sends its ids when a client connects', async (t) => {
     revision: 1,
     hasLeader: true,
     offersTurns: true,
+    offersHandoff: true,
   });
 });
 

@@ -174,6 +174,32 @@ test('[W-46] a turn needs permission to read the queue, even while the entry wai
   await assert.rejects(waiting.ask(), { code: 'permission_denied' });
 });
 
+test('[W-108] an announced release wakes a waiter that accepts it, and needs permission to delete', async () => {
+  const rig = new AuthRig()
+    .user('ada', ['readwrite', 'q/', 'q0'])
+    .user('bob', ['read', 'q/', 'q0'])
+    .enforce();
+  const notices = [];
+  const turns = new ConnectionTurns(rig.service, (notice) => notices.push(notice));
+  await rig.call(rig.as('root'), 'lease.grant', { id: '1', ttl: 60 });
+  const enter = async (key, handoff) => {
+    const params = { key, value: '', lease: '1', turn: mutex, handoff };
+    return (await rig.api.call('kv.put', params, { caller: rig.as('ada'), turns })).header.revision;
+  };
+  const release = (user, key, handoffAfter) =>
+    rig.call(rig.as(user), 'kv.deleteRange', { key, handoffAfter });
+  await enter('q/1.mutex-a');
+  await enter('q/1.mutex-b', true);
+  const revision = await enter('q/1.mutex-c');
+  assert.equal(await release('bob', 'q/1.mutex-a', revision), 'permission_denied');
+  assert.deepEqual(notices, []);
+  await release('ada', 'q/1.mutex-a', revision);
+  assert.deepEqual(notices.splice(0), [{ key: 'q/1.mutex-b', revision }]);
+  await release('ada', 'q/1.mutex-b', revision);
+  await new Promise(setImmediate);
+  assert.deepEqual(notices, [{ key: 'q/1.mutex-c', revision: revision + 2 }]);
+});
+
 test('[W-47] a member counts the entries that block, and the weight of all entries', async (t) => {
   const { wire, enter, remove } = await queue(t);
   const permits = { queues: ['q/'], kind: 'semaphore', clearedBy: 'held' };

@@ -14,6 +14,7 @@ import { kvMethods } from './methods/kv.ts';
 import { leaseMethods } from './methods/lease.ts';
 import { maintenanceMethods } from './methods/maintenance.ts';
 import type { CallContext, Method, Methods } from './methods/method-types.ts';
+import { deleteRangeRequest } from './requests.ts';
 import { ConnectionWatches, type NotificationSink } from './watches.ts';
 
 export class JsonApi {
@@ -32,7 +33,11 @@ export class JsonApi {
       ...authMethods(service),
     };
     const all = service.forward === undefined ? methods : withForwarding(methods, service.forward);
-    this.#methods = { ...all, 'kv.put': withTurns(all['kv.put']) };
+    this.#methods = {
+      ...all,
+      'kv.put': withTurns(all['kv.put']),
+      'kv.deleteRange': withHandoff(all['kv.deleteRange'], service),
+    };
   }
 
   /** Runs a method with parsed params. @throws TableError (rejects) */
@@ -75,6 +80,7 @@ export class JsonApi {
       epochsUntil,
       mayBeReplaced: mayBeReplaced || undefined,
       offersTurns: true,
+      offersHandoff: this.service.handoffs === undefined ? undefined : true,
       frameBytesMax: frameBytesMax > limits.frameBytesMax ? frameBytesMax : undefined,
     };
   }
@@ -86,14 +92,29 @@ export class JsonApi {
  */
 export function withTurns(put: Method<'kv.put'>): Method<'kv.put'> {
   return (params, store, context) => {
-    const { turn } = params;
+    const { key, turn, handoff } = params;
     if (turn === undefined) return put(params, store, context);
     if (context.turns === undefined) {
       throw new TableError('invalid_params', 'params.turn requires a WebSocket connection');
     }
-    // Strip `turn`, which is handled here, because a gateway may forward the params to a member.
-    const plain = Object.assign(params, { turn: undefined });
-    return context.turns.enter(params, turn, context.caller, () => put(plain, store, context));
+    // Strip what is handled here, because a gateway may forward the params to a member.
+    const plain = Object.assign(params, { turn: undefined, handoff: undefined });
+    return context.turns.enter({ key, handoff }, turn, context.caller, () =>
+      put(plain, store, context),
+    );
+  };
+}
+
+/** Wraps `kv.deleteRange` to announce a lock's release before proposing it [W-108]. */
+function withHandoff(remove: Method<'kv.deleteRange'>, service: Service): Method<'kv.deleteRange'> {
+  return (params, store, context) => {
+    const { handoffAfter } = params;
+    if (handoffAfter === undefined) return remove(params, store, context);
+    const release = deleteRangeRequest(params);
+    if (release.rangeEnd !== '')
+      throw new TableError('invalid_params', 'params.handoffAfter requires a single key');
+    service.handoffs?.announce(release, handoffAfter, context.caller);
+    return remove(Object.assign(params, { handoffAfter: undefined }), store, context);
   };
 }
 

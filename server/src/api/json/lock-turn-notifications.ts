@@ -18,6 +18,8 @@ import type { Service } from '../../service/service.ts';
 import type { Stamped } from '../../store.ts';
 import { decodeKey } from './key-value-codec.ts';
 
+type Asked = Pick<ParamsOf<'kv.put'>, 'key' | 'handoff'>;
+
 /**
  * Protocol [W-43] to [W-46]: tracks one connection's lock queue entries, and notifies the client
  * when their turn comes.
@@ -38,7 +40,7 @@ export class ConnectionTurns {
     return this.#service.count('watch.turn', async () => {
       const { key, createRevision, turn } = params;
       const queuePosition = await this.#ask(
-        key,
+        params,
         parseTurnParams(key, turn)(createRevision),
         caller,
         true,
@@ -52,7 +54,7 @@ export class ConnectionTurns {
    * @throws TableError (rejects)
    */
   async enter(
-    { key }: ParamsOf<'kv.put'>,
+    { key, handoff }: Asked,
     turn: TurnRule,
     caller: Caller,
     put: () => Promise<ResultOf<'kv.put'>> | ResultOf<'kv.put'>,
@@ -60,7 +62,12 @@ export class ConnectionTurns {
     const entryAt = parseTurnParams(key, turn);
     const result = await put();
     try {
-      const queuePosition = await this.#ask(key, entryAt(result.header.revision), caller, false);
+      const queuePosition = await this.#ask(
+        { key, handoff },
+        entryAt(result.header.revision),
+        caller,
+        false,
+      );
       return Object.assign(result, stateOf(queuePosition));
     } catch (error) {
       // The put has run, so the call must not fail. The client learns of the error from `watch.turn`.
@@ -74,13 +81,13 @@ export class ConnectionTurns {
   }
 
   #ask(
-    key: TurnNotice['key'],
+    { key, handoff }: Asked,
     place: Place,
     caller: Caller,
     linearizable: boolean,
   ): Promise<Stamped<QueuePosition>> {
     const onWake = (revision: number | undefined): void => this.#notify({ key, revision });
-    return this.#turns.ask({ place, caller, linearizable, onWake });
+    return this.#turns.ask({ place, caller, linearizable, handoff, onWake });
   }
 }
 

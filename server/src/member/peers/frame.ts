@@ -1,3 +1,4 @@
+import type { ByteString } from '@lockstep/client/protocol';
 import { DecodeError, Reader, Writer } from '../../core/base/codec.ts';
 import type { VersionRange } from '../../core/cluster/cluster-version.ts';
 import type { MemberRecord } from '../../core/cluster/member-table.ts';
@@ -133,6 +134,8 @@ export type PeerFrame =
   | { readonly type: 'changeRequest'; readonly number: number; readonly text: string }
   | { readonly type: 'changeReply'; readonly number: number; readonly text: string }
   | { readonly type: 'messages'; readonly messages: readonly Message[] }
+  /** Announces the release of a lock. See `lock-handoffs.ts`. */
+  | { readonly type: 'handoff'; readonly key: ByteString; readonly revision: number }
   /** The leader's state in chunks, numbered from 0. `snapshotEnd` carries the number of chunks. */
   | { readonly type: 'snapshotBegin'; readonly term: number; readonly meta: SnapshotMeta }
   /** `index` is the log index in `snapshotBegin`, which prevents mixing the chunks of two snapshots. */
@@ -166,6 +169,8 @@ const tags = {
   // Shares the `lookup` tag and only appends fields, so that older builds answer it too.
   survey: 13,
   surveyReply: 17,
+  // Appends its fields to an empty `messages` frame, which builds before 1.6 ignore.
+  handoff: 6,
 } as const satisfies Record<PeerFrame['type'], number>;
 
 const refusalKinds: readonly RefusalKind[] = ['protocol', 'cluster', 'member', 'wiped', 'name'];
@@ -201,6 +206,9 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
     case 'messages':
       writer.number(frame.messages.length);
       for (const message of frame.messages) writeMessage(writer, message);
+      break;
+    case 'handoff':
+      writer.number(0).number(frame.revision).string(frame.key);
       break;
     case 'snapshotBegin':
       writer.number(frame.term);
@@ -294,7 +302,8 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
     case tags.messages: {
       const messages: Message[] = [];
       for (let left = listLength(reader); left > 0; left--) messages.push(readMessage(reader));
-      return { type: 'messages', messages };
+      if (messages.length > 0 || reader.atEnd) return { type: 'messages', messages };
+      return { type: 'handoff', revision: reader.number(), key: reader.string() };
     }
     case tags.snapshotBegin:
       return { type: 'snapshotBegin', term: reader.number(), meta: readMeta(reader) };

@@ -31,7 +31,7 @@ export interface LinksEvents {
   raftStatus(): { readonly term: number; readonly leads: boolean };
   /** Called with the Raft messages of an accepted peer. */
   messages(messages: readonly Message[]): void;
-  /** Called with a snapshot frame, an inquiry or a membership change from a member that dialed. */
+  /** Called with a snapshot frame, an inquiry, a membership change or a handoff from a member that dialed. */
   request(incoming: IncomingLink, frame: PeerFrame): void;
   /** Called when a process that is not a member yet requests the list of members. */
   lookedUp(incoming: IncomingLink): void;
@@ -285,6 +285,7 @@ export class Links {
       this.#events.messages(frame.messages);
       return;
     }
+    if (frame.type === 'handoff' && unknownDialer) return;
     if (frame.type === 'snapshotBegin') checkSnapshotMeta(frame, unknownDialer);
     this.#events.request(incoming, frame);
   }

@@ -44,8 +44,9 @@ export function decodeQuery(text: string): ByteString {
 
 /** Returns the allowed query parameters: all except those supplied elsewhere in the request. */
 export function queryNames(method: MethodName, ...elsewhere: readonly string[]): readonly string[] {
-  // Exclude `turn` (waiting in a lock queue), which requires a WebSocket.
-  return paramNames(method).filter((name) => name !== 'turn' && !elsewhere.includes(name));
+  // Exclude the params for lock queues, which require a WebSocket.
+  const excluded = ['turn', 'handoff', 'handoffAfter', ...elsewhere];
+  return paramNames(method).filter((name) => !excluded.includes(name));
 }
 
 /**
