@@ -1,6 +1,7 @@
 import { contendForLeadership } from '../../recipes/election/test/support/election-contest.ts';
 import { contendForJobs } from '../../recipes/election/test/support/job-contest.ts';
 import { jobDays } from '../../recipes/election/test/support/job-days.ts';
+import { contendForHandoffs } from '../../recipes/locks/test/support/handoff-contest.ts';
 import {
   contendForMutex,
   contendForPermits,
@@ -41,7 +42,13 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
         const { finished, deadlocks } = await contendInService(ends, half);
         return { 'requests finished': finished, 'deadlocks found': deadlocks };
       }
-      const contests = [contendForMutex, contendForRwLock, contendForPermits, contendForSeveral];
+      const contests = [
+        contendForMutex,
+        contendForRwLock,
+        contendForPermits,
+        contendForSeveral,
+        contendForHandoffs,
+      ];
       const contest = contests[half % contests.length] ?? contendForMutex;
       const { entries, shared } = await contest(ends, half, { versions: await versionsOf(half) });
       return { 'locks taken': entries, 'shared locks taken': shared };

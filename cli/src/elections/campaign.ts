@@ -33,7 +33,7 @@ export function campaign(
     const lock = await untilElected(context, client, request, waiting);
     const leaseEnd = (): string | undefined =>
       lock.endedBy === 'loss' ? reasonOf(lock.lost) : undefined;
-    const held = { kind: 'ELECTION', name, lock, leaseEnd } as const;
+    const held = { kind: 'ELECTION', name, lock, key: lock.key, leaseEnd } as const;
     const { graceMs } = times;
     return hold(context, client, held, { wrapper, command, graceMs });
   });

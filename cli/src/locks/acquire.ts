@@ -90,7 +90,7 @@ async function acquireAndRun(
     });
   const leaseEnd = (): string | undefined =>
     session.lost.aborted ? reasonOf(session.lost) : undefined;
-  const held = { kind: target.kind, name, lock, leaseEnd, firstStart };
+  const held = { kind: target.kind, name, lock, key: lock.key, leaseEnd, firstStart };
   try {
     waiting.signal.throwIfAborted();
     await firstStart?.record(lock);

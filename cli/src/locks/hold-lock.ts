@@ -37,6 +37,8 @@ export interface HeldLock {
   readonly kind: HeldKind;
   readonly name: string;
   readonly lock: Lock;
+  /** Other programs may guard writes with it. Reading it also rules out an early handoff. */
+  readonly key: string;
   /** Returns why the lease has ended; undefined while it is valid. */
   leaseEnd(): string | undefined;
   /** Records the run. Set only with --once-within. */
@@ -167,7 +169,7 @@ async function runUnderLock(
   const { guardian } = wrapper;
   const { kind, name, lock } = held;
   const env = lockEnvironment(kind, name, lock, context.childEnv());
-  const variable = `LOCKSTEP_${kind}_KEY=${lock.key}`;
+  const variable = `LOCKSTEP_${kind}_KEY=${held.key}`;
   await guardian.setWork({ kind: 'starting command', variable });
   wrapper.waiting.throwIfAborted();
   const window = new GraceWindow(how.graceMs, () => lock.remainingMs());

@@ -1,4 +1,9 @@
-import { formatRequest, type MethodName, type ParamsOf } from '@lockstep/client/protocol';
+import {
+  formatRequest,
+  type HeartbeatParams,
+  type MethodName,
+  type ParamsOf,
+} from '@lockstep/client/protocol';
 import type { Deadline } from '../base/timeout.ts';
 import type { LockstepError } from '../errors/errors.ts';
 import type { RequestNumber } from './exactly-once.ts';
@@ -34,6 +39,8 @@ export interface Call extends Deadline {
    * without it, so the put is still applied only once.
    */
   turn: string | undefined;
+  /** The call's parameter for an early handoff, as JSON. It is sent only to a member that offers it. */
+  handoff: string | undefined;
   /** True if an earlier attempt may have been applied. */
   uncertain: boolean;
   lastError: LockstepError | undefined;
@@ -64,6 +71,7 @@ export function newCall<Name extends MethodName>(
     attempts: 0,
     ticket: undefined,
     turn: undefined,
+    handoff: undefined,
     uncertain: false,
     lastError: undefined,
     release: undefined,
@@ -72,8 +80,12 @@ export function newCall<Name extends MethodName>(
 }
 
 /** Returns the request frame, adding the params that vary by attempt and member. */
-export function frameOf({ frame, ticket, turn }: Call, offersTurns?: boolean): string {
+export function frameOf(
+  { frame, ticket, turn, handoff }: Call,
+  { offersTurns, offersHandoff }: Partial<HeartbeatParams>,
+): string {
   let more = turn !== undefined && offersTurns ? `,"turn":${turn}` : '';
+  if (handoff && offersHandoff) more += `,${handoff}`;
   if (ticket !== undefined) more += `,"once":${ticket.ledger.once(ticket)}`;
   if (more === '') return frame;
   // The params are empty if a JavaScript caller has omitted a required argument.

@@ -84,6 +84,9 @@ const inconclusiveCodes: ReadonlySet<LockstepError['code']> = new Set([
  * an in-flight slot, in flight, or delayed before a retry. Calls made in the same tick are sent together.
  */
 export class Requests {
+  /** Counts of the writes to keys, except for joining and leaving a lock's queue. */
+  unansweredWrites = 0;
+  failedWrites = 0;
   readonly #link: RequestLink;
   readonly #clock: Clock;
   readonly #settings: RequestSettings;
@@ -113,6 +116,7 @@ export class Requests {
    * @param changes false if the params make the call read-only, for a method that can change the
    * store.
    * @param turn see {@link Call.turn}.
+   * @param handoff see {@link Call.handoff}. It is set, perhaps to '', for the calls of lock queues.
    */
   call<Name extends Exclude<MethodName, OperatorChangeName>>(
     method: Name,
@@ -120,6 +124,7 @@ export class Requests {
     options?: CallOptions,
     changes?: boolean,
     turn?: string,
+    handoff?: string,
   ): Promise<ResultOf<Name>>;
   call<Name extends MethodName>(
     method: Name,
@@ -133,6 +138,7 @@ export class Requests {
     options: CallOptions = {},
     changes = changesStore(method),
     turn?: string,
+    handoff?: string,
   ): Promise<ResultOf<Name>> {
     if (options === null) return Promise.reject(nullOptions(method));
     const { signal, timeoutMs = this.#settings.callTimeoutMs } = options;
@@ -154,6 +160,8 @@ export class Requests {
     }
     const traced = traceCall(method);
     const link = this.#link;
+    const dataWrites = Number(changes && handoff === undefined && method.startsWith('kv.'));
+    this.unansweredWrites += dataWrites;
     return new Promise((resolve, reject) => {
       const call = newCall(
         {
@@ -164,11 +172,14 @@ export class Requests {
           timeoutMs,
           startedAt: this.#clock.now(),
           resolve: (result) => {
+            this.unansweredWrites -= dataWrites;
             traceEnd(traced, call, link);
             // Results are not validated: the client trusts the member.
             resolve(result as ResultOf<Name>);
           },
           reject: (error) => {
+            this.unansweredWrites -= dataWrites;
+            this.failedWrites += dataWrites;
             traceEnd(traced, call, link, error);
             reject(error);
           },
@@ -176,6 +187,7 @@ export class Requests {
         params,
       );
       call.turn = turn;
+      call.handoff = handoff;
       if (signal !== undefined) this.#cancelOnAbort(call, signal);
       this.#begin(call);
     });
@@ -432,13 +444,14 @@ export class Requests {
     this.#assignNumbers();
     if (!this.#link.isUp || this.#waiting.size === 0) return;
     const frames: string[] = [];
-    const { offersTurns, frameBytesMax = requestLimits.frameBytesMax } = this.#link.greeting();
+    const greeting = this.#link.greeting();
+    const { frameBytesMax = requestLimits.frameBytesMax } = greeting;
     for (const call of this.#waiting.values()) {
       // Above this limit, the member stops reading from the connection.
       if (this.#inFlight.size >= requestLimits.requestsInFlightMax) break;
       this.#waiting.delete(call.id);
       this.#inFlight.set(call.id, call);
-      const frame = frameOf(call, offersTurns);
+      const frame = frameOf(call, greeting);
       if (isTooLarge(frame, frameBytesMax)) {
         const message = `the request exceeds the member's limit of ${frameBytesMax} bytes`;
         this.#onFailed(call, errorFromCode('request_too_large', message));

@@ -13,6 +13,8 @@ import type { Client } from '../core/client.ts';
 import { type Wire, wireOf } from '../core/client-internals.ts';
 import { LockstepError } from '../errors/errors.ts';
 
+const acceptHandoff = '"handoff":true';
+
 /**
  * Whether a lock queue entry is still blocked, according to the member's response and its later
  * notification [W-43].
@@ -80,23 +82,62 @@ export class Turns {
     return this.#wire.greeting.offersTurns === true;
   }
 
-  /** Creates a queue entry. @param rule a {@link TurnRule} as JSON. @throws the errors of a put. */
-  enter(put: PutParams, rule: string, call: CallOptions): Promise<Turn> {
-    return this.#expect(put.key, this.#wire.requests.call('kv.put', put, call, true, rule));
+  /**
+   * Creates a queue entry.
+   * @param rule a {@link TurnRule} as JSON.
+   * @param takesHandoff whether its turn may come before the holder's release has committed.
+   * @throws the errors of a put.
+   */
+  enter(put: PutParams, rule: string, call: CallOptions, takesHandoff = false): Promise<Turn> {
+    const handoff = takesHandoff ? acceptHandoff : '';
+    return this.#expect(
+      put.key,
+      this.#wire.requests.call('kv.put', put, call, true, rule, handoff),
+    );
   }
 
-  /** Deletes a queue entry. @throws the errors of a deletion. */
-  leave(key: string): Promise<ResultOf<'kv.deleteRange'>> {
-    return this.#wire.requests.call('kv.deleteRange', { key });
+  /**
+   * Deletes a queue entry.
+   * @param announces true to hand the lock over without waiting for the commit [W-108].
+   * @throws the errors of a deletion.
+   */
+  leave(key: string, announces = false): Promise<ResultOf<'kv.deleteRange'>> {
+    const { requests, store } = this.#wire;
+    const handoff = announces ? `"handoffAfter":${store.seenRevision}` : '';
+    return requests.call('kv.deleteRange', { key }, {}, true, undefined, handoff);
+  }
+
+  /** Returns a marker for {@link hasSettledWrites}. */
+  markWrites(): number {
+    return this.#wire.requests.failedWrites;
+  }
+
+  /**
+   * Returns whether every write since the marker was answered with success. Any other write may
+   * still commit.
+   */
+  hasSettledWrites(marker: number): boolean {
+    const { unansweredWrites, failedWrites } = this.#wire.requests;
+    return unansweredWrites === 0 && failedWrites === marker;
   }
 
   /**
    * Asks whether an existing entry is still blocked.
    * @throws UnavailableError if the connection is lost; any read error.
    */
-  ask(key: string, createRevision: number, turn: TurnRule, call: CallOptions): Promise<Turn> {
+  ask(
+    key: string,
+    createRevision: number,
+    turn: TurnRule,
+    call: CallOptions,
+    takesHandoff = false,
+  ): Promise<Turn> {
     const params = { key, createRevision, turn };
-    return this.#expect(key, this.#wire.requests.call('watch.turn', params, call));
+    const handoff = takesHandoff ? acceptHandoff : '';
+    return this.#expect(
+      key,
+      this.#wire.requests.call('watch.turn', params, call, false, undefined, handoff),
+    );
   }
 
   /**

@@ -2,6 +2,7 @@ import {
   type CallOptions,
   ClosedError,
   type Compare,
+  compare,
   type Operations,
   op,
   type Session,
@@ -12,6 +13,7 @@ import {
 import { reportAwaitedTxns, warnOnce, whenAborted } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
 import { detectLoss } from './holding/detect-loss.ts';
+import { EarlyHandoff } from './holding/early-handoff.ts';
 import { type HeldLock, HeldLocks } from './holding/held-locks.ts';
 import { abandon, leave, type QueueEntry } from './queue/queue-entry.ts';
 
@@ -37,8 +39,6 @@ export interface Ownership {
  * stop a holder that was paused for longer than its lease.
  */
 export class Lock implements AsyncDisposable {
-  /** The lock's keys in the store, one for each lock that was acquired. */
-  readonly keys: readonly string[];
   /**
    * The fencing token: a store revision that is larger than the token of every earlier holder.
    * Tokens from read locks and semaphore permits cannot be used for fencing, because several are
@@ -47,6 +47,9 @@ export class Lock implements AsyncDisposable {
   readonly token: number;
   readonly #ownership: Ownership;
   readonly #held: HeldLock;
+  readonly #handoff: EarlyHandoff | undefined;
+  /** Set once the delete is sent, to whether it was announced. */
+  #departure: 'announced' | 'ordinary' | undefined;
   /**
    * The controller behind `lost`. Created on first access, because most callers don't use the
    * signal.
@@ -66,9 +69,10 @@ export class Lock implements AsyncDisposable {
   constructor(ownership: Ownership) {
     this.#ownership = ownership;
     const { session, places: entries } = ownership;
-    this.keys = entries.map(({ key }) => key);
+    const keys = entries.map(({ key }) => key);
     this.token = entries[0]?.token ?? 0;
-    const { keys, token } = this;
+    const { token } = this;
+    this.#handoff = EarlyHandoff.of(entries);
     // Bound because tasks destructure these methods.
     this.txn = this.txn.bind(this);
     this.assertHeld = this.assertHeld.bind(this);
@@ -84,6 +88,17 @@ export class Lock implements AsyncDisposable {
 
   get session(): Session {
     return this.#ownership.session;
+  }
+
+  /** The lock's keys in the store, one for each lock that was acquired. */
+  get keys(): readonly string[] {
+    this.#handoff?.expose();
+    return this.#held.keys;
+  }
+
+  /** @internal Like {@link keys}, for code that guards no writes with them. */
+  static keysOf(lock: Lock): readonly string[] {
+    return lock.#held.keys;
   }
 
   /** The first of {@link keys}. Most locks have only one. */
@@ -166,6 +181,9 @@ export class Lock implements AsyncDisposable {
    * `client.txn().if(...lock.conditions)`.
    */
   get conditions(): readonly Compare[] {
+    this.#handoff?.expose();
+    // The entry may outlast an announced release, so it would no longer guard anything.
+    if (this.#departure === 'announced') return [compare.createRevision(this.key, '<', 0)];
     return this.#ownership.guards;
   }
 
@@ -196,12 +214,15 @@ export class Lock implements AsyncDisposable {
     request: TxnRequest<Success, Failure>,
     options: CallOptions,
   ): Promise<TxnReply<Success, Failure>> {
-    const reply = await this.#ownership.session.client
-      .txn()
-      .if(...this.conditions)
-      .do(op.txn(request))
-      .commit(options);
-    if (reply.succeeded) return { header: reply.header, ...reply.results[0] };
+    const { session, guards } = this.#ownership;
+    if (this.#departure === undefined) {
+      const reply = await session.client
+        .txn()
+        .if(...guards)
+        .do(op.txn(request))
+        .commit(options);
+      if (reply.succeeded) return { header: reply.header, ...reply.results[0] };
+    }
     const error = new LockLostError(
       'the lock was lost: its key was deleted, so nothing was written',
     );
@@ -228,7 +249,9 @@ export class Lock implements AsyncDisposable {
     // Let the keys expire with the lease, which outlives the loss by the handover delay.
     if (session.handoverDelayMs > 0 && session.remainingMs() <= 0) return false;
     // Send this request first, because the next holder waits for it.
-    const left = leave(entries);
+    const announces = this.#handoff?.isSafe === true && this.remainingMs() > 0;
+    this.#departure = announces ? 'announced' : 'ordinary';
+    const left = leave(entries, announces);
     this.#lose('the lock was released', 'release');
     const removed = left.catch(() => {
       if (session.lost.aborted) return false;

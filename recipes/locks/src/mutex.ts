@@ -1,5 +1,6 @@
 import type { Client, KeyValue, Session } from '@lockstep/client';
 import { checkedClient, checkedOptions } from '@lockstep/client/internal';
+import { HeldLocks } from './holding/held-locks.ts';
 import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable } from './lockable.ts';
@@ -55,6 +56,7 @@ export class Mutex extends Lockable {
       stale: staleEntriesOf(options, kind, prefix),
       prefix,
       scope: prefix,
+      handsOffEarly: true,
       ...waitsBehind({ queues, kind }),
       value: () => JSON.stringify(holderRecord(options, client)),
       free: (call) => conditionsIfFree(client, queues, blocks, call),
@@ -83,7 +85,14 @@ export async function inspectMutex(client: Client, name: string): Promise<LockQu
   checkedClient('inspectMutex()', client);
   const prefix = `${checkedName(name)}/`;
   const { kvs } = await readQueues(client, [prefix]);
-  const [holder, ...waiting] = kvs.filter((kv) => isQueueEntry(kv, prefix, kind)).map(holderOf);
+  const entries = kvs.filter((kv) => isQueueEntry(kv, prefix, kind));
+  // After an early handoff, the previous holder's entry may still be there.
+  const own = HeldLocks.keysOf(client, prefix);
+  const first = Math.max(
+    0,
+    entries.findLastIndex(({ key }) => own.includes(key)),
+  );
+  const [holder, ...waiting] = entries.slice(first).map(holderOf);
   return { holder, waiting };
 }
 

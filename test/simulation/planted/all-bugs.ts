@@ -1,3 +1,4 @@
+import { handoffBugs } from './handoff-bugs.ts';
 import { jobBugs } from './job-bugs.ts';
 import { leaseBugs } from './lease-bugs.ts';
 import { lockBugs } from './lock-bugs.ts';
@@ -21,6 +22,7 @@ const planted: readonly PlantedBug[] = [
   ...leaseBugs,
   ...watchBugs,
   ...lockBugs,
+  ...handoffBugs,
   ...jobBugs,
   ...rebootBugs,
 ];

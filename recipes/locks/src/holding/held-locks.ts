@@ -97,6 +97,14 @@ export class HeldLocks {
     return undefined;
   }
 
+  /** Returns the keys by which the client holds the lock with this queue prefix. */
+  static keysOf(client: Client, prefix: string): readonly string[] {
+    return [...(HeldLocks.#byClient.get(client) ?? [])]
+      .flatMap((locks) => [...locks.#held.keys()])
+      .flatMap(({ entries }) => entries.filter(({ rules }) => rules.prefix === prefix))
+      .map(({ key }) => key);
+  }
+
   static of(session: Session): HeldLocks {
     const known = HeldLocks.#all.get(session);
     if (known !== undefined) return known;

@@ -123,7 +123,7 @@ export class QueueEntry {
     const value = rules.value(false);
     const put = { key: rules.prefix + id, value: toWireBytes(value), lease };
     return Turns.of(client)
-      .enter(put, rules.turn.json, call)
+      .enter(put, rules.turn.json, call, rules.handsOffEarly)
       .then(
         (turn) => [
           new QueueEntry({ session, rules, id, token: turn.revision, value }, viewFromTurn(turn)),
@@ -307,14 +307,17 @@ export class QueueEntry {
   }
 }
 
-/** Deletes the entries in one transaction. Resolves with false if one of them did not exist. */
-export async function leave(entries: readonly QueueEntry[]): Promise<boolean> {
+/**
+ * Deletes the entries in one transaction. Resolves with false if one of them did not exist.
+ * @param announces true to hand over a single lock early.
+ */
+export async function leave(entries: readonly QueueEntry[], announces = false): Promise<boolean> {
   const [entry, ...more] = entries;
   if (entry === undefined) return false;
   const { client } = entry.session;
   // The create revision needs no check, because the key is unique to this acquisition.
   if (more.length === 0 && entry.rules.beside === undefined) {
-    return (await Turns.of(client).leave(entry.key)).deleted > 0;
+    return (await Turns.of(client).leave(entry.key, announces)).deleted > 0;
   }
   const each = entries.map(({ condition, removal }) =>
     op.txn({ compare: [condition], success: removal }).map(({ succeeded }) => succeeded),

@@ -47,7 +47,9 @@ export async function findPredecessor(entry: Entry, signal: AbortSignal): Promis
   for (let failures = 0; rules.turn !== undefined && turns.isOffered; failures++) {
     try {
       const call = { signal, timeoutMs: noDeadline };
-      const view = viewFromTurn(await turns.ask(key, token, rules.turn.rule, call));
+      const view = viewFromTurn(
+        await turns.ask(key, token, rules.turn.rule, call, rules.handsOffEarly),
+      );
       if (view === undefined) throw entryGone(key);
       return view;
     } catch (error) {

@@ -23,6 +23,8 @@ export interface QueueRules {
    * unblocked. Without it, the client watches the queue.
    */
   readonly turn?: { readonly rule: TurnRule; readonly json: string } | undefined;
+  /** True if a holder may hand over before its release has committed; see `early-handoff.ts`. */
+  readonly handsOffEarly?: boolean | undefined;
   /** Returns the value of an entry. @param hasTurn true if the entry does not have to wait any more. */
   value(hasTurn: boolean): Bytes;
   judge(older: KeyValue): Relation;

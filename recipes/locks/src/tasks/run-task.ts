@@ -8,7 +8,7 @@ import {
 } from '@lockstep/client/internal';
 import { LockLostError } from '../errors.ts';
 import { workUnder } from '../holding/held-locks.ts';
-import type { Lock } from '../lock.ts';
+import { Lock } from '../lock.ts';
 import type { LockSpec } from '../lock-spec.ts';
 import { TaskLocks } from './job-task-locks.ts';
 import { Run } from './task-context.ts';
@@ -43,10 +43,10 @@ export async function runTask<Held extends Lock, Result>(
   const beganInClose = client.closing.aborted;
   lock.beginTask(stop.signal);
   lock.onLoss = abort;
-  const run = new Run(client, specs, lock.keys);
+  const run = new Run(client, specs, Lock.keysOf(lock));
   const name = (): string => workUnder(specs.map((spec) => spec.name));
   const finish = keepOpen(client, () => run.awaitsCaller(), session, name);
-  const kept = TaskLocks.keep(session, lock.keys);
+  const kept = TaskLocks.keep(session, Lock.keysOf(lock));
   const describe = (): TaskDetails => ({
     kind: tracedKindOf(specs),
     name: specs.map((spec) => spec.name).join(', '),

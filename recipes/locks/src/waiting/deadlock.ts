@@ -264,7 +264,9 @@ class DeadlockDetector {
       const entries = results[2 * at + 1]?.kvs.filter((kv) =>
         isQueueEntry(kv, prefixOf(key), 'mutex'),
       );
-      return entries?.filter(({ wireKey }) => wireKey !== key);
+      // An older entry is left over from an early handoff, and waits for nothing.
+      const token = results[2 * at]?.kvs[0]?.createRevision ?? 0;
+      return entries?.filter(({ createRevision }) => createRevision > token);
     });
   }
 }

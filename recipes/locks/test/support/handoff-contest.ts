@@ -1,0 +1,194 @@
+/** A hot mutex on a slow disk, whose holders try everything that could make an early handoff unsafe. */
+import assert from 'node:assert/strict';
+import { type Client, op, pause } from '@lockstep/client';
+import type { Lock, Mutex } from '@lockstep/locks';
+import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
+import { Random } from '../../../../server/src/core/base/random.ts';
+import { cuttableClient, type OwnProcess } from '../../../../test/support/contenders.ts';
+import type { ContestSize, Ends } from '../../../../test/support/contest.ts';
+import { present, versionAt } from '../../../../test/support/versions.ts';
+import type { Visits } from './lock-contests.ts';
+
+/** Much longer than it takes members to repeat a lost delete, so that no lease expires first. */
+const ttl = 60;
+const processCount = 6;
+
+interface Worker extends OwnProcess {
+  readonly member: string;
+  readonly mutex: Mutex;
+  isDead: boolean;
+}
+
+class HandoffContest {
+  /** Each holder's token, and the revision that its client had seen when it started. */
+  readonly starts: { readonly token: number; readonly revision: number }[] = [];
+  readonly violations: string[] = [];
+  isOver = false;
+  /** Called instead of an ordinary release by the next holder that would announce. */
+  onRelease: ((worker: Worker, lock: Lock) => Promise<void>) | undefined;
+  readonly #cluster: TestCluster;
+  readonly #random: Random;
+  readonly #bystander: Client;
+  #holder: Lock | undefined;
+  #writes = 0;
+
+  constructor(cluster: TestCluster, random: Random) {
+    this.#cluster = cluster;
+    this.#random = random;
+    this.#bystander = cluster.client();
+  }
+
+  async work(worker: Worker): Promise<void> {
+    while (!this.isOver && !worker.isDead) {
+      // Some waiters give up in the middle of the queue.
+      const timeoutMs = this.#random.below(8) === 0 ? 5 + this.#random.below(40) : 120_000;
+      const lock = await worker.mutex.acquire({ timeoutMs }).catch(() => undefined);
+      if (lock === undefined) await pause(this.#cluster.clock, 10);
+      else await this.#hold(worker, lock);
+    }
+  }
+
+  async #hold(worker: Worker, lock: Lock): Promise<void> {
+    const { token } = lock;
+    if (this.#holder !== undefined) this.violations.push(`${token} overlaps ${this.#holder.token}`);
+    if (token <= (this.starts.at(-1)?.token ?? 0)) this.violations.push(`${token} came too late`);
+    this.#holder = lock;
+    this.starts.push({ token, revision: worker.client.seenRevision });
+    const afterRelease = await this.#use(worker, lock).catch(() => () => {});
+    this.#holder = undefined;
+    const { onRelease } = this;
+    if (onRelease !== undefined && afterRelease === undefined && worker.version === present) {
+      this.onRelease = undefined;
+      return await onRelease(worker, lock);
+    }
+    const released = lock.release();
+    afterRelease?.();
+    await released;
+  }
+
+  /** Does one of the things that holders do. Returns what follows the release, if it is unusual. */
+  async #use({ client, mutex, version }: Worker, lock: Lock): Promise<(() => void) | undefined> {
+    const key = `log/${lock.token}/${this.#writes++}`;
+    const write = (signal?: AbortSignal) =>
+      lock.txn().do(version.client.op.put(key, '')).commit({ signal });
+    const writeElsewhere = (conditions: Lock['conditions']) =>
+      this.#bystander.txn({ compare: conditions, success: [op.put(key, '')] }).catch(() => {});
+    switch (version === present ? this.#random.below(14) : 0) {
+      case 1:
+        write().catch(() => {});
+        return () => {};
+      case 2: {
+        const ambiguous = new AbortController();
+        this.#cluster.clock.after(1, () => ambiguous.abort());
+        await write(ambiguous.signal);
+        return () => {};
+      }
+      case 3:
+        void writeElsewhere(lock.conditions);
+        return () => {};
+      case 4:
+        return () => void writeElsewhere(lock.conditions);
+      case 5:
+        return () => void write().catch(() => {});
+      case 6: {
+        const { holder } = await mutex.inspect();
+        if (holder?.token !== lock.token) this.violations.push(`${lock.token} sees another holder`);
+        return undefined;
+      }
+      case 7:
+      case 8:
+        return undefined;
+      case 9:
+        await pause(this.#cluster.clock, 30);
+        return undefined;
+      default:
+        await write();
+        assert.ok(client.seenRevision > lock.token);
+        return undefined;
+    }
+  }
+}
+
+/**
+ * Checks that holders don't overlap, that tokens rise, and that a holder starts only after it has
+ * seen every write that an earlier lock guarded. Announcements are lost, delayed and duplicated
+ * along with members' links and replies.
+ */
+export async function contendForHandoffs(
+  ends: Ends,
+  seed: number,
+  { versions = [present] }: Partial<ContestSize> = {},
+): Promise<Visits> {
+  const random = new Random(seed);
+  const cluster = await createTestCluster({ seed, networkDelayMs: 1, diskDelayMs: 10 });
+  ends.after(() => cluster.close());
+  const contest = new HandoffContest(cluster, random);
+  const workers = Array.from({ length: processCount }, (_, at): Worker => {
+    const { name, address } = cluster.members[at % 3];
+    const own = cuttableClient(cluster, [address], at === 0 ? versionAt(versions, seed) : present);
+    const mutex = new own.version.locks.Mutex(own.client, 'a', { ttl });
+    return { ...own, member: name, mutex, isDead: false };
+  });
+  const working = workers.map((worker) => contest.work(worker));
+  for (let round = 0; round < 5; round++) {
+    await cluster.advance(300 + random.below(300));
+    await injectFault(cluster, random);
+  }
+  await cluster.advance(3_000);
+  await loseDelete(cluster, contest);
+  contest.isOver = true;
+  await cluster.advanceUntil(Promise.all(working), 3 * ttl * 1_000);
+
+  assert.deepEqual(contest.violations, []);
+  const { kvs } = await cluster.advanceUntil(cluster.client().range({ prefix: 'log/' }));
+  for (const { key, modRevision } of kvs) {
+    const next = contest.starts.find(({ token }) => token > Number(key.split('/')[1]));
+    assert.ok(modRevision <= (next?.revision ?? Infinity), `${next?.token} started before ${key}`);
+  }
+  return { entries: contest.starts.length, shared: 0 };
+}
+
+async function injectFault(cluster: TestCluster, random: Random): Promise<void> {
+  const { name } = random.pick(cluster.members);
+  const [begin, end] = random.pick([
+    [() => cluster.pause(name), () => cluster.resume(name)],
+    [() => cluster.partition(name), () => cluster.heal()],
+    [() => cluster.kill(name), () => cluster.restart(name)],
+    [() => cluster.dropReplies(3), () => {}],
+  ]);
+  begin();
+  await cluster.advance(20 + random.below(1_500));
+  end();
+}
+
+/** Crashes the leader, a holder and the holder's member between an announcement and its commit. */
+async function loseDelete(cluster: TestCluster, contest: HandoffContest): Promise<void> {
+  let lost: { readonly token: number; readonly wasHandedOff: boolean } | undefined;
+  const crash = async (worker: Worker, lock: Lock): Promise<void> => {
+    const leader = cluster.leader?.name;
+    if (leader === undefined || leader === worker.member) {
+      contest.onRelease = crash;
+      return void (await lock.release());
+    }
+    // Let the other follower learn of the latest commit first.
+    await pause(cluster.clock, 150);
+    cluster.kill(leader);
+    void lock.release();
+    await pause(cluster.clock, 5);
+    worker.isDead = true;
+    worker.cutOff(true);
+    cluster.kill(worker.member);
+    const wasHandedOff = contest.starts.at(-1)?.token !== lock.token;
+    await pause(cluster.clock, 200);
+    for (const name of [leader, worker.member]) cluster.restart(name);
+    lost = { token: lock.token, wasHandedOff };
+  };
+  contest.onRelease = crash;
+  await cluster.advanceUntil(() => lost !== undefined, 3 * ttl * 1_000);
+  contest.isOver = true;
+  await cluster.advance(15_000);
+  if (!lost?.wasHandedOff) return;
+  const { kvs } = await cluster.advanceUntil(cluster.client().range({ prefix: 'a/' }));
+  const isLeft = kvs.some(({ createRevision }) => createRevision === lost?.token);
+  assert.ok(!isLeft, `the entry ${lost.token} outlived its handoff`);
+}

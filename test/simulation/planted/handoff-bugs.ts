@@ -1,0 +1,101 @@
+import type { PlantedBug } from './planted-bug.ts';
+
+const locks = 'recipes/locks/src';
+
+/** Bugs of handing a lock over before its release has committed. */
+export const handoffBugs: readonly PlantedBug[] = [
+  {
+    name: 'handoff-with-a-write-in-flight',
+    edits: [
+      {
+        file: 'client/src/recipe-support/lock-queue-calls.ts',
+        find: 'unansweredWrites === 0 && ',
+        replace: '',
+      },
+    ],
+    effect: 'An unanswered guarded write commits after the next holder has started.',
+    world: 'locks',
+    seeds: 60,
+  },
+  {
+    name: 'handoff-after-an-ambiguous-write',
+    edits: [
+      {
+        file: 'client/src/recipe-support/lock-queue-calls.ts',
+        find: ' && failedWrites === marker',
+        replace: '',
+      },
+    ],
+    effect: 'A guarded write that was aborted commits after the next holder has started.',
+    world: 'locks',
+    seeds: 60,
+  },
+  {
+    name: 'handoff-with-exposed-conditions',
+    edits: [
+      { file: `${locks}/holding/early-handoff.ts`, find: '!this.#isExposed && ', replace: '' },
+    ],
+    effect: 'Another client writes with the conditions of a lock that has changed hands.',
+    world: 'locks',
+    seeds: 60,
+  },
+  {
+    name: 'handoff-by-a-waiter',
+    edits: [
+      {
+        file: `${locks}/queue/queue-entry.ts`,
+        find: 'removeUntilGone(session, () => leave(entries))',
+        replace: 'removeUntilGone(session, () => leave(entries, true))',
+      },
+    ],
+    effect: 'A waiter that gives up passes on a lock that it does not hold.',
+    world: 'locks',
+    seeds: 60,
+  },
+  {
+    name: 'handoff-before-the-revision-is-applied',
+    edits: [
+      {
+        file: 'server/src/member/lock-handoffs.ts',
+        find: 'this.#member.waitForRevision(revision, (error)',
+        replace: 'this.#member.waitForRevision(0, (error)',
+      },
+    ],
+    effect: "The next holder doesn't see the last write of the previous one.",
+    world: 'locks',
+    seeds: 60,
+  },
+  {
+    name: 'handoff-delete-not-repeated',
+    edits: [
+      {
+        file: 'server/src/member/lock-handoffs.ts',
+        find: 'announcement.ageMs >= repeatMs',
+        replace: 'false',
+      },
+    ],
+    effect: 'The entry of a holder that crashed while releasing stays until its lease expires.',
+    world: 'locks',
+    seeds: 60,
+  },
+  {
+    name: 'handoff-holder-not-listed',
+    edits: [{ file: `${locks}/mutex.ts`, find: 'entries.slice(first)', replace: 'entries' }],
+    effect: "A holder's own inspect() lists the previous holder.",
+    world: 'locks',
+    seeds: 60,
+  },
+  {
+    name: 'handoff-by-a-reader',
+    edits: [
+      {
+        file: `${locks}/queue/queue-rules.ts`,
+        find: '    kind: rule.kind,',
+        replace: '    kind: rule.kind, handsOffEarly: true,',
+      },
+    ],
+    effect: 'A writer starts when the reader directly ahead is done, although others still read.',
+    world: 'locks',
+    seeds: 60,
+  },
+];
