@@ -10,6 +10,7 @@ import { Server } from '../support/server.ts';
 import { noDelay, startDelayProxy } from './delay-proxy.ts';
 import type { Cluster, Endpoint, Scenario, SystemName } from './model.ts';
 import { removeDirectory, scratchDirectory } from './processes.ts';
+import { withSlowDisk } from './slow-disk.ts';
 
 /** Prevents a server that does not respond from blocking the benchmark. */
 const postTimeoutMs = 10_000;
@@ -44,7 +45,11 @@ export async function startCluster(
   system: System,
   members: number,
   root: string,
-  { tls: withTls = false, roundTripMs = 0 }: Partial<Pick<Scenario, 'tls' | 'roundTripMs'>> = {},
+  {
+    tls: withTls = false,
+    roundTripMs = 0,
+    diskMs = 0,
+  }: Partial<Pick<Scenario, 'tls' | 'roundTripMs' | 'diskMs'>> = {},
 ): Promise<Cluster> {
   const directory = scratchDirectory(root);
   const tls = withTls ? createCertificate(directory) : undefined;
@@ -54,7 +59,11 @@ export async function startCluster(
   const initialCluster = plans
     .map(({ name, peerAddress }) => `${name}=${proxy.addressOf(peerAddress)}`)
     .join();
-  const processes = plans.map((plan) => serverOf(system, { ...plan, initialCluster }, tls?.ca));
+  const command: System['command'] = (plan) =>
+    withSlowDisk(system.command(plan), system.name, diskMs);
+  const processes = plans.map((plan) =>
+    serverOf({ ...system, command }, { ...plan, initialCluster }, tls?.ca),
+  );
   const stop = async (): Promise<void> => {
     await Promise.all(processes.map((each) => each.stop()));
     proxy.stop();

@@ -37,6 +37,8 @@ export interface Scenario {
   readonly rate: number;
   /** The latency added between all processes; 0 for plain loopback. */
   readonly roundTripMs: number;
+  /** The latency added to each durable write. */
+  readonly diskMs?: number;
 }
 
 export interface Cluster {

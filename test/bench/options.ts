@@ -30,6 +30,8 @@ export const usage = `npm run bench -- [options]
                            command        from the start of a command to its end, beside etcdctl
   --clients N,...        numbers of clients (default: 1,100,500), or of workers for locks
                          (default: 1,100); large and tls use the last one
+  --disk-ms N            for contended and hand-over: add N ms to each disk sync; needs strace
+  --round-trip-ms N      for contended and hand-over: the round trip between processes; needs Go
   --rates N,...          for open-*: offered requests per second (default: 100,150,200,300,500,800)
   --system NAME,...      systems to measure, interleaved (default: etcd and lockstep):
                            etcd, lockstep
@@ -88,6 +90,8 @@ export interface Options {
   readonly parts: readonly Part[];
   readonly quick: boolean;
   readonly clients: readonly number[] | undefined;
+  /** The delays for the parts that measure handoffs. */
+  readonly delays: { readonly diskMs: number; readonly roundTripMs: number };
   readonly rates: readonly number[];
   readonly systems: readonly SystemName[];
   readonly etcd: string;
@@ -115,6 +119,8 @@ export function parseOptions(args: readonly string[]): Options {
       members: { type: 'string' },
       only: { type: 'string' },
       clients: { type: 'string' },
+      'disk-ms': { type: 'string', default: '0' },
+      'round-trip-ms': { type: 'string', default: '0' },
       rates: { type: 'string', default: '100,150,200,300,500,800' },
       system: { type: 'string' },
       etcd: { type: 'string', default: 'etcd' },
@@ -145,6 +151,10 @@ export function parseOptions(args: readonly string[]): Options {
     slowMembers: values.members === undefined ? [3] : sizes,
     parts: parts.filter((part) => only.includes(part)),
     clients: values.clients?.split(',').map((count) => whole('--clients', count, 1, 10_000)),
+    delays: {
+      diskMs: whole('--disk-ms', values['disk-ms'], 0, 100),
+      roundTripMs: whole('--round-trip-ms', values['round-trip-ms'], 0, 100),
+    },
     rates: values.rates.split(',').map((rate) => whole('--rates', rate, 1, 10_000)),
     systems: (values.system?.split(',') ?? defaultSystems).flatMap((system) =>
       oneOf('--system', system, [...defaultSystems, 'gateway'] as const),

@@ -84,7 +84,7 @@ function planRows(scenario: Scenario, options: Options): Row[] {
 
 /** @param nodeArguments for the processes of the members or the gateway. */
 async function startMeasured(
-  { system, scenario: { members, tls, roundTripMs } }: Row,
+  { system, scenario: { members, tls, roundTripMs, diskMs } }: Row,
   { etcd: program, dataRoot }: Options,
   nodeArguments: string[],
 ): Promise<Cluster> {
@@ -98,7 +98,7 @@ async function startMeasured(
     lockstep: lockstep(nodeArguments),
     released: lockstep(nodeArguments, command),
   };
-  return startCluster(systems[system], members, dataRoot, { tls, roundTripMs });
+  return startCluster(systems[system], members, dataRoot, { tls, roundTripMs, diskMs });
 }
 
 async function runOnce(row: Row, options: Options): Promise<Run> {

@@ -16,7 +16,7 @@ const fewLocksPerSecond = 20;
 type PartScenario = Pick<Scenario, 'operation' | 'connections' | 'perConnection'> &
   Partial<Scenario>;
 
-export function planScenarios({ members, parts, clients }: Options): Scenario[] {
+export function planScenarios({ members, parts, clients, delays }: Options): Scenario[] {
   return members.flatMap((count) =>
     parts.flatMap((part) =>
       partScenarios(part, clients).map((scenario) => ({
@@ -26,6 +26,7 @@ export function planScenarios({ members, parts, clients }: Options): Scenario[] 
         rate: 0,
         roundTripMs: 0,
         ...scenario,
+        ...(part === 'contended' ? delays : {}),
       })),
     ),
   );
@@ -100,13 +101,21 @@ export function connectionTargets(
 }
 
 export function describe(scenario: Scenario): string {
-  const { operation, connections, perConnection, valueBytes, tls, rate, roundTripMs } = scenario;
+  const { operation, connections, perConnection, valueBytes, tls, rate } = scenario;
   if (operation === 'watch') return `watch ${connections} x ${perConnection}`;
   if (rate > 0) return `lock ${rate} times a second`;
   const clients = connections * perConnection;
-  if (operation === 'lock' && connections > 1) return `one lock, ${clients} contenders`;
-  const latency = roundTripMs > 0 ? `, ${roundTripMs} ms round trip` : '';
+  const latency = describeDelays(scenario);
+  if (operation === 'lock' && connections > 1) return `one lock, ${clients} contenders${latency}`;
   if (operation === 'lock') return `lock ${clients} worker${clients === 1 ? '' : 's'}${latency}`;
   const variant = (valueBytes > usualValueBytes ? ', 16 KiB' : '') + (tls ? ', TLS' : '');
   return `${operation} ${clients} client${clients === 1 ? '' : 's'}${variant}`;
+}
+
+export function describeDelays({
+  roundTripMs,
+  diskMs = 0,
+}: Pick<Scenario, 'roundTripMs' | 'diskMs'>): string {
+  const disk = diskMs > 0 ? `, ${diskMs} ms added to the disk` : '';
+  return roundTripMs > 0 ? `${disk}, ${roundTripMs} ms round trip` : disk;
 }

@@ -8,6 +8,7 @@ import { otherCoresMax } from '../measure.ts';
 import type { Cluster, LockStyle, MeasuredSystem } from '../model.ts';
 import { isMeasured, type Options } from '../options.ts';
 import { machineCpuSeconds, ownCpuSeconds } from '../processes.ts';
+import { describeDelays } from '../scenarios.ts';
 import { median } from '../statistics.ts';
 import { deadHolders, deaths } from './dead-holder.ts';
 import { handOver } from './hand-over.ts';
@@ -16,6 +17,8 @@ import { type Overlap, otherOverlaps } from './other-overlaps.ts';
 import { cutOffHolder, noticeMsMax } from './overlap.ts';
 
 type CandidateSystem = Exclude<MeasuredSystem, 'gateway'>;
+
+type ClusterShape = { readonly members: number } & Partial<Options['delays']>;
 
 interface Candidate<Style = LockStyle> {
   readonly system: CandidateSystem;
@@ -72,17 +75,17 @@ class LocksBench {
   }
 
   async handOver(members: number): Promise<string> {
-    const { quick, slowRuns, systems } = this.#options;
+    const { quick, slowRuns, systems, delays } = this.#options;
     const count = quick ? quickHandOvers : handOvers;
     const program = systems.includes('etcd') ? goLocks() : undefined;
     const all = program === undefined ? candidates : [goClient, ...ours];
-    const rows = await this.#each(all, members, slowRuns, (cluster, style) =>
+    const rows = await this.#each(all, { members, ...delays }, slowRuns, (cluster, style) =>
       style === 'go client'
         ? goHandOver(program ?? '', cluster.endpoints, count)
         : handOver(cluster, style, count),
     );
     return section(
-      `hand-over to a waiter in another process, ${members} member(s): from the call of release to the acquired lock`,
+      `hand-over to a waiter in another process, ${members} member(s)${describeDelays(delays)}: from the call of release to the acquired lock`,
       ['system', 'lock', 'p50 ms', 'p99 ms', 'runs'],
       rows.map(({ system, style, figures }) => [
         system,
@@ -95,7 +98,7 @@ class LocksBench {
   }
 
   async overlap(): Promise<string> {
-    const rows = await this.#each(ours, 1, 1, (cluster, style) =>
+    const rows = await this.#each(ours, { members: 1 }, 1, (cluster, style) =>
       Promise.all(overlapTtls.map((ttl) => cutOffHolder(cluster.endpoints[0], style, ttl))),
     );
     const found = rows.flatMap(({ style, figures }) =>
@@ -117,7 +120,7 @@ class LocksBench {
 
   async deadHolder(): Promise<string> {
     const { runs } = this.#options;
-    const rows = await this.#each(ours.slice(0, 1), 1, 1, ({ endpoints }) =>
+    const rows = await this.#each(ours.slice(0, 1), { members: 1 }, 1, ({ endpoints }) =>
       deadHolders(endpoints[0], runs),
     );
     return section(
@@ -134,7 +137,7 @@ class LocksBench {
   }
 
   async longQueues(): Promise<string> {
-    const rows = await this.#each(ours, 1, 1, longQueues);
+    const rows = await this.#each(ours, { members: 1 }, 1, longQueues);
     return section(
       'long queues: the cost of one permit, and of one waiter with onQueued',
       ['system', 'of', 'among', 'bytes', 'CPU ms of the clients', 'CPU ms of the member'],
@@ -152,7 +155,7 @@ class LocksBench {
   /** Runs each candidate `runs` times, interleaved, each time with a new cluster. */
   async #each<Style extends string, Figures>(
     all: readonly Candidate<Style>[],
-    members: number,
+    shape: ClusterShape,
     runs: number,
     measure: (cluster: Cluster, style: Style) => Promise<Figures>,
   ): Promise<(Candidate<Style> & { readonly figures: Figures[] })[]> {
@@ -161,7 +164,7 @@ class LocksBench {
       .map((candidate) => ({ ...candidate, figures: [] as Figures[] }));
     for (let run = 0; run < runs; run++) {
       for (const row of rows) {
-        await this.#once(row, members, async (cluster) => {
+        await this.#once(row, shape, async (cluster) => {
           row.figures.push(await measure(cluster, row.style));
         });
       }
@@ -171,7 +174,7 @@ class LocksBench {
 
   async #once(
     { system, style }: Candidate<string>,
-    members: number,
+    { members, ...delays }: ClusterShape,
     measure: (cluster: Cluster) => Promise<void>,
   ): Promise<void> {
     const command = system === 'released' ? await comparedCommand() : undefined;
@@ -181,7 +184,7 @@ class LocksBench {
       released: lockstep([], command),
     };
     try {
-      const cluster = await startCluster(systems[system], members, this.#options.dataRoot);
+      const cluster = await startCluster(systems[system], members, this.#options.dataRoot, delays);
       try {
         await measure(cluster);
       } finally {
