@@ -47,8 +47,8 @@ export class LockHandoffs implements Handoffs {
 
   announce(key: ByteString, revision: number): void {
     if (!this.#hasNeighbor(key)) return;
-    for (const peer of this.#member.links.peers()) peer.send({ type: 'handoff', key, revision });
     this.received(key, revision);
+    for (const peer of this.#member.links.peers()) peer.send({ type: 'handoff', key, revision });
   }
 
   /** Takes in an announcement once this member has applied everything that the holder saw. */
