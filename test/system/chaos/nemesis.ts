@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../../server/src/core/base/random.ts';
+import type { Scene } from '../faults/fault.ts';
 import { injectRound } from '../faults/fault.ts';
-import type { Load } from '../faults/load.ts';
 import type { ChaosCluster, ChaosFault } from './chaos-cluster.ts';
 import { machineFaults } from './machine-faults.ts';
 import { networkFaults } from './network-faults.ts';
@@ -23,6 +23,11 @@ export interface NemesisOptions {
   readonly tools: Tools;
 }
 
+export interface TimedScene extends Scene<ChaosCluster> {
+  /** Returns the longest time without an acknowledged write. */
+  longestPauseMs(since: number): number;
+}
+
 /** Draws rounds of one or two faults from all kinds that this machine supports. */
 export class Nemesis {
   readonly done = new Map<string, number>();
@@ -38,7 +43,7 @@ export class Nemesis {
   }
 
   /** @throws {Error} if the cluster does not recover after a round, or if `isOnce` needs more time. */
-  async run(load: Load<ChaosCluster>): Promise<void> {
+  async run(load: TimedScene): Promise<void> {
     const { seconds, isOnce } = this.#options;
     const [lastsMsMax, calmMsMax] =
       isOnce || seconds < shortSeconds ? [1_200, 200] : [6_000, 2_000];
@@ -53,7 +58,7 @@ export class Nemesis {
     if (isOnce) throw new Error(`not injected within ${seconds} s: ${left()}`);
   }
 
-  async #round(load: Load<ChaosCluster>, lastsMsMax: number): Promise<void> {
+  async #round(load: TimedScene, lastsMsMax: number): Promise<void> {
     const { random } = load;
     const first = this.#draw(random);
     const hasTwo = first.isAlone !== true && (random.below(3) > 0 || this.#options.isOnce);

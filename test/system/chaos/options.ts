@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 
 export const usage = `npm run chaos -- [--minutes M | --seconds S | --once] [--seed N] [--members 3] [--rate 300] [--history FILE] [--planted]
 npm run chaos -- --gateways [--minutes M | --seconds S] [--seed N] [--overtake]
+npm run chaos -- --lock [--minutes M | --seconds S] [--seed N] [--members 3]
 npm run chaos -- --check FILE`;
 
 const options = {
@@ -20,6 +21,8 @@ const options = {
   check: { type: 'string' },
   /** Causes lost writes at the end, which the checkers must find. */
   planted: { type: 'boolean', default: false },
+  /** Replaces the load with a contended mutex that guards a counter. */
+  lock: { type: 'boolean', default: false },
   /** Injects faults into gateways and the etcd behind them. */
   gateways: { type: 'boolean', default: false },
   /** The etcd behind the gateways has a higher revision than before when they reach it after its restore. */
@@ -55,6 +58,8 @@ export function planOf(values: Values) {
     throw new UsageError('pass only one of --minutes, --seconds and --once');
   }
   if (values.overtake && !values.gateways) throw new UsageError('--overtake needs --gateways');
+  if (values.lock && (values.gateways || values.planted || values.history !== undefined))
+    throw new UsageError('--lock cannot be used with --gateways, --planted or --history');
   const others = ['once', 'planted', 'history'] as const;
   const other = others.find((name) => values.gateways && values[name]);
   if (other !== undefined) throw new UsageError(`--${other} cannot be used with --gateways`);

@@ -3,6 +3,7 @@
  *
  *   npm run chaos -- --minutes 10 [--seed N] [--members 3]
  *   npm run chaos -- --gateways --minutes 10 [--seed N] [--overtake]
+ *   npm run chaos -- --lock --minutes 10 [--seed N]
  *   npm run chaos -- --check FILE
  */
 
@@ -11,6 +12,7 @@ import { readRecording, writeRecording } from '../faults/history-file.ts';
 import { chaos } from './chaos.ts';
 import { endure } from './gateways/endurance.ts';
 import { reportOf } from './gateways/report.ts';
+import { chaosWithHotLock } from './hot-lock.ts';
 import { endWithParent, type Inside, runInside } from './namespaces.ts';
 import { faults, missing } from './nemesis.ts';
 import { parse, planOf, UsageError, usage } from './options.ts';
@@ -32,7 +34,15 @@ async function main(args: readonly string[]): Promise<number> {
   endWithParent();
   const inside: Inside = values.inside === 'namespaces' ? 'namespaces' : 'group';
   const tools = findTools(inside === 'namespaces');
+  if (values.lock) return runLock(plan, tools);
   return values.gateways ? runGateways(plan, values.overtake) : run(plan, tools);
+}
+
+async function runLock(plan: ReturnType<typeof planOf>, tools: Tools): Promise<number> {
+  console.log(`seed ${plan.seed}: faults for ${plan.seconds} s under a contended lock`);
+  const wrong = await chaosWithHotLock({ ...plan, tools, print: console.log });
+  for (const what of wrong) console.log(`wrong: ${what}`);
+  return wrong.length > 0 ? 1 : 0;
 }
 
 async function runGateways(
