@@ -26,14 +26,8 @@ export interface TurnRule {
 /** Turns `kv.put` into a lock request. WebSocket only. */
 export interface TurnOption {
   readonly turn?: TurnRule | undefined;
-  /** Accept a turn as soon as the holder announces its release [W-108]. */
+  /** Accept a turn as soon as the holder announces its release [W-48]. */
   readonly handoff?: boolean | undefined;
-}
-
-/** Makes `kv.deleteRange` announce the release of a lock before it commits [W-108]. */
-export interface HandoffOption {
-  /** The latest revision that the holder has seen. */
-  readonly handoffAfter?: number | undefined;
 }
 
 export interface WatchTurnParams {
@@ -58,7 +52,10 @@ export interface TurnState {
  * The queue state in a put's result. Absent if the put had no `turn`, or if the client has to ask
  * with `watch.turn`.
  */
-export type PutTurn = { readonly [Name in keyof TurnState]?: TurnState[Name] | undefined };
+export type PutTurn = { readonly [Name in keyof TurnState]?: TurnState[Name] | undefined } & {
+  /** With `handoff`, the revision that `turn` describes, if it is later than the put's [W-48]. */
+  readonly turnRevision?: number | undefined;
+};
 
 export interface WatchTurnResult extends TurnState {
   readonly header: Header;

@@ -24,7 +24,6 @@ import type {
 import type {
   CountQueueParams,
   CountQueueResult,
-  HandoffOption,
   PutTurn,
   TurnOption,
   WatchTurnParams,
@@ -90,6 +89,12 @@ import type {
   WatchCreditResult,
   WatchProgressResult,
 } from './watch-model.ts';
+
+/** Makes `kv.deleteRange` announce the release of a lock before it commits [W-48]. */
+interface HandoffOption {
+  /** The latest revision that the holder has seen. */
+  readonly handoffAfter?: number | undefined;
+}
 
 /**
  * All methods, called by name over WebSocket and as `POST /v1/<name>` over HTTP. Methods with `changes` are not

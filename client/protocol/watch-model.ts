@@ -132,7 +132,7 @@ export interface HeartbeatParams {
    * not.
    */
   readonly offersTurns?: boolean | undefined;
-  /** True if the member supports the `handoff` and `handoffAfter` parameters [W-108]. */
+  /** True if the member supports the `handoff` and `handoffAfter` parameters [W-48]. */
   readonly offersHandoff?: boolean | undefined;
   /** Set if the member accepts frames larger than `limits.frameBytesMax` [W-9]. */
   readonly frameBytesMax?: number | undefined;

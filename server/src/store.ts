@@ -432,7 +432,7 @@ export interface StoreStatus {
   readonly clusterVersions: { readonly lowest: number; readonly highest: number };
 }
 
-/** Lets a lock change hands before its release has committed [W-108]. */
+/** Lets a lock change hands before its release has committed [W-48]. */
 export interface Handoffs {
   /** Tells all members that the holder of this entry is done, having seen up to `revision`. */
   announce(key: ByteString, revision: number): void;

@@ -98,7 +98,7 @@ export class Turns {
 
   /**
    * Deletes a queue entry.
-   * @param announces true to hand the lock over without waiting for the commit [W-108].
+   * @param announces true to hand the lock over without waiting for the commit [W-48].
    * @throws the errors of a deletion.
    */
   leave(key: string, announces = false): Promise<ResultOf<'kv.deleteRange'>> {
@@ -159,7 +159,8 @@ export class Turns {
     const turn = new Turn();
     this.#expected.set(key, turn);
     return result.then(
-      ({ header, turn: state, ahead }) => {
+      ({ header, turn: state, ahead, turnRevision }) => {
+        if (turnRevision !== undefined) this.#wire.store.received(turnRevision);
         if (state !== 'later') this.#expected.delete(key);
         turn.revision = header.revision;
         turn.state = state;

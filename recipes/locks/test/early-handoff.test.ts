@@ -58,6 +58,6 @@ test('a transaction after a release fails without reaching the store', async () 
 
 // More seeds: npm run sim -- --world locks.
 test('early handoffs stay safe through faults, writes in flight and a lost delete', async (t) => {
-  const { entries } = await contendForHandoffs(t, 4);
+  const { entries } = await contendForHandoffs(t, 504);
   assert.ok(entries > 100, `${entries} grants`);
 });

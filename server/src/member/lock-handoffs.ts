@@ -1,5 +1,5 @@
 /**
- * Early handoff of locks, protocol [W-108]. A holder announces its release while the delete of its
+ * Early handoff of locks, protocol [W-48]. A holder announces its release while the delete of its
  * entry is still being replicated, and every member wakes the waiter directly behind that entry.
  * Announcements are only hints, and are kept in memory until the entry is gone.
  */

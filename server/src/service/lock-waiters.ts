@@ -19,7 +19,7 @@ export interface TurnRequest {
   readonly caller: Caller;
   /** True if the entry may have been created at another member. */
   readonly linearizable: boolean;
-  /** True to be woken as soon as the holder ahead announces its release [W-108]. */
+  /** True to be woken as soon as the holder ahead announces its release [W-48]. */
   readonly handoff?: boolean | undefined;
   readonly onWake: WakeCallback;
 }

@@ -174,7 +174,7 @@ test('[W-46] a turn needs permission to read the queue, even while the entry wai
   await assert.rejects(waiting.ask(), { code: 'permission_denied' });
 });
 
-test('[W-108] an announced release wakes a waiter that accepts it, and needs permission to delete', async () => {
+test('[W-48] an announced release wakes a waiter that accepts it, and needs permission to delete', async () => {
   const rig = new AuthRig()
     .user('ada', ['readwrite', 'q/', 'q0'])
     .user('bob', ['read', 'q/', 'q0'])

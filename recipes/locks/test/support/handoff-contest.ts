@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { type Client, op, pause } from '@lockstep/client';
 import type { Lock, Mutex } from '@lockstep/locks';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import { Random } from '../../../../server/src/core/base/random.ts';
 import { cuttableClient, type OwnProcess } from '../../../../test/support/contenders.ts';
 import type { ContestSize, Ends } from '../../../../test/support/contest.ts';
+import { Random } from '../../../../test/support/random.ts';
 import { present, versionAt } from '../../../../test/support/versions.ts';
 import type { Visits } from './lock-contests.ts';
 

@@ -105,7 +105,7 @@ export function withTurns(put: Method<'kv.put'>): Method<'kv.put'> {
   };
 }
 
-/** Wraps `kv.deleteRange` to announce a lock's release before proposing it [W-108]. */
+/** Wraps `kv.deleteRange` to announce a lock's release before proposing it [W-48]. */
 function withHandoff(remove: Method<'kv.deleteRange'>, service: Service): Method<'kv.deleteRange'> {
   return (params, store, context) => {
     const { handoffAfter } = params;

@@ -68,7 +68,10 @@ export class ConnectionTurns {
         caller,
         false,
       );
-      return Object.assign(result, stateOf(queuePosition));
+      const { revision } = queuePosition.stamp;
+      // The previous holder may have written and released after the put.
+      const isLater = handoff && revision > result.header.revision;
+      return Object.assign(result, stateOf(queuePosition), isLater && { turnRevision: revision });
     } catch (error) {
       // The put has run, so the call must not fail. The client learns of the error from `watch.turn`.
       if (!(error instanceof TableError)) throw error;
