@@ -13,7 +13,7 @@ import {
 import { reportAwaitedTxns, warnOnce, whenAborted } from '@lockstep/client/internal';
 import { LockLostError } from './errors.ts';
 import { detectLoss } from './holding/detect-loss.ts';
-import { EarlyHandoff } from './holding/early-handoff.ts';
+import { EarlyHandoff, mayBeRepeated } from './holding/early-handoff.ts';
 import { type HeldLock, HeldLocks } from './holding/held-locks.ts';
 import { abandon, leave, type QueueEntry } from './queue/queue-entry.ts';
 
@@ -251,7 +251,11 @@ export class Lock implements AsyncDisposable {
     // Send this request first, because the next holder waits for it.
     const announces = this.#handoff?.isSafe === true && this.remainingMs() > 0;
     this.#departure = announces ? 'announced' : 'ordinary';
-    const left = leave(entries, announces);
+    const { clock } = session.client;
+    const sentAt = clock.now();
+    const left = leave(entries, announces).then(
+      (existed) => existed || (announces && mayBeRepeated(clock.now() - sentAt)),
+    );
     this.#lose('the lock was released', 'release');
     const removed = left.catch(() => {
       if (session.lost.aborted) return false;

@@ -47,6 +47,28 @@ test('several locks, and a lock behind a gateway, change hands after the commit'
   assert.equal(await handsOffEarly(() => {}, { create: gateways.createTestCluster }), false);
 });
 
+test('a release succeeds even if a member repeats its delete first', async () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    await using cluster = await createTestCluster({ seed, networkDelayMs: 1 });
+    const followers = cluster.members.filter(({ isLeader }) => !isLeader);
+    const [one, two] = followers.map(({ address }) => cluster.client({ endpoints: address }));
+    const held = await cluster.advanceUntil(mutexOf(one).acquire());
+    mutexOf(two)
+      .run(() => {})
+      .catch(() => {});
+    await cluster.advance(500);
+    cluster.pause(cluster.leader.name);
+    assert.equal(await cluster.advanceUntil(held.release()), true);
+  }
+});
+
+test('a release reports a key that was deleted just before', async () => {
+  await using cluster = await createTestCluster({ members: 1 });
+  const held = await mutexOf(cluster.client()).acquire();
+  await cluster.client().delete({ prefix: 'a/' });
+  assert.equal(await held.release(), false);
+});
+
 test('a transaction after a release fails without reaching the store', async () => {
   await using cluster = await createTestCluster({ members: 1 });
   const lock = await mutexOf(cluster.client()).acquire();

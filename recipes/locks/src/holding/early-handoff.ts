@@ -31,3 +31,11 @@ export class EarlyHandoff {
     return !this.#isExposed && this.#turns.hasSettledWrites(this.#writesMarker);
   }
 }
+
+/**
+ * Returns whether a member may have overtaken an announced delete that took this long. Members
+ * repeat it after about a second, so finding the entry gone doesn't mean that the lock was lost.
+ */
+export function mayBeRepeated(deleteMs: number): boolean {
+  return deleteMs >= 500;
+}
