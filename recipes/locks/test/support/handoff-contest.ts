@@ -53,7 +53,9 @@ class HandoffContest {
     if (this.#holder !== undefined) this.violations.push(`${token} overlaps ${this.#holder.token}`);
     if (token <= (this.starts.at(-1)?.token ?? 0)) this.violations.push(`${token} came too late`);
     this.#holder = lock;
-    this.starts.push({ token, revision: worker.client.seenRevision });
+    // Released clients aren't always told the revision at which their turn came.
+    const revision = worker.version === present ? worker.client.seenRevision : Infinity;
+    this.starts.push({ token, revision });
     const afterRelease = await this.#use(worker, lock).catch(() => () => {});
     this.#holder = undefined;
     const { onRelease } = this;
