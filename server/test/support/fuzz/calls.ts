@@ -18,11 +18,12 @@ export const samples: Samples = {
     { key: 'a', value: '1' },
     { key: 'b', value: { base64: '/w==' }, lease: '7', prevKv: true },
     { key: 'a', ignoreValue: true, ignoreLease: true },
-    { key: 'q/7.a', value: '', lease: '7', turn: { queues: ['q/'], kind: 'mutex' } },
+    { key: 'q/7.a', value: '', lease: '7', turn: { queues: ['q/'], kind: 'mutex' }, handoff: true },
     { key: 'c', value: '2', once: { clientId: '1', sequence: 1, ackedBelow: 1 } },
   ],
   'kv.deleteRange': [
     { prefix: 'a', prevKv: true },
+    { key: 'q/7.a', handoffAfter: 2 },
     { key: 'b', rangeEnd: 'c', once: { clientId: '1', sequence: 3, ackedBelow: 1 } },
   ],
   'kv.scan': [
@@ -92,6 +93,7 @@ export const samples: Samples = {
       key: 'q/7.a',
       createRevision: 2,
       turn: { queues: ['q/', 'r/'], kind: 'rwlock', clearedBy: 'held' },
+      handoff: true,
     },
   ],
   'cluster.members': [{}, { linearizable: true }],
