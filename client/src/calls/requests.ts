@@ -161,7 +161,6 @@ export class Requests {
     const traced = traceCall(method);
     const link = this.#link;
     const dataWrites = Number(changes && handoff === undefined && method.startsWith('kv.'));
-    this.unansweredWrites += dataWrites;
     return new Promise((resolve, reject) => {
       const call = newCall(
         {
@@ -188,6 +187,7 @@ export class Requests {
       );
       call.turn = turn;
       call.handoff = handoff;
+      this.unansweredWrites += dataWrites;
       if (signal !== undefined) this.#cancelOnAbort(call, signal);
       this.#begin(call);
     });

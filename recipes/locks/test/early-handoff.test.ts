@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { op } from '@lockstep/client';
+import { compare, op } from '@lockstep/client';
 import { AllOf, LockLostError, Mutex } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
 import * as gateways from '../../../test/support/gateway-clusters.ts';
@@ -29,6 +29,14 @@ for (const [what, use, isEarly] of [
   ['did nothing', () => {}, true],
   ['has written', (lock) => write(lock), true],
   ['has read its token and signal', ({ token, signal }) => [token, signal], true],
+  [
+    'has a write that could not be encoded',
+    (_, client) =>
+      assert.rejects(
+        client.txn({ compare: [compare.version('x', '=', 1n)], success: [op.put('x', '1')] }),
+      ),
+    true,
+  ],
   ['has a guarded write in flight', (lock) => void write(lock), false],
   ['has any write in flight', (_, client) => void client.put('x', '1'), false],
   ['has a write that timed out', (lock) => write(lock, { timeoutMs: 1 }).catch(() => {}), false],
