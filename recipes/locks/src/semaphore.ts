@@ -123,6 +123,10 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
     staleEntriesOf(this.#options, kind);
   }
 
+  get #lockId(): string {
+    return `semaphore ${this.name}`;
+  }
+
   protected override get ownOptionNames(): OptionRules {
     return weightRules;
   }
@@ -133,7 +137,7 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
     return [
       {
         name: this.name,
-        lock: `semaphore ${this.name}`,
+        lock: this.#lockId,
         stale: staleEntriesOf(this.#options, kind, permits),
         prefix: permits,
         scope: permits,
@@ -249,7 +253,9 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
         if (await this.#tryAdmit(entry, weight, signal)) return;
       }
     } finally {
-      watch.release(Contention.of(client).findLimited(this[lockSpecsOf]())?.policy.windowMs ?? 0);
+      watch.release(
+        Contention.of(client).findLimited([{ lock: this.#lockId }])?.policy.windowMs ?? 0,
+      );
     }
   }
 

@@ -37,7 +37,7 @@ export class Contention {
     return contention;
   }
 
-  find({ lock }: LockSpec): LockContention | undefined {
+  find({ lock }: Pick<LockSpec, 'lock'>): LockContention | undefined {
     return this.#locks.get(lock);
   }
 
@@ -45,7 +45,7 @@ export class Contention {
     return specs.map((spec) => this.find(spec)).find((lock) => lock !== undefined);
   }
 
-  findLimited(specs: readonly LockSpec[]): LockContention | undefined {
+  findLimited(specs: readonly Pick<LockSpec, 'lock'>[]): LockContention | undefined {
     for (const spec of specs) {
       const lock = this.find(spec);
       if (lock?.policy.isLimited(this.#clock.now())) return lock;
