@@ -132,7 +132,6 @@ export class WatchRegistry {
   }
 
   down(): void {
-    this.#byId.clear();
     for (const subscription of this.#all) {
       // Listings continue, because their calls are retried.
       if (subscription.phase.kind !== 'listing') this.#enter(subscription, { kind: 'stopped' });
