@@ -5,6 +5,7 @@ import { type Lock, Mutex } from '@lockstep/locks';
 import { Random } from '../../../server/src/core/base/random.ts';
 import { until } from '../../support/processes.ts';
 import { startingAt } from '../faults/calls.ts';
+import { longestGapMs } from '../faults/load.ts';
 import type { ChaosOptions } from './chaos.ts';
 import { ChaosCluster } from './chaos-cluster.ts';
 import { Nemesis, type TimedScene } from './nemesis.ts';
@@ -43,11 +44,7 @@ class HotLock implements TimedScene {
   }
 
   longestPauseMs(since: number): number {
-    const times = [since, ...this.increments.filter((at) => at > since), performance.now()];
-    return times.reduce(
-      (longest, at, place) => Math.max(longest, at - (times[place - 1] ?? at)),
-      0,
-    );
+    return longestGapMs(this.increments, since);
   }
 
   async stop(): Promise<void> {

@@ -117,11 +117,9 @@ export class Load<Servers extends Deployment = Deployment> implements Scene<Serv
 
   /** Returns the longest time without an acknowledged write. @param since a value of `performance.now()`. */
   longestPauseMs(since: number): number {
-    const later = this.#writes.map((one) => one.acknowledgedAt).filter((at) => at > since);
-    const times = [since, ...later, performance.now()];
-    return times.reduce(
-      (longest, at, place) => Math.max(longest, at - (times[place - 1] ?? at)),
-      0,
+    return longestGapMs(
+      this.#writes.map((one) => one.acknowledgedAt),
+      since,
     );
   }
 
@@ -252,6 +250,12 @@ export class Load<Servers extends Deployment = Deployment> implements Scene<Serv
     await sleep(ms, undefined, { signal }).catch(() => {});
     return !signal.aborted;
   }
+}
+
+/** Returns the longest gap between the events from `since` until now, by `performance.now()`. */
+export function longestGapMs(events: readonly number[], since: number): number {
+  const times = [since, ...events.filter((at) => at > since), performance.now()];
+  return times.reduce((longest, at, place) => Math.max(longest, at - (times[place - 1] ?? at)), 0);
 }
 
 /** Starts a load that ends with the test. Resolves when its clients write. */
