@@ -67,3 +67,19 @@ test('a replica takes over many jobs a few at a time', async (t) => {
   assert.equal(next.leading(), count);
   assert.ok(next.inFlightMax <= 50, `${next.inFlightMax} requests at once`);
 });
+
+test('jobs that stop while they wait to campaign do not hold up later ones', async () => {
+  await using cluster = await createTestCluster({ members: 1, networkDelayMs: 20 });
+  const [client, ran] = [cluster.client(), []];
+  const jobOf = (name) =>
+    new PeriodicJob(client, name, { everyMs: 60_000, task: () => void ran.push(name) });
+  const stopped = Array.from({ length: 40 }, (_, at) => jobOf(`early-${at}`));
+  const running = stopped.map((job) => job.run());
+  await cluster.advance(250);
+  await cluster.advanceUntil(Promise.all([...stopped.map((job) => job.stop()), ...running]));
+  assert.ok(ran.length < stopped.length, 'some jobs were still waiting');
+  const later = jobOf('later');
+  void later.run();
+  await cluster.advanceUntil(() => ran.includes('later'), 2_000);
+  await cluster.advanceUntil(later.stop());
+});

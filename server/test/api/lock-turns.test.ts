@@ -192,6 +192,8 @@ test('[W-48] an announced release wakes a waiter that accepts it, and needs perm
   await enter('q/1.mutex-b', true);
   const revision = await enter('q/1.mutex-c');
   assert.equal(await release('bob', 'q/1.mutex-a', revision), 'permission_denied');
+  const range = { prefix: 'q/', handoffAfter: revision };
+  assert.equal(await rig.call(rig.as('ada'), 'kv.deleteRange', range), 'invalid_params');
   assert.deepEqual(notices, []);
   await release('ada', 'q/1.mutex-a', revision);
   assert.deepEqual(notices.splice(0), [{ key: 'q/1.mutex-b', revision }]);
