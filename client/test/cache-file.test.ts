@@ -101,6 +101,40 @@ test('an emptied folder never overwrites the file, even if its defaults have key
   assert.match(`${warnings}`, /^LiveDocument found no keys in "app\/"[^"]*$/);
 });
 
+test('a deleted last key does not return when a replica restarts during an outage', async (t) => {
+  warningsOf(t);
+  const folder = await startFolder(t, { host: 'db-1' });
+  const { cacheFile, cluster, open, put, root, settle, visit } = folder;
+  const visitOffline = async (options: object) => {
+    cluster.members[0].kill();
+    const { value } = await visit(options);
+    cluster.members[0].restart();
+    await cluster.advance(15_000);
+    return value;
+  };
+  const live = await open({ schema, cacheFile });
+  await settle(root.delete('app/host'));
+  await live[Symbol.asyncDispose]();
+  assert.deepEqual(await visitOffline({ schema, cacheFile }), { host: 'localhost', wait: 1000 });
+
+  const strict = z.object({ host: z.string() });
+  assert.deepEqual(await visitOffline({ schema: strict, cacheFile }), { host: 'db-1' });
+
+  await put({ wait: '2' });
+  await visit({ schema, cacheFile });
+  assert.deepEqual(await visitOffline({ schema, cacheFile }), { host: 'localhost', wait: 2000 });
+});
+
+test('the copy of an emptied folder keeps its large numbers across restarts', async (t) => {
+  warningsOf(t);
+  const { cacheFile, root, settle, visit } = await startFolder(t, { id: '76561197980428154' });
+  await visit({ cacheFile });
+  await settle(root.delete('app/id'));
+  await visit({ cacheFile });
+  await visit({ cacheFile });
+  assert.match(readFileSync(cacheFile, 'utf8'), /"document":{"id":76561197980428154},"emptied":{}/);
+});
+
 test('only the remains of a cache file are replaced', async (t) => {
   warningsOf(t);
   const { cacheFile, visit } = await startFolder(t, stored);

@@ -3,6 +3,9 @@
  *
  *     { "folders": ["app/", "common/"], "filled": ["app/"], "document": { ... } }
  *
+ * While a folder is empty, `document` keeps its old keys so that they can be restored, and another
+ * field, `emptied`, has the document without them.
+ *
  * Several processes may share it, because each writes its own temporary file and renames that.
  */
 
@@ -13,6 +16,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { messageOf } from '../base/error-message.ts';
 import { warn } from '../options/warnings.ts';
 import { replaceFile } from '../runtime/replace-file-node.ts';
+import { preserveNumbers, stringify } from '../space/exact-numbers.ts';
 import type { CacheFile, SavedDocument } from './cache-file.ts';
 import { isPlainObject } from './plain-data.ts';
 
@@ -32,6 +36,8 @@ class LocalCacheFile implements CacheFile {
   readonly #folders: readonly string[];
   /** True if the path names something other than a cache file, which must not be replaced. */
   #isForeign = false;
+  /** The last document that no emptied folder affected. */
+  #intact: { readonly text: string; readonly filled: readonly string[] } | undefined;
   /** What the file holds, as far as this process knows. */
   #content: string | undefined;
   /** What it should hold. Updates that arrive during a write collapse into one more write. */
@@ -60,9 +66,12 @@ class LocalCacheFile implements CacheFile {
   }
 
   save(text: string, filled: readonly string[]): void {
-    if (this.#isForeign) return;
-    this.#pending = `${opening}${JSON.stringify(this.#folders)},"filled":${JSON.stringify(filled)},"document":${text}}\n`;
-    this.#writing ??= Promise.resolve().then(() => this.#writePending());
+    this.#intact = { text, filled };
+    this.#schedule('');
+  }
+
+  saveEmptied(text: string): void {
+    this.#schedule(`,"emptied":${text}`);
   }
 
   async settled(): Promise<void> {
@@ -75,7 +84,7 @@ class LocalCacheFile implements CacheFile {
     if (stats?.isFile() === false) return this.#leaveAlone();
     const text = stats && readFileSync(this.#path, 'utf8');
     const content = text === undefined ? undefined : objectIn(text);
-    const { folders, filled, document } = content ?? {};
+    const { folders, filled, document, emptied } = content ?? {};
     if (text !== undefined && folders === undefined && !isRemnant(text)) return this.#leaveAlone();
     // A file that cannot be updated may hold settings of any age.
     mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -85,12 +94,20 @@ class LocalCacheFile implements CacheFile {
     if (JSON.stringify(folders) !== JSON.stringify(this.#folders))
       throw new Error('it was saved for another folder; give each document its own file');
     this.#content = text;
-    return { document, filled };
+    this.#intact = { text: documentTextIn(text), filled };
+    return { document, filled, emptied: isPlainObject(emptied) ? emptied : undefined };
   }
 
   #leaveAlone(): never {
     this.#isForeign = true;
     throw new Error('it is not a cache file, and will not be replaced; choose another path');
+  }
+
+  #schedule(moreFields: string): void {
+    if (this.#isForeign || this.#intact === undefined) return;
+    const { text, filled } = this.#intact;
+    this.#pending = `${opening}${JSON.stringify(this.#folders)},"filled":${JSON.stringify(filled)},"document":${text}${moreFields}}\n`;
+    this.#writing ??= Promise.resolve().then(() => this.#writePending());
   }
 
   async #writePending(): Promise<void> {
@@ -125,6 +142,11 @@ class LocalCacheFile implements CacheFile {
 function isRemnant(text: string): boolean {
   const start = text.replaceAll('\0', '').trim();
   return start === '{}' || start.startsWith(opening) || opening.startsWith(start);
+}
+
+/** Returns the JSON of a file's `document`, without rounding its large numbers. */
+function documentTextIn(content: string): string {
+  return String(stringify(preserveNumbers(content, JSON.parse(content)).document).text);
 }
 
 /** Discards the parser's error, because it quotes the text. */

@@ -6,6 +6,8 @@ export interface CacheFile {
   ignore(reason: string): void;
   /** Replaces the file in the background. A failure causes a warning. */
   save(text: string, filled: readonly string[]): void;
+  /** Saves a document that lacks an emptied folder's keys beside the last one that had them. */
+  saveEmptied(text: string): void;
   /** Resolves once no write is in progress. */
   settled(): Promise<void>;
 }
@@ -13,6 +15,8 @@ export interface CacheFile {
 export interface SavedDocument {
   /** The JSON from before the schema ran. */
   readonly document: object;
+  /** The document that has been in use since a folder was emptied. */
+  readonly emptied: object | undefined;
   /** The folders that had keys. */
   readonly filled: readonly string[];
 }

@@ -26,7 +26,7 @@ export class EmptiedFolders {
     this.#filled = filled;
     for (const folder of emptied) {
       warn(
-        `LiveDocument found no keys in "${folder}", which used to have some; if they were deleted by mistake, undo the change with lockstep revert. A cache file keeps the old values until the folder has a key again`,
+        `LiveDocument found no keys in "${folder}", which used to have some; if they were deleted by mistake, undo the change with lockstep revert`,
         'LOCKSTEP_FOLDER_EMPTIED',
       );
     }

@@ -342,7 +342,10 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const { isIntact, filled } = this.#emptied;
     const keyOf = (path: FieldPath): string => this.#keyOf(path, layers);
     this.#content = { value: this.#valid.update({ text, isIntact, keyOf }), omitted };
-    if (isIntact && !this.#valid.isRejected) this.#file?.save(text, filled);
+    if (!this.#valid.isRejected) {
+      if (isIntact) this.#file?.save(text, filled);
+      else this.#file?.saveEmptied(text);
+    }
     this.#isOutdated = false;
     return this.#content;
   }

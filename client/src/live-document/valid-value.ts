@@ -61,10 +61,12 @@ export class ValidValue<Value> {
     );
   }
 
-  /** Makes the saved document the first choice, if the schema accepts it. */
+  /** Makes the latest saved document that the schema accepts the first choice. */
   load(file: CacheFile): void {
     if (file.saved === undefined) return;
-    const rejected = this.#prefer('its cache file', file.saved.document);
+    const { document, emptied } = file.saved;
+    if (emptied !== undefined && this.#prefer('its cache file', emptied) === undefined) return;
+    const rejected = this.#prefer('its cache file', document);
     if (rejected !== undefined) file.ignore(`the schema rejects ${rejected}`);
   }
 

@@ -57,7 +57,7 @@ export const warningCodes = {
   LOCKSTEP_FOLDER_EMPTIED: {
     cause: "A `LiveDocument`'s folder used to have keys, but is now empty.",
     remedy:
-      '[Undo the change](../guide/history.md#undo-a-change). If it was intended, delete the cache file, which still has the old keys, and restart the program.',
+      '[Undo the change](../guide/history.md#undo-a-change). If it was intended, delete the cache file, or else the warning repeats on every start.',
   },
   LOCKSTEP_HIDDEN_TYPES: {
     cause:
