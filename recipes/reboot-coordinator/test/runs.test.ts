@@ -142,6 +142,24 @@ test('behind a load balancer that may fail open, hotfixes wait until one host is
   );
 });
 
+test("behind a load balancer that may fail open, a group's only host gets its hotfix immediately", async (t) => {
+  const { fleet, first } = await start(t);
+  await fleet.run(fleet.operator.setFleet({ limit: { count: 1 } }));
+  await fleet.group('db', { limit: { count: 1 } });
+  const abilities = async () => ({ knowsTarget: true, hasChecks: true, askedBy: 'http' });
+  const only = Object.assign(fleet.add('db-1', { group: 'db' }), { abilities });
+  await fleet.pass(minuteMs);
+  first.runs.start({ ms: 10 * minuteMs });
+  await fleet.pass(10_000);
+  only.failChecks('the database is down');
+  only.habits.isReady = notReady;
+  await fleet.pass(30_000);
+  let holders = 0;
+  only.runs.start({ does: () => (holders = fleet.monitor.holders.length) });
+  await fleet.pass(30_000);
+  assert.equal(holders, 2);
+});
+
 test('a run that is withdrawn at the last moment is not recorded as a deploy, or as a failure', async (t) => {
   const { fleet, first, second } = await start(t);
   const caller = first.runs.start();
