@@ -1,5 +1,5 @@
-/** How long a host's checks may fail after a reboot, an installation or a run. */
-import { isPastReboot, isRun, type RegisteredHost } from '../policy/records/host-phases.ts';
+/** How long a host's checks may fail after a reboot, an installation, a run or a canceled drain. */
+import { isRun, type RegisteredHost } from '../policy/records/host-phases.ts';
 import { hasUnverifiedRun } from '../policy/steps/runs.ts';
 import type { AgentContext } from './context.ts';
 import { asSubmitted } from './local-runs.ts';
@@ -19,7 +19,6 @@ export async function failingMsMax(own: RegisteredHost, context: AgentContext): 
 export async function hasWaitingFix(own: RegisteredHost, context: AgentContext): Promise<boolean> {
   const { record, settings, store } = context;
   const host = record.latest ?? own;
-  if (!isPastReboot(host.phase)) return false;
   const { exitedAt = -Infinity } = (hasUnverifiedRun(host) && host.lastRun) || {};
   return (await settings.host.runs.list()).some(
     (run) => run.stage === 'waiting' && asSubmitted(run, store.clock.now()).since >= exitedAt,

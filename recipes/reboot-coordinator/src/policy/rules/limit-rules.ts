@@ -59,7 +59,8 @@ export function ignoredBy({ record, phase, health, ordered }: FleetHost): Ignore
     return {
       ids: [record.id],
       allDown: run.hotfix !== undefined,
-      all: run.hotfix === 'out-of-rotation',
+      // Only hosts that are out of rotation can get a slot beyond the limit while a hotfix drains.
+      all: run.hotfix === 'out-of-rotation' || (run.hotfix !== undefined && holdsSlot(phase)),
     };
   const isUnhealthy = holdsSlot(phase) ? phase.slot.wasRed === true : health.kind === 'unhealthy';
   return { ids: [record.id], allDown: isUnhealthy && ordered?.isForRedHost === true };
