@@ -1,6 +1,7 @@
 /**
  * Projects outside the repository in which the package `lockstep` is installed, as users have them.
  */
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import {
   cpSync,
@@ -96,4 +97,14 @@ export function filesIn(folder: string): string[] {
 
 export function bytesIn(folder: string): number {
   return filesIn(folder).reduce((sum, file) => sum + statSync(join(folder, file)).size, 0);
+}
+
+/** The size of the installed `lockstep` package, whether it comes from a tarball or from Git. */
+export const usualPackageBytes = 17_400_000;
+
+/**
+ * Catches a mistake such as a dependency that ships twice. After deliberate growth, raise `usual`.
+ */
+export function assertNotDoubled(bytes: number, usual: number): void {
+  assert.ok(bytes < 1.75 * usual, `${bytes} bytes, instead of about ${usual}`);
 }

@@ -2,7 +2,15 @@ import assert from 'node:assert/strict';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { bytesIn, npm, projectWith, run, write } from '../../support/installed-package.ts';
+import {
+  assertNotDoubled,
+  bytesIn,
+  npm,
+  projectWith,
+  run,
+  usualPackageBytes,
+  write,
+} from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const program = `
@@ -27,8 +35,7 @@ async function assertWorks(project: string): Promise<void> {
   write(project, { 'put.mjs': program });
   const { stdout } = await run(process.execPath, ['put.mjs'], { cwd: project });
   assert.equal(stdout, 'b\n');
-  const bytes = bytesIn(join(project, 'node_modules/lockstep/'));
-  assert.ok(bytes <= 15_000_000, `${bytes} bytes`);
+  assertNotDoubled(bytesIn(join(project, 'node_modules/lockstep/')), usualPackageBytes);
 }
 
 test('npm installs the CLI and the libraries from the git URL, without a warning', async () => {

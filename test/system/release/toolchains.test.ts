@@ -15,12 +15,14 @@ import { brokenLinks } from '../../lint/documents.ts';
 import { noBrowser, openBrowser } from '../../support/browser.ts';
 import {
   addModules,
+  assertNotDoubled,
   bytesIn,
   filesIn,
   npm,
   npmPackages,
   projectWith,
   run,
+  usualPackageBytes,
   write,
 } from '../../support/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
@@ -151,13 +153,6 @@ before(async () => {
   project = await projectWith(tarballs[0] ?? '');
 });
 
-/**
- * Catches a mistake such as a dependency that ships twice. After deliberate growth, raise `usual`.
- */
-function assertNotDoubled(bytes: number, usual: number): void {
-  assert.ok(bytes < 1.75 * usual, `${bytes} bytes, instead of about ${usual}`);
-}
-
 test('the installed packages have no scripts, name their repository, and link only to what exists', () => {
   const installed = join(project, 'node_modules/lockstep');
   const own = filesIn(installed).filter((file) => !/node_modules\/(?!@lockstep\/)/.test(file));
@@ -183,7 +178,7 @@ test('the installed package has not doubled in size, and has the licences of oth
   const installed = join(project, 'node_modules/lockstep');
   const bytes = bytesIn(installed);
   t.diagnostic(`${bytes} bytes in ${filesIn(installed).length} files`);
-  assertNotDoubled(bytes, 17_400_000);
+  assertNotDoubled(bytes, usualPackageBytes);
   const others = filesIn(join(installed, 'node_modules')).filter(
     (file) => !/^@lockstep/.test(file),
   );
