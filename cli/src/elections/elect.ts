@@ -25,7 +25,7 @@ export const elect = defineCommand({
       default: '10',
     },
     '--wait <duration>':
-      'maximum time to wait, including for the cluster to respond (default: no limit)',
+      'maximum time to wait, including for the cluster to respond (default: no limit, but fail if the cluster is down at startup)',
     '--priority <number>':
       'the waiting candidate with the highest priority is elected next (default: 0)',
     '--grace <duration>':

@@ -22,7 +22,7 @@ export function acquireOptions(subject: string, inspector: string) {
       default: `${ttlDefault}`,
     },
     '--wait <duration>':
-      'maximum time to wait, including for the cluster to respond (default: no limit)',
+      'maximum time to wait, including for the cluster to respond (default: no limit, but fail if the cluster is down at startup)',
     '--try': `fail immediately if ${subject} is not available`,
     '--grace <duration>': `time between SIGTERM and SIGKILL if ${subject} is lost (default: a quarter of the TTL, at most 5s)`,
     '--identity <text>': `name shown by "inspect ${inspector}" (default: user@host pid)`,
