@@ -21,7 +21,7 @@ const kind = 'mutex';
 
 /**
  * A lock with one holder at a time, across any number of processes. Waiters are served in FIFO
- * order.
+ * order, unless the lock is overloaded.
  *
  * A lock cannot stop a holder that ignores `lost` or was paused for longer than its lease. To
  * protect a resource from such a holder, write with `lock.txn()` or send `lock.token` as a fencing
