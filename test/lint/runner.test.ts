@@ -96,12 +96,12 @@ test('tests that did not finish are reported as failures when their process is k
   // The process kills itself only after its events are on disk, so the result does not depend on
   // timing.
   const dies = `
-    import { readFileSync } from 'node:fs';
+    import { existsSync, readFileSync } from 'node:fs';
     const flag = '--test-reporter-destination=';
     const events = process.execArgv.find((one) => one.startsWith(flag)).slice(flag.length);
     test('b', () => {});
     test('c', async () => {
-      while (!readFileSync(events, 'utf8').includes('"c"')) await new Promise(setImmediate);
+      while (!existsSync(events) || !readFileSync(events, 'utf8').includes('"c"')) await new Promise(setImmediate);
       process.kill(process.pid, 'SIGKILL');
     });`;
   const { of } = await run(t, {
