@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { LiveCache, type Watch, WatchCompactedError } from '@lockstep/client';
+import { onStoreReplaced } from '@lockstep/client/internal';
 import { connect, iterate, startMember, take } from '../../test/support/clients.ts';
 import type { FakeMember } from '../../test/support/fake-member.ts';
 import { warningsOf } from '../../test/support/warnings.ts';
@@ -77,6 +78,24 @@ for (const { why, before, now } of replacements) {
     assert.match(String(warnings), /a LiveCache dropped 1 of its keys, including config\/gone/);
   });
 }
+
+test('a store is reported as replaced once if a heartbeat overtakes the revision check', async (t) => {
+  const old = await startOld(t, '1');
+  const client = connect(t, old);
+  await client.get('config/color');
+  let resets = 0;
+  const replaced = new Promise((resolve) => onStoreReplaced(client, () => resolve(++resets)));
+  // A new cluster has no history ID at first, so the client compares revisions.
+  const next = await replace(t, old, {});
+  const release = next.hold();
+  assert.equal((await next.next('cluster.members')).params.linearizable, true);
+  next.historyId = '2';
+  next.heartbeat();
+  await replaced;
+  release();
+  await client.get('config/color');
+  assert.equal(resets, 1);
+});
 
 test('a watch with initial keys reports the keys that a replaced store lacks, then a mark', async (t) => {
   const old = await startOld(t, '1');

@@ -52,3 +52,41 @@ test('[W-14] a client follows a restored store that was emptied, but not the old
   assert.equal(beat('7', { historyId: 'emptied' }), undefined);
   assert.equal(resets(), 2);
 });
+
+const oldEpochs = [{ term: 100, revision: 2 }];
+const newEpochs = [{ term: 200, revision: 2 }];
+const detections = {
+  'a lower revision': ({ store, beat }) => {
+    beat('7', { revision: 1 });
+    store.checkRevision(1, 5);
+  },
+  'its history ID': ({ beat }) => beat('7', { historyId: 'second' }),
+  'its cluster ID': ({ beat }) => beat('8', { formerClusterIds: ['7'] }),
+  'its epochs': ({ beat }) => beat('7', { epochs: newEpochs }),
+};
+for (const [evidence, detect] of Object.entries(detections)) {
+  test(`[W-16] a new store that was detected by ${evidence} is reported once, and so is its rollback`, () => {
+    const client = identity();
+    const { store, beat, resets } = client;
+    beat('7', { historyId: 'first', epochs: oldEpochs });
+    store.epochsUntil = 0;
+    detect(client);
+    assert.equal(resets(), 1);
+    const { clusterId } = store.history;
+    beat(clusterId, { historyId: 'second', epochs: newEpochs });
+    assert.equal(resets(), 1);
+    store.epochsUntil = 0;
+    beat(clusterId, { historyId: 'second', epochs: [...newEpochs, { term: 300, revision: 4 }] });
+    assert.equal(resets(), 2);
+  });
+}
+
+test('[W-16] epochs that a connection reported before a reset still reveal the next rollback', () => {
+  const { store, beat, resets } = identity();
+  beat('7', { epochs: oldEpochs });
+  store.checkRevision(1, 5);
+  beat('7');
+  store.epochsUntil = 0;
+  beat('7', { epochs: [...oldEpochs, { term: 300, revision: 4 }] });
+  assert.equal(resets(), 2);
+});

@@ -1,4 +1,4 @@
-import { type HeartbeatParams, SeenEpochs } from '@lockstep/client/protocol';
+import { type Epoch, type HeartbeatParams, SeenEpochs } from '@lockstep/client/protocol';
 
 /**
  * Identifies a store's lineage, or *history*. A store that loses its data or is restored from a
@@ -23,7 +23,9 @@ export class StoreIdentity {
   #formerClusterIds: readonly string[] = [];
   /** Maps the ID of each cluster that this client has seen replaced to its `historyId`. */
   readonly #replacedClusters = new Map<string, string | undefined>();
-  readonly #epochs = new SeenEpochs();
+  #epochs = new SeenEpochs();
+  /** The epochs last reported. A member sends them only once per connection. */
+  #reportedEpochs: readonly Epoch[] = [];
   /** The revision up to which this connection has reported epochs (leader terms). */
   epochsUntil = 0;
   readonly #onReplaced: () => void;
@@ -76,6 +78,7 @@ export class StoreIdentity {
     // Trust a different `historyId` only from a member with a leader. One without may have been
     // left behind by its cluster.
     const isOtherHistory = hasLeader && this.relationTo({ clusterId, historyId }) !== 'same';
+    this.#reportedEpochs = epochs ?? this.#reportedEpochs;
     const isRolledBack = epochs !== undefined && !this.#epochs.continueWith(epochs);
     if (epochs ?? this.epochsUntil) this.epochsUntil = epochsUntil ?? Infinity;
     if (isRolledBack || isOtherCluster || isOtherHistory) {
@@ -126,7 +129,10 @@ export class StoreIdentity {
   #replace(history: StoreHistory): void {
     if (this.#history) this.#replacedClusters.set(this.#history.clusterId, this.#history.historyId);
     this.#history = history;
-    this.seenRevision = this.#epochs.revision = 0;
+    this.seenRevision = 0;
+    // Forget the old store's epochs, or the new store's would look like a second replacement.
+    this.#epochs = new SeenEpochs();
+    if (this.epochsUntil > 0) this.#epochs.continueWith(this.#reportedEpochs);
     this.#onReplaced();
   }
 }

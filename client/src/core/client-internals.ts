@@ -313,14 +313,16 @@ export class Wire {
    * history ids.
    */
   #readMembers(): void {
-    const { seenRevision } = this.store;
+    const { seenRevision, history } = this.store;
     const linearizable =
-      this.store.isAhead || (this.store.history?.historyId === undefined && seenRevision > 0);
+      this.store.isAhead || (history?.historyId === undefined && seenRevision > 0);
     const isLearning = this.options.learnEndpoints !== false;
     if (!isLearning && !linearizable) return;
     this.requests.call('cluster.members', linearizable ? { linearizable } : {}).then(
       ({ members, header }) => {
-        if (linearizable) this.store.checkRevision(header.revision, seenRevision);
+        // If the replacement was detected in the meantime, `seenRevision` is from the old store.
+        if (linearizable && this.store.history === history)
+          this.store.checkRevision(header.revision, seenRevision);
         if (!isLearning) return;
         // Don't learn the address of a single-member cluster. Behind a tunnel or a mapped port it
         // may lead to another store, and all single members with default settings share a cluster
