@@ -5,7 +5,7 @@ import {
   UsageError,
   waitTime,
 } from '../framework/index.ts';
-import { checkedOperands } from '../locks/acquire-options.ts';
+import { checkedOperands, waitHelp } from '../locks/acquire-options.ts';
 import { lockTimes } from '../locks/ttl-and-grace.ts';
 
 export const elect = defineCommand({
@@ -24,8 +24,7 @@ export const elect = defineCommand({
       help: 'how long until another candidate can take over if this host fails',
       default: '10',
     },
-    '--wait <duration>':
-      'maximum time to wait, including for the cluster to respond (default: no limit, but fail if the cluster is down at startup)',
+    '--wait <duration>': waitHelp,
     '--priority <number>':
       'the waiting candidate with the highest priority is elected next (default: 0)',
     '--grace <duration>':

@@ -10,6 +10,8 @@ import {
 import { type LockTimes, lockTimes } from './ttl-and-grace.ts';
 
 export const ttlDefault = 10;
+export const waitHelp =
+  'maximum time to wait, including for the cluster to respond (default: no limit, but fail if the cluster is down at startup)';
 
 /**
  * Returns the options shared by the commands that acquire a lock or permit.
@@ -21,8 +23,7 @@ export function acquireOptions(subject: string, inspector: string) {
       help: `how long until ${subject} is released if this host fails`,
       default: `${ttlDefault}`,
     },
-    '--wait <duration>':
-      'maximum time to wait, including for the cluster to respond (default: no limit, but fail if the cluster is down at startup)',
+    '--wait <duration>': waitHelp,
     '--try': `fail immediately if ${subject} is not available`,
     '--grace <duration>': `time between SIGTERM and SIGKILL if ${subject} is lost (default: a quarter of the TTL, at most 5s)`,
     '--identity <text>': `name shown by "inspect ${inspector}" (default: user@host pid)`,
