@@ -82,3 +82,36 @@ test('a waiting run leaves a healthy host time to become ready after a canceled 
   const failures = (await fleet.history()).filter(({ kind }) => kind === 'failed');
   assert.deepEqual([failures, caller.reply.kind], [[], 'done']);
 });
+
+test('a waiting run still completes if a healthy host is slow to become ready after a canceled drain', async (t) => {
+  const { fleet, first, second } = await start(t);
+  const { isReady } = first.habits;
+  const canceled = first.runs.start();
+  await fleet.inState('web-1', 'draining');
+  first.habits.isReady = () => ({ isGreen: false, why: 'starting' });
+  canceled.isAbandoned = true;
+  const callers = [first.runs.start()];
+  await fleet.pass(10_000);
+  callers.push(second.runs.start());
+  await fleet.pass(4 * minuteMs);
+  first.habits.isReady = isReady;
+  await fleet.pass(3 * minuteMs);
+  const results = callers.map(({ reply }) => reply.kind);
+  assert.deepEqual([results, (await fleet.host('web-1')).state], [['done', 'done'], 'done']);
+});
+
+test('lowering the limit does not cancel a hotfix that is draining', async (t) => {
+  const { fleet, first, second } = await start(t);
+  await fleet.group('web', { limit: { count: 2 } });
+  await fleet.pass(20 * minuteMs);
+  const callers = [second.runs.start({ ms: 2 * minuteMs })];
+  await fleet.pass(30_000);
+  const fix = breakService(first, { isServing: true });
+  await fleet.pass(30_000);
+  callers.push(first.runs.start(fix));
+  await fleet.inState('web-1', 'draining');
+  await fleet.group('web', { limit: { count: 1 } });
+  await fleet.pass(3 * minuteMs);
+  const returned = (await fleet.history()).filter(({ kind }) => kind === 'given back');
+  assert.deepEqual([returned, callers.map(({ reply }) => reply.kind)], [[], ['done', 'done']]);
+});
