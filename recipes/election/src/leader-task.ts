@@ -1,5 +1,5 @@
 /** Runs the task of `Election.run` in the campaign loop. */
-import { warn } from '@lockstep/client/internal';
+import { warnOnce } from '@lockstep/client/internal';
 import { Run, traceTask, workUnder } from '@lockstep/locks/internal';
 import type { Candidacy } from './candidacy.ts';
 import {
@@ -72,13 +72,11 @@ function tracedWork<Value>(name: string, work: LeaderWork<Value>): LeaderWork<Va
     );
 }
 
-let hasWarned = false;
-
 /** A task that returns this soon has probably started background work without awaiting it. */
 function warnIfShort(termMs: number): void {
-  if (hasWarned || termMs >= shortTermMs) return;
-  hasWarned = true;
-  warn(
+  if (termMs >= shortTermMs) return;
+  warnOnce(
+    'short leader task',
     'the task passed to election.run() returned immediately, so this leader has resigned; return a promise that stays pending ' +
       "until the leader's work is done, or pass { onElected, onEnded }",
     'LOCKSTEP_SHORT_LEADER_TASK',
