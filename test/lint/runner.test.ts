@@ -76,6 +76,19 @@ test('every test result is reported under its own file', async (t) => {
   assert.deepEqual(faults, []);
 });
 
+test('a warning that is emitted once per process is emitted again for the next file', async (t) => {
+  const warns = `
+    import assert from 'node:assert/strict';
+    import { warnOnce } from '${new URL('../../client/src/options/warnings.ts', import.meta.url)}';
+    test('a', (t) => {
+      const { mock } = t.mock.method(process, 'emitWarning', () => {});
+      for (const text of ['first', 'second']) warnOnce('id', text);
+      assert.equal(mock.callCount(), 1);
+    });`;
+  const { of } = await run(t, { first: warns, next: warns });
+  assert.deepEqual([of('first').passed, of('next').passed], [1, 1]);
+});
+
 test('a test that times out does not cancel the next files', async (t) => {
   const { of, faults } = await run(t, {
     // Node's timeout does not keep the event loop alive, so the test holds a handle until it is

@@ -4,6 +4,7 @@
  * of a file apply to that file only.
  */
 import { pathToFileURL } from 'node:url';
+import { forgetWarnings } from '../../client/src/options/warnings.ts';
 import { atEndOf, consumption } from './consumption.ts';
 import { Queue } from './queue.ts';
 import './seed.ts';
@@ -21,6 +22,7 @@ for (let file = queue.take(); file !== undefined; file = queue.take()) await run
 
 function run(file: string): Promise<void> {
   forgetRunningTests();
+  forgetWarnings();
   return new Promise((resolve) => {
     describe(file, async () => {
       // Added before the hooks of the file, because a hook that fails prevents the next ones.

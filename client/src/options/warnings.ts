@@ -23,3 +23,8 @@ export function warnOnce(id: string, text: string, code?: WarningCode): void {
   warned.add(id);
   warn(text, code);
 }
+
+/** Resets {@link warnOnce}, for test files that share a process. */
+export function forgetWarnings(): void {
+  warned.clear();
+}
