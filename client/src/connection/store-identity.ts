@@ -24,7 +24,7 @@ export class StoreIdentity {
   /** Maps the ID of each cluster that this client has seen replaced to its `historyId`. */
   readonly #replacedClusters = new Map<string, string | undefined>();
   #epochs = new SeenEpochs();
-  /** The epochs last reported. A member sends them only once per connection. */
+  /** The epochs last reported. Heartbeats repeat them only after a change or a reconnect. */
   #reportedEpochs: readonly Epoch[] = [];
   /** The revision up to which this connection has reported epochs (leader terms). */
   epochsUntil = 0;
