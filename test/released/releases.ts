@@ -8,11 +8,12 @@ export const commits = {
   '1.3.0': '19bf1c8',
   '1.4.0': '2d41321',
   '1.5.0': '265b26d',
+  '1.6.0': 'e9c380b',
 } as const;
 
 export type Release = keyof typeof commits;
 export const releases = Object.keys(commits) as readonly Release[];
-export const latestRelease: Release = '1.5.0';
+export const latestRelease: Release = '1.6.0';
 
 export const earlierReleases: readonly Release[] = releases.filter((one) => one !== latestRelease);
 

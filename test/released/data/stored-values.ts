@@ -140,3 +140,13 @@ export const kindsOfRuns: readonly string[] = ['running', 'resolved'];
 
 /** Since 1.5: the run in `host.br`, whose command has failed. */
 export const storedRun = { label: 'deploy.sh', error: 'the command exited with code 3' } as const;
+
+/** Since 1.6: the update that `host-facts.br` failed to install on a full disk. */
+export const diskFullPackage = 'libbig=2';
+
+/** Since 1.6: the documents in `cache-files.br`, which follow `app/` with defaults in `common/`. */
+export const cachedDocuments = {
+  intact: { db: { host: 'db-1', port: 5432 }, greeting: 'grüß "dich"', region: 'eu' },
+  /** After every key in `app/` was deleted. */
+  emptied: { region: 'eu' },
+} as const;

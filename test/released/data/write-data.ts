@@ -34,11 +34,13 @@ import {
 } from './questions.ts';
 import { lastKey, snapshotFile, users } from './stored-values.ts';
 import { writeBackends } from './write-backends.ts';
+import { writeCacheFiles } from './write-cache-files.ts';
 import { writeCanaries } from './write-canaries.ts';
 import { giveWay, removeMember, writeCluster } from './write-cluster.ts';
 import { writeFirstHost } from './write-first-host.ts';
 import { writeFleet } from './write-fleet.ts';
 import { writeHost } from './write-host.ts';
+import { writeHostFacts } from './write-host-facts.ts';
 import { makeOnceCalls, writeKeys } from './write-keys.ts';
 import {
   writeCommandRuns,
@@ -235,6 +237,11 @@ async function writeHostFiles(): Promise<void> {
   pack(await writeHost(address), join(folder, 'host.br'));
 }
 
+async function writeCacheDirectory(): Promise<void> {
+  const { address } = await startAlone();
+  pack(await writeCacheFiles(address), join(folder, 'cache-files.br'));
+}
+
 async function writeGaveWayDirectory(): Promise<void> {
   pack(await giveWay(flags), join(folder, 'gave-way.br'));
 }
@@ -290,9 +297,11 @@ const parts = {
   backends: () => writeScenario('backends', writeBackends, updateQuestions),
   canaries: () => writeScenario('canaries', writeCanaries, updateQuestions),
   runs: () => writeScenario('runs', writeRuns, updateQuestions),
+  'host-facts': () => writeScenario('host-facts', writeHostFacts, updateQuestions),
   jobs: () => writeScenario('jobs', writeUnfinishedRuns, jobQuestions),
   host: writeHostFiles,
   'first-host': writeFirstHostFiles,
+  'cache-files': writeCacheDirectory,
   'gave-way': writeGaveWayDirectory,
   removed: writeRemovedDirectory,
   gateway: writeEtcdDirectory,

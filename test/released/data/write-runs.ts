@@ -15,8 +15,8 @@ const longMs = longTtl * 1_000;
 const policy = { limit: { count: 1 }, soakMs: 1, startWithinMs: longMs, overdueAfterMs: longMs };
 
 /** Names in the stored JSON that 1.4 did not write. */
-const newFields =
-  'run deferred waitingSince hotfix isRunning lastRun error isHealthy failedAt notifyOn open';
+const newFields = `run deferred waitingSince hotfix isRunning lastRun error isHealthy failedAt
+  exitedAt rejectsBefore notifyOn open`;
 
 export async function writeRuns(processes: OwnProcesses): Promise<void> {
   const { client } = await processes.start();
@@ -41,7 +41,7 @@ export async function writeRuns(processes: OwnProcesses): Promise<void> {
 
   const { kvs } = await client.range({ prefix: 'reboot' });
   const missing = newFields
-    .split(' ')
+    .split(/\s+/)
     .filter((name) => !kvs.some(({ value }) => value.includes(`"${name}":`)));
   assert.deepEqual(missing, [], 'fields that the fleet lacks');
 }
