@@ -1,18 +1,20 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import ignore, { type Ignore } from 'ignore';
 
-/** Build output, dependencies and files left by a run. Keep in sync with .gitignore. */
-const ignored = /^(\.git|node_modules|dist|coverage|lockstep-data)$|\.(tsbuildinfo|cpuprofile)$/;
-
-/** Returns the paths of all project files, sorted, relative to `root` and separated by `/`. */
+/**
+ * Returns the paths of all files that .gitignore doesn't exclude, sorted, relative to `root` and
+ * separated by `/`. Works without Git, as in a source archive.
+ */
 export function projectFiles(root: string): string[] {
-  return list(root, '').sort();
+  const rules = readFileSync(join(root, '.gitignore'), 'utf8');
+  return list(root, '', ignore({ ignoreCase: false }).add('.git').add(rules)).sort();
 }
 
-function list(root: string, folder: string): string[] {
+function list(root: string, folder: string, ignored: Ignore): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
-    if (ignored.test(entry.name)) return [];
-    const path = folder === '' ? entry.name : `${folder}/${entry.name}`;
-    return entry.isDirectory() ? list(root, path) : [path];
+    const path = folder + entry.name;
+    if (!entry.isDirectory()) return ignored.ignores(path) ? [] : [path];
+    return ignored.ignores(`${path}/`) ? [] : list(root, `${path}/`, ignored);
   });
 }
