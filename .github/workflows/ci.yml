@@ -41,19 +41,26 @@ jobs:
           init-shell: none
       - run: bash .ci/run
 
-  macos:
-    name: Main tests (macOS)
-    runs-on: macos-latest
+  main:
+    name: Main tests (${{ matrix.runner }}, Node ${{ matrix.node }})
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { runner: ubuntu-latest, node: '22' }
+          - { runner: ubuntu-latest, node: latest }
+          - { runner: macos-latest, node: '24' }
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: ${{ matrix.node }}
       - run: npm ci
-      # With CI=true, skipping the tests that need Linux would be a failure.
+      # With CI=true, skipping the tests that need Linux or another program would be a failure.
       - run: CI=false npm test
 
   image:

@@ -8,7 +8,7 @@ import { npm } from '../../support/installed-package.ts';
 import { hasMicromamba, installFromCondaForge } from '../support/conda-forge.ts';
 
 const modules = join(import.meta.dirname, 'node_modules');
-const nodeVersions = { 20: '20.20.2', 24: '24.16.0' } as const;
+const nodeVersions = { 20: '20.20.2', 24: '24.16.0', 26: '26.10.0' } as const;
 
 type Major = keyof typeof nodeVersions;
 
