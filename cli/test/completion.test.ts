@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { lockstep } from '../../test/support/command.ts';
+import { isInstalled, withPrograms } from '../../test/support/programs.ts';
 import { pathOf } from '../src/framework/command-path.ts';
 import { processIo } from '../src/framework/io.ts';
 import { buildProgram } from '../src/program.ts';
@@ -13,9 +14,7 @@ async function script(shell: string): Promise<string> {
   return stdout.toString();
 }
 
-function isInstalled(shell: string): boolean {
-  return spawnSync(shell, ['--version']).error === undefined;
-}
+const withBash = withPrograms('bash');
 
 /** Runs the script in bash. @returns the completions of the last word of each line. */
 async function completed(lines: readonly (readonly string[])[]): Promise<string[][]> {
@@ -37,73 +36,81 @@ ${ask.join('\n')}`;
     .map((line) => line.split(' ').filter((word) => word !== ''));
 }
 
-test('the bash script completes commands, options, option values, files and programs', async () => {
-  const rows: readonly (readonly [line: readonly string[], words: readonly string[]])[] = [
-    [['lockstep', 'mo'], ['move-leader']],
-    [
-      ['lockstep', 'lease', ''],
-      ['grant', 'keep-alive', 'timetolive', 'list', 'revoke'],
-    ],
-    [['lockstep', 'lease', 'gr'], ['grant']],
-    [['lockstep', 'lease', 'grant', '10', '--i'], ['--id']],
-    [['lockstep', 'get', 'a', '--pre'], ['--prefix']],
-    [['lockstep', 'put', 'a', '--pre'], ['--prev-kv']],
-    [['lockstep', 'get', '--time'], ['--timeout']],
-    // The value of an option is not a command.
-    [['lockstep', '--endpoints', 'lease', 'pu'], ['put']],
-    [['lockstep', 'lease', 'grant', '--id', 'x', '--endpoints', 'y', '--i'], ['--id']],
-    [['lockstep', '--endpoints', '=', 'lease', 'pu'], ['put']],
-    // The word after an option without a value is.
-    [['lockstep', '--help', 'lease', 'gr'], ['grant']],
-    [
-      ['lockstep', '-w', ''],
-      ['simple', 'json', 'table'],
-    ],
-    [['lockstep', 'status', '--output', '=', 'j'], ['json']],
-    [
-      ['lockstep', 'status', '--output', '='],
-      ['simple', 'json', 'table'],
-    ],
-    [['lockstep', '--output', '=', 'json', 'stat'], ['status']],
-    [['lockstep', 'watch', 'a', '--filter', 'nod'], ['nodelete']],
-    [
-      ['lockstep', 'get', 'a', '--consistency', ''],
-      ['l', 's'],
-    ],
-    [['lockstep', 'get', 'a', '--limit', ''], []],
-    [
-      ['lockstep', 'completion', ''],
-      ['bash', 'zsh', 'fish'],
-    ],
-    [['lockstep', 'help', 'exit'], ['exit-codes']],
-    [['lockstep', 'help', 'comm'], ['commands']],
-    [['lockstep', 'serve', '--config', '/etc/passw'], ['/etc/passwd']],
-    [['lockstep', 'put', '--', '--'], []],
-  ];
-  const found = await completed(rows.map(([line]) => line));
-  for (const [at, [line, words]] of rows.entries()) {
-    const unique = [...new Set(found[at] ?? [])].filter((word) => !/passwd[^ ]/.test(word));
-    assert.deepEqual(unique, words, line.join(' '));
-  }
-  const [commands = []] = await completed([['lockstep', 'watch', 'a', '--', 'ech']]);
-  assert.ok(commands.includes('echo'));
-});
+test(
+  'the bash script completes commands, options, option values, files and programs',
+  withBash,
+  async () => {
+    const rows: readonly (readonly [line: readonly string[], words: readonly string[]])[] = [
+      [['lockstep', 'mo'], ['move-leader']],
+      [
+        ['lockstep', 'lease', ''],
+        ['grant', 'keep-alive', 'timetolive', 'list', 'revoke'],
+      ],
+      [['lockstep', 'lease', 'gr'], ['grant']],
+      [['lockstep', 'lease', 'grant', '10', '--i'], ['--id']],
+      [['lockstep', 'get', 'a', '--pre'], ['--prefix']],
+      [['lockstep', 'put', 'a', '--pre'], ['--prev-kv']],
+      [['lockstep', 'get', '--time'], ['--timeout']],
+      // The value of an option is not a command.
+      [['lockstep', '--endpoints', 'lease', 'pu'], ['put']],
+      [['lockstep', 'lease', 'grant', '--id', 'x', '--endpoints', 'y', '--i'], ['--id']],
+      [['lockstep', '--endpoints', '=', 'lease', 'pu'], ['put']],
+      // The word after an option without a value is.
+      [['lockstep', '--help', 'lease', 'gr'], ['grant']],
+      [
+        ['lockstep', '-w', ''],
+        ['simple', 'json', 'table'],
+      ],
+      [['lockstep', 'status', '--output', '=', 'j'], ['json']],
+      [
+        ['lockstep', 'status', '--output', '='],
+        ['simple', 'json', 'table'],
+      ],
+      [['lockstep', '--output', '=', 'json', 'stat'], ['status']],
+      [['lockstep', 'watch', 'a', '--filter', 'nod'], ['nodelete']],
+      [
+        ['lockstep', 'get', 'a', '--consistency', ''],
+        ['l', 's'],
+      ],
+      [['lockstep', 'get', 'a', '--limit', ''], []],
+      [
+        ['lockstep', 'completion', ''],
+        ['bash', 'zsh', 'fish'],
+      ],
+      [['lockstep', 'help', 'exit'], ['exit-codes']],
+      [['lockstep', 'help', 'comm'], ['commands']],
+      [['lockstep', 'serve', '--config', '/etc/passw'], ['/etc/passwd']],
+      [['lockstep', 'put', '--', '--'], []],
+    ];
+    const found = await completed(rows.map(([line]) => line));
+    for (const [at, [line, words]] of rows.entries()) {
+      const unique = [...new Set(found[at] ?? [])].filter((word) => !/passwd[^ ]/.test(word));
+      assert.deepEqual(unique, words, line.join(' '));
+    }
+    const [commands = []] = await completed([['lockstep', 'watch', 'a', '--', 'ech']]);
+    assert.ok(commands.includes('echo'));
+  },
+);
 
-test('the bash script completes every command and flag, including those that the short help omits', async () => {
-  const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)];
-  const commands = all(buildProgram(processIo).command);
-  const after = (word: string): Promise<string[][]> =>
-    completed(commands.map((command) => ['lockstep', ...pathOf(command), word]));
-  const [words, flags] = [await after(''), await after('--')];
-  const missing = commands.flatMap((command, at) => {
-    const offered = [...(words[at] ?? []), ...(flags[at] ?? [])];
-    const options = command.options.filter(({ hidden }) => !hidden).map(({ long = '' }) => long);
-    return [...command.commands.map((command) => command.name()), ...options, '--endpoints']
-      .filter((word) => !offered.includes(word))
-      .map((word) => [...pathOf(command), word].join(' '));
-  });
-  assert.deepEqual(missing, []);
-});
+test(
+  'the bash script completes every command and flag, including those that the short help omits',
+  withBash,
+  async () => {
+    const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)];
+    const commands = all(buildProgram(processIo).command);
+    const after = (word: string): Promise<string[][]> =>
+      completed(commands.map((command) => ['lockstep', ...pathOf(command), word]));
+    const [words, flags] = [await after(''), await after('--')];
+    const missing = commands.flatMap((command, at) => {
+      const offered = [...(words[at] ?? []), ...(flags[at] ?? [])];
+      const options = command.options.filter(({ hidden }) => !hidden).map(({ long = '' }) => long);
+      return [...command.commands.map((command) => command.name()), ...options, '--endpoints']
+        .filter((word) => !offered.includes(word))
+        .map((word) => [...pathOf(command), word].join(' '));
+    });
+    assert.deepEqual(missing, []);
+  },
+);
 
 test('the completion scripts contain all commands and options', async () => {
   const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)];
@@ -121,7 +128,7 @@ test('the completion scripts contain all commands and options', async () => {
   }
 });
 
-test('the completion scripts are valid in each installed shell', async () => {
+test('the completion scripts are valid in each installed shell', withBash, async () => {
   const installed = ['bash', 'zsh', 'fish'].filter(isInstalled);
   assert.ok(installed.includes('bash'));
   for (const shell of installed) {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { tmpdir } from 'node:os';
 import { type TestContext, test } from 'node:test';
 import { ended, spawnLockstep } from '../../test/support/built-command.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
@@ -138,7 +139,7 @@ test('watch -- CMD stops reading events while the command runs', async (t) => {
     '--',
     'sh',
     '-c',
-    `GATE=$(mktemp -u); mkfifo "$GATE"; echo "gate $GATE"; ${hold}; rm "$GATE"`,
+    `GATE="${tmpdir()}/gate-$$"; mkfifo "$GATE"; echo "gate $GATE"; ${hold}; rm "$GATE"`,
   );
   const { member } = running;
   member.put('a', 'first');
@@ -147,7 +148,7 @@ test('watch -- CMD stops reading events while the command runs', async (t) => {
   // More than the watch buffers.
   for (let count = 0; count < 20; count++) member.put('a', `${count}`.repeat(500_000));
   await stopped;
-  const gate = /gate (\S+)/.exec(running.output())?.[1] ?? '';
+  const gate = /gate (.+)/.exec(running.output())?.[1] ?? '';
   const { writeFile } = await import('node:fs/promises');
   await writeFile(gate, 'go on\n');
   await running.said(/at 22/);

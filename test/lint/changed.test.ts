@@ -10,6 +10,7 @@ import { sortTests } from '../runner/groups.ts';
 import { References } from '../runner/references.ts';
 import { batchesOf } from '../runner/schedule.ts';
 import { select } from '../runner/selection.ts';
+import { withPrograms } from '../support/programs.ts';
 import { files, read } from './sources.ts';
 
 const references = new References(files);
@@ -57,6 +58,8 @@ test('no change reaches no test', () => {
   assert.deepEqual(reach(), { tests: [], guesses: [] });
 });
 
+const withGit = withPrograms('git');
+
 function repository(t: TestContext) {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-changed-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
@@ -79,7 +82,7 @@ function repository(t: TestContext) {
   return { folder, git, commit };
 }
 
-test('changeIn compares with the commit at which the branch left main', (t) => {
+test('changeIn compares with the commit at which the branch left main', withGit, (t) => {
   const { folder, git, commit } = repository(t);
   assert.deepEqual(changeIn(folder).files, []);
   commit('second');
@@ -95,23 +98,27 @@ test('changeIn compares with the commit at which the branch left main', (t) => {
   assert.throws(() => changeIn(folder, 'nothing'), /git does not know the commit "nothing"/);
 });
 
-test('"changed" selects tests, and leaves those of real processes unless they changed', (t) => {
-  const { folder, git, commit } = repository(t);
-  for (const name of ['package.json', 'new.test.ts']) commit(name);
-  git('rm', '--quiet', 'package.json');
-  const own = ['client/a.test.ts', 'test/system/always/b.test.ts', 'test/system/c.test.ts'];
-  const { files: chosen, reasons } = select(folder, ['changed'], own, sortTests(own));
-  assert.deepEqual(chosen, ['client/a.test.ts']);
-  assert.match(
-    reasons.join('\n'),
-    /^1 file changed since .*\n.*\nthe change reaches 1 of 1 test files\n/,
-  );
-  assert.match(reasons.at(-1) ?? '', /skips: npm test -- always, npm test -- system$/);
-  assert.throws(
-    () => select(folder, ['changed', 'a', 'b'], own, sortTests(own)),
-    /takes one commit/,
-  );
-});
+test(
+  '"changed" selects tests, and leaves those of real processes unless they changed',
+  withGit,
+  (t) => {
+    const { folder, git, commit } = repository(t);
+    for (const name of ['package.json', 'new.test.ts']) commit(name);
+    git('rm', '--quiet', 'package.json');
+    const own = ['client/a.test.ts', 'test/system/always/b.test.ts', 'test/system/c.test.ts'];
+    const { files: chosen, reasons } = select(folder, ['changed'], own, sortTests(own));
+    assert.deepEqual(chosen, ['client/a.test.ts']);
+    assert.match(
+      reasons.join('\n'),
+      /^1 file changed since .*\n.*\nthe change reaches 1 of 1 test files\n/,
+    );
+    assert.match(reasons.at(-1) ?? '', /skips: npm test -- always, npm test -- system$/);
+    assert.throws(
+      () => select(folder, ['changed', 'a', 'b'], own, sortTests(own)),
+      /takes one commit/,
+    );
+  },
+);
 
 test('npm test explains an argument that selects nothing', () => {
   const run = fileURLToPath(new URL('../run.js', import.meta.url));

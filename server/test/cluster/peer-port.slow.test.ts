@@ -12,7 +12,7 @@ import { TestAuthority } from '../../../test/support/certificates.ts';
 import { freePortRun } from '../../../test/support/ports.ts';
 import { restoreBackup } from '../../src/backup/restore.ts';
 
-const limit = { timeout: 60_000, skip: process.platform !== 'linux' };
+const limit = { timeout: 60_000, skip: process.platform !== 'linux' && 'needs Linux' };
 
 async function scene(t: TestContext, isSecure: boolean) {
   const root = mkdtempSync(join(tmpdir(), 'lockstep-peer-port-'));

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { onLinux } from '../../../test/support/on-linux.ts';
+import { withLinuxPrograms } from '../../../test/support/programs.ts';
 
 const start = `
 import { standardOutput } from '@lockstep/server/process-output';
@@ -20,7 +20,7 @@ process.stdin.resume();
 
 const packageDirectory = fileURLToPath(new URL('../..', import.meta.url));
 
-const linux = onLinux('prlimit');
+const linux = withLinuxPrograms('prlimit');
 
 test('lines above the limit are dropped, and their number is reported when the reader continues', async (t) => {
   const child = spawn(process.execPath, ['--input-type=module', '--eval', writesMuch], {

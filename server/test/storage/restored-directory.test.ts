@@ -35,7 +35,7 @@ test('a restore writes into the given directory, even through a symbolic link', 
 });
 
 test('files that root restores or recovers belong to the owner of the directory', {
-  skip: process.getuid?.() !== 0,
+  skip: process.getuid?.() !== 0 && 'needs root',
 }, async (t) => {
   const { directory, file } = await savedState(t);
   const dataDir = join(directory, 'volume');

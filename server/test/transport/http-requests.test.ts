@@ -6,6 +6,7 @@ import test from 'node:test';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { connect, http, open, openApis } from '../../../test/support/apis.ts';
+import { withPrograms } from '../../../test/support/programs.ts';
 import { openPort } from '../../src/api/connections/start-apis.ts';
 
 /** As Java's HTTP client and `curl --http2` send it with each request. */
@@ -15,22 +16,28 @@ const offer = {
   'http2-settings': 'AAMAAABk',
 };
 
+const withCurl = withPrograms('curl');
+
 async function curl(...args: string[]): Promise<string> {
   return (await promisify(execFile)('curl', ['-sS', ...args])).stdout;
 }
 
-test('[W-59] a request that offers another protocol is served as usual, on every path', async (t) => {
-  const apis = await openApis(t);
-  const put = await http(apis, '/v1/kv/a', { method: 'PUT', body: 'one', headers: offer });
-  assert.deepEqual([put.status, put.json.header.revision], [200, 2]);
-  assert.equal((await http(apis, '/v1/kv/a', { headers: offer })).text, 'one');
-  const range = { method: 'POST', body: '{"key":"a"}', headers: offer };
-  assert.equal((await http(apis, '/v1/kv.range', range)).json.kvs[0].value, 'one');
-  const gateway = { method: 'POST', body: '{"key":"YQ=="}', headers: offer };
-  assert.equal((await http(apis, '/v3/kv/range', gateway)).json.kvs[0].value, 'b25l');
-  assert.equal((await http(apis, '/health', { headers: offer })).status, 200);
-  assert.equal(await curl('--http2', `${apis.url}/v1/kv/a`), 'one');
-});
+test(
+  '[W-59] a request that offers another protocol is served as usual, on every path',
+  withCurl,
+  async (t) => {
+    const apis = await openApis(t);
+    const put = await http(apis, '/v1/kv/a', { method: 'PUT', body: 'one', headers: offer });
+    assert.deepEqual([put.status, put.json.header.revision], [200, 2]);
+    assert.equal((await http(apis, '/v1/kv/a', { headers: offer })).text, 'one');
+    const range = { method: 'POST', body: '{"key":"a"}', headers: offer };
+    assert.equal((await http(apis, '/v1/kv.range', range)).json.kvs[0].value, 'one');
+    const gateway = { method: 'POST', body: '{"key":"YQ=="}', headers: offer };
+    assert.equal((await http(apis, '/v3/kv/range', gateway)).json.kvs[0].value, 'b25l');
+    assert.equal((await http(apis, '/health', { headers: offer })).status, 200);
+    assert.equal(await curl('--http2', `${apis.url}/v1/kv/a`), 'one');
+  },
+);
 
 test('[W-59] the connection serves further requests after an offer of another protocol', async (t) => {
   const apis = await openApis(t);
@@ -47,7 +54,7 @@ test('[W-59] the connection serves further requests after an offer of another pr
   await (await connect(t, apis)).roundTrip();
 });
 
-test('a request that offers another protocol waits until the APIs open', async (t) => {
+test('a request that offers another protocol waits until the APIs open', withCurl, async (t) => {
   const port = await openPort('127.0.0.1:0');
   const held = once(port.server, 'request');
   const answer = curl('--http2', '-X', 'PUT', '-d', '1', `http://${port.address}/v1/kv/a`);
@@ -57,16 +64,23 @@ test('a request that offers another protocol waits until the APIs open', async (
   assert.equal(store.revision, 2);
 });
 
-test('[W-59] a request target may be an absolute URL, whose host replaces the Host header', async (t) => {
-  const apis = await openApis(t);
-  await http(apis, '/v1/kv/a', { method: 'PUT', body: 'one' });
-  assert.equal(await curl('-x', apis.url, `${apis.url}/v1/kv/a`), 'one');
-  assert.equal((await http(apis, 'HTTP://user@localhost/version')).status, 200);
-  const foreign = await http(apis, 'http://evil.example/v1/kv/a');
-  assert.deepEqual([foreign.status, foreign.json.error.data.code], [403, 'forbidden_origin']);
-  const status = await apis.apis.openStatusPort('127.0.0.1:0');
-  assert.match(await curl('-x', `http://${status}`, `http://${status}/health`), /"health":"true"/);
-});
+test(
+  '[W-59] a request target may be an absolute URL, whose host replaces the Host header',
+  withCurl,
+  async (t) => {
+    const apis = await openApis(t);
+    await http(apis, '/v1/kv/a', { method: 'PUT', body: 'one' });
+    assert.equal(await curl('-x', apis.url, `${apis.url}/v1/kv/a`), 'one');
+    assert.equal((await http(apis, 'HTTP://user@localhost/version')).status, 200);
+    const foreign = await http(apis, 'http://evil.example/v1/kv/a');
+    assert.deepEqual([foreign.status, foreign.json.error.data.code], [403, 'forbidden_origin']);
+    const status = await apis.apis.openStatusPort('127.0.0.1:0');
+    assert.match(
+      await curl('-x', `http://${status}`, `http://${status}/health`),
+      /"health":"true"/,
+    );
+  },
+);
 
 test('[W-51] a plus sign in a query is a space, and in a path a plus sign', async (t) => {
   const apis = await openApis(t);
@@ -103,16 +117,20 @@ test('[W-55] a JSON body must be UTF-8, and may begin with a byte order mark', a
   assert.equal(gateway.json.count, '1');
 });
 
-test('[W-55] a form or a compressed body is refused, because it would be stored as it is', async (t) => {
-  const apis = await openApis(t);
-  const url = `${apis.url}/v1/kv/a`;
-  assert.match(await curl('-X', 'PUT', '-F', 'value=one', url), /"unsupported_media_type".*/);
-  const headers = { 'content-encoding': 'gzip' };
-  const packed = await http(apis, '/v1/kv/a', { method: 'PUT', body: gzipSync('one'), headers });
-  assert.equal(packed.status, 415);
-  assert.match(packed.json.error.message, /"gzip" is not supported; send the body unencoded/);
-  assert.equal(apis.store.revision, 1);
-  const plain = { 'content-encoding': 'identity', 'content-type': 'text/plain' };
-  const put = await http(apis, '/v1/kv/a', { method: 'PUT', body: 'one', headers: plain });
-  assert.equal(put.status, 200);
-});
+test(
+  '[W-55] a form or a compressed body is refused, because it would be stored as it is',
+  withCurl,
+  async (t) => {
+    const apis = await openApis(t);
+    const url = `${apis.url}/v1/kv/a`;
+    assert.match(await curl('-X', 'PUT', '-F', 'value=one', url), /"unsupported_media_type".*/);
+    const headers = { 'content-encoding': 'gzip' };
+    const packed = await http(apis, '/v1/kv/a', { method: 'PUT', body: gzipSync('one'), headers });
+    assert.equal(packed.status, 415);
+    assert.match(packed.json.error.message, /"gzip" is not supported; send the body unencoded/);
+    assert.equal(apis.store.revision, 1);
+    const plain = { 'content-encoding': 'identity', 'content-type': 'text/plain' };
+    const put = await http(apis, '/v1/kv/a', { method: 'PUT', body: 'one', headers: plain });
+    assert.equal(put.status, 200);
+  },
+);

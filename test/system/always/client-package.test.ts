@@ -9,6 +9,7 @@ import { build } from 'esbuild';
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { projectWithPacked, run } from '../../support/installed-package.ts';
+import { withPrograms } from '../../support/programs.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const client = join(root, 'client');
@@ -64,9 +65,12 @@ describe('the client as a package', { concurrency: 2 }, () => {
     );
   });
 
-  test('the packed tarball has types and runs in plain Node outside the repository', async () => {
-    const project = await projectWithPacked(['client']);
-    const program = `
+  test(
+    'the packed tarball has types and runs in plain Node outside the repository',
+    withPrograms('tar', 'gzip'),
+    async () => {
+      const project = await projectWithPacked(['client']);
+      const program = `
 import { type Bytes, Client, codecs, compare, LiveCache, op, Session, Space } from '@lockstep/client';
 const client: Client = new Client({ endpoints: '127.0.0.1:1', callTimeoutMs: 50 });
 const users = new Space(client, 'users/', codecs.json<{ name: string }>());
@@ -85,16 +89,17 @@ async function types(): Promise<string | undefined> {
 console.log(typeof types, await client.get('a').catch((error: Error) => error.name));
 await client.close();
 `;
-    writeFileSync(join(project, 'program.ts'), program);
-    const compiler = join(root, 'node_modules', '.bin', 'tsc');
-    // Use only the libraries of a new project: the types of the client must reference all others.
-    const options =
-      '--module nodenext --target es2022 --lib es2022,dom --strict --exactOptionalPropertyTypes';
-    await run(compiler, [...options.split(' '), '--types', '', 'program.ts'], { cwd: project });
-    assert.doesNotMatch(readFileSync(join(project, 'program.js'), 'utf8'), /: Client/);
-    const { stdout } = await run(process.execPath, ['program.js'], { cwd: project });
-    assert.equal(stdout, 'function UnavailableError\n');
-    const page = await bundled("export { Client } from '@lockstep/client';", project);
-    assert.ok(page.gzip < bundleBytesMax);
-  });
+      writeFileSync(join(project, 'program.ts'), program);
+      const compiler = join(root, 'node_modules', '.bin', 'tsc');
+      // Use only the libraries of a new project: the types of the client must reference all others.
+      const options =
+        '--module nodenext --target es2022 --lib es2022,dom --strict --exactOptionalPropertyTypes';
+      await run(compiler, [...options.split(' '), '--types', '', 'program.ts'], { cwd: project });
+      assert.doesNotMatch(readFileSync(join(project, 'program.js'), 'utf8'), /: Client/);
+      const { stdout } = await run(process.execPath, ['program.js'], { cwd: project });
+      assert.equal(stdout, 'function UnavailableError\n');
+      const page = await bundled("export { Client } from '@lockstep/client';", project);
+      assert.ok(page.gzip < bundleBytesMax);
+    },
+  );
 });

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { Client, LockstepError, Maintenance } from '@lockstep/client';
 import { lockstep, until } from '../../support/processes.ts';
+import { withLinuxPrograms } from '../../support/programs.ts';
 import {
   MemberProcess,
   planMembers,
@@ -13,12 +14,13 @@ import { smallDisk } from '../support/small-disk.ts';
 
 const value = 'v'.repeat(4 * 1024);
 const writesMax = 5_000;
+const linux = withLinuxPrograms('prlimit');
 
 describe('a member whose disk another program has filled stops with an error, and loses nothing when it restarts with free space', {
   concurrency: 2,
 }, () => {
-  test('when the log cannot grow', (t) => fullDisk(t, ['--wal-segment-bytes', '1048576']));
-  test('when a snapshot cannot be written', (t) => fullDisk(t, smallFiles));
+  test('when the log cannot grow', linux, (t) => fullDisk(t, ['--wal-segment-bytes', '1048576']));
+  test('when a snapshot cannot be written', linux, (t) => fullDisk(t, smallFiles));
 });
 
 async function fullDisk(t: TestContext, flags: readonly string[]): Promise<void> {

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { run, write } from '../../support/installed-package.ts';
-import { onLinux } from '../../support/on-linux.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
+import { withLinuxPrograms, withPrograms } from '../../support/programs.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -29,7 +29,7 @@ async function merge(...directories: readonly string[]): Promise<string> {
   return output;
 }
 
-test('a release tag must match the package version', async () => {
+test('a release tag must match the package version', withPrograms('bash'), async () => {
   await script('check-tag.sh', `v${version}`);
   for (const tag of [version, `v${version}-rc.1`, 'v0.0.1']) {
     await assert.rejects(script('check-tag.sh', tag), {
@@ -41,7 +41,7 @@ test('a release tag must match the package version', async () => {
 
 test(
   'a merged release has the packages of both architectures, and a checksum for each file',
-  onLinux('GNU coreutils'),
+  withLinuxPrograms('bash', 'sha256sum'),
   async () => {
     const cwd = await merge(await releaseFor('x64'), await releaseFor('arm64'));
     const { stdout } = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd });
@@ -52,7 +52,7 @@ test(
 
 test(
   'a merge rejects a damaged file, and builds with different dependencies',
-  onLinux('GNU coreutils'),
+  withLinuxPrograms('bash', 'sha256sum'),
   async () => {
     const [x64, damaged] = [await releaseFor('x64'), await releaseFor('arm64')];
     write(damaged, { 'arm64.deb': '' });

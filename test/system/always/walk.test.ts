@@ -6,7 +6,8 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { limits } from '@lockstep/client/protocol';
 import { freePortRun } from '../../support/ports.ts';
-import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { withPrograms } from '../../support/programs.ts';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 
@@ -50,6 +51,8 @@ class Tool {
   }
 }
 
+const withCurl = withPrograms('curl');
+
 function curl(...args: readonly string[]): Promise<string> {
   return new Tool('curl', ['--silent', '--show-error', ...args]).done();
 }
@@ -83,14 +86,14 @@ describe('the commands of the documentation, with one member', { concurrency: 2 
     assert.match(health.stdout, /is healthy/);
   });
 
-  test('curl writes and reads a key', async () => {
+  test('curl writes and reads a key', withCurl, async () => {
     const put = await curl('-X', 'PUT', `http://${address}/v1/kv/a`, '-d', '1');
     assert.match(put, /"revision":\d+/);
     assert.equal(await curl(`http://${address}/v1/kv/a`), '1');
     assert.match(await curl(`http://${address}/v1/kv.range`, '-d', '{"key":"a"}'), /"value":"1"/);
   });
 
-  test('curl -N shows the put of another client', async () => {
+  test('curl -N shows the put of another client', withCurl, async () => {
     const watch = new Tool('curl', ['-N', '-s', `http://${address}/v1/watch?prefix=sse/`]);
     try {
       await watch.said(/^id: ?\d+/m);
@@ -105,7 +108,7 @@ describe('the commands of the documentation, with one member', { concurrency: 2 
     const watch = new Program(['watch', '--prefix', 'cli/', ...to]);
     // The command prints nothing before the first event, so the test repeats the put.
     await until('the output shows a put', async () => {
-      await curl('-X', 'PUT', `http://${address}/v1/kv/cli/a`, '-d', 'seen');
+      await http(address, '/v1/kv/cli/a', { method: 'PUT', body: 'seen' });
       return watch.stdout.includes('PUT\ncli/a\nseen\n');
     });
     watch.kill('SIGINT');
@@ -121,7 +124,7 @@ describe('the commands of the documentation, with one member', { concurrency: 2 
     const watcher = new Tool(process.execPath, ['--input-type=module', '--eval', source]);
     try {
       await until('the output shows a put', async () => {
-        await curl('-X', 'PUT', `http://${address}/v1/kv/config/b`, '-d', 'two');
+        await http(address, '/v1/kv/config/b', { method: 'PUT', body: 'two' });
         return /^\d+ put config\/b two$/m.test(watcher.stdout);
       });
     } finally {
@@ -129,28 +132,32 @@ describe('the commands of the documentation, with one member', { concurrency: 2 
     }
   });
 
-  test('the CLI and the HTTP API reject an empty key', async () => {
+  test('the CLI and the HTTP API reject an empty key', withCurl, async () => {
     const put = await lockstep(['put', '', 'x', ...to]);
     assert.equal(put.code, 1);
     assert.match(put.stderr, /^lockstep: .*key is (not provided|empty)/);
     assert.match(await curl('-X', 'PUT', `http://${address}/v1/kv/`, '-d', '1'), /"empty_key"/);
   });
 
-  test('the CLI and the HTTP API reject an oversized request, and the member keeps running', async () => {
-    const input = 'v'.repeat(limits.requestBytesMax + 1);
-    const put = await lockstep(['put', 'large', ...to], { input });
-    assert.equal(put.code, 1);
-    assert.match(put.stderr, /^lockstep: .*1572870 bytes, but the limit is 1572864/);
-    const key = 'k'.repeat(limits.keyBytesMax + 1);
-    const keyed = await lockstep(['put', key, 'x', ...to]);
-    assert.equal(keyed.code, 1);
-    assert.match(keyed.stderr, /key.*too large|65,?536/);
-    const over = ['--write-out', '\n%{http_code}', '--data-binary', '@-', '-X', 'PUT'];
-    const url = `http://${address}/v1/kv/large`;
-    const answer = await new Tool('curl', ['-s', ...over, url], input).done();
-    assert.match(answer, /"request_too_large"[\s\S]*\n413$/);
-    assert.match(await curl(url), /not_found|no such key/);
-  });
+  test(
+    'the CLI and the HTTP API reject an oversized request, and the member keeps running',
+    withCurl,
+    async () => {
+      const input = 'v'.repeat(limits.requestBytesMax + 1);
+      const put = await lockstep(['put', 'large', ...to], { input });
+      assert.equal(put.code, 1);
+      assert.match(put.stderr, /^lockstep: .*1572870 bytes, but the limit is 1572864/);
+      const key = 'k'.repeat(limits.keyBytesMax + 1);
+      const keyed = await lockstep(['put', key, 'x', ...to]);
+      assert.equal(keyed.code, 1);
+      assert.match(keyed.stderr, /key.*too large|65,?536/);
+      const over = ['--write-out', '\n%{http_code}', '--data-binary', '@-', '-X', 'PUT'];
+      const url = `http://${address}/v1/kv/large`;
+      const answer = await new Tool('curl', ['-s', ...over, url], input).done();
+      assert.match(answer, /"request_too_large"[\s\S]*\n413$/);
+      assert.match(await curl(url), /not_found|no such key/);
+    },
+  );
 
   test('the CLI exits with 2 and suggests a next step when no member answers', async () => {
     const unused = `127.0.0.1:${await freePortRun(1)}`;

@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { isInstalled } from '../../../support/programs.ts';
 import { unshareOptions } from '../../chaos/namespaces.ts';
 import { mountCgroups } from './container.ts';
 
@@ -21,10 +22,6 @@ const probe = `${mountCgroups}
   mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work probe root
   ip link add name probe type bridge
   ip link add name port master probe type veth`;
-
-export function isInstalled(program: string): boolean {
-  return spawnSync('/bin/sh', ['-c', `command -v ${program}`]).status === 0;
-}
 
 /** Returns the reason this machine cannot run containers, if any. */
 export function whyNoContainers(): string | undefined {

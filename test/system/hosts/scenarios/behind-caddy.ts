@@ -1,7 +1,7 @@
 /** The manual's recipe for a balancer that asks by HTTP. */
 import assert from 'node:assert/strict';
+import { isInstalled } from '../../../support/programs.ts';
 import { Requests } from '../balancer.ts';
-import { isInstalled } from '../container/requirements.ts';
 import { setUpWithOutsideStore } from '../init-and-join.ts';
 import { healthPortOptions } from '../manual.ts';
 import { outside } from '../network.ts';

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { existsSync, utimesSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
+import { withLinuxPrograms } from '../../../../../test/support/programs.ts';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { LinuxHost } from './linux-host.ts';
 import { needrestartSource } from './needrestart.ts';
-
-const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
 
 /** A host that has booted an hour ago. */
 function debian(t: TestContext) {
@@ -84,18 +83,28 @@ test('a needrestart that says nothing proves nothing, and is asked again later',
   assert.deepEqual([await ask(), root.callsOf('needrestart').length], ['no', 2]);
 });
 
-test('only an installation that succeeds restarts the services', onLinux, async (t) => {
-  const { root, system } = debian(t);
-  root.program('needrestart', `touch ${root.path}/restarted; exit 1`);
-  for (const code of [3, 0]) {
-    const options = { stateDirectory: `${root.path}/state`, install: `command:exit ${code}` };
-    const facts = { id: 'a', group: 'web', grant: `${code}`, reason: '', packages: ['libssl3=2'] };
-    const result = await new LinuxHost({ ...system, ...options }).installer?.install(
-      facts,
-      t.signal,
-    );
-    const isDone = code === 0;
-    assert.deepEqual([result?.isDone, existsSync(`${root.path}/restarted`)], [isDone, isDone]);
-  }
-  assert.deepEqual(root.callsOf('needrestart'), ['-l -r a']);
-});
+test(
+  'only an installation that succeeds restarts the services',
+  withLinuxPrograms('printenv'),
+  async (t) => {
+    const { root, system } = debian(t);
+    root.program('needrestart', `touch ${root.path}/restarted; exit 1`);
+    for (const code of [3, 0]) {
+      const options = { stateDirectory: `${root.path}/state`, install: `command:exit ${code}` };
+      const facts = {
+        id: 'a',
+        group: 'web',
+        grant: `${code}`,
+        reason: '',
+        packages: ['libssl3=2'],
+      };
+      const result = await new LinuxHost({ ...system, ...options }).installer?.install(
+        facts,
+        t.signal,
+      );
+      const isDone = code === 0;
+      assert.deepEqual([result?.isDone, existsSync(`${root.path}/restarted`)], [isDone, isDone]);
+    }
+    assert.deepEqual(root.callsOf('needrestart'), ['-l -r a']);
+  },
+);

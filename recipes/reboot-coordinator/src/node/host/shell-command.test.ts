@@ -64,7 +64,9 @@ test('runShell returns only the first and the last 4 KiB of the output', async (
 });
 
 test('failureOf keeps the error that follows a long banner', async () => {
-  const banner = 'yes Checking if system is running on battery is skipped. | head -n 30';
+  const banner = Array(30)
+    .fill('echo Checking if system is running on battery is skipped.')
+    .join(';');
   const why = failureOf(await runShell(`${banner}; echo E: broken packages; exit 1`, patient));
   assert.match(why, /^exit code 1: ….{300,400}E: broken packages$/);
 });
