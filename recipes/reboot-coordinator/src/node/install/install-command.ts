@@ -29,9 +29,9 @@ export function installCommand(line: string, env: NodeJS.ProcessEnv): PackageSys
       return { packages: [], fault };
     },
     // Pass the command through the environment, because systemd-run would expand the variables in
-    // an argument.
+    // an argument. Without the exit, a missing printenv would look like a successful installation.
     installation: async () => ({
-      words: ['sh', '-c', 'eval "`printenv LOCKSTEP_INSTALL`"'],
+      words: ['sh', '-c', 'eval "`printenv LOCKSTEP_INSTALL || echo exit 127`"'],
       env: { LOCKSTEP_PHASE: 'install', LOCKSTEP_INSTALL: line },
     }),
     resultOf: async (end) =>

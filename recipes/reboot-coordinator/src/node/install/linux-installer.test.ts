@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { type TestContext, test } from 'node:test';
+import { withLinuxPrograms } from '../../../../../test/support/programs.ts';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { LinuxHost } from '../host/linux-host.ts';
 import { installCommand } from './install-command.ts';
@@ -14,6 +15,7 @@ const versions = {
   installedAmong: async () => [],
 };
 const onLinux = { skip: process.platform !== 'linux' && 'the agent needs Linux' };
+const withPrintenv = withLinuxPrograms('printenv');
 
 /** Returns the installer of an agent that has just started in this boot. */
 function installerOf(root: FakeRoot, line: string, boot = 'boot-1') {
@@ -40,9 +42,16 @@ test('a command lists packages, and other output is a fault', async (t: TestCont
   assert.match((await pending('exit 3')).fault ?? '', /exit code 3/);
 });
 
+test('an installation fails if its command cannot be read', onLinux, async (t) => {
+  const root = new FakeRoot(t);
+  root.program('printenv', 'echo printenv: not found >&2; exit 127');
+  const result = await installerOf(root, 'true').install(facts, t.signal);
+  assert.match(JSON.stringify(result), /"isDone":false.*exit code 127: printenv: not found/);
+});
+
 test(
   'an installation outlives its agent, and the next agent gets its result',
-  onLinux,
+  withPrintenv,
   async (t) => {
     const root = new FakeRoot(t);
     root.pipe('gate');
@@ -61,7 +70,7 @@ test(
 
 test(
   'an installation that a boot has interrupted runs again, and one that was killed does not',
-  onLinux,
+  withPrintenv,
   async (t) => {
     const root = new FakeRoot(t);
     const line = 'echo >>runs; test -e booted || kill -9 $PPID';
