@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { lockstep, type Outcome } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/fake-member.ts';
+import { harmless } from '../../test/support/machine-guard.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 interface Started {
@@ -80,7 +81,7 @@ for (const [given, advised] of [
     const [, words = ''] =
       /validation failed.*to revert it as well: lockstep (.*?)$/ms.exec(stderr) ?? [];
     assert.equal(words, `revert shop/${advised} --change ${revision + 1}-${revision + 3}`, stderr);
-    await run(...words.split(' '), '--yes');
+    await run(...harmless(words).split(' '), '--yes');
     assertPrints(await run('get', 'shop/', '--prefix'), 'shop/app/db/host\nold\n');
     assertPrints(await run('get', schema), `${schema}\n${requiring('host')}\n`);
   });

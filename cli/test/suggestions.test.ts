@@ -15,6 +15,7 @@ import {
 } from '../../test/lint/suggested-commands.ts';
 import { openApis } from '../../test/support/apis.ts';
 import { type CommandOptions, lockstep } from '../../test/support/command.ts';
+import { hazardIn } from '../../test/support/machine-guard.ts';
 import { processIo } from '../src/framework/io.ts';
 import { buildProgram } from '../src/program.ts';
 
@@ -88,7 +89,7 @@ test('help text may omit arguments, but messages may not', async () => {
  * tests of their own.
  */
 const needsMore =
-  /^lockstep (serve|dev|watch|files|import|export|completion|get .*--watch|member (init|invite|join|writes|recover|add|update|promote|replace|remove)|snapshot|reboot (serve|agent |confirm|init|join|run))|--cacert|--notify/;
+  /^lockstep (serve|dev|watch|files|import|export|completion|get .*--watch|member (writes|recover|add|update|promote|replace|remove)|snapshot|reboot (serve|agent |confirm|init))|--cacert|--notify/;
 
 /** Every name in a command is `x`: a key, a user, a role, a group and a host of the store. */
 async function startStore(t: TestContext, line: string): Promise<CommandOptions> {
@@ -117,12 +118,15 @@ test('every command that a message suggests runs', async (t) => {
     ({ kind, line }) => kind === 'message' && !needsMore.test(line),
   );
   const lines = new Set(
-    messages.map(({ line }) =>
-      line
-        .replace(/(?<=--change )\S+/, '2')
-        .replace(/(?<=--rev )\S+|REVISION|LIMIT|SECONDS/g, '1')
-        .replace(placeholders, 'x'),
-    ),
+    messages
+      .map(({ line }) =>
+        line
+          .replace(/(?<= -- ).*/, 'true')
+          .replace(/(?<=--change )\S+/, '2')
+          .replace(/(?<=--rev )\S+|REVISION|LIMIT|SECONDS/g, '1')
+          .replace(placeholders, 'x'),
+      )
+      .filter((line) => hazardIn(line) === undefined),
   );
   assert.ok(lines.size > 30, `${lines.size} commands`);
   const failed: Record<string, string> = {};

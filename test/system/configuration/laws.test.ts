@@ -9,6 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { startGateways } from '../../support/gateways.ts';
+import { harmless } from '../../support/machine-guard.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
 import { Folders } from './folders.ts';
@@ -200,7 +201,7 @@ const laws: Record<string, Law> = {
         /to undo: lockstep (.*)/.exec(await folders.import({ a: later }, prefix, '--delete')) ?? [];
       if (undo === undefined) return;
       await folders.import({ pin: '1234' }, prefix);
-      await folders.succeed(...undo.split(' '), '--yes');
+      await folders.succeed(...harmless(undo).split(' '), '--yes');
       assert.deepEqual(await folders.document(prefix), { a: earlier, pin: '1234' });
     }),
 

@@ -8,6 +8,7 @@ import { test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { variablesIn } from '../../../cli/src/setup/env-file.ts';
 import { browserPath, noBrowser } from '../../support/browser.ts';
+import { harmless } from '../../support/machine-guard.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { blocksOf } from '../manual/blocks.ts';
@@ -40,7 +41,10 @@ test('the production guide opens the console without a certificate warning, dire
   const { code } = blocksOf('docs/operate/production.md').find((block) =>
     block.code.startsWith('# On your laptop'),
   );
-  execFileSync('sh', ['-ec', code.replace(/^scp \S+/m, `cp ${host.paths.ca}`)], { cwd: home, env });
+  execFileSync('sh', ['-ec', harmless(code.replace(/^scp \S+/m, `cp ${host.paths.ca}`))], {
+    cwd: home,
+    env,
+  });
   const browser = await launch();
   for (const address of [url, `https://localhost:${(tunnel.address() as AddressInfo).port}/`]) {
     const page = await browser.newPage();

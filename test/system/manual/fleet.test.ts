@@ -2,6 +2,7 @@
  * Follows the first page on reboots with real agents and HAProxy, and compares the outputs that it
  * shows.
  */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -12,6 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { localAccess } from '../../../cli/src/reboots/setup/local-credentials.ts';
 import { lockstep } from '../../support/command.ts';
 import { write } from '../../support/installed-package.ts';
+import { harmless } from '../../support/machine-guard.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { http, until } from '../../support/processes.ts';
 import { SetupHost } from '../support/setup-host.ts';
@@ -45,7 +47,9 @@ test('the first page on reboots leads to a fleet, and shows what its commands pr
   const first = servers[0].host;
   const type = async (line: string): Promise<string> => {
     const env = localAccess(first.paths)?.variables ?? {};
-    const { exitCode, stdout, stderr } = await lockstep(line.trim().split(' ').slice(1), { env });
+    const { exitCode, stdout, stderr } = await lockstep(harmless(line).trim().split(' ').slice(1), {
+      env,
+    });
     assert.equal(exitCode, 0, stderr);
     return String(stdout)
       .replaceAll(release(), '6.1.0-31-amd64')

@@ -9,6 +9,7 @@ import { processIo } from '../../../cli/src/framework/io.ts';
 import { buildProgram } from '../../../cli/src/program.ts';
 import { lockstepScript } from '../../support/built-command.ts';
 import { lockstep } from '../../support/command.ts';
+import { hazardIn } from '../../support/machine-guard.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { http, Program, temporaryDirectory, until } from '../../support/processes.ts';
 
@@ -27,19 +28,6 @@ const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] =
   [/^lockstep reboot status --watch/, /the fleet: /],
   [/^lockstep reboot history --follow/, /"kind":"group set"/],
   [/^lockstep reboot agent (?!.*--dry-run)/, /started on .*authentication is disabled/s],
-];
-
-/**
- * These would change the services, the store or the boot loader of the machine. Their tests give
- * them a folder.
- */
-const changeTheMachine = [
-  'member init',
-  'member invite',
-  'member join',
-  'reboot end-trial-boots',
-  'reboot run',
-  'reboot nginx',
 ];
 
 const stoppedMember = [
@@ -101,7 +89,11 @@ describe('the examples of the help texts', () => {
    */
   let etcd: Program;
   let etcdPort = 0;
+  /** The next of the ports that replace other hosts in the examples. Nothing listens on them. */
+  let unusedPort = 0;
   let endpoints: readonly string[] = [];
+  /** Commands with an example that must not run on this machine. */
+  const withheld = new Set<string>();
 
   /**
    * Runs a line in a shell with `lockstep` on its PATH and the cluster as the default endpoints.
@@ -135,6 +127,7 @@ describe('the examples of the help texts', () => {
       const answers = await Promise.all(endpoints.map((at) => http(at, '/readyz')));
       return answers.every(({ status }) => status === 200);
     });
+    unusedPort = await freePortRun(8);
     etcdPort = await freePortRun(2);
     const other = `127.0.0.1:${etcdPort}`;
     etcd = new Program(['serve', '--listen', other, '--data-dir', 'etcd'], {
@@ -172,7 +165,7 @@ describe('the examples of the help texts', () => {
         [...(fixtures[one] ?? []), ...shown.get(one)].map((line) => [one, line] as const),
       )) {
         // Some examples belong to several commands.
-        if (typed.has(line) || changeTheMachine.includes(command)) continue;
+        if (typed.has(line)) continue;
         typed.add(line);
         await type(command, line);
       }
@@ -184,6 +177,16 @@ describe('the examples of the help texts', () => {
     );
     // Erasing compacts the store, and other examples name early revisions.
     await Promise.all([typeAll(apart), typeAll([...others, 'erase'])]);
+    // Their own tests give these commands a directory in place of the root.
+    assert.deepEqual([...withheld].sort(), [
+      'member init',
+      'member invite',
+      'member join',
+      'reboot end-trial-boots',
+      'reboot join',
+      'reboot nginx',
+      'reboot run',
+    ]);
   });
 
   /** Runs a line without shell syntax in this process, which is ten times as fast. */
@@ -198,9 +201,6 @@ describe('the examples of the help texts', () => {
     if (command === 'member promote') return assert.match(stderr, /unknown member "d"/);
     // No example starts a second agent for the same host.
     if (command === 'reboot confirm') return assert.match(stderr, /no other machine claims to be/);
-    // No example has written a token. The setup tests cover this command.
-    if (command === 'reboot join')
-      return assert.match(stderr, /expected a join token .* or a file/);
     // The cluster is younger than the time of this example.
     if (/^lockstep revert .*--at/.test(line)) {
       assert.match(stderr, /^lockstep: no matching keys existed at that time.*\n$/);
@@ -232,7 +232,10 @@ describe('the examples of the help texts', () => {
     }
     const shown = example
       .replace('http://127.0.0.1:3333', `http://127.0.0.1:${fleetLockPort}`)
-      .replace('127.0.0.1:4379', `127.0.0.1:${etcdPort}`);
+      .replace('127.0.0.1:4379', `127.0.0.1:${etcdPort}`)
+      .replaceAll('10.0.0.', '127.0.0.')
+      .replaceAll(/chat\.example|etcd-\d:2379/g, () => `127.0.0.1:${unusedPort++}`);
+    if (hazardIn(shown) !== undefined) return void withheld.add(command);
     const startedOutput = longRunning.find(([pattern]) => pattern.test(shown))?.[1];
     // Relative paths need the shell's working directory.
     const isPlain = /^lockstep (?!.* import )[\w /',.:-]+$/.test(shown);

@@ -4,6 +4,7 @@ import type { TestContext } from 'node:test';
 import { memberUnit } from '../../../cli/src/setup/systemd-host.ts';
 import { read, root } from '../../lint/sources.ts';
 import { lockstepScript } from '../../support/built-command.ts';
+import { harmless } from '../../support/machine-guard.ts';
 import { SetupHost } from '../support/setup-host.ts';
 import { Running } from './shell.ts';
 
@@ -87,7 +88,11 @@ export class Machine {
       HOME: this.folder,
       LOCKSTEP_WAL_SEGMENT_BYTES: '1048576',
     };
-    const running = new Running(code, this.folder, variables);
+    const running = new Running(
+      harmless(code, { stubbed: Object.keys(standIns) }),
+      this.folder,
+      variables,
+    );
     this.#t.after(() => running.stop('SIGKILL'));
     return running;
   }

@@ -4,21 +4,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { lockstepScript } from '../../support/built-command.ts';
+import { harmless } from '../../support/machine-guard.ts';
 import { freePortRun } from '../../support/ports.ts';
 import { temporaryDirectory, until } from '../../support/processes.ts';
 
 export type Variables = Readonly<Record<string, string>>;
-
-/** Commands that must not run on the machine of a developer. */
-const refused: readonly (readonly [pattern: RegExp, why: string])[] = [
-  [/\b(?!127\.|0\.0\.0\.0)\d+\.\d+\.\d+\.\d+\b/, 'names another host'],
-  [/(?<!--allow-origin )https?:\/\/(?!127\.0\.0\.1|localhost)/, 'names another host'],
-  [/reboot agent (?!.*--dry-run)/, 'could reboot this host'],
-  [
-    /^\s*(sudo|systemctl|apt|apt-get|npm|git|docker|kubectl|reboot|kill)\b/m,
-    'changes this machine',
-  ],
-];
 
 /** Addresses of the manual at which a member, a gateway, an etcd or a statistics page listens. */
 const addresses = /\b(127\.0\.0\.1|localhost|10\.0\.0\.\d|etcd-\d):(2379|2380|2479|3333|8404)\b/g;
@@ -106,10 +96,7 @@ export class Shell {
   }
 
   #spawn(code: string, variables: Variables): Running {
-    const typed = this.translate(code);
-    const commands = typed.replace(/^exec /, '');
-    const why = refused.find(([pattern]) => pattern.test(commands))?.[1];
-    assert.equal(why, undefined, `the command ${why}:\n${typed}`);
+    const typed = harmless(this.translate(code));
     const env = { ...this.#variables };
     for (const [name, value] of Object.entries(variables)) env[name] = this.translate(value);
     const running = new Running(typed, this.folder, env);

@@ -9,6 +9,7 @@ import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { Auth, KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { TestAuthority } from '../../support/certificates.ts';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
+import { harmless } from '../../support/machine-guard.ts';
 import { freePorts } from '../../support/ports.ts';
 import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
@@ -41,7 +42,7 @@ describe('a migration', { skip }, () => {
     const cluster = await startCluster(t, 3);
     const [theirs, ours] = [clientOf(t, [etcd.address]), clientOf(t, cluster.endpoints)];
     const type = (line: string): Program => {
-      const args = line.replace('10.0.0.5:2379', etcd.address).split(' ').slice(1);
+      const args = harmless(line.replace('10.0.0.5:2379', etcd.address)).split(' ').slice(1);
       const variables = { LOCKSTEP_ENDPOINTS: cluster.endpoints.join(',') };
       const program = new Program(args, { variables });
       t.after(() => program.kill('SIGKILL'));

@@ -1,4 +1,5 @@
 /** Members whose disks return to an earlier state, or are damaged, and how they are repaired. */
+
 import assert from 'node:assert/strict';
 import {
   cpSync,
@@ -12,6 +13,7 @@ import {
 } from 'node:fs';
 import { extname, join } from 'node:path';
 import { test } from 'node:test';
+import { harmless } from '../../support/machine-guard.ts';
 import { http, lockstep, temporaryDirectory, until } from '../../support/processes.ts';
 import { type MemberProcess, smallFiles, startCluster } from '../../support/real-cluster.ts';
 
@@ -90,7 +92,7 @@ test('a member with writes that the others have lost stops, lists them, and join
   assert.equal((await http(away.address, '/readyz')).status, 200);
 
   const { dataDir } = holder.plan;
-  const listed = await lockstep(command.split(' '));
+  const listed = await lockstep(harmless(command).split(' '));
   assert.equal(listed.stderr, '');
   assert.equal(listed.stdout, 'PUT\nonly-0\nx\nPUT\nonly-1\nx\nPUT\nonly-2\nx\n');
 

@@ -1,8 +1,10 @@
 /** A host with a real agent, which "reboots" when its agent writes a file. */
+
 import { chmodSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { write } from '../../support/installed-package.ts';
+import { harmless } from '../../support/machine-guard.ts';
 import { Program, type TestLike, temporaryDirectory } from '../../support/processes.ts';
 import { codeOf } from '../manual/blocks.ts';
 
@@ -43,11 +45,14 @@ export class FakeHost {
       plan.adapt(code).replaceAll('/etc/lockstep', this.#directory),
     );
     const scripts = blocks.filter((code) => code.startsWith('#!'));
-    const files = Object.fromEntries(plan.scripts.map((name, at) => [name, scripts[at] ?? '']));
+    const files = Object.fromEntries(
+      plan.scripts.map((name, at) => [name, harmless(scripts[at] ?? '')]),
+    );
     files['bin/hostname'] = `#!/bin/sh\necho ${plan.name}`;
     write(this.#directory, files);
     for (const name of Object.keys(files)) chmodSync(this.#path(name), 0o755);
     const [, options = ''] = /LOCKSTEP_REBOOT_OPTIONS=(.*)/.exec(blocks.join('\n')) ?? [];
+    harmless(`lockstep reboot agent ${options} --reboot-command true`);
     this.#options = options.split(' ');
     const running = this.#rebootWhenAsked();
     t.after(async () => {

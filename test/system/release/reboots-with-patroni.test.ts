@@ -1,8 +1,10 @@
 /** The manual's recipe for Patroni, with three databases under writes. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { run, write } from '../../support/installed-package.ts';
+import { harmless } from '../../support/machine-guard.ts';
 import { freePorts } from '../../support/ports.ts';
 import { lockstep, temporaryDirectory, until } from '../../support/processes.ts';
 import { startCluster } from '../../support/real-cluster.ts';
@@ -88,7 +90,7 @@ test('the switchover fails if Patroni does not answer', async () => {
   const [port] = await freePorts(1);
   const directory = temporaryDirectory();
   const [isPrimary = '', switchover = ''] = codeOf(section, 'text').map((code) =>
-    code.replaceAll(':8008', `:${port}`).replaceAll('/etc/lockstep/', `sh ${directory}/`),
+    harmless(code.replaceAll(':8008', `:${port}`).replaceAll('/etc/lockstep/', `sh ${directory}/`)),
   );
   write(directory, { 'is-primary': isPrimary });
   await assert.rejects(run('sh', ['-c', switchover]), {

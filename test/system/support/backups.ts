@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { Client, type RangeReply } from '@lockstep/client';
+import { harmless } from '../../support/machine-guard.ts';
 import { lockstep, temporaryDirectory } from '../../support/processes.ts';
 import { type MemberPlan, MemberProcess, startCluster } from '../../support/real-cluster.ts';
 
@@ -32,7 +33,7 @@ export async function typeCommand(
 ) {
   let typed = line;
   for (const [from, to] of Object.entries(replaced)) typed = typed.replaceAll(from, to);
-  const [, ...words] = typed.split(' ');
+  const [, ...words] = harmless(typed).split(' ');
   return lockstep(words, {
     directory,
     variables: { ...smallSegments, LOCKSTEP_ENDPOINTS: replaced.ENDPOINTS ?? '' },
