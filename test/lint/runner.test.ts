@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -8,9 +9,11 @@ import { diskTmpdir } from '../runner/environment.ts';
 import { type JobOptions, runJob, type Trace } from '../runner/job.ts';
 import { admissionIntervalMs, inPool } from '../runner/pool.ts';
 import { Queue } from '../runner/queue.ts';
+import { sharedProcessesFor } from '../runner/schedule.ts';
 import { runScript } from '../runner/steps.ts';
 import { Summary } from '../runner/summary.ts';
 import type { FileResult } from '../runner/tally.ts';
+import { onLinux } from '../support/on-linux.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -179,11 +182,50 @@ test('an error after the end of its test is reported', async (t) => {
   assert.match(faults.join(), /late\.ts: .*too late/);
 });
 
-test('processes that a test leaves running are killed and reported', async (t) => {
-  const sleeper = "spawn('sleep', ['37'], { stdio: 'ignore' }).unref()";
-  const leaves = `import { spawn } from 'node:child_process';\ntest('a', () => { ${sleeper}; });`;
-  const { faults } = await run(t, { leaves });
-  assert.match(faults.join(), /leaves\.ts: the tests left processes running: sleep 37/);
+test(
+  'processes that a test leaves running are killed and reported',
+  onLinux('/proc'),
+  async (t) => {
+    const sleeper = "spawn('sleep', ['37'], { stdio: 'ignore' }).unref()";
+    const leaves = `import { spawn } from 'node:child_process';\ntest('a', () => { ${sleeper}; });`;
+    const { faults } = await run(t, { leaves });
+    assert.match(faults.join(), /leaves\.ts: the tests left processes running: sleep 37/);
+  },
+);
+
+test('what the tests and hooks of a file refer to is released once it has finished', async (t) => {
+  const { of } = await run(t, {
+    holds: `test('a', (t) => {
+      const cluster = {};
+      globalThis.closed = new WeakRef(cluster);
+      t.after(() => void cluster);
+    });`,
+    checks: `import { setFlagsFromString } from 'node:v8';
+      import { runInNewContext } from 'node:vm';
+      test('b', async () => {
+        await new Promise(setImmediate);
+        setFlagsFromString('--expose-gc');
+        runInNewContext('gc')();
+        if (closed.deref()) throw new Error('the cluster is still in memory');
+      });`,
+  });
+  assert.deepEqual([of('checks').passed, failuresOf(of('checks'))], [1, []]);
+});
+
+test('on Windows, npm test exits immediately and recommends WSL', () => {
+  const windows = 'data:text/javascript,Object.defineProperty(process,"platform",{value:"win32"})';
+  const words = ['--import', windows, 'test/run.js', 'no-such-test'];
+  const { status, stderr } = spawnSync(process.execPath, words, { cwd: root, encoding: 'utf8' });
+  assert.equal(status, 1);
+  assert.match(stderr, /^The tests need a POSIX system\. On Windows, install WSL/);
+});
+
+test('more than four cores are used only if there is enough memory', () => {
+  const processes = (cores: number, gib: number) => sharedProcessesFor(cores, gib * 1024 ** 3);
+  assert.deepEqual(
+    [processes(2, 64), processes(8, 4), processes(16, 16), processes(16, 64)],
+    [2, 4, 8, 16],
+  );
 });
 
 function summarize(ci: boolean, ...results: Partial<FileResult>[]) {

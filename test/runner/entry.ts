@@ -9,7 +9,7 @@ import { atEndOf, consumption } from './consumption.ts';
 import { Queue } from './queue.ts';
 import './seed.ts';
 
-const { forgetRunningTests } = await import('./running-tests.ts');
+const { forgetTests } = await import('./running-tests.ts');
 const { after, describe } = await import('node:test');
 
 // The runner may have been killed.
@@ -21,7 +21,7 @@ const queue = Queue.open(process.argv[2] ?? '');
 for (let file = queue.take(); file !== undefined; file = queue.take()) await run(file);
 
 function run(file: string): Promise<void> {
-  forgetRunningTests();
+  forgetTests();
   forgetWarnings();
   return new Promise((resolve) => {
     describe(file, async () => {

@@ -17,12 +17,18 @@ let register: Init = () => {};
 /** The suites, tests and hooks whose functions run; the innermost is last. */
 const running: hooks.AsyncResource[] = [];
 
-/**
- * The function of a test that timed out may never end, and would count as the parent of all later
- * tests.
- */
-export function forgetRunningTests(): void {
+/** Everything that has started since the last call of {@link forgetTests}. */
+const started = new Set<hooks.AsyncResource>();
+
+/** Call it between two files. */
+export function forgetTests(): void {
+  // The function of a test that timed out may never end, and would count as the parent of all later
+  // tests.
   running.length = 0;
+  // node:test keeps every test and hook until the process exits, and with their functions, each
+  // cluster that they have closed.
+  for (const test of started) Object.assign(test, { fn: () => {} });
+  started.clear();
 }
 
 class TestResource extends AsyncResource {
@@ -32,6 +38,7 @@ class TestResource extends AsyncResource {
     ...args: unknown[]
   ): Result {
     running.push(this);
+    started.add(this);
     register(this.asyncId(), 'Test', 0, this);
     const end = () => {
       const at = running.lastIndexOf(this);

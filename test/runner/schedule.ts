@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
+import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { canBuildExecutable } from './executable.ts';
 import { groupOf, isTimed } from './groups.ts';
@@ -10,8 +10,18 @@ import { createScratch } from './scratch.ts';
 import { spareCpuMeter } from './spare-cpu.ts';
 import { runScript } from './steps.ts';
 
-/** Capped, because memory use grows with the number of concurrent clusters. */
-const cores = Math.min(4, availableParallelism());
+/** Enough for the most demanding test file, with room to spare for the rest of the machine. */
+const bytesPerProcess = 2 * 1024 ** 3;
+
+/** Returns how many shared test processes to run: one per core, and beyond four if they fit. */
+export function sharedProcessesFor(cores: number, memoryBytes: number): number {
+  return Math.min(cores, Math.max(4, Math.floor(memoryBytes / bytesPerProcess)));
+}
+
+const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+const sharedProcesses = sharedProcessesFor(availableParallelism(), memoryBytes);
+/** Capped, because the files of real clusters must fit into the scratch directory. */
+const clusters = Math.min(4, availableParallelism());
 
 /**
  * The phases run one after another, so that simulations never starve a cluster whose elections and
@@ -19,8 +29,8 @@ const cores = Math.min(4, availableParallelism());
  * time to spare.
  */
 const phases = [
-  { name: 'in-process', width: cores, widthMax: cores + 1 },
-  { name: 'multi-process', width: cores, widthMax: cores + 4 },
+  { name: 'in-process', width: sharedProcesses, widthMax: sharedProcesses + 1 },
+  { name: 'multi-process', width: clusters, widthMax: clusters + 4 },
   { name: 'timing-sensitive', width: 1, widthMax: 3 },
 ] as const;
 

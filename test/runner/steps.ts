@@ -6,7 +6,6 @@ import { once } from 'node:events';
  */
 export async function runScript(root: string, name: string): Promise<string | undefined> {
   const child = spawn(`npm run ${name}`, {
-    // On Windows, npm is a batch file.
     shell: true,
     cwd: root,
     stdio: ['ignore', 'pipe', 'pipe'],
