@@ -5,7 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { describe, type TestContext, test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { op } from '@lockstep/client';
+import { Client, op } from '@lockstep/client';
+import { systemClock } from '@lockstep/client/internal';
 import {
   Coordinator,
   FleetKeys,
@@ -109,9 +110,14 @@ describe('the notifier', () => {
       });
     }
 
-    start(t: TestContext, urls: readonly string[], options: Partial<NotifierOptions> = {}) {
+    start(
+      t: TestContext,
+      urls: readonly string[],
+      options: Partial<NotifierOptions> = {},
+      client = member.client,
+    ) {
       const over = new AbortController();
-      const notifier = new Notifier(member.client, {
+      const notifier = new Notifier(client, {
         fleet: this.name,
         urls,
         backoffMs: 20,
@@ -223,16 +229,28 @@ describe('the notifier', () => {
     const [fleet, receiver] = [new NotifiedFleet(), await Receiver.start(t)];
     setFlagsFromString('--expose-gc');
     const collectGarbage = runInNewContext('gc');
-    receiver.service = () => {
-      if (receiver.got.length > 1) return 204;
-      // The timeout must survive this.
-      collectGarbage();
-      return 0;
+    // Only the test ends a timeout of this length, so a busy machine cannot end the retry's too.
+    const timeoutMs = 123_456;
+    const timeouts: (() => void)[] = [];
+    const after = (ms: number, run: () => void) => {
+      if (ms !== timeoutMs) return systemClock.after(ms, run);
+      timeouts.push(run);
+      return () => {};
     };
-    const { notifier } = fleet.start(t, [receiver.url], { timeoutMs: 50 });
+    const endpoints = member.env.LOCKSTEP_ENDPOINTS;
+    await using client = new Client({ endpoints, clock: { ...systemClock, after } });
+    receiver.answers = [0];
+    const { notifier, stop } = fleet.start(t, [receiver.url], { timeoutMs }, client);
     await fleet.hasCursors(1);
     await fleet.write('granted');
+    await receiver.count(1);
+    // The timeout must survive this.
+    collectGarbage();
+    assert.equal(timeouts.length, 1);
+    timeouts[0]();
     await fleet.allSent();
+    await stop();
+    assert.match(fleet.troubles.join(), /no response within/);
     assert.deepEqual(notifier.counts, { sent: 1, failed: 1, refused: 0, lost: 0 });
   });
 
