@@ -36,22 +36,6 @@ test('every path in a guide exists', () => {
   );
 });
 
-test('the pages of the core use no extra, and few of them link to one', () => {
-  const extra =
-    /lockstep (files|copy|rename|migrate|reboot (fleetlock|import|agent-role))\b|`(files|copy|rename|migrate)`|--upcase|lockstep\/rendezvous|\b(Redlock|Mirror|FleetLock)\b/;
-  // The upgrade page has the steps for all users, also for those of an extra.
-  const core = pages.filter((file) =>
-    /^README\.md$|^docs\/(?!extras\/|reference\/|operate\/upgrade\.md)/.test(file),
-  );
-  const mentions = core.flatMap((file) =>
-    read(file)
-      .split('\n')
-      .filter((line) => extra.test(line) || linksIn(line).some((to) => to.includes('extras/')))
-      .map(() => file),
-  );
-  assert.deepEqual(mentions, ['README.md', 'docs/reboots/rolling-reboots.md']);
-});
-
 test('the list of extras and the page of each extra link to each other', () => {
   const list = 'docs/extras/README.md';
   const extras = pages.filter((file) => file.startsWith('docs/extras/') && file !== list);

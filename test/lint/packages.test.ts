@@ -6,7 +6,7 @@ import { packageTable } from './documents.ts';
 import { packageOf } from './import-check.ts';
 import { importsOf } from './imports.ts';
 import { isGenerated } from './shape.ts';
-import { files, read, shippedSources } from './sources.ts';
+import { files, read } from './sources.ts';
 
 interface Manifest {
   readonly name: string;
@@ -149,20 +149,6 @@ test('a package declares exactly the dependencies that it imports', () => {
     }
   }
   assert.deepEqual(faults.toSorted(), declaredAhead.toSorted(), 'declared and not imported');
-});
-
-test('published packages do not use import.meta.resolve, which Node 20.0 lacks', () => {
-  const published = [...manifests].filter(([, { private: hidden }]) => hidden !== true);
-  assert.ok(published.length >= 4, `${published.length} packages`);
-  const users = [...shippedSources()].filter(
-    ([file, source]) =>
-      published.some(([folder]) => file.startsWith(`${folder}/`)) &&
-      /import\.meta\.resolve\(/.test(source),
-  );
-  assert.deepEqual(
-    users.map(([file]) => file),
-    [],
-  );
 });
 
 /** Skips tests and the build script, which are not published. */

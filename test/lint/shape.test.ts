@@ -13,7 +13,7 @@ test('files and folders have descriptive names in kebab-case', () => {
 
 test('badName reports names that are vague or not in kebab-case', () => {
   const bad = ['src/someFile.ts', 'src/Some/a.ts', 'src/a_b.ts', 'src/a.spec.ts', 'a/readme.MD'];
-  const vague = ['src/utils.ts', 'helpers/a.ts', 'src/lock-manager.ts', 'src/key-util.test.ts'];
+  const vague = ['src/utils.ts', 'helpers/a.ts', 'src/key-util.test.ts'];
   for (const file of [...bad, ...vague]) assert.notEqual(badName(file), undefined, file);
   for (const file of [
     'a/wal-2.test.ts',

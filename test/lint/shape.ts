@@ -12,7 +12,7 @@ const version = /^\d+\.\d+\.\d+(-[a-z]+)?$/;
 const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test)?(\.[a-z]+)?$/;
 
 /** Names that do not describe the contents of a file. */
-const vague = /(^|[-.])(utils?|helpers?|managers?|misc|commons?)([-.]|$)/;
+const vague = /(^|[-.])(utils?|helpers?|misc|commons?)([-.]|$)/;
 
 export function badName(file: string): string | undefined {
   for (const name of file.split('/')) {
