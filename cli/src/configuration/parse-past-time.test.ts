@@ -4,7 +4,7 @@ import { parsePastTime } from './parse-past-time.ts';
 
 const now = new Date(2026, 0, 31, 16, 30, 5);
 
-test('pastTime reads the times that people type', () => {
+test('parsePastTime reads the times that people type', () => {
   for (const [given, expected] of [
     ['2h', new Date(2026, 0, 31, 14, 30, 5)],
     ['1d', new Date(2026, 0, 30, 16, 30, 5)],
@@ -20,7 +20,7 @@ test('pastTime reads the times that people type', () => {
   }
 });
 
-test('pastTime finds yesterday after a day of 23 hours', (t) => {
+test('parsePastTime finds yesterday after a day of 23 hours', (t) => {
   const { TZ } = process.env;
   t.after(() => {
     if (TZ === undefined) delete process.env.TZ;
@@ -33,7 +33,7 @@ test('pastTime finds yesterday after a day of 23 hours', (t) => {
   );
 });
 
-test('pastTime refuses other texts and the future', () => {
+test('parsePastTime refuses other texts and the future', () => {
   for (const given of ['', 'soon', '25:00', '9:75', '5', '3x', 'tomorrow 9:00']) {
     assert.throws(() => parsePastTime(given, '--at', now), /--at/, given);
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseLeaseId } from './lease-id.ts';
 
-test('leaseId accepts all 64-bit numbers, in decimal or with 0x in hexadecimal', () => {
+test('parseLeaseId accepts all 64-bit numbers, in decimal or with 0x in hexadecimal', () => {
   for (const [given, id] of [
     ['7', '7'],
     ['007', '7'],
@@ -17,7 +17,7 @@ test('leaseId accepts all 64-bit numbers, in decimal or with 0x in hexadecimal',
   }
 });
 
-test('leaseId refuses other text, and suggests 0x if it looks like hexadecimal', () => {
+test('parseLeaseId refuses other text, and suggests 0x if it looks like hexadecimal', () => {
   for (const bad of ['', 'x', '1.5', '9223372036854775808', '0x', '0x10000000000000000']) {
     assert.throws(() => parseLeaseId(bad, 'the lease'), /the lease is .*64-bit integer/, bad);
   }

@@ -56,7 +56,7 @@ test('indentJson() keeps long numbers, duplicate names and brackets in strings',
   assert.equal(indentJson('{"a":[1,{}]}'), '{\n  "a": [\n    1,\n    {}\n  ]\n}');
 });
 
-test('bestForm() returns JSON for objects and arrays, hex for binary values, and text otherwise', () => {
+test('detectFormat() returns JSON for objects and arrays, hex for binary values, and text otherwise', () => {
   assert.equal(detectFormat(bytes(' {"a": 1}')), 'json');
   assert.equal(detectFormat(bytes('12')), 'text');
   assert.equal(detectFormat(bytes('{a}')), 'text');

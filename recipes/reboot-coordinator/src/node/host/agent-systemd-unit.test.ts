@@ -7,7 +7,7 @@ const signal = new AbortController().signal;
 const enabled = 'MainPID=7\nUnitFileState=enabled\nWantedBy=multi-user.target\nTriggeredBy=';
 const disabled = 'MainPID=7\nUnitFileState=disabled\nWantedBy=\nTriggeredBy=';
 
-test('disabledService warns if systemd runs the agent but does not start it after a reboot', async (t) => {
+test('disabledUnitWarning warns if systemd runs the agent but does not start it after a reboot', async (t) => {
   const root = new FakeRoot(t);
   const warning = (properties: string, pid: number | undefined = 7) => {
     root.program('systemctl', `echo '${properties}'`);
@@ -32,7 +32,7 @@ test('disabledService warns if systemd runs the agent but does not start it afte
   }
 });
 
-test('disabledService finds the service of the agent in all kinds of control groups', async (t) => {
+test('disabledUnitWarning finds the service of the agent in all kinds of control groups', async (t) => {
   const root = new FakeRoot(t);
   root.program('systemctl', `echo '${disabled}'`);
   const isFound = async (groups: string) => {
@@ -44,7 +44,7 @@ test('disabledService finds the service of the agent in all kinds of control gro
   assert.ok(!(await isFound('0::/user.slice/user-0.slice/user@0.service/app.slice/a.service\n')));
 });
 
-test('disabledService examines the service of the packages if no agent runs', async (t) => {
+test('disabledUnitWarning examines the service of the packages if no agent runs', async (t) => {
   const root = new FakeRoot(t);
   root.program('systemctl', `echo '${disabled}'`);
   const warning = await disabledUnitWarning({ root: root.path, env: root.env, signal }, undefined);

@@ -17,7 +17,7 @@ test('every gateway path maps to a method, and every method of the gateway has a
   assert.deepEqual([...reached, ...withoutPath].sort(), methods.sort());
 });
 
-test('gatewayPath accepts both prefixes, drops the query, and rejects similar paths', () => {
+test('routePathOf accepts both prefixes, drops the query, and rejects similar paths', () => {
   assert.equal(routePathOf('/v3/kv/range'), 'kv/range');
   assert.equal(routePathOf('/v3beta/kv/range?x=1'), 'kv/range');
   for (const url of ['/v3', '/v3alpha/kv/range', '/v1/kv/v3/', '/x/v3/kv/range', undefined]) {

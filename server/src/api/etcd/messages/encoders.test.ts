@@ -115,7 +115,7 @@ test('a large range is encoded in several turns to the same bytes', async () => 
   assert.deepEqual(frame, encodeRange(range, head).frame);
 });
 
-test('answerWith writes the same bytes as the protobuf library, regardless of its cached response', () => {
+test('batchResponse writes the same bytes as the protobuf library, regardless of its cached response', () => {
   const gone = pair.map((kv) => tombstone(kv.key, kv.modRevision));
   const event = fc.record({
     kv: fc.oneof(pair, gone),
