@@ -27,6 +27,9 @@ export class Term<Value = string> extends Lock {
     const { sessionHandle, entry } = parts;
     super({ session: sessionHandle.session, places: [entry], guards: [entry.condition] });
     this.#parts = parts;
+    this.proclaim = this.proclaim.bind(this);
+    this.resign = this.resign.bind(this);
+    this.transferTo = this.transferTo.bind(this);
     const isOver = (): void => {
       // Release the session if the term was lost. In all other cases, `resign` or `transferTo`
       // releases it.

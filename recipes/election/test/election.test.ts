@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { DeadlineError, LeaseLostError, op, type TracedWait } from '@lockstep/client';
 import { Election, inspectElection, type Term } from '@lockstep/election';
 import { LockLostError } from '@lockstep/locks';
+import { internalLockMethods, unboundMethodsOf } from '../../../test/support/bound-methods.ts';
 import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
 import { rawCandidate } from './support/elections.ts';
 
@@ -28,6 +29,20 @@ test('a second candidate waits until the leader resigns, and gets a larger token
   assert.deepEqual([first.endedBy, terms[0]?.endedBy], ['resign', undefined]);
   assert.equal(await first.resign(), true, 'a second resignation returns the result of the first');
   assert.equal((await one.leader())?.value, '10.0.0.2');
+});
+
+test('every method of a term can be destructured', async (t) => {
+  const client = (await startCluster(t, 1)).client();
+  const election = new Election(client, 'boss');
+  for (const end of ['resign', 'release', Symbol.asyncDispose]) {
+    const term = await election.campaign();
+    assert.deepEqual(unboundMethodsOf(term), internalLockMethods);
+    const { proclaim, [end]: finish } = term;
+    await proclaim('new');
+    assert.equal((await election.leader())?.value, 'new');
+    await finish();
+    assert.deepEqual([term.endedBy, await client.leases.list()], ['resign', []]);
+  }
 });
 
 test('disposing of a term resigns it and revokes its lease', async (t) => {

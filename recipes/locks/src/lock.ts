@@ -73,9 +73,14 @@ export class Lock implements AsyncDisposable {
     this.token = entries[0]?.token ?? 0;
     const { token } = this;
     this.#handoff = EarlyHandoff.of(entries);
-    // Bound because tasks destructure these methods.
-    this.txn = this.txn.bind(this);
+    // Bind every public method, so that callers can destructure them.
+    this.remainingMs = this.remainingMs.bind(this);
     this.assertHeld = this.assertHeld.bind(this);
+    this.txn = this.txn.bind(this);
+    this.release = this.release.bind(this);
+    // On Node 24, `await using` rejects a function that `bind` returned.
+    const dispose = this[Symbol.asyncDispose];
+    this[Symbol.asyncDispose] = () => dispose.call(this);
     this.#held = {
       keys,
       token,

@@ -165,6 +165,7 @@ export class WriteLock extends Lock {
     super(ownership);
     this.#ownership = ownership;
     this.#options = options;
+    this.downgrade = this.downgrade.bind(this);
   }
 
   /**

@@ -35,6 +35,16 @@ export class RedlockLock implements AsyncDisposable {
     this.#lock = made.lock;
     this.#ended = made.ended;
     this.value = made.lock.key;
+    // Bind every public method, so that callers can destructure them.
+    this.txn = this.txn.bind(this);
+    this.remainingMs = this.remainingMs.bind(this);
+    this.assertHeld = this.assertHeld.bind(this);
+    this.extend = this.extend.bind(this);
+    this.release = this.release.bind(this);
+    this.giveUp = this.giveUp.bind(this);
+    // On Node 24, `await using` rejects a function that `bind` returned.
+    const dispose = this[Symbol.asyncDispose];
+    this[Symbol.asyncDispose] = () => dispose.call(this);
     const { lost } = made.lock;
     const lose = (): void => this.#lose(lost.reason);
     if (lost.aborted) lose();

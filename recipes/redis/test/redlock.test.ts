@@ -4,6 +4,7 @@ import { type Client, InvalidError, op, pause, Session } from '@lockstep/client'
 import { LockLostError, Mutex } from '@lockstep/locks';
 import { ExecutionError, Redlock } from '@lockstep/redis';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
+import { unboundMethodsOf } from '../../../test/support/bound-methods.ts';
 import { cuttableClient } from '../../../test/support/contenders.ts';
 
 interface Scene {
@@ -23,6 +24,20 @@ async function scene(t: TestContext): Promise<Scene> {
 
 const countEntries = async (client: Client, name: string): Promise<number> =>
   (await client.range({ prefix: `${name}/` }, { countOnly: true })).count;
+
+test('every method of a lock can be destructured', async (t) => {
+  const { one, client } = await scene(t);
+  const lock = await one.acquire(['a'], 5_000);
+  assert.deepEqual(unboundMethodsOf(lock), ['quit'], 'only the internal method');
+  const { extend, release } = lock;
+  assert.equal(await extend(5_000), lock);
+  await release();
+  {
+    await using again = await one.acquire(['a'], 5_000);
+    again.assertHeld();
+  }
+  assert.equal(await countEntries(client, 'a'), 0);
+});
 
 test('a lock has one holder, and the next client acquires it after the release', async (t) => {
   const { one, two, client } = await scene(t);
