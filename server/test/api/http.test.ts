@@ -4,6 +4,7 @@ import test from 'node:test';
 import { promisify } from 'node:util';
 import { isUnaryMethodName, methodNames } from '@lockstep/client/protocol';
 import { connect, http, type OpenApis, open, openApis } from '../../../test/support/apis.ts';
+import { withPrograms } from '../../../test/support/programs.ts';
 import { blocksOf, eventsOf } from '../support/event-stream.ts';
 
 const put = (apis: OpenApis, path: string, body: string | Uint8Array) =>
@@ -142,7 +143,7 @@ test('[W-51] DELETE returns the number of deleted keys; PUT and DELETE return pr
   assert.deepEqual([other.status, other.headers.allow], [405, 'GET, HEAD, PUT, DELETE']);
 });
 
-test('[W-51] a value sent by curl -d is stored raw', async (t) => {
+test('[W-51] a value sent by curl -d is stored raw', withPrograms('curl'), async (t) => {
   const apis = await openApis(t);
   const curl = promisify(execFile);
   const url = `${apis.url}/v1/kv/a`;
@@ -345,4 +346,17 @@ test('[W-13] stop closes connections whose requests do not finish in time', asyn
   const stopped = apis.apis.stop();
   assert.equal((await client.closed).code, 1006);
   await stopped;
+});
+
+test('paths that other stores have are answered with their equivalent', async (t) => {
+  const apis = await openApis(t);
+  for (const [path, code, hint] of [
+    ['/v1/kv?prefix=app/', 'unknown_method', /as in \/v1\/kv\/app\/\?prefix$/],
+    ['/healthz', 'not_found', /use \/livez \(liveness\) or \/readyz \(readiness\)$/],
+  ] as const) {
+    const { status, json } = await http(apis, path);
+    assert.deepEqual([status, json.error.data.code], [404, code]);
+    assert.match(json.error.message, hint);
+  }
+  assert.equal((await http(apis, '/v1/kv/app/?prefix')).status, 200);
 });

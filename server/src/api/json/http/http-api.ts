@@ -52,6 +52,8 @@ export interface HttpApiOptions {
 }
 
 /** The JSON API over HTTP: all methods of the protocol, and short forms for curl and browsers. */
+const healthHint = 'for a health check, use /livez (liveness) or /readyz (readiness)';
+
 export class HttpApi {
   readonly #api: JsonApi;
   readonly #unfinished: ReceiveBudget;
@@ -135,6 +137,12 @@ export class HttpApi {
       throw new RequestError(
         'invalid_request',
         `this path requires a WebSocket connection; connect with ws:// and the subprotocol ${subprotocol}, and make sure any proxy forwards the Upgrade header`,
+      );
+    }
+    if (path === '/v1/kv') {
+      throw new RequestError(
+        'unknown_method',
+        'the key is part of the path: use /v1/kv/<key> for one key, or /v1/kv/<prefix>?prefix to list keys, as in /v1/kv/app/?prefix',
       );
     }
     if (path.startsWith('/v1/')) return this.#call(request, response, target);
@@ -246,7 +254,8 @@ export class HttpApi {
           sendStatic(response, answer);
           return;
         }
-        throw new RequestError('not_found', `unknown path; ${pathsHint}`);
+        const hint = target.path === '/healthz' ? healthHint : pathsHint;
+        throw new RequestError('not_found', `unknown path; ${hint}`);
       }
     }
   }
