@@ -1,10 +1,4 @@
-import {
-  defaultIdentity,
-  defineCommand,
-  operandsOf,
-  UsageError,
-  waitTime,
-} from '../framework/index.ts';
+import { defaultIdentity, defineCommand, UsageError, waitTime } from '../framework/index.ts';
 import { checkedOperands, waitHelp } from '../locks/acquire-options.ts';
 import { lockTimes } from '../locks/ttl-and-grace.ts';
 
@@ -52,7 +46,7 @@ lockstep elect billing host-1 -- sh -c 'echo "$LOCKSTEP_ELECTION: token $LOCKSTE
 lockstep elect billing 10.0.0.1:8080
 lockstep elect billing --listen --output json`,
   async parse(options, command, context) {
-    return { options, ...(await checkedOperands(context, operandsOf(command), 2)) };
+    return { options, ...(await checkedOperands(context, command, 2)) };
   },
   async run(context, { options, operands: [name = '', value], command }) {
     const { campaign, printLeaders } = await import('./campaign.ts');

@@ -1,8 +1,12 @@
+import type { Command } from 'commander';
 import {
   type Context,
+  childCommandOf,
   defaultIdentity,
   type Operands,
   type OptionsOf,
+  operandsOf,
+  pathOf,
   UsageError,
   type WaitTime,
   waitTime,
@@ -62,11 +66,17 @@ export function acquireRequest(
  */
 export async function checkedOperands(
   context: Context,
-  words: Operands,
+  command: Command,
   operandsMax = 1,
 ): Promise<Operands> {
+  const words = operandsOf(command);
   const extra = words.operands[operandsMax];
   if (extra !== undefined) {
+    // A name that begins with "-" also follows "--".
+    if (childCommandOf(command)?.[0]?.startsWith('-') === false) {
+      const usage = `lockstep ${pathOf(command).join(' ')} NAME -- COMMAND`;
+      throw new UsageError(`the name is missing; put it before "--":\n  ${usage}`);
+    }
     throw new UsageError(`unexpected argument "${extra}"; put "--" before a command`);
   }
   const { checkedName } = await import('@lockstep/locks/internal/name');

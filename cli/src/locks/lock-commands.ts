@@ -1,11 +1,4 @@
-import {
-  defineCommand,
-  durationMs,
-  operandsOf,
-  rawArgsOf,
-  UsageError,
-  warn,
-} from '../framework/index.ts';
+import { defineCommand, durationMs, rawArgsOf, UsageError, warn } from '../framework/index.ts';
 import {
   type AcquireRequest,
   acquireOptions,
@@ -76,7 +69,7 @@ lockstep lock nightly -- sh -c 'echo "$LOCKSTEP_LOCK: token $LOCKSTEP_TOKEN"'
 # hold the lock until Ctrl-C
 lockstep lock nightly`,
   async parse(options, command, context) {
-    const words = await checkedOperands(context, operandsOf(command));
+    const words = await checkedOperands(context, command);
     const [name = ''] = words.operands;
     if (words.command === undefined && rawArgsOf(command).includes('--') && !name.startsWith('-'))
       warn(

@@ -1,12 +1,5 @@
 import type { SemaphoreState } from '@lockstep/locks';
-import {
-  defineCommand,
-  group,
-  operandsOf,
-  printable,
-  wholeNumber,
-  withClient,
-} from '../framework/index.ts';
+import { defineCommand, group, printable, wholeNumber, withClient } from '../framework/index.ts';
 import { acquireOptions, acquireRequest, checkedOperands } from './acquire-options.ts';
 import { holderName } from './holder-name.ts';
 
@@ -54,11 +47,10 @@ lockstep semaphore acquire gpu --try -- sleep 1
 # hold a permit until Ctrl-C
 lockstep semaphore acquire gpu`,
       async parse(options, command, context) {
-        const words = operandsOf(command);
         const weight = wholeNumber(options.weight ?? '1', '--weight', 1);
         const limit =
           options.limit === undefined ? undefined : wholeNumber(options.limit, '--limit');
-        return { options, weight, limit, words: await checkedOperands(context, words) };
+        return { options, weight, limit, words: await checkedOperands(context, command) };
       },
       async run(context, { options, weight, limit, words }) {
         const request = acquireRequest(words, options);
