@@ -7,12 +7,11 @@ import {
   exitCodes,
   helpCommandOf,
   type Io,
-  pathOf,
   processIo,
   UsageError,
   warn,
 } from './framework/index.ts';
-import { validCommands } from './help/command-lists.ts';
+import { explainError } from './help/parser-errors.ts';
 import { commandNameIn, type Program, programWith } from './root-command.ts';
 import { normalizeLongFlags } from './serve/single-dash-flags.ts';
 
@@ -109,9 +108,11 @@ function formatWarnings(): void {
   );
   if (printer === undefined || isConfigured) return;
   process.off('warning', printer);
-  process.on('warning', ({ name, message, code }: Error & { code?: string }) =>
-    warn(processIo, `${code === undefined ? '' : `[${code}] `}${name}: ${message}`),
-  );
+  process.on('warning', ({ name, message, code }: Error & { code?: string }) => {
+    // A TTL with a unit, such as 50m, cannot have been meant in milliseconds.
+    if (code === 'LOCKSTEP_TTL_UNIT' && /--ttl[= ][\d.]+[a-z]/.test(process.argv.join(' '))) return;
+    warn(processIo, `${code === undefined ? '' : `[${code}] `}${name}: ${message}`);
+  });
 }
 
 /**
@@ -130,9 +131,7 @@ function configure(command: Command, io: Io): void {
     getOutHelpWidth: () => helpColumns(io),
     getErrHelpWidth: () => helpColumns(io),
     outputError: (text, write) => {
-      const hint = hintFor(text, command);
-      const help = `see "${helpCommandOf(command)}"`;
-      const rows = [rewordError(text), ...(hint === undefined ? [] : [hint]), help];
+      const rows = [...explainError(text, command), `see "${helpCommandOf(command)}"`];
       write(`lockstep: ${rows.join('\n  ')}\n`);
     },
   });
@@ -144,68 +143,3 @@ const helpColumnsMax = 100;
 function helpColumns({ stdout }: Io): number {
   return Math.min(stdout.columns ?? helpColumnsMax, helpColumnsMax);
 }
-
-function rewordError(text: string): string {
-  return text
-    .trimEnd()
-    .replace(/^error: /, '')
-    .replace(
-      /too many arguments for '(.*)'\. Expected (\d+) .* got (\d+)\./,
-      (_, name, most, got) =>
-        most === '0'
-          ? `${name} takes no arguments`
-          : `${name} takes at most ${most} ${most === '1' ? 'argument' : 'arguments'}; got ${got}`,
-    )
-    .replace(/command-argument value '(.*)' is invalid for argument '(.*?)'\./, "invalid $2 '$1'.");
-}
-
-/** Returns a hint to print after one of commander's error messages. */
-function hintFor(text: string, command: Command): string | undefined {
-  if (/unknown option '-o(json|table)?'/.test(text) && !command.usage().includes('command'))
-    return 'To choose the output format, use --output json or -w json.';
-  if (/unknown option '-[^-]/.test(text)) {
-    const what = command.usage().includes('command')
-      ? 'the command to run'
-      : 'a key or value that starts with "-"';
-    if (command.commands.length === 0) return `Put "--" before ${what}.`;
-  }
-  if (text.includes("unknown option '--json'")) return 'For JSON output, use --output json.';
-  if (command.name() === 'serve' && /unknown option '--(port|host)\b/.test(text))
-    return 'To set the listen address: lockstep serve --listen HOST:PORT';
-  if (command.name() === 'put' && /unknown option '--ttl\b/.test(text))
-    return 'To make a key expire, run "lockstep lease grant SECONDS" and pass its ID to --lease.';
-  const unknown = /unknown command '(.*?)'/.exec(text)?.[1];
-  if (unknown !== undefined) {
-    const valid = validCommands(command);
-    if (command.parent !== null) return valid;
-    return foreignCommandHints[unknown] ?? (text.includes('Did you mean') ? undefined : valid);
-  }
-  if (/^error: (missing required argument|too many arguments)/.test(text)) {
-    const usage = `usage: ${['lockstep', ...pathOf(command)].join(' ')} ${command.usage()}`;
-    if (command.name() === 'put') return `${usage}\n  Quote the value if it contains spaces.`;
-    const all = `\n  to select all keys: lockstep ${command.name()} '' --prefix`;
-    return usage + (/missing required argument 'key'/.test(text) ? all : '');
-  }
-  return undefined;
-}
-
-/** Other tools' commands, and their lockstep equivalents. */
-const foreignCommandHints: Readonly<Record<string, string>> = {
-  set: 'To write a key: lockstep put KEY VALUE',
-  mk: 'To write a key: lockstep put KEY VALUE',
-  ls: "To list all keys: lockstep get '' --prefix --keys-only",
-  list: "To list all keys: lockstep get '' --prefix --keys-only",
-  keys: "To list all keys: lockstep get '' --prefix --keys-only",
-  rm: 'To delete a key: lockstep del KEY',
-  delete: 'To delete a key: lockstep del KEY',
-  undo: 'To undo changes: lockstep revert PREFIX --rev REVISION',
-  start: 'To run a member: lockstep serve',
-  server: 'To run a member: lockstep serve',
-  exec: 'To run a command for each event: lockstep watch KEY -- COMMAND',
-  render: 'To write keys to files: lockstep files PREFIX DIRECTORY',
-  template: 'To write keys to files: lockstep files PREFIX DIRECTORY',
-  version: 'To print the version: lockstep --version',
-  members: 'To list the members: lockstep member list',
-  locks: 'To list the locks: lockstep inspect lock',
-  leases: 'To list the leases: lockstep lease list',
-};

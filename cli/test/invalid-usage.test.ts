@@ -228,6 +228,8 @@ const invalidArguments: Readonly<Record<string, readonly InvalidUsage[]>> = {
     ["''", 'the name "" is empty'],
     ["'' -- true", 'the name "" is empty'],
     ['a sleep 5', 'unexpected argument "sleep"; put "--" before a command'],
+    ['-- echo hi', /the name is missing; put it before "--":\n {2}lockstep lock NAME -- COMMAND\n/],
+    ['-- -name sleep 5', 'unexpected argument "sleep"; put "--" before a command'],
     ['a --', 'a command must follow "--"'],
     ["a -- ''", 'a command must follow "--"'],
     ['a --ttl 1 -- true', '--ttl is "1"; it must be a whole number of seconds, 2 or more'],
@@ -288,6 +290,7 @@ const invalidArguments: Readonly<Record<string, readonly InvalidUsage[]>> = {
       'missing candidate value; to watch the election without campaigning, use --listen',
     ],
     ['a x sleep 5', 'unexpected argument "sleep"; put "--" before a command'],
+    ['-- node server.js --verbose', 'the name is missing; put it before "--":'],
     ['a x --', 'a command must follow "--"'],
     ['a x --listen', '--listen does not take a value or a command'],
     ['a --listen -- true', '--listen does not take a value or a command'],
@@ -475,7 +478,12 @@ const invalidArguments: Readonly<Record<string, readonly InvalidUsage[]>> = {
 const unknownCommands: readonly InvalidUsage[] = [
   ['undo', /To undo changes: lockstep revert/],
   ['put a b --ttl 10', /lockstep lease grant SECONDS/],
-  ['serve --port 3000', /lockstep serve --listen HOST:PORT/],
+  [
+    'serve --port 3000',
+    /'--port'\n {2}To set the listen address: lockstep serve --listen HOST:PORT/,
+  ],
+  ['set a b', /unknown command 'set'\n {2}To write a key: lockstep put KEY VALUE/],
+  ['constructor', /unknown command 'constructor'\n {2}common commands are/],
   ['pt a', /unknown command 'pt'\n\(Did you mean put\?\)/],
   ['ls', /unknown command 'ls'\n {2}To list all keys: lockstep get '' --prefix --keys-only/],
   // The first help does not show these two.
