@@ -10,6 +10,7 @@ import {
   authOf,
   type CommandDefinitions,
   type Context,
+  defaultEndpoint,
   durationMs,
   type Io,
   type OutputFormat,
@@ -22,7 +23,6 @@ import { helpLayout } from './help/layout.ts';
 import type { LocalAccess } from './reboots/setup/local-credentials.ts';
 
 export const version = '1.6.0';
-const defaultEndpoint = '127.0.0.1:2379';
 
 interface GlobalOptions extends TlsFiles {
   readonly endpoints?: string;

@@ -15,6 +15,7 @@ import { type OpenApis, openApis } from '../../test/support/apis.ts';
 import { connect, failedAttempt, startMember } from '../../test/support/clients.ts';
 import { lockstep } from '../../test/support/command.ts';
 import { enforcePermissions, openSecuredApis } from '../../test/support/secured-apis.ts';
+import { warningsOf } from '../../test/support/warnings.ts';
 
 function clientOf(t: TestContext, { apis }: OpenApis, options: ClientOptions): Client {
   const { address: endpoints } = apis;
@@ -148,4 +149,26 @@ test('Client.fromEnv() prefers its options, and rejects incomplete environment v
     [{ LOCKSTEP_CACERT: '/missing/ca.pem' }, /cannot read \/missing\/ca.pem \(LOCKSTEP_CACERT\)/],
   ] as const)
     assert.throws(() => fromEnv(t, env), { code: 'invalid_params', message });
+});
+
+test('a misspelled LOCKSTEP_ENDPOINTS causes a warning only if the default endpoint is used', async (t) => {
+  const warnings = warningsOf(t);
+  const { address } = await startMember(t);
+  for (const name of ['LOCKSTEP_ENDPOINT', 'LOCKSTEP_URL']) {
+    const env = { [name]: address };
+    const both = { ...env, LOCKSTEP_ENDPOINTS: address };
+    await fromEnv(t, env, { endpoints: address }).put('a', '1');
+    await fromEnv(t, both).put('a', '1');
+    assert.equal((await lockstep(['get', 'a', '--endpoints', address], { env })).stderr, '');
+    assert.equal((await lockstep(['get', 'a'], { env: both })).stderr, '');
+  }
+  assert.deepEqual(warnings, []);
+
+  // A missing CA file ends both before they connect to a member that may use the default port.
+  const misspelled = (name: string) => ({ [name]: address, LOCKSTEP_CACERT: '/missing/ca.pem' });
+  const advice = 'and using the default endpoint; set LOCKSTEP_ENDPOINTS instead';
+  assert.throws(() => fromEnv(t, misspelled('LOCKSTEP_URL')), /cannot read/);
+  assert.deepEqual(warnings, [`Client.fromEnv() is ignoring LOCKSTEP_URL ${advice}`]);
+  const { stderr } = await lockstep(['get', 'a'], { env: misspelled('LOCKSTEP_ENDPOINT') });
+  assert.equal(stderr.split('\n')[0], `lockstep: ignoring LOCKSTEP_ENDPOINT ${advice}`);
 });

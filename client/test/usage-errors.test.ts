@@ -43,11 +43,11 @@ test('an unknown option causes one warning, with the nearest name, and is ignore
 test('a ttl that looks like milliseconds causes one warning', async (t) => {
   const warnings = warningsOf(t);
   const client = connect(t, await startMember(t));
-  for (const ttl of [3_000, 3_601, 10_000, 20_000]) {
+  for (const ttl of [600, 1_800, 3_600, 3_601, 3_000, 10_000]) {
     await (await Session.open(client, { ttl })).close();
   }
   assert.deepEqual(warnings, [
-    'ttl is 10000 seconds (2.8 hours); if you meant 10000 milliseconds, use 10',
+    'ttl is 3000 seconds (50 minutes); if you meant 3000 milliseconds, use 3',
   ]);
 });
 
@@ -69,6 +69,17 @@ test('an unknown field of a transaction causes a warning', async (t) => {
   const client = connect(t, await startMember(t));
   await client.txn({ sucess: [] } as object);
   assert.deepEqual(warnings, ['txn() has no option "sucess"; did you mean success?']);
+});
+
+test("Redis's options for put cause a warning that names their equivalent", async (t) => {
+  const warnings = warningsOf(t);
+  const client = connect(t, await startMember(t));
+  await client.put('a', '1', { NX: true, EX: 10 } as object);
+  assert.match(
+    warnings[0],
+    /no option "NX"; .* only if it does not exist, call create\(key, value\)$/,
+  );
+  assert.match(warnings[1], /no option "EX"; to make a key expire, attach a lease/);
 });
 
 test('watch takes keys and options, like range', async (t) => {

@@ -1,5 +1,6 @@
 import type { Failures } from '@lockstep/client/internal';
 import { localClusterHint } from '../setup/local-cluster-hint.ts';
+import { usesDefaultEndpoint } from './default-endpoint.ts';
 
 /** Scripts depend on these codes. `lockstep help exit-codes` documents them. */
 export const exitCodes = {
@@ -113,7 +114,7 @@ function describeUnavailable(
     const message = `cannot verify the certificate of ${endpoints.join(', ')}${named}\n  ${why}`;
     return { message, exitCode: exitCodes.noAnswer };
   }
-  const isDefault = endpointsFrom === undefined && endpoints.join() === '127.0.0.1:2379';
+  const isDefault = usesDefaultEndpoint(endpoints, endpointsFrom);
   const localHint = localClusterHint();
   const isService = endpointsFrom?.startsWith('/') || (!isDefault && localHint !== undefined);
   // With TLS 1.3, a member refuses a certificate by closing the connection.

@@ -10,6 +10,7 @@ export * from '../output/printable.ts';
 export * from './arguments.ts';
 export * from './command-path.ts';
 export * from './context.ts';
+export * from './default-endpoint.ts';
 export * from './default-identity.ts';
 export * from './define-command.ts';
 export * from './failure.ts';

@@ -1,18 +1,22 @@
 import type { Client } from '@lockstep/client';
+import { misspelledEndpointsWarning } from '@lockstep/client/internal/base';
 import type { Context } from './context.ts';
+import { usesDefaultEndpoint } from './default-endpoint.ts';
 import { type Io, warn } from './io.ts';
 import { withPassword } from './password.ts';
 
 const noticeAfterMs = 1_000;
-const warned = new WeakSet<Io>();
+const printedWarnings = new WeakMap<Io, Set<string>>();
 
-/**
- * Warns that authentication is disabled, only once even if the command opens several connections.
- */
+/** Warns only once, even if the command opens several connections. */
+function warnOnce(io: Io, message: string): void {
+  const printed = printedWarnings.get(io) ?? new Set();
+  if (!printed.has(message)) warn(io, message);
+  printedWarnings.set(io, printed.add(message));
+}
+
 export function warnOfDisabledAuth({ io }: Context): void {
-  if (warned.has(io)) return;
-  warned.add(io);
-  warn(
+  warnOnce(
     io,
     'authentication is not enabled: every client has full access until you run "lockstep auth enable"',
   );
@@ -30,6 +34,10 @@ export async function withClient<Result>(
   } = {},
 ): Promise<Result> {
   const { io, timeoutMs, endpoints } = context;
+  const misspelled = usesDefaultEndpoint(endpoints, context.endpointsFrom)
+    ? misspelledEndpointsWarning(io.env)
+    : undefined;
+  if (misspelled !== undefined) warnOnce(io, misspelled);
   const { Client } = await import('@lockstep/client');
   const tls = context.tls();
   const auth = await withPassword(io, context.auth);

@@ -29,6 +29,17 @@ export function endpointsIn(
   );
 }
 
+/**
+ * Returns a warning if a common misspelling of LOCKSTEP_ENDPOINTS is set. Call it only when falling
+ * back to the default endpoint, because a program may read such a variable itself.
+ */
+export function misspelledEndpointsWarning(env: EnvVariables): string | undefined {
+  const given = firstSet(env, ['LOCKSTEP_ENDPOINT', 'LOCKSTEP_URL']);
+  return (
+    given && `ignoring ${given.from} and using the default endpoint; set LOCKSTEP_ENDPOINTS instead`
+  );
+}
+
 /** Returns the path of a TLS file. LOCKSTEP_ variables take precedence over ETCDCTL_ variables. */
 export function tlsFileIn(env: EnvVariables, name: TlsFileName): Given | undefined {
   const upper = name.toUpperCase();

@@ -12,6 +12,7 @@ export {
   type Given,
   inDns,
   loginIn,
+  misspelledEndpointsWarning,
   type TlsFileName,
   tlsFileIn,
 } from './environment.ts';

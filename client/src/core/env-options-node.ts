@@ -4,12 +4,14 @@ import {
   endpointsIn,
   type Given,
   loginIn,
+  misspelledEndpointsWarning,
   tlsFileIn,
 } from '../base/environment.ts';
 import { messageOf } from '../base/error-message.ts';
 import { isObject } from '../base/is-object.ts';
 import type { ClientAuth } from '../connection/login.ts';
 import { invalid } from '../errors/errors.ts';
+import { warnOnce } from '../options/warnings.ts';
 import type { ClientTls } from '../transport/transport.ts';
 import type { ClientOptions } from './client-options.ts';
 
@@ -18,9 +20,13 @@ export function withEnvOptions(options: ClientOptions): ClientOptions {
   if (!isObject(options)) throw invalid('Client.fromEnv() takes an options object or no arguments');
   const { env } = process;
   const given: ClientOptions = options;
+  const endpoints = given.endpoints ?? endpointsIn(env)?.value;
+  const misspelled = endpoints === undefined ? misspelledEndpointsWarning(env) : undefined;
+  if (misspelled !== undefined)
+    warnOnce('endpoints variable', `Client.fromEnv() is ${misspelled}`, 'LOCKSTEP_IGNORED_OPTION');
   return {
     ...given,
-    endpoints: given.endpoints ?? endpointsIn(env)?.value,
+    endpoints,
     tls: given.tls ?? tlsIn(env),
     auth: given.auth ?? authIn(env),
   };

@@ -74,8 +74,16 @@ const optionsByMethod = {
   'op.delete()': remove,
 };
 
+const expiryHint =
+  'to make a key expire, attach a lease: pass { lease: (await client.leases.grant({ ttl })).id }';
+const ifAbsentHint = 'to write a key only if it does not exist, call create(key, value)';
+
 const hints = {
-  ttl: 'to make a key expire, attach a lease: pass { lease: (await client.leases.grant({ ttl })).id }',
+  ttl: expiryHint,
+  EX: expiryHint,
+  PX: expiryHint,
+  NX: ifAbsentHint,
+  nx: ifAbsentHint,
   prefix: "to select a prefix, call range() or delete() with { prefix: 'a/' } instead of a key",
 };
 

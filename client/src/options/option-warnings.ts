@@ -34,8 +34,9 @@ export function checkOptionNames(
 
 /** Emits a warning if a TTL in seconds was probably meant in milliseconds. */
 export function checkTtl(ttl = 0): void {
-  if (ttl < 3_600 || ttl % 1_000 !== 0) return;
-  const hours = (ttl / 3_600).toFixed(1);
-  const text = `ttl is ${ttl} seconds (${hours} hours); if you meant ${ttl} milliseconds, use ${ttl / 1_000}`;
+  if (ttl === 0 || ttl % 1_000 !== 0) return;
+  const length =
+    ttl < 3_600 ? `${Math.round(ttl / 60)} minutes` : `${(ttl / 3_600).toFixed(1)} hours`;
+  const text = `ttl is ${ttl} seconds (${length}); if you meant ${ttl} milliseconds, use ${ttl / 1_000}`;
   warnOnce('ttl', text, 'LOCKSTEP_TTL_UNIT');
 }

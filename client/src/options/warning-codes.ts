@@ -66,8 +66,8 @@ export const warningCodes = {
       'Grant [the permission](../extras/documents.md#permissions-for-subfolders) that the warning names.',
   },
   LOCKSTEP_IGNORED_OPTION: {
-    cause: "A function received an option that is misspelled or doesn't apply to it.",
-    remedy: 'Correct or remove the option.',
+    cause: "An option or an environment variable is misspelled, or doesn't apply to the function.",
+    remedy: 'Correct or remove it.',
   },
   LOCKSTEP_INEXACT_NUMBER: {
     cause: 'A document contains a number that JavaScript rounds.',
@@ -156,7 +156,7 @@ export const warningCodes = {
     remedy: 'Run `lockstep health --cluster`. The document catches up automatically.',
   },
   LOCKSTEP_TTL_UNIT: {
-    cause: 'A TTL of an hour or more is a multiple of 1,000, so it may be meant in milliseconds.',
+    cause: 'A TTL is a multiple of 1,000, so it may be meant in milliseconds.',
     remedy: 'Pass the TTL in seconds.',
   },
   LOCKSTEP_UNCOMMITTED_TRANSACTION: {

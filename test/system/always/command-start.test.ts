@@ -44,6 +44,17 @@ test('get and lock run from the code cache, without loading TLS, zlib or the ser
   }
 });
 
+test('the CLI warns about a TTL that looks like milliseconds, unless it has a unit', async () => {
+  const dataDir = join(temporaryDirectory(), 'data');
+  await using member = await startMember({ listen: '127.0.0.1:0', dataDir });
+  const warningFor = async (ttl: string) => {
+    const args = ['--endpoints', member.clientAddress, 'lock', 'x', '--ttl', ttl, '--', 'true'];
+    return (await run(process.execPath, [builtCommand, ...args])).stderr;
+  };
+  assert.match(await warningFor('3000'), /ttl is 3000 seconds \(50 minutes\)/);
+  assert.equal(await warningFor('50m'), '');
+});
+
 function loaderOf(source: string, readCache: () => Buffer, requireModule = (_: string) => ({})) {
   const store = { folder: 'chunks', readChunk: () => Buffer.from(source), readCache };
   return new ChunkLoader(store, requireModule);
