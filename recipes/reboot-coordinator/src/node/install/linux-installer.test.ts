@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { type TestContext, test } from 'node:test';
-import { withLinuxPrograms } from '../../../../../test/support/programs.ts';
+import { withLinuxPrograms, withPrograms } from '../../../../../test/support/programs.ts';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { LinuxHost } from '../host/linux-host.ts';
 import { installCommand } from './install-command.ts';
@@ -188,7 +187,7 @@ const databases = {
     root.program('rpm', `cat ${root.path}/var/lib/rpm/list`);
   },
 };
-const withDpkg = { skip: spawnSync('dpkg-query', ['--version']).error && 'needs dpkg' };
+const withDpkg = withPrograms('dpkg-query');
 
 for (const [name, setVersions] of Object.entries(databases)) {
   test(
