@@ -467,11 +467,12 @@ export interface StoreStatus {
 export interface Handoffs {
   /** Tells all members that the holder of this entry is done, having seen up to `revision`. */
   announce(key: ByteString, revision: number): void;
+  isAnnounced(entry: KeyValue): boolean;
   /**
-   * Calls `wake` with the applied revision, possibly immediately, if `ahead` is announced and the
-   * waiter's own `key` exists. The returned function cancels this.
+   * Calls `listener`, possibly immediately, when the release of this entry is announced. The
+   * returned function cancels this.
    */
-  whenAnnounced(ahead: ByteString, key: ByteString, wake: (revision: number) => void): () => void;
+  whenAnnounced(key: ByteString, listener: () => void): () => void;
 }
 
 /**

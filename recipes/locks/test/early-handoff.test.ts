@@ -55,19 +55,19 @@ test('several locks, and a lock behind a gateway, change hands after the commit'
   assert.equal(await handsOffEarly(() => {}, { create: gateways.createTestCluster }), false);
 });
 
-test('a release succeeds even if a member repeats its delete first', async () => {
-  for (let seed = 1; seed <= 5; seed++) {
-    await using cluster = await createTestCluster({ seed, networkDelayMs: 1 });
-    const followers = cluster.members.filter(({ isLeader }) => !isLeader);
-    const [one, two] = followers.map(({ address }) => cluster.client({ endpoints: address }));
-    const held = await cluster.advanceUntil(mutexOf(one).acquire());
-    mutexOf(two)
-      .run(() => {})
-      .catch(() => {});
-    await cluster.advance(500);
-    cluster.pause(cluster.leader.name);
-    assert.equal(await cluster.advanceUntil(held.release()), true);
-  }
+test('a release succeeds if its delete is overtaken, as when a 1.6 member repeats it', async () => {
+  await using cluster = await createTestCluster({ networkDelayMs: 1 });
+  const slow = cluster.members.find(({ isLeader }) => !isLeader);
+  const held = await cluster.advanceUntil(
+    mutexOf(cluster.client({ endpoints: slow.address })).acquire(),
+  );
+  cluster.pause(slow.name);
+  const released = held.release();
+  await cluster.advance(1_000);
+  const other = cluster.client({ endpoints: cluster.leader.address });
+  assert.equal((await cluster.advanceUntil(other.delete({ prefix: 'a/' }))).deleted, 1);
+  cluster.resume(slow.name);
+  assert.equal(await cluster.advanceUntil(released), true);
 });
 
 test('a release reports a key that was deleted just before', async () => {

@@ -76,8 +76,8 @@ export class LockWaiters {
     const wait: Waiter = { place, caller: longLived, onWake, isOnly };
     watches.create(id, request, longLived, () => this.#waiters.set(id, wait));
     if (handoff && this.#waiters.has(id)) {
-      const wake = (revision: number): void => this.#handOff(id, revision);
-      wait.cancelHandoff = this.#service.handoffs?.whenAnnounced(ahead, place.key, wake);
+      const confirm = (): void => void this.#confirmHandoff(id, wait);
+      wait.cancelHandoff = this.#service.handoffs?.whenAnnounced(ahead, confirm);
     }
     return queuePosition;
   }
@@ -123,21 +123,38 @@ export class LockWaiters {
     });
   }
 
-  /** Only a holder announces, so every entry ahead of it has been released too. */
-  #handOff(id: number, revision: number): void {
+  /**
+   * Wakes a waiter whose entry still exists, if every older one is announced or gone. The read is
+   * linearizable, so it includes everything that was acknowledged before the release began.
+   */
+  async #confirmHandoff(id: number, { place, caller }: Waiter): Promise<void> {
+    const relationTo: Place['relationTo'] = (older) =>
+      this.#service.handoffs?.isAnnounced(older) ? 'unrelated' : place.relationTo(older);
+    const revision = await this.#turnRevision({ ...place, relationTo }, caller, true);
+    // Otherwise, the waiter's turn comes with the commit.
+    if (revision === undefined || !this.#waiters.has(id)) return;
     this.#removeWaiter(id)?.onWake(revision);
-    void resolved.then(() => this.#watches?.cancel(id));
+    this.#watches?.cancel(id);
   }
 
   async #recheck({ place, caller, onWake }: Waiter): Promise<void> {
-    let revision: number | undefined;
-    try {
-      const { exists, ahead, stamp } = await this.#service.queuePosition(place, caller, false);
-      if (exists && ahead === undefined) revision = stamp.revision;
-    } catch {
-      // The caller learns of the error when it asks again.
-    }
+    const revision = await this.#turnRevision(place, caller, false);
     if (!this.#isClosed) onWake(revision);
+  }
+
+  /** Returns the current revision if the entry has its turn. */
+  async #turnRevision(
+    place: Place,
+    caller: Caller,
+    linearizable: boolean,
+  ): Promise<number | undefined> {
+    try {
+      const position = await this.#service.queuePosition(place, caller, linearizable);
+      return position.exists && position.ahead === undefined ? position.stamp.revision : undefined;
+    } catch {
+      // The caller learns of a lasting error when it asks again.
+      return undefined;
+    }
   }
 
   #removeWaiter(id: number): Waiter | undefined {

@@ -41,7 +41,8 @@ export class MemberService extends Service {
       authorizeDelete(this.#access.withCurrentPermissions(caller), release);
       this.#store.handoffs.announce(release.key, revision);
     },
-    whenAnnounced: (ahead, key, wake) => this.#store.handoffs.whenAnnounced(ahead, key, wake),
+    isAnnounced: (entry) => this.#store.handoffs.isAnnounced(entry),
+    whenAnnounced: (key, listener) => this.#store.handoffs.whenAnnounced(key, listener),
   };
   readonly #store: Store;
   readonly #access: AccessControl;

@@ -59,7 +59,7 @@ export type StoreReports = Pick<
 /** One caller's view of the store. Promises reject only with a RequestError. */
 export type CallerStore = Pick<Store, 'run' | 'snapshot'>;
 
-export interface CallerHandoffs extends Pick<Handoffs, 'whenAnnounced'> {
+export interface CallerHandoffs extends Omit<Handoffs, 'announce'> {
   /** @throws RequestError unless the caller may make this delete. */
   announce(release: RequestOf<'kv.deleteRange'>, revision: number, caller: Caller): void;
 }

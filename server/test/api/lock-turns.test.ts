@@ -174,32 +174,72 @@ test('[W-46] a turn needs permission to read the queue, even while the entry wai
   await assert.rejects(waiting.ask(), { code: 'permission_denied' });
 });
 
-test('[W-48] an announced release wakes a waiter that accepts it, and needs permission to delete', async () => {
+/** A queue of three entries with authentication, of which the last accepts a handoff. */
+async function handoffQueue() {
   const rig = new AuthRig()
     .user('ada', ['readwrite', 'q/', 'q0'])
     .user('bob', ['read', 'q/', 'q0'])
     .enforce();
-  const notices = [];
-  const turns = new ConnectionTurns(rig.service, (notice) => notices.push(notice));
+  const received = [];
+  const turns = new ConnectionTurns(rig.service, (notice) => received.push(notice));
+  const ada = rig.as('ada');
   await rig.call(rig.as('root'), 'lease.grant', { id: '1', ttl: 60 });
-  const enter = async (key, handoff) => {
-    const params = { key, value: '', lease: '1', turn: mutex, handoff };
-    return (await rig.api.call('kv.put', params, { caller: rig.as('ada'), turns })).header.revision;
+  const enter = (id, handoff) => {
+    const params = { key: `q/1.mutex-${id}`, value: '', lease: '1', turn: mutex, handoff };
+    return rig.api.call('kv.put', params, { caller: ada, turns });
   };
-  const release = (user, key, handoffAfter) =>
-    rig.call(rig.as(user), 'kv.deleteRange', { key, handoffAfter });
-  await enter('q/1.mutex-a');
-  await enter('q/1.mutex-b', true);
-  const revision = await enter('q/1.mutex-c');
-  assert.equal(await release('bob', 'q/1.mutex-a', revision), 'permission_denied');
+  const notices = async () => {
+    await new Promise(setImmediate);
+    return received.splice(0);
+  };
+  /** Announces a release whose delete doesn't commit. */
+  const announce = (id) =>
+    rig.service.handoffs.announce({ key: `q/1.mutex-${id}`, rangeEnd: '' }, revision, ada);
+  await enter('a');
+  await enter('b');
+  const { revision } = (await enter('c', true)).header;
+  return { rig, revision, enter, announce, notices };
+}
+
+test('[W-48] an announcement needs a single key, and permission to delete it', async () => {
+  const { rig, revision, announce, notices } = await handoffQueue();
+  announce('a');
+  const release = { key: 'q/1.mutex-b', handoffAfter: revision };
+  assert.equal(await rig.call(rig.as('bob'), 'kv.deleteRange', release), 'permission_denied');
   const range = { prefix: 'q/', handoffAfter: revision };
   assert.equal(await rig.call(rig.as('ada'), 'kv.deleteRange', range), 'invalid_params');
-  assert.deepEqual(notices, []);
-  await release('ada', 'q/1.mutex-a', revision);
-  assert.deepEqual(notices.splice(0), [{ key: 'q/1.mutex-b', revision }]);
-  await release('ada', 'q/1.mutex-b', revision);
-  await new Promise(setImmediate);
-  assert.deepEqual(notices, [{ key: 'q/1.mutex-c', revision: revision + 2 }]);
+  assert.deepEqual(await notices(), []);
+  assert.equal(await rig.call(rig.as('ada'), 'kv.deleteRange', release), 'ok');
+  assert.ok((await notices()).some(({ key }) => key === 'q/1.mutex-c'));
+});
+
+test('[W-48] announcements wake only a waiter that accepts them, even if it arrives later', async () => {
+  const { revision, enter, announce, notices } = await handoffQueue();
+  announce('a');
+  assert.deepEqual(await notices(), []);
+  announce('b');
+  assert.deepEqual(await notices(), [{ key: 'q/1.mutex-c', revision }]);
+  announce('c');
+  await enter('d', true);
+  assert.deepEqual(await notices(), [{ key: 'q/1.mutex-d', revision: revision + 1 }]);
+});
+
+test("[W-48] announcing a waiter's key passes nothing on", async () => {
+  const { announce, notices } = await handoffQueue();
+  announce('b');
+  assert.deepEqual(await notices(), []);
+});
+
+test('[W-48] a handoff needs a quorum, also for a waiter that arrives later', async () => {
+  const { rig, enter, announce, notices } = await handoffQueue();
+  rig.store.hasLeader = false;
+  for (const id of ['a', 'b', 'c']) announce(id);
+  assert.deepEqual(await notices(), []);
+  rig.store.hasLeader = true;
+  const entered = enter('d', true);
+  rig.store.hasLeader = false;
+  assert.equal((await entered).turn, 'later');
+  assert.deepEqual(await notices(), []);
 });
 
 test('[W-47] a member counts the entries that block, and the weight of all entries', async (t) => {

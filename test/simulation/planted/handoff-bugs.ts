@@ -53,28 +53,16 @@ export const handoffBugs: readonly PlantedBug[] = [
     seeds: 60,
   },
   {
-    name: 'handoff-before-the-revision-is-applied',
+    name: 'handoff-without-a-read-index',
     edits: [
       {
-        file: 'server/src/member/lock-handoffs.ts',
-        find: 'this.#member.waitForRevision(revision, (error)',
-        replace: 'this.#member.waitForRevision(0, (error)',
+        file: 'server/src/service/lock-waiters.ts',
+        find: 'relationTo }, caller, true)',
+        replace: 'relationTo }, caller, false)',
       },
     ],
-    effect: "The next holder doesn't see the last write of the previous one.",
-    world: 'locks',
-    seeds: 60,
-  },
-  {
-    name: 'handoff-delete-not-repeated',
-    edits: [
-      {
-        file: 'server/src/member/lock-handoffs.ts',
-        find: 'announcement.ageMs >= repeatMs',
-        replace: 'false',
-      },
-    ],
-    effect: 'The entry of a holder that crashed while releasing stays until its lease expires.',
+    effect:
+      'A lagging member hands the lock to a waiter that was removed, or serves it stale data.',
     world: 'locks',
     seeds: 60,
   },

@@ -34,7 +34,8 @@ export class EarlyHandoff {
 
 /**
  * Returns whether a member may have overtaken an announced delete that took this long. Members
- * repeat it after about a second, so finding the entry gone doesn't mean that the lock was lost.
+ * of 1.6 repeat it after about a second, so finding the entry gone doesn't mean that the lock was
+ * lost.
  */
 export function mayBeRepeated(deleteMs: number): boolean {
   return deleteMs >= 500;

@@ -2,7 +2,7 @@
  * A hot mutex on a slow disk, whose holders try everything that could make an early handoff unsafe.
  */
 import assert from 'node:assert/strict';
-import { type Client, op, pause } from '@lockstep/client';
+import { type Client, LeaseNotFoundError, op, pause } from '@lockstep/client';
 import type { Lock, Mutex } from '@lockstep/locks';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import { cuttableClient, type OwnProcess } from '../../../../test/support/contenders.ts';
@@ -11,7 +11,7 @@ import { Random } from '../../../../test/support/random.ts';
 import { present, versionAt } from '../../../../test/support/versions.ts';
 import type { Visits } from './lock-contests.ts';
 
-/** Much longer than it takes members to repeat a lost delete, so that no lease expires first. */
+/** Much longer than any fault, so that no holder loses its lease. */
 const ttl = 60;
 const processCount = 6;
 
@@ -33,6 +33,10 @@ class HandoffContest {
   readonly #bystander: Client;
   #holder: Lock | undefined;
   #writes = 0;
+  /** The tokens of the waiters that were removed while another request held the lock. */
+  readonly #removed = new Set<number>();
+  /** The revision of the bystander's latest write that was acknowledged before a release. */
+  #acknowledged = 0;
 
   constructor(cluster: TestCluster, random: Random) {
     this.#cluster = cluster;
@@ -57,6 +61,8 @@ class HandoffContest {
     this.#holder = lock;
     // Released clients aren't always told the revision at which their turn came.
     const revision = worker.version === present ? worker.client.seenRevision : Infinity;
+    if (this.#removed.has(token)) this.violations.push(`${token} started after its removal`);
+    if (revision < this.#acknowledged) this.violations.push(`${token} can read stale data`);
     this.starts.push({ token, revision });
     const afterRelease = await this.#use(worker, lock).catch(() => () => {});
     this.#holder = undefined;
@@ -77,7 +83,7 @@ class HandoffContest {
       lock.txn().do(version.client.op.put(key, '')).commit({ signal });
     const writeElsewhere = (conditions: Lock['conditions']) =>
       this.#bystander.txn({ compare: conditions, success: [op.put(key, '')] }).catch(() => {});
-    switch (version === present ? this.#random.below(14) : 0) {
+    switch (version === present ? this.#random.below(17) : 0) {
       case 1:
         write().catch(() => {});
         return () => {};
@@ -105,18 +111,44 @@ class HandoffContest {
       case 9:
         await pause(this.#cluster.clock, 30);
         return undefined;
+      case 10:
+      case 11:
+        await this.#removeNextWaiter(mutex, lock);
+        return undefined;
+      case 12:
+        this.#acknowledged = (await this.#bystander.put('unguarded', '')).header.revision;
+        return undefined;
       default:
         await write();
         assert.ok(client.seenRevision > lock.token);
         return undefined;
     }
   }
+
+  /** Has an operator delete the key or revoke the lease of the waiter behind the holder. */
+  async #removeNextWaiter(mutex: Mutex, lock: Lock): Promise<void> {
+    const [next] = (await mutex.inspect()).waiting;
+    if (next === undefined || next.lease === lock.session.leaseId) return;
+    const revokes = this.#random.oneIn(2);
+    // Insist on an answer, because a removal that lands later could hit a holder.
+    for (;;) {
+      try {
+        await (revokes
+          ? this.#bystander.leases.revoke(next.lease)
+          : this.#bystander.delete(next.key));
+        break;
+      } catch (error) {
+        if (error instanceof LeaseNotFoundError) break;
+      }
+    }
+    this.#removed.add(next.token);
+  }
 }
 
 /**
- * Checks that holders don't overlap, that tokens rise, and that a holder starts only after it has
- * seen every write that an earlier lock guarded. Announcements are lost, delayed and duplicated
- * along with members' links and replies.
+ * Checks that holders don't overlap, that tokens rise, that a removed waiter never starts, and that
+ * a holder has seen every write that an earlier lock guarded or that was acknowledged before the
+ * release. Announcements are lost, delayed and duplicated along with members' links and replies.
  */
 export async function contendForHandoffs(
   ends: Ends,
@@ -165,34 +197,30 @@ async function injectFault(cluster: TestCluster, random: Random): Promise<void> 
   end();
 }
 
-/** Crashes the leader, a holder and the holder's member between an announcement and its commit. */
+/**
+ * Crashes the leader, a holder and the holder's member between a handoff and the commit of its
+ * release. The lock must change hands again, at the latest when that holder's lease expires.
+ */
 async function loseDelete(cluster: TestCluster, contest: HandoffContest): Promise<void> {
-  let lost: { readonly token: number; readonly wasHandedOff: boolean } | undefined;
+  let startsBefore = Infinity;
   const crash = async (worker: Worker, lock: Lock): Promise<void> => {
     const leader = cluster.leader?.name;
     if (leader === undefined || leader === worker.member) {
       contest.onRelease = crash;
       return void (await lock.release());
     }
-    // Let the other follower learn of the latest commit first.
-    await pause(cluster.clock, 150);
-    cluster.kill(leader);
     void lock.release();
-    await pause(cluster.clock, 5);
+    await pause(cluster.clock, 7);
     worker.isDead = true;
     worker.cutOff(true);
-    cluster.kill(worker.member);
-    const wasHandedOff = contest.starts.at(-1)?.token !== lock.token;
+    for (const name of [leader, worker.member]) cluster.kill(name);
     await pause(cluster.clock, 200);
     for (const name of [leader, worker.member]) cluster.restart(name);
-    lost = { token: lock.token, wasHandedOff };
+    startsBefore = contest.starts.length;
   };
   contest.onRelease = crash;
-  await cluster.advanceUntil(() => lost !== undefined, 3 * ttl * 1_000);
-  contest.isOver = true;
-  await cluster.advance(15_000);
-  if (!lost?.wasHandedOff) return;
-  const { kvs } = await cluster.advanceUntil(cluster.client().range({ prefix: 'a/' }));
-  const isLeft = kvs.some(({ createRevision }) => createRevision === lost?.token);
-  assert.ok(!isLeft, `the entry ${lost.token} outlived its handoff`);
+  await cluster.advanceUntil(
+    () => contest.starts.length > startsBefore + processCount,
+    3 * ttl * 1_000,
+  );
 }
