@@ -34,8 +34,8 @@ export class LockMonitor {
   readonly #judged = new WeakSet<object>();
   /** When the client of a replica was closed. */
   readonly #closedAt = new Map<Replica, number>();
-  /** When each wait was last part of a cycle that a closing client or a lost lease then broke. */
-  readonly #stuckAt = new WeakMap<object, number>();
+  /** Waits that ended with their session. The store shows them until its lease expires. */
+  #lingering: readonly { readonly flow: Flow; readonly until: number }[] = [];
   deadlocks = 0;
   /** How often a flow has entered or left a lock. */
   transitions = 0;
@@ -133,7 +133,7 @@ export class LockMonitor {
   /** Checks that an error of a lock is true. */
   checkError(flow: Flow, name: string, error: unknown): void {
     if (!(error instanceof Error) || this.#judged.has(error)) return;
-    if (error.name !== 'DeadlockError') this.#recordCycles();
+    if (['ClosedError', 'LeaseLostError'].includes(error.name)) this.#recordLingering(flow);
     this.#judged.add(error);
     const { process, identity } = flow.replica;
     if (process.isKilled) return;
@@ -152,8 +152,7 @@ export class LockMonitor {
     }
     if (kind === 'DeadlockError') {
       this.deadlocks++;
-      const wasStuck = now - (this.#stuckAt.get(flow.waits) ?? -Infinity) <= lingerMsMax;
-      return wasStuck || this.#isStuck(flow) ? undefined : 'no other flow waits for its locks';
+      return this.#isStuck(flow) ? undefined : 'no other flow waits for its locks';
     }
     if (touches(faults, flow.beganAt, now)) return undefined;
     const closedAt = this.#closedAt.get(flow.replica);
@@ -163,10 +162,9 @@ export class LockMonitor {
     return busy.length === 0 ? undefined : `work under [${busy.map(({ holds }) => holds)}] runs`;
   }
 
-  #recordCycles(): void {
-    for (const flow of this.flows) {
-      if (this.#isStuck(flow)) this.#stuckAt.set(flow.waits, this.#replicas.now);
-    }
+  #recordLingering(flow: Flow): void {
+    const until = this.#replicas.now + lingerMsMax;
+    this.#lingering = [...this.#lingering, { flow: { ...flow, holds: [...flow.holds] }, until }];
   }
 
   /** Returns whether a flow waits for itself, perhaps through others. */
@@ -187,7 +185,8 @@ export class LockMonitor {
   #blockersOf(flow: Flow): readonly Flow[] {
     const { waits } = flow;
     if (waits === undefined) return [];
-    return [...this.flows].filter((other) => {
+    const lingering = this.#lingering.filter(({ until }) => until >= this.#replicas.now);
+    return [...this.flows, ...lingering.map((one) => one.flow)].filter((other) => {
       if (other.holds.includes(waits.lock)) return true;
       const isAhead = other.waits !== undefined && other.waits.since <= waits.since + orderMs;
       return other !== flow && isAhead && other.waits?.lock === waits.lock;
