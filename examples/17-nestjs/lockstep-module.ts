@@ -19,6 +19,8 @@ const singletonCronKey: unique symbol = Symbol('SingletonCron');
 export interface SingletonCronOptions extends Omit<CronJobOptions, 'cron' | 'task'> {
   /** Identifies the job across replicas and releases, so it must be unique and stay the same. */
   readonly name: string;
+  /** If true, this replica never runs the job, as with @Cron. */
+  readonly disabled?: boolean;
 }
 
 type SingletonCronSettings = SingletonCronOptions & { readonly cron: string };
@@ -63,12 +65,14 @@ export class LockstepModule implements OnApplicationBootstrap, OnModuleDestroy {
       const { instance } = wrapper;
       if (wrapper.isAlias || typeof instance !== 'object' || instance === null) continue;
       for (const method of this.scanner.getAllMethodNames(Object.getPrototypeOf(instance))) {
+        // A field can hide a method of the same name.
+        if (typeof instance[method] !== 'function') continue;
         const settings: SingletonCronSettings | undefined = Reflect.getMetadata(
           singletonCronKey,
           instance[method],
         );
-        if (settings === undefined) continue;
-        const { name, ...options } = settings;
+        if (settings === undefined || settings.disabled) continue;
+        const { name, disabled: _, ...options } = settings;
         if (!wrapper.isDependencyTreeStatic())
           throw new Error(`the job ${name} can't belong to a request-scoped provider`);
         if (jobs.some((job) => job.name === name))

@@ -37,3 +37,35 @@ test('a NestJS method runs once per scheduled time, and moves when its replica s
   assert.deepEqual(timesOf('finished'), timesOf('starting'));
   assert.equal(both.errors(), '');
 });
+
+test('the NestJS module skips disabled jobs, and fields that hide a method', async (t) => {
+  const { endpoints } = await startCluster(t, 1);
+  const program = `
+    import { Module } from '@nestjs/common';
+    import { NestFactory } from '@nestjs/core';
+    import { LockstepModule, SingletonCron } from './examples/17-nestjs/lockstep-module.ts';
+    let runs = 0;
+    class Jobs {
+      constructor() { this.hidden = undefined; }
+      hidden() {}
+      off() { console.log('off'); }
+      on() { if (++runs === 2) void app.close(); }
+    }
+    for (const [name, disabled] of [['off', true], ['on', false]]) {
+      const method = Object.getOwnPropertyDescriptor(Jobs.prototype, name);
+      SingletonCron('* * * * * *', { name, disabled })(Jobs.prototype, name, method);
+    }
+    class App {}
+    Module({ imports: [LockstepModule], providers: [Jobs] })(App);
+    const app = await NestFactory.createApplicationContext(App, { logger: ['error', 'warn'] });
+  `;
+  const output = await promisify(execFile)(
+    process.execPath,
+    ['--import', 'tsx', '--input-type=module', '--eval', program],
+    {
+      cwd: pathOf(''),
+      env: { ...process.env, TSX_TSCONFIG_PATH: tsconfig, LOCKSTEP_ENDPOINTS: endpoints.join() },
+    },
+  );
+  assert.deepEqual(output, { stdout: '', stderr: '' });
+});
