@@ -15,7 +15,7 @@ import { LockLostError } from './errors.ts';
 import { detectLoss } from './holding/detect-loss.ts';
 import { EarlyHandoff, mayBeRepeated } from './holding/early-handoff.ts';
 import { type HeldLock, HeldLocks } from './holding/held-locks.ts';
-import { abandon, leave, type QueueEntry } from './queue/queue-entry.ts';
+import { leave, type QueueEntry, withdraw } from './queue/queue-entry.ts';
 
 /**
  * How a lock or term ended. `close` means its session or client was closed. `resign` and `transfer`
@@ -95,7 +95,10 @@ export class Lock implements AsyncDisposable {
     return this.#ownership.session;
   }
 
-  /** The lock's keys in the store, one for each lock that was acquired. */
+  /**
+   * The lock's keys in the store, one for each lock that was acquired. Once you have read them, a
+   * mutex changes hands only after its release has committed, which slows down a busy one.
+   */
   get keys(): readonly string[] {
     this.#handoff?.expose();
     return this.#held.keys;
@@ -106,7 +109,7 @@ export class Lock implements AsyncDisposable {
     return lock.#held.keys;
   }
 
-  /** The first of {@link keys}. Most locks have only one. */
+  /** The first of {@link keys}, and most locks have only one. Reading it has the same cost. */
   get key(): string {
     return this.keys[0] ?? '';
   }
@@ -264,9 +267,8 @@ export class Lock implements AsyncDisposable {
     );
     this.#lose('the lock was released', 'release');
     const removed = left.catch(() => {
-      if (session.lost.aborted) return false;
-      abandon(entries);
-      return true;
+      withdraw(entries);
+      return !session.lost.aborted;
     });
     return (session.client.isConnected ? await removed : true) && wasHeld;
   }

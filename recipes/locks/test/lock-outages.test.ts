@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { DeadlineError, LeaseLostError, op, Session } from '@lockstep/client';
+import { Turns } from '@lockstep/client/internal';
 import { type Lock, LockLostError, Mutex, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
 import { connect, startMember } from '../../../test/support/clients.ts';
@@ -292,4 +293,42 @@ test("a request that is aborted by another lock's loss leaves no entry behind", 
   await request;
   await cluster.advance(1_000);
   assert.equal((await cluster.advanceUntil(lock.inspect())).holder, undefined);
+});
+
+for (const [kind, lockOf] of [
+  ['mutex', (client) => new Mutex(client, 'a')],
+  ['semaphore', (client) => new Semaphore(client, 'a', { limit: 1 })],
+]) {
+  test(`a ${kind} works right after an outage that outlasted its users' sessions`, async () => {
+    await using cluster = await createTestCluster({ members: 1, networkDelayMs: 1 });
+    const [one, two] = [lockOf(cluster.client()), lockOf(cluster.client())];
+    const held = await cluster.advanceUntil(one.acquire());
+    const waits = [2_000, 12_000].map((timeoutMs) =>
+      assert.rejects(two.acquire({ timeoutMs }), DeadlineError),
+    );
+    await cluster.advance(100);
+    cluster.kill('a');
+    void held.release();
+    await cluster.advance(15_000);
+    await Promise.all(waits);
+    // The restart renews every lease for a whole TTL of 10 s.
+    cluster.restart('a');
+    assert.equal(await cluster.advanceUntil(two.run(() => 'ran', { timeoutMs: 5_000 })), 'ran');
+  });
+}
+
+test('a client stops deleting the entries of a lost session when it is closed', async () => {
+  await using cluster = await createTestCluster({ members: 1, networkDelayMs: 1 });
+  const client = cluster.client();
+  const held = await cluster.advanceUntil(new Mutex(client, 'a').acquire());
+  cluster.kill('a');
+  const deletes = mock.method(Turns.of(client), 'leave');
+  void held.release();
+  await cluster.advance(15_000);
+  // Close between two attempts.
+  await cluster.advanceUntil(assert.rejects(deletes.mock.calls.at(-1).result));
+  await cluster.advanceUntil(client.close());
+  deletes.mock.resetCalls();
+  await cluster.advance(10_000);
+  assert.equal(deletes.mock.callCount(), 0);
 });

@@ -11,7 +11,7 @@ import {
   nearestKeys,
   oldestKeys,
 } from '../queue/holder-lookup.ts';
-import { abandon, type QueueEntry } from '../queue/queue-entry.ts';
+import { type QueueEntry, withdraw } from '../queue/queue-entry.ts';
 import { Contention } from './contention.ts';
 
 /** The lock that a request is waiting for, and its entry in that lock's queue. */
@@ -28,12 +28,12 @@ const sampleIntervalMs = 40;
 const holderFreshMs = 1_000;
 
 /** Removes the entries in the background, and samples the queue in the same call. */
-export function abandonAndSample(entries: readonly QueueEntry[], { spec, entry }: Blocker): void {
+export function withdrawAndSample(entries: readonly QueueEntry[], { spec, entry }: Blocker): void {
   const { client, lost } = entry.session;
   Contention.of(client).charge();
-  if (lost.aborted || !isDue(client, spec)) return abandon(entries);
+  if (lost.aborted || !isDue(client, spec)) return withdraw(entries);
   const removals = entries.flatMap(({ removal }) => removal);
-  sample(client, spec, entry, removals).catch(() => abandon(entries));
+  sample(client, spec, entry, removals).catch(() => withdraw(entries));
 }
 
 /** Samples the queue in the background, unless that was done recently. */

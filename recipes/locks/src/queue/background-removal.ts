@@ -1,6 +1,7 @@
 /** Deletes a session's keys in the background, retrying until the store can be reached. */
 import { NoSpaceError, op, type Session } from '@lockstep/client';
 import { inBackground, messageOf, warn, whenAborted } from '@lockstep/client/internal';
+import { isOutage } from '../errors.ts';
 import { Refusals } from './denied-writes.ts';
 
 const retryMs = 1_000;
@@ -8,8 +9,9 @@ const retryMs = 1_000;
 const removalDelaysMs = [0, 100, 1_000, 15_000];
 
 /**
- * Deletes keys of a session in the background. Retries until it succeeds or the session is lost,
- * because its lease then deletes the keys.
+ * Deletes keys of a session in the background. Retries even after the session is lost, because a
+ * cluster that recovers from an outage renews every lease, and the keys would block others for one
+ * more TTL.
  */
 export function removeUntilGone(session: Session, remove: () => Promise<unknown>): void {
   runLater(session, 0, remove);
@@ -37,11 +39,12 @@ function runLater(
   run: () => Promise<unknown>,
   refusals: Refusals = new Refusals(session),
 ): void {
-  if (session.lost.aborted) return;
+  const { lost, client } = session;
+  const isOver = (): boolean =>
+    session.endedBy === 'close' || (lost.aborted && client.closing.aborted);
   const attempt = (): void => {
-    forget();
-    if (session.lost.aborted) return;
     run().catch((error: unknown) => {
+      if (lost.aborted && !isOutage(error)) return;
       if (error instanceof NoSpaceError) refusals.reportNoSpace(error);
       if (!refusals.note(error)) return runLater(session, retryMs, run, refusals);
       warn(
@@ -50,9 +53,20 @@ function runLater(
       );
     });
   };
-  let cancel = (): void => {};
-  // Cancel the timer when the session ends, or it would keep the process alive.
-  const forget = whenAborted(session.lost, () => cancel());
-  if (ms === 0) attempt();
-  else cancel = inBackground(() => session.client.clock.after(ms, attempt));
+  if (isOver()) return;
+  if (ms === 0) return attempt();
+  const cancelTimer = inBackground(() =>
+    client.clock.after(ms, () => {
+      stop();
+      attempt();
+    }),
+  );
+  // Cancel the timer at the end, or it would keep the process alive.
+  const listeners = [lost, client.closing]
+    .filter(({ aborted }) => !aborted)
+    .map((signal) => whenAborted(signal, () => isOver() && stop()));
+  function stop(): void {
+    cancelTimer();
+    for (const forget of listeners) forget();
+  }
 }

@@ -326,7 +326,13 @@ export async function leave(entries: readonly QueueEntry[], announces = false): 
   return results.every((existed) => existed === true);
 }
 
+/** Like {@link withdraw}, but leaves the entries of a lost session to expire with its lease. */
 export function abandon(entries: readonly QueueEntry[]): void {
+  if (entries[0]?.session.lost.aborted === false) withdraw(entries);
+}
+
+/** Deletes entries in the background. No work may still depend on them. */
+export function withdraw(entries: readonly QueueEntry[]): void {
   const { session } = entries[0] ?? {};
   if (session !== undefined) removeUntilGone(session, () => leave(entries));
 }

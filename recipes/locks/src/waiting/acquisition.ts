@@ -4,19 +4,19 @@ import { LinkedController } from '@lockstep/client/internal';
 import { closedErrorMapper } from '../errors.ts';
 import { Admission, type Applicant } from '../overload/admission.ts';
 import {
-  abandonAndSample,
   type Blocker,
   knownHolder,
   lookUpHolder,
+  withdrawAndSample,
 } from '../overload/queue-sampling.ts';
-import { abandon, QueueEntry } from '../queue/queue-entry.ts';
+import { QueueEntry, withdraw } from '../queue/queue-entry.ts';
 import {
-  abandonAndReject,
   conditionsOf,
   type LockRequest,
   ownershipOf,
   removeAllStale,
   shouldRetry,
+  withdrawAndReject,
 } from './lock-request.ts';
 import { waitInQueues } from './queue-wait.ts';
 import {
@@ -113,7 +113,7 @@ class Acquisition<Held> {
         return this.#stayOut(phase.returnsAt, deadline);
       // Only a grant that came too late gets here.
       case 'granted':
-        return abandonAndReject(phase.entries, deadline);
+        return withdrawAndReject(phase.entries, deadline);
     }
   }
 
@@ -148,8 +148,8 @@ class Acquisition<Held> {
         blocker !== undefined,
       );
     if ((gaveUp || this.#phase.kind === 'shed') && blocker !== undefined)
-      abandonAndSample(entries, blocker);
-    else abandon(entries);
+      withdrawAndSample(entries, blocker);
+    else withdraw(entries);
     this.#endAttempt();
   }
 

@@ -9,7 +9,7 @@ import {
 import { isOutage } from '../errors.ts';
 import type { Ownership } from '../lock.ts';
 import type { LockSpec } from '../lock-spec.ts';
-import { abandon, leave, type QueueEntry } from '../queue/queue-entry.ts';
+import { type QueueEntry, withdraw } from '../queue/queue-entry.ts';
 import { removeStaleEntries } from '../queue/stale-entry.ts';
 import type { SessionSource } from './session-source.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
@@ -67,11 +67,11 @@ export async function conditionsOf(
  * Leaves the queues, then rejects when the wait ends, which is at the latest when the client
  * closes.
  */
-export function abandonAndReject(
+export function withdrawAndReject(
   entries: readonly QueueEntry[],
   deadline: WaitDeadline,
 ): Promise<never> {
-  abandon(entries);
+  withdraw(entries);
   return deadline.untilEnded();
 }
 
@@ -84,9 +84,7 @@ export function ownershipOf(
   try {
     session.assertValid();
   } catch (error) {
-    // Try once to delete the entries, which only saves the handover delay. They expire with the
-    // lease anyway.
-    leave(entries).catch(() => {});
+    withdraw(entries);
     throw error;
   }
   const guards = entries.map((entry, at) => specs[at]?.guard?.(entry) ?? entry.condition);

@@ -2,14 +2,14 @@
 import type { Session } from '@lockstep/client';
 import { closedErrorMapper } from '../errors.ts';
 import type { LockSpec } from '../lock-spec.ts';
-import { abandon, leave, QueueEntry } from '../queue/queue-entry.ts';
+import { leave, QueueEntry, withdraw } from '../queue/queue-entry.ts';
 import {
-  abandonAndReject,
   conditionsOf,
   type LockRequest,
   ownershipOf,
   removeAllStale,
   shouldRetry,
+  withdrawAndReject,
 } from './lock-request.ts';
 import { WaitDeadline } from './wait-deadline.ts';
 
@@ -26,7 +26,7 @@ export async function tryLock<Held>(request: LockRequest<Held>): Promise<Held | 
       await removeAllStale(session, specs, { signal });
       const entries = await takeIfFree(session, specs, signal);
       if (entries === undefined) return undefined;
-      if (deadline.isTooLate) return await abandonAndReject(entries, deadline);
+      if (deadline.isTooLate) return await withdrawAndReject(entries, deadline);
       return request.hold(ownershipOf(session, specs, entries));
     } catch (error) {
       if (!shouldRetry(request, error, false)) throw explain(error);
@@ -55,7 +55,7 @@ async function takeIfFree(
     await leave(entries);
     return undefined;
   } catch (error) {
-    abandon(entries);
+    withdraw(entries);
     throw error;
   }
 }
