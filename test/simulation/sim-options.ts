@@ -5,6 +5,7 @@ import { type Fault, faultKinds, planOf, type SimPlan } from './plan.ts';
 /** The simulations in `worlds.ts`. */
 export const worldNames = [
   'locks',
+  'fifo',
   'elections',
   'jobs',
   'fleet',

@@ -25,6 +25,7 @@ import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
 import { rollBackDisk } from './old-disks.ts';
 import { makeMistakes } from './operator-mistakes/operator.ts';
+import { compareWithPlainQueue } from './overload/plain-queue.ts';
 import type { WorldName } from './sim-options.ts';
 
 /** Counters of a run, by name. */
@@ -54,6 +55,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
       const { entries, shared } = await contest(ends, half, { versions: await versionsOf(half) });
       return { 'locks taken': entries, 'shared locks taken': shared };
     }),
+  fifo: compareWithPlainQueue,
   elections: (seed) =>
     ended(async (ends) => {
       const half = Math.floor(seed / 2);

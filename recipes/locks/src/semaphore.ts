@@ -257,7 +257,8 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
       }
     } finally {
       watch.release(
-        Contention.of(client).findLimited([{ lock: this.#lockId }])?.policy.windowMs ?? 0,
+        Contention.of(client).findOverloaded([{ lock: this.#lockId }])?.policy.deadlines
+          .longestMs ?? 0,
       );
     }
   }

@@ -25,11 +25,12 @@ for (const changes of [
 
 for (const name of [
   'mutex, uneven replicas, run',
+  'mutex, quiet replica, run',
   'semaphore of 1, mild overload, signal',
   'mutex and permit, slow replicas, run',
   'mutex, many clients, signal',
 ]) {
-  test(`an overloaded lock keeps working, fairly: ${name}`, async () => {
+  test(`an overloaded lock keeps working for every client: ${name}`, async () => {
     const cell = cells.find((one) => nameOf(one) === name);
     assert.deepEqual((await runCell(cell, 1)).violations, []);
   });

@@ -16,7 +16,7 @@ export interface Cell {
   readonly roundTripMs?: number;
   readonly timeoutMs?: number;
   readonly clients?: number;
-  /** Each client's relative share of the requests. Their success rates must be similar. */
+  /** Each client's relative share of the requests. None may be shut out. */
   readonly traffic?: readonly number[];
   /** The load as a multiple of the capacity. Default: 3. */
   readonly ofCapacity?: number;
@@ -52,6 +52,14 @@ const situations = [
     clients: 2,
     traffic: [4, 3],
     measuredTimeouts: 6,
+  },
+  {
+    situation: 'quiet replica',
+    taskMs: 10,
+    clients: 3,
+    traffic: [24, 12, 1],
+    ofCapacity: 2,
+    measuredTimeouts: 40,
   },
   {
     situation: 'mild overload',
@@ -135,9 +143,10 @@ export async function overload(
   await loop.finish();
   const violations = [...loop.violations];
   if (!(share >= 0.5)) violations.push(`collapsed to ${share.toFixed(2)} of the peak rate`);
-  const skew = traffic && skewOf(overloaded, clients);
-  if (skew !== undefined && !(skew <= 2))
-    violations.push(`one client succeeded ${skew.toFixed(1)} times as often as another`);
+  const rates = traffic && successRates(overloaded, clients);
+  const skew = rates && Math.max(...rates) / Math.min(...rates);
+  if (rates !== undefined && !(Math.min(...rates) >= (ofCapacity <= 2 ? 1 / 5 : 1 / 10)))
+    violations.push(`a client got only ${Math.min(...rates).toFixed(2)} of its requests through`);
   const later = loop.requests.slice(recoveredFrom);
   const failed = later.filter(({ failedAt }) => failedAt !== undefined).length;
   if (failed > later.length * calm.failedShareMax)
@@ -145,12 +154,11 @@ export async function overload(
   return { peak, share, skew, violations };
 }
 
-function skewOf(requests: readonly Request[], clients: number): number {
-  const rates = Array.from({ length: clients }, (_, at) => {
+function successRates(requests: readonly Request[], clients: number): readonly number[] {
+  return Array.from({ length: clients }, (_, at) => {
     const own = requests.filter(({ client }) => client === at);
     return own.filter(({ grantedAt }) => grantedAt !== undefined).length / own.length;
   });
-  return Math.max(...rates) / Math.min(...rates);
 }
 
 /** Returns the grants per second under a backlog without timeouts. */

@@ -233,7 +233,8 @@ test("a job's requests without a timeout or a signal are never shed", async () =
   end.abort();
   await cluster.advanceUntil(running);
   assert.equal(waitsMs.length, 8);
-  assert.ok(Math.max(...waitsMs) < timeoutMs, `${waitsMs}`);
+  // A request that was shed would only rejoin the queue after this long.
+  assert.ok(Math.max(...waitsMs) < 1.25 * timeoutMs, `${waitsMs}`);
 });
 
 test('closing the client ends the requests that were shed', async () => {

@@ -45,10 +45,10 @@ export class Contention {
     return specs.map((spec) => this.find(spec)).find((lock) => lock !== undefined);
   }
 
-  findLimited(specs: readonly Pick<LockSpec, 'lock'>[]): LockContention | undefined {
+  findOverloaded(specs: readonly Pick<LockSpec, 'lock'>[]): LockContention | undefined {
     for (const spec of specs) {
       const lock = this.find(spec);
-      if (lock?.policy.isLimited(this.#clock.now())) return lock;
+      if (lock?.policy.isOverloaded(this.#clock.now())) return lock;
     }
     return undefined;
   }

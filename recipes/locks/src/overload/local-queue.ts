@@ -95,18 +95,19 @@ export class LocalQueue {
     if (oldest === undefined || policy === undefined) return oldest;
     const now = this.#client.clock.now();
     oldest.isPatient ||= policy.deadlines.isOutlasted(now - oldest.beganAt);
-    return oldest.isPatient || !policy.isOverloaded(now) ? oldest : this.#newest;
+    return oldest.isPatient ? oldest : this.#newest;
   }
 
-  #hasRoomFor({ isPatient }: Ticket, policy: OverloadPolicy | undefined): boolean {
+  #hasRoomFor({ isPatient, admit }: Ticket, policy: OverloadPolicy | undefined): boolean {
     if (this.#queued >= queuedMax) return false;
-    return (
-      policy === undefined || isPatient || this.#impatient < policy.limit(this.#client.clock.now())
-    );
+    if (policy === undefined || isPatient) return true;
+    const limit = Math.min(queuedMax, policy.limit(this.#client.clock.now()));
+    // Keep half for new arrivals, because a deferred request can't prove an overload.
+    return this.#impatient < (admit === undefined ? limit : limit / 2);
   }
 
   #limitingPolicy(): OverloadPolicy | undefined {
-    return Contention.of(this.#client).findLimited(this.#specs)?.policy;
+    return Contention.of(this.#client).findOverloaded(this.#specs)?.policy;
   }
 
   #count({ isPatient }: Ticket, change: 1 | -1): void {

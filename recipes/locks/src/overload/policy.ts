@@ -1,132 +1,80 @@
 /**
- * The admission policy for an overloaded lock, without I/O.
+ * The admission policy for an overloaded lock, without I/O. A plain queue collapses when the waiter
+ * at its head has always just given up, so a client keeps some of its requests out of the queue.
  *
- * 1. A lock is overloaded when requests keep giving up even though it changes hands.
- * 2. A client then queues only as many requests as it can expect to be granted in time, holds the
- *    rest in the process, and admits the newest first.
- * 3. A request that is still waiting shortly before its deadline gives up its place at a random
- *    moment, so that turns go to requests that have time to use them.
- *
- * A request that will outlast those that give up is *patient*, and exempt from rules 2 and 3.
- *
- * Rule 2 can't shorten a queue in which every client has a single request, hence rule 3. Together
- * they would spare a client that arrives later from ever giving up, at the others' expense, so the
- * limit of rule 2 also applies while all of a client's grants come late.
+ * The failures that this causes must not keep the policy in force, or it would go on failing
+ * requests that a plain queue could serve. It therefore needs fresh *proof*: a request that gave up
+ * although the policy left it alone.
  */
 import { RecentDeadlines } from './recent-deadlines.ts';
 
-/**
- * The failures at which a lock is overloaded, the most that are remembered, and a grant's worth.
- */
+/** The failures at which a lock is overloaded. One slow holder accounts for up to two. */
 const failuresMin = 3;
-const failuresMax = 8;
-const failuresPerGrant = 1 / 8;
-/** An overload also ends when one deadline and this much time pass without a failure. */
-const calmAfterMs = 5_000;
+/** How long proof lasts, in deadlines. */
+const proofDeadlines = 2;
+/** How long a failure is remembered beyond one deadline, for clients that make few requests. */
+const memoryMs = 5_000;
 /** How early a request may give up its place, in round trips. */
 const leadRoundTrips = 16;
-/** About one request in 20 (e^3) keeps its place until its deadline. */
-const decay = 3;
 
 /** What one client knows about the load on one lock. */
 export class OverloadPolicy {
   readonly deadlines = new RecentDeadlines();
-  /** How often a request gave up and the lock then changed hands, less a little for each grant. */
+  /** How long the latest sample of the queue took. */
+  roundTripMs = 0;
+  /** How often a request gave up and the lock then changed hands. */
   #failures = 0;
   #failedAt = -Infinity;
-  /** Whether a request has given up since the last grant or sample, which decides if it counts. */
+  /** Whether a request has given up since the lock last changed hands. */
   #hasGivenUp = false;
+  #provenAt = -Infinity;
   /** The newest entry that is known to have had its turn, by token. */
   #front = 0;
-  /** The latest run of grants that each took more than half of their timeout. */
-  #late: { readonly since: number; readonly until: number } | undefined;
-  /** The number of recent grants as of `at`. It fades over one deadline. */
-  #grants = { count: 0, at: 0 };
-  /** When a request was last granted or gave up. */
-  #outcomeAt = -Infinity;
-  #roundTripMs: number | undefined;
+  /** The number of recent grants as of the latest one. It fades over one deadline. */
+  #grants = { count: 0, at: -Infinity };
 
   isOverloaded(now: number): boolean {
-    return this.#failures >= failuresMin && this.#isRecent(this.#failedAt, now);
-  }
-
-  isLimited(now: number): boolean {
-    const { since = 0, until = -Infinity } = this.#late ?? {};
-    const isBehind = until - since >= this.deadlines.longestMs && this.#isRecent(until, now);
-    return isBehind || this.isOverloaded(now);
+    if (this.#failures < failuresMin || !this.#remembers(this.#failedAt, now)) return false;
+    if (now - this.#provenAt < proofDeadlines * this.deadlines.longestMs) return true;
+    // A client that makes few requests would lose its proof before it could act on it.
+    return this.#grants.at < this.#provenAt && this.#remembers(this.#provenAt, now);
   }
 
   /**
-   * Returns how many requests that aren't patient may be in the lock's queue. A third of the grants
-   * within one deadline would wait for a third of it. The square root favors clients with fewer
-   * grants, until all have about the same.
+   * Returns how many requests that aren't patient may be in the lock's queue: a few more than are
+   * granted within one deadline, so that some of them supply proof while the overload lasts.
    */
   limit(now: number): number {
     const grants = this.#recentGrants(now);
-    return Math.max(1, Math.floor(grants / 3 + Math.sqrt(grants)));
-  }
-
-  /** How long before its deadline a request may give up its place. */
-  get windowMs(): number {
-    return Math.min(leadRoundTrips * (this.#roundTripMs ?? 0), this.deadlines.longestMs / 2);
-  }
-
-  /** Returns how long a request with this deadline keeps its place. `random` is in [0, 1). */
-  shedAfterMs(deadlineMs: number, random: number): number {
-    const leadMs = Math.min(this.windowMs, deadlineMs / 2) * (1 + Math.log(random) / decay);
-    return leadMs > 0 ? deadlineMs - leadMs : Infinity;
+    return Math.max(1, Math.floor(grants + Math.sqrt(grants)));
   }
 
   /**
-   * Records that a request didn't have to wait in the queue. After a pause in this client's
-   * requests, that ends the overload. Otherwise, a limit that has faded during the pause would make
-   * the rest of a batch time out, and those timeouts would keep it in force.
+   * Returns how long before its deadline a client's only request gives up its place. The limit
+   * can't shorten a queue in which every client has just one. `random` is in [0, 1).
    */
-  foundFree(beganAt: number): void {
-    if (beganAt - this.#outcomeAt < this.deadlines.longestMs / 2) return;
-    this.#failures = 0;
-    this.#late = undefined;
+  leadMs(deadlineMs: number, random: number): number {
+    return Math.sqrt(random) * Math.min(leadRoundTrips * this.roundTripMs, deadlineMs / 2);
   }
 
-  granted({ waitedMs, timeoutMs, deadlineMs, queued }: Outcome, token: number, now: number): void {
-    this.#outcomeAt = now;
-    this.#assumeGrants(queued, now);
+  granted(token: number, now: number): void {
     this.#grants = { count: this.#recentGrants(now) + 1, at: now };
-    this.#front = Math.max(this.#front, token);
-    this.#countFailure(now);
-    this.#failures = Math.max(0, this.#failures - failuresPerGrant);
-    if (deadlineMs === Infinity) return;
-    if (!isLate(waitedMs, deadlineMs)) this.#late = undefined;
-    else {
-      const late = this.#late && this.#isRecent(this.#late.until, now) ? this.#late : undefined;
-      if (deadlineMs === timeoutMs && !this.isOverloaded(now)) this.deadlines.addTimeout(timeoutMs);
-      this.#late = { since: late?.since ?? now, until: now };
-    }
+    this.reached(token, now);
   }
 
-  gaveUp(
-    { waitedMs, timeoutMs = Infinity, queued }: Outcome,
-    wasAborted: boolean,
-    now: number,
-  ): void {
-    this.#outcomeAt = now;
-    this.#assumeGrants(queued, now);
-    if (wasAborted) this.deadlines.addAbort(waitedMs);
-    else this.deadlines.addTimeout(timeoutMs);
+  gaveUp(isProof: boolean, now: number): void {
     this.#hasGivenUp = true;
+    if (isProof) this.#provenAt = now;
   }
 
-  /** Takes in a sample of the queue. Requests that gave up behind the same holder don't count. */
-  sampled(front: number, roundTripMs: number, now: number): void {
-    this.#roundTripMs = (7 * (this.#roundTripMs ?? roundTripMs) + roundTripMs) / 8;
-    if (front > this.#front) this.#countFailure(now);
+  /** Records that an entry has had its turn. Requests that gave up behind one holder count once. */
+  reached(token: number, now: number): void {
+    if (token <= this.#front) return;
+    this.#front = token;
+    if (!this.#hasGivenUp) return;
     this.#hasGivenUp = false;
-    this.#front = Math.max(this.#front, front);
-  }
-
-  /** The limit starts from the requests that are queued, so a client doesn't yield abruptly. */
-  #assumeGrants(queued: number, now: number): void {
-    if (!this.isLimited(now)) this.#grants = { count: queued, at: now };
+    this.#failures = this.#remembers(this.#failedAt, now) ? this.#failures + 1 : 1;
+    this.#failedAt = now;
   }
 
   #recentGrants(now: number): number {
@@ -134,29 +82,7 @@ export class OverloadPolicy {
     return count * Math.exp((at - now) / Math.max(1, this.deadlines.longestMs));
   }
 
-  #countFailure(now: number): void {
-    if (!this.#hasGivenUp) return;
-    const earlier = this.#isRecent(this.#failedAt, now) ? this.#failures : 0;
-    this.#failures = Math.min(earlier + 1, failuresMax);
-    this.#failedAt = now;
-    this.#hasGivenUp = false;
+  #remembers(at: number, now: number): boolean {
+    return now - at < this.deadlines.longestMs + memoryMs;
   }
-
-  #isRecent(at: number, now: number): boolean {
-    return now - at < this.deadlines.longestMs + calmAfterMs;
-  }
-}
-
-/** How a request's wait ended. */
-export interface Outcome {
-  readonly waitedMs: number;
-  readonly timeoutMs: number | undefined;
-  /** See {@link RecentDeadlines.expectedMs}. */
-  readonly deadlineMs: number;
-  /** How many requests the client had in the lock's queue. */
-  readonly queued: number;
-}
-
-export function isLate(waitedMs: number, deadlineMs: number): boolean {
-  return waitedMs > deadlineMs / 2;
 }

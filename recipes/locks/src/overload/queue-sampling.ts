@@ -93,7 +93,8 @@ async function sample(
       lock.holder = { text: describeHolder(spec, holder, clock.wall()), at };
     const hadTurn = isLeaving && !nearest.some((kv) => spec.judge(kv) === 'blocks');
     const front = hadTurn ? entry.token : Math.max(holder?.createRevision ?? 0, watchedFront ?? 0);
-    lock.policy.sampled(front, clock.now() - at, clock.now());
+    lock.policy.roundTripMs = clock.now() - at;
+    lock.policy.reached(front, clock.now());
   } finally {
     lock.nextSampleAt = at + sampleIntervalMs;
   }

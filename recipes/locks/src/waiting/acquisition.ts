@@ -72,7 +72,7 @@ class Acquisition<Held> {
       try {
         if (phase.kind === 'granted' && !deadline.signal.aborted && !deadline.isTooLate) {
           const lock = hold(ownershipOf(phase.session, specs, phase.entries));
-          this.#admission?.recordGrant(phase.entries[0]?.token ?? 0, this.#blocker?.spec);
+          this.#admission?.recordGrant(phase.entries[0]?.token ?? 0);
           this.#endAttempt();
           deadline.stop(true);
           return lock;
@@ -169,7 +169,7 @@ class Acquisition<Held> {
     const shed = (returnsAt: number): void => this.#dispatch({ kind: 'shed', returnsAt });
     const { client, specs, timeoutMs } = this.#request;
     const applicant = { client, specs, timeoutMs, signal: this.#ownSignal, beganAt: this.#beganAt };
-    this.#admission = new Admission(applicant, shed, this.#admission);
+    this.#admission = new Admission(applicant, this.#isRetry ? undefined : shed);
     const { admitted } = this.#admission;
     return admitted === undefined ? { kind: 'admit' } : { kind: 'defer', admitted };
   }

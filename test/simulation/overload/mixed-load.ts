@@ -1,0 +1,163 @@
+/** Plays a mix of worker pools, streams and batches on one lock, in virtual time. */
+import { type Client, DeadlineError, pause } from '@lockstep/client';
+import type { TestCluster } from '@lockstep/server/testing';
+import { Random } from '../../support/random.ts';
+import { clientOf, present, type Version } from '../../support/versions.ts';
+import type { LockKind } from './workloads.ts';
+
+/** What ends a request's wait. A `cancellation` aborts at a random time within the timeout. */
+export type Limit = 'none' | 'timeout' | 'timeout signal' | 'shutdown signal' | 'cancellation';
+
+interface Traffic {
+  readonly client: number;
+  readonly taskMs: number;
+  readonly limit: Limit;
+  readonly timeoutMs?: number;
+  /** When the traffic flows. Default: throughout. */
+  readonly period?: Period;
+}
+
+/** Workers that request the lock again as soon as they have released it or given up. */
+interface Pool extends Traffic {
+  readonly workers: number;
+}
+
+/** Groups of `size` requests, at fixed or random intervals, that don't wait for earlier ones. */
+interface Stream extends Traffic {
+  readonly size: number;
+  readonly everyMs: number;
+  readonly isRandom: boolean;
+}
+
+export type Source = Pool | Stream;
+
+export interface Period {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+export interface Workload {
+  readonly kind: LockKind;
+  readonly sources: readonly Source[];
+  readonly ms: number;
+  /** Tasks that start in this period take longer by `factor`. */
+  readonly slowSpell?: Period & { readonly factor: number };
+}
+
+export interface Call {
+  readonly source: Source;
+  /** Milliseconds since the start of the workload. */
+  readonly arrivedAt: number;
+  waitedMs?: number;
+  /** The call's position in the order of all grants. Undefined if it gave up. */
+  turn?: number;
+}
+
+/** Returns every call in the order of arrival, once all of them have ended. */
+export function play(
+  cluster: TestCluster,
+  workload: Workload,
+  seed: number,
+  version: Version = present,
+): Promise<readonly Call[]> {
+  return new Player(cluster, workload, version).play(seed);
+}
+
+class Player {
+  readonly #cluster: TestCluster;
+  readonly #workload: Workload;
+  readonly #version: Version;
+  readonly #clients: readonly Client[];
+  readonly #shutdown = new AbortController();
+  readonly #calls: Call[] = [];
+  #beganAt = 0;
+  #turns = 0;
+
+  constructor(cluster: TestCluster, workload: Workload, version: Version) {
+    this.#cluster = cluster;
+    this.#workload = workload;
+    this.#version = version;
+    const length = 1 + Math.max(...workload.sources.map(({ client }) => client));
+    this.#clients = Array.from({ length }, () => clientOf(cluster, version));
+  }
+
+  async play(seed: number): Promise<readonly Call[]> {
+    const cluster = this.#cluster;
+    const { kind, sources } = this.#workload;
+    // Open the connections and sessions, and store a semaphore's limit.
+    for (const client of this.#clients) {
+      const { lock } = kind.request(this.#version.locks, client, new Random(seed));
+      await cluster.advanceUntil(lock.run(() => {}));
+    }
+    this.#beganAt = cluster.now;
+    // Each source has its own random numbers, so that the outcomes of others don't change it.
+    const flows = sources.map((source, at) => this.#flow(source, new Random(100 * seed + at)));
+    await cluster.advanceUntil(Promise.all(flows), 100 * this.#workload.ms);
+    await cluster.advanceUntil(Promise.all(this.#clients.map((client) => client.close())));
+    return this.#calls;
+  }
+
+  get #now(): number {
+    return this.#cluster.now - this.#beganAt;
+  }
+
+  async #flow(source: Source, random: Random): Promise<void> {
+    const { clock } = this.#cluster;
+    const { fromMs = 0, untilMs = this.#workload.ms } = source.period ?? {};
+    const calls: Promise<void>[] = [];
+    if ('workers' in source) {
+      await pause(clock, fromMs);
+      const work = async (): Promise<void> => {
+        while (this.#now < untilMs) await this.#call(source, random);
+      };
+      calls.push(...Array.from({ length: source.workers }, work));
+    } else {
+      const gapMs = (): number =>
+        source.everyMs * (source.isRandom ? -Math.log(1 - random.below(1e6) / 1e6) : 1);
+      for (let at = source.isRandom ? fromMs + gapMs() : fromMs; at < untilMs; at += gapMs()) {
+        if (Math.floor(at) > this.#now) await pause(clock, Math.floor(at) - this.#now);
+        calls.push(...Array.from({ length: source.size }, () => this.#call(source, random)));
+      }
+    }
+    await Promise.all(calls);
+  }
+
+  async #call(source: Source, random: Random): Promise<void> {
+    const { clock } = this.#cluster;
+    const { kind, slowSpell } = this.#workload;
+    const { lock } = kind.request(this.#version.locks, this.#clients[source.client], random);
+    const call: Call = { source, arrivedAt: this.#now };
+    this.#calls.push(call);
+    const task = (): Promise<void> => {
+      const now = this.#now;
+      Object.assign(call, { waitedMs: now - call.arrivedAt, turn: this.#turns++ });
+      const isSlow = slowSpell !== undefined && now >= slowSpell.fromMs && now < slowSpell.untilMs;
+      return pause(clock, source.taskMs * (isSlow ? slowSpell.factor : 1));
+    };
+    try {
+      await lock.run(task, this.#optionsOf(source, random));
+    } catch (error) {
+      if ((error as Error).name !== 'DeadlineError') throw error;
+    }
+  }
+
+  #optionsOf({ limit, timeoutMs }: Source, random: Random) {
+    const abortedAfter = (ms: number): AbortSignal => {
+      const caller = new AbortController();
+      this.#cluster.clock.after(ms, () => caller.abort(new DeadlineError('gave up')));
+      return caller.signal;
+    };
+    switch (limit) {
+      case 'none':
+        return {};
+      case 'timeout':
+        return { timeoutMs };
+      case 'timeout signal':
+        return { signal: abortedAfter(timeoutMs) };
+      case 'shutdown signal':
+        return { signal: this.#shutdown.signal };
+      case 'cancellation':
+        return { signal: abortedAfter(random.below(timeoutMs)) };
+    }
+  }
+}
