@@ -17,6 +17,7 @@ export const modules: readonly ModuleRule[] = [
       'config',
       'backup',
       'recipes/locks',
+      'locks: queue',
       'recipes/election',
       'etcd',
       'recipes/reboot-coordinator',

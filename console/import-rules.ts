@@ -13,6 +13,7 @@ export const modules: readonly ModuleRule[] = [
       'protocol',
       'editing',
       'recipes/locks',
+      'locks: queue',
       'recipes/election',
       'recipes/reboot-coordinator',
       'reboot: policy',

@@ -228,6 +228,8 @@ describe('the import rules forbid', () => {
     ['recipes/rendezvous/src', "import '@lockstep/server'"],
     ['recipes/rendezvous/src', "import '@lockstep/locks'"],
     ['recipes/locks/src', "import '@lockstep/election'"],
+    ['recipes/locks/src/queue', "import '../waiting/wait-deadline.ts'"],
+    ['recipes/locks/src/tasks', "import '../holding/held-locks.ts'"],
     ['recipes/election/src', "import '@lockstep/server'"],
     ['recipes/election/src', "import '../../locks/src/place.ts'"],
   ];

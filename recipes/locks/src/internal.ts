@@ -16,6 +16,7 @@ export {
   queueOfEntry,
   recordsSuffix,
 } from './queue/name.ts';
+export { noDeadline } from './queue/no-deadline.ts';
 export {
   abandon,
   leave,
@@ -28,15 +29,11 @@ export {
   readQueue,
   readQueues,
 } from './queue/read-queues.ts';
-export { isCausedByAbort } from './tasks/abort-reason.ts';
+export { isCausedByAbort } from './running/abort-reason.ts';
+export { releasedAfter, withLimit } from './running/run-task.ts';
+export { traceTask } from './running/traced-task.ts';
 export { TaskLocks } from './tasks/job-task-locks.ts';
-export { releasedAfter, withLimit } from './tasks/run-task.ts';
 export { Run, runsOf } from './tasks/task-context.ts';
-export { traceTask } from './tasks/traced-task.ts';
 export { PermissionRetry, PermissionRetry as RightsGap } from './waiting/permission-retry.ts';
 export { measuredWait } from './waiting/traced-wait.ts';
-export {
-  noDeadline,
-  WaitDeadline,
-  type WaitEnds,
-} from './waiting/wait-deadline.ts';
+export { WaitDeadline, type WaitEnds } from './waiting/wait-deadline.ts';

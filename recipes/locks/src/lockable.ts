@@ -10,17 +10,17 @@ import {
 } from '@lockstep/client/internal';
 import type { Lock, Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
-import { TaskLocks } from './tasks/job-task-locks.ts';
-import { type RunLimit, runLimitRules, runTask, type Task } from './tasks/run-task.ts';
-import { runsOf } from './tasks/task-context.ts';
-import { tracedKindOf } from './tasks/traced-task.ts';
-import { waitForLock } from './waiting/acquisition.ts';
-import type { LockRequest } from './waiting/lock-request.ts';
 import {
   type LockLeaseOptions,
   type SessionSource,
   sessionSource,
-} from './waiting/session-source.ts';
+} from './queue/session-source.ts';
+import { type RunLimit, runLimitRules, runTask, type Task } from './running/run-task.ts';
+import { tracedKindOf } from './running/traced-task.ts';
+import { TaskLocks } from './tasks/job-task-locks.ts';
+import { runsOf } from './tasks/task-context.ts';
+import { waitForLock } from './waiting/acquisition.ts';
+import type { LockRequest } from './waiting/lock-request.ts';
 import { measuredWait, type WaitDetails } from './waiting/traced-wait.ts';
 import { tryLock } from './waiting/try-lock.ts';
 

@@ -16,8 +16,8 @@ import { checkedName, isQueueEntry } from './queue/name.ts';
 import { abandon } from './queue/queue-entry.ts';
 import { waitsBehind } from './queue/queue-rules.ts';
 import { conditionsIfFree, readQueues } from './queue/read-queues.ts';
+import { sessionSource } from './queue/session-source.ts';
 import { staleEntriesOf } from './queue/stale-entry.ts';
-import { sessionSource } from './waiting/session-source.ts';
 
 export interface RwLockHolder extends LockHolder {
   readonly mode: 'read' | 'write';

@@ -39,12 +39,12 @@ import {
   lockRules,
 } from './queue/holder-info.ts';
 import { checkedName, isQueueEntry } from './queue/name.ts';
+import { noDeadline } from './queue/no-deadline.ts';
 import { countQueue } from './queue/queue-count.ts';
 import type { QueueEntry, TurnOptions } from './queue/queue-entry.ts';
 import { waitsBehind } from './queue/queue-rules.ts';
 import { noKeysAfter, readQueues } from './queue/read-queues.ts';
 import { staleEntriesOf } from './queue/stale-entry.ts';
-import { noDeadline } from './waiting/wait-deadline.ts';
 
 // `undefined` is a separate member because option values are listed only from string unions.
 type OnMismatchOption =

@@ -60,7 +60,7 @@ export const lockBugs: readonly PlantedBug[] = [
     name: 'lock-lost-by-close',
     edits: [
       {
-        file: `${locks}/tasks/run-task.ts`,
+        file: `${locks}/running/run-task.ts`,
         find: 'keepOpen(client, () => run.awaitsCaller(), session, name);',
         replace: '() => {};',
       },

@@ -12,9 +12,9 @@ import {
 } from '@lockstep/client/internal';
 import { LockLostError } from '../errors.ts';
 import type { LockSpec } from '../lock-spec.ts';
+import { noDeadline } from '../queue/no-deadline.ts';
 import type { QueueEntry } from '../queue/queue-entry.ts';
 import { runsOf } from '../tasks/task-context.ts';
-import { noDeadline } from '../waiting/wait-deadline.ts';
 import { freedBy } from './force-release.ts';
 
 export interface HeldLock {

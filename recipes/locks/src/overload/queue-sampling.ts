@@ -4,15 +4,15 @@
  */
 import type { Client } from '@lockstep/client';
 import type { LockSpec } from '../lock-spec.ts';
+import { type QueueEntry, withdraw } from '../queue/queue-entry.ts';
+import { Contention } from './contention.ts';
 import {
   describeHolder,
   holderAmong,
   type KeyRead,
   nearestKeys,
   oldestKeys,
-} from '../queue/holder-lookup.ts';
-import { type QueueEntry, withdraw } from '../queue/queue-entry.ts';
-import { Contention } from './contention.ts';
+} from './holder-lookup.ts';
 
 /** The lock that a request is waiting for, and its entry in that lock's queue. */
 export interface Blocker {

@@ -8,6 +8,7 @@ import {
   whenAborted,
 } from '@lockstep/client/internal';
 import { isQueueEntry } from '../queue/name.ts';
+import { noDeadline } from '../queue/no-deadline.ts';
 import type { QueueEntry } from '../queue/queue-entry.ts';
 import {
   newestMax,
@@ -16,7 +17,6 @@ import {
   readQueues,
   watchUntil,
 } from '../queue/read-queues.ts';
-import { noDeadline } from '../waiting/wait-deadline.ts';
 import { PermitQueue, permitIn } from './permit-queue.ts';
 import { allowsWeight, limitKey, type StoredLimit, validLimitIn } from './semaphore-limit.ts';
 

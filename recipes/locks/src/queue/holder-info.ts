@@ -5,7 +5,7 @@ import {
   processName,
   optionRule as rule,
 } from '@lockstep/client/internal';
-import type { LockLeaseOptions } from '../waiting/session-source.ts';
+import type { LockLeaseOptions } from './session-source.ts';
 
 /** Stored in the client's queue entries and returned by `inspect`. */
 export interface HolderOptions {

@@ -15,9 +15,9 @@ import {
 } from '@lockstep/client';
 import { lockChannel, Turns, toWireBytes } from '@lockstep/client/internal';
 import { entryGone, LockLostError } from '../errors.ts';
-import { noDeadline } from '../waiting/wait-deadline.ts';
 import { removeIfWritten, removeUntilGone } from './background-removal.ts';
 import { newEntryId } from './name.ts';
+import { noDeadline } from './no-deadline.ts';
 import { countQueue } from './queue-count.ts';
 import {
   atTheHead,

@@ -11,7 +11,7 @@ import {
 } from '@lockstep/client';
 import { backoffMs, type Turn, Turns, whenAborted } from '@lockstep/client/internal';
 import { entryGone } from '../errors.ts';
-import { noDeadline } from '../waiting/wait-deadline.ts';
+import { noDeadline } from './no-deadline.ts';
 import type { QueueRules, Relation } from './queue-rules.ts';
 import { type Queues, watchUntil } from './read-queues.ts';
 

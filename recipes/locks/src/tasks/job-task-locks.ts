@@ -5,7 +5,7 @@
 import type { Session } from '@lockstep/client';
 import { LinkedController, SharedSession, whenAborted } from '@lockstep/client/internal';
 import { AsyncLocalStorage } from '#async-context';
-import type { SessionSource } from '../waiting/session-source.ts';
+import type { SessionSource } from '../queue/session-source.ts';
 import { holderOfCaller } from './task-context.ts';
 
 interface JobTask {

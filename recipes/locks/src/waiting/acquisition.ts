@@ -9,6 +9,7 @@ import {
   lookUpHolder,
   withdrawAndSample,
 } from '../overload/queue-sampling.ts';
+import { noDeadline } from '../queue/no-deadline.ts';
 import { QueueEntry, withdraw } from '../queue/queue-entry.ts';
 import {
   conditionsOf,
@@ -26,7 +27,7 @@ import {
   type Queued,
   waitedForIn,
 } from './request-phases.ts';
-import { noDeadline, WaitDeadline } from './wait-deadline.ts';
+import { WaitDeadline } from './wait-deadline.ts';
 
 /** How long before the timeout the holder is looked up, so that the error needn't wait for it. */
 const lookupLeadMs = 250;

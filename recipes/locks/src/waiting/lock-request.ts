@@ -10,8 +10,8 @@ import { isOutage } from '../errors.ts';
 import type { Ownership } from '../lock.ts';
 import type { LockSpec } from '../lock-spec.ts';
 import { type QueueEntry, withdraw } from '../queue/queue-entry.ts';
+import type { SessionSource } from '../queue/session-source.ts';
 import { removeStaleEntries } from '../queue/stale-entry.ts';
-import type { SessionSource } from './session-source.ts';
 import type { WaitDeadline } from './wait-deadline.ts';
 
 /** One call of `acquire` or `tryAcquire`. */

@@ -1,13 +1,7 @@
 import { type Client, DeadlineError, type Session } from '@lockstep/client';
 import { admissionOf, outageOf, whenAborted } from '@lockstep/client/internal';
+import type { SessionSource } from '../queue/session-source.ts';
 import { isUnderLock } from '../tasks/task-context.ts';
-import type { SessionSource } from './session-source.ts';
-
-/**
- * The `timeoutMs` of requests during a wait. Only the signal of the {@link WaitDeadline} aborts
- * them, so outages do not.
- */
-export const noDeadline = Number.POSITIVE_INFINITY;
 
 /**
  * Reusable controllers from earlier waits. Creating one takes Node 10 microseconds, more than the

@@ -2,9 +2,9 @@
 import { type KeyValue, type Operation, op, type RangeOptions } from '@lockstep/client';
 import type { LockSpec } from '../lock-spec.ts';
 import { permitIn } from '../permits/permit-queue.ts';
-import { holderOf } from './holder-info.ts';
-import { queueOfEntry } from './name.ts';
-import type { QueueEntry } from './queue-entry.ts';
+import { holderOf } from '../queue/holder-info.ts';
+import { queueOfEntry } from '../queue/name.ts';
+import type { QueueEntry } from '../queue/queue-entry.ts';
 
 export type KeyRead = Operation<readonly KeyValue[]>;
 

@@ -10,8 +10,8 @@ import { LockLostError } from '../errors.ts';
 import { workUnder } from '../holding/held-locks.ts';
 import { Lock } from '../lock.ts';
 import type { LockSpec } from '../lock-spec.ts';
-import { TaskLocks } from './job-task-locks.ts';
-import { Run } from './task-context.ts';
+import { TaskLocks } from '../tasks/job-task-locks.ts';
+import { Run } from '../tasks/task-context.ts';
 import { type TaskDetails, tracedKindOf, traceTask } from './traced-task.ts';
 
 export interface RunLimit {
