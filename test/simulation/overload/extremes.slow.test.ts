@@ -45,3 +45,20 @@ test('an overloaded mutex recovers after a stall, while the load continues', asy
   const share = (await run(2_000)) / capacity;
   assert.ok(share >= 0.5, `${share}`);
 });
+
+test('a batch with no timeout, or a long one, finishes while the overload lasts', async () => {
+  await using cluster = await startSlowCluster();
+  let mutex: Mutex;
+  const request = (_, client) => {
+    mutex = new Mutex(client, 'hot');
+    return { lock: mutex, weight: 1 };
+  };
+  const load = { method: methods.run, taskMs: 1, timeoutMs: 200, clients: 1, seed: 1 };
+  const loop = new OpenLoop(cluster, { ...load, kind: { ...kinds.mutex, request } });
+  await loop.run({ ms: 1_000, perSecond: 350 });
+  let finished = 0;
+  for (let at = 0; at < 150; at++)
+    void mutex.run(() => finished++, at % 2 === 0 ? {} : { timeoutMs: 10_000 });
+  await loop.run({ ms: 3_000, perSecond: 350 });
+  assert.equal(finished, 150);
+});
