@@ -1,11 +1,12 @@
 // Measures the locks of etcd's Go client.
 //
-//	go-locks cycles ENDPOINT WORKERS RATE acquires and releases locks until standard input is closed
-//	go-locks contend ENDPOINT WORKERS RATE the same, but all workers use one lock
+//	go-locks cycles ENDPOINT WORKERS RATE TASK_MS acquires and releases locks until standard input is closed
+//	go-locks contend ENDPOINT WORKERS RATE TASK_MS the same, but all workers use one lock
 //	go-locks hand-over ENDPOINT,... COUNT  passes a lock back and forth between two clients
 //	go-locks hold ENDPOINT TTL NAME       prints "held" and later "lost", until standard input is closed
 //
-// RATE is the number of locks per second and worker, or 0 for as many as possible.
+// RATE is the number of locks per second and worker, or 0 for as many as possible. A worker holds
+// its lock for TASK_MS milliseconds.
 //
 // The first three print a line for each sample: its end in milliseconds since 1970, and its duration in milliseconds.
 package main
@@ -41,7 +42,7 @@ type sample struct {
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) < 4 {
-		log.Fatal("usage: go-locks cycles|contend ENDPOINT WORKERS RATE | hand-over ENDPOINT,... COUNT | hold ENDPOINT TTL NAME")
+		log.Fatal("usage: go-locks cycles|contend ENDPOINT WORKERS RATE TASK_MS | hand-over ENDPOINT,... COUNT | hold ENDPOINT TTL NAME")
 	}
 	endpoints := strings.Split(os.Args[2], ",")
 	count, err := strconv.Atoi(os.Args[3])
@@ -49,7 +50,9 @@ func main() {
 	if os.Args[1] == "cycles" || os.Args[1] == "contend" {
 		rate, err := strconv.Atoi(os.Args[4])
 		check(err)
-		print(cycles(endpoints[0], count, rate, os.Args[1] == "contend"))
+		taskMs, err := strconv.Atoi(os.Args[5])
+		check(err)
+		print(cycles(endpoints[0], count, rate, time.Duration(taskMs)*time.Millisecond, os.Args[1] == "contend"))
 	} else if os.Args[1] == "hold" {
 		hold(endpoints[0], count, os.Args[4])
 	} else {
@@ -57,7 +60,7 @@ func main() {
 	}
 }
 
-func cycles(endpoint string, workers int, rate int, isContended bool) []sample {
+func cycles(endpoint string, workers int, rate int, task time.Duration, isContended bool) []sample {
 	session := open(endpoint, ttlSeconds)
 	var stopping int32
 	var done sync.WaitGroup
@@ -76,6 +79,7 @@ func cycles(endpoint string, workers int, rate int, isContended bool) []sample {
 			for atomic.LoadInt32(&stopping) == 0 {
 				since := time.Now()
 				check(mutex.Lock(context.Background()))
+				time.Sleep(task)
 				check(mutex.Unlock(context.Background()))
 				all[worker] = append(all[worker], sample{since, time.Since(since)})
 				if rate > 0 {

@@ -19,10 +19,10 @@ export function goLocks(): string | undefined {
 /** Starts workers that acquire and release their locks repeatedly. */
 export function startGoLocks(
   program: string,
-  { endpoint, workers, rate, isContended }: Omit<LockJob, 'kind' | 'style'>,
+  { endpoint, workers, rate, taskMs, isContended }: Omit<LockJob, 'kind' | 'style'>,
 ): Driver {
   const mode = isContended ? 'contend' : 'cycles';
-  const child = spawn(program, [mode, addressOf(endpoint), String(workers), String(rate)]);
+  const child = spawn(program, [mode, addressOf(endpoint), ...[workers, rate, taskMs].map(String)]);
   adopt(child);
   const end = finished(child);
   return {

@@ -81,10 +81,10 @@ async function begin(
   options: Options,
   scratch: string,
 ): Promise<Driver> {
-  const { operation, perConnection, valueBytes, rate } = scenario;
+  const { operation, perConnection, valueBytes, rate, taskMs = 0 } = scenario;
   const endpoints = connectionTargets(scenario, cluster.endpoints);
   if (operation === 'lock') {
-    const job = { workers: perConnection, rate, isContended: endpoints.length > 1 };
+    const job = { workers: perConnection, rate, taskMs, isContended: endpoints.length > 1 };
     const program = style.driver === 'go client' ? goLocks() : undefined;
     if (program !== undefined)
       return together(endpoints.map((endpoint) => startGoLocks(program, { endpoint, ...job })));

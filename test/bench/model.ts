@@ -40,6 +40,8 @@ export interface Scenario {
   readonly roundTripMs: number;
   /** The latency added to each durable write. */
   readonly diskMs?: number;
+  /** How long a contender holds the lock. */
+  readonly taskMs?: number;
 }
 
 export interface Cluster {

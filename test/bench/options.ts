@@ -12,7 +12,8 @@ export const usage = `npm run bench -- [options]
                            tls            puts and gets over TLS, by 100 clients
                            watch          one writer and 1,000 watches
                            locks          acquire and release uncontended locks
-                           contended      one lock with 20 contenders in four processes
+                           contended      one lock with 20 contenders in four processes, with empty
+                                          tasks and with 20 ms tasks
                            network        one lock worker, with a 1 ms round trip between all
                                           processes; needs Go
                            few-locks      20 locks a second for a minute, from the start of a cluster

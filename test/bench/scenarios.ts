@@ -57,7 +57,12 @@ function partScenarios(part: Part, clients: Options['clients']): PartScenario[] 
         perConnection: workers,
       }));
     case 'contended':
-      return [{ operation: 'lock', connections: 4, perConnection: 5 }];
+      return [0, 20].map((taskMs) => ({
+        operation: 'lock',
+        connections: 4,
+        perConnection: 5,
+        taskMs,
+      }));
     case 'network':
       return [{ operation: 'lock', connections: 1, perConnection: 1, roundTripMs: 1 }];
     case 'few-locks':
@@ -105,12 +110,14 @@ export function connectionTargets(
 }
 
 export function describe(scenario: Scenario): string {
-  const { operation, connections, perConnection, valueBytes, tls, rate } = scenario;
+  const { operation, connections, perConnection, valueBytes, tls, rate, taskMs } = scenario;
   if (operation === 'watch') return `watch ${connections} x ${perConnection}`;
   if (rate > 0) return `lock ${rate} times a second`;
   const clients = connections * perConnection;
   const latency = describeDelays(scenario);
-  if (operation === 'lock' && connections > 1) return `one lock, ${clients} contenders${latency}`;
+  const tasks = taskMs ? `, ${taskMs} ms tasks` : '';
+  if (operation === 'lock' && connections > 1)
+    return `one lock, ${clients} contenders${tasks}${latency}`;
   if (operation === 'lock') return `lock ${clients} worker${clients === 1 ? '' : 's'}${latency}`;
   const variant = (valueBytes > usualValueBytes ? ', 16 KiB' : '') + (tls ? ', TLS' : '');
   return `${operation} ${clients} client${clients === 1 ? '' : 's'}${variant}`;

@@ -41,6 +41,8 @@ export interface LockJob {
    * own.
    */
   readonly isContended: boolean;
+  /** How long a worker holds its lock. */
+  readonly taskMs: number;
   /** Locks per second of each worker; 0 for as many as possible. */
   readonly rate: number;
 }

@@ -47,10 +47,11 @@ export class LockCycles implements Task {
   }
 
   async #work(client: LockClient, name: string): Promise<void> {
-    const { rate } = this.#job;
+    const { rate, taskMs } = this.#job;
     while (!this.#stopping) {
       const since = nowMs();
       const lock = await client.acquire(name);
+      if (taskMs > 0) await sleep(taskMs);
       await lock.release();
       const end = nowMs();
       this.#samples.add(end, end - since);
