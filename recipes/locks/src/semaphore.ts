@@ -256,10 +256,9 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
         if (await this.#tryAdmit(entry, weight, signal)) return;
       }
     } finally {
-      watch.release(
-        Contention.of(client).findOverloaded([{ lock: this.#lockId }])?.policy.deadlines
-          .longestMs ?? 0,
-      );
+      // Under overload, the next waiter can't spare the time to start another watch.
+      const overloaded = Contention.of(client).findOverloaded([{ lock: this.#lockId }]);
+      watch.release(overloaded?.policy.deadlines.longestMs ?? 0);
     }
   }
 

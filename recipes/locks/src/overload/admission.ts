@@ -81,7 +81,9 @@ export class Admission {
     const { policy } = contention.track(spec);
     if (wasAborted) policy.deadlines.addAbort(now - beganAt);
     else policy.deadlines.addTimeout(timeoutMs);
-    policy.gaveUp(this.#canProve, now);
+    // A request that gave up early says nothing about those that wait longer.
+    const waitedInFull = withTolerance(now - beganAt) >= policy.deadlines.longestMs;
+    policy.gaveUp(this.#canProve && waitedInFull, now);
     // In a long backlog, every request may give up before it has reached the store.
     if (!hasEntry && !policy.isOverloaded(now)) sampleQueue(client, spec);
   }
