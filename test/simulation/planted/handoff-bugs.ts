@@ -2,6 +2,13 @@ import type { PlantedBug } from './planted-bug.ts';
 
 const locks = 'recipes/locks/src';
 
+/** A wrong announcement is harmless as long as the member checks the older entries. */
+const ignoreOlderEntries = {
+  file: 'server/src/service/lock-waiters.ts',
+  find: 'this.#service.handoffs?.isAnnounced(older)',
+  replace: 'true',
+};
+
 /** Bugs of handing a lock over before its release has committed. */
 export const handoffBugs: readonly PlantedBug[] = [
   {
@@ -47,6 +54,7 @@ export const handoffBugs: readonly PlantedBug[] = [
         find: 'removeUntilGone(session, () => leave(entries))',
         replace: 'removeUntilGone(session, () => leave(entries, true))',
       },
+      ignoreOlderEntries,
     ],
     effect: 'A waiter that gives up passes on a lock that it does not hold.',
     world: 'locks',
@@ -81,6 +89,7 @@ export const handoffBugs: readonly PlantedBug[] = [
         find: '    kind: rule.kind,',
         replace: '    kind: rule.kind, handsOffEarly: true,',
       },
+      ignoreOlderEntries,
     ],
     effect: 'A writer starts when the reader directly ahead is done, although others still read.',
     world: 'locks',
