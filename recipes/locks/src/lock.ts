@@ -15,7 +15,7 @@ import { LockLostError } from './errors.ts';
 import { detectLoss } from './holding/detect-loss.ts';
 import { EarlyHandoff, mayBeRepeated } from './holding/early-handoff.ts';
 import { type HeldLock, HeldLocks } from './holding/held-locks.ts';
-import { leave, type QueueEntry, withdraw } from './queue/queue-entry.ts';
+import { abandon, leave, type QueueEntry, withdraw } from './queue/queue-entry.ts';
 
 /**
  * How a lock or term ended. `close` means its session or client was closed. `resign` and `transfer`
@@ -267,7 +267,9 @@ export class Lock implements AsyncDisposable {
     );
     this.#lose('the lock was released', 'release');
     const removed = left.catch(() => {
-      withdraw(entries);
+      // A holder that had already lost its session is replaced when its lease expires.
+      if (wasHeld) withdraw(entries);
+      else abandon(entries);
       return !session.lost.aborted;
     });
     return (session.client.isConnected ? await removed : true) && wasHeld;
