@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
@@ -315,4 +315,26 @@ test('a document keeps its values if an emptied store is written before it has t
     [live.value, live.isStale],
     [{ maintenance: true, beta: false, dark: true }, true],
   );
+});
+
+test('behind a gateway, a restarted document tells an emptied store from a deleted folder', async (t) => {
+  warningsOf(t);
+  const cacheFile = join(mkdtempSync(join(tmpdir(), 'lockstep-live-')), 'app.cache');
+  t.after(() => rmSync(dirname(cacheFile), { recursive: true }));
+  const visit = async (member) => {
+    await using live = await LiveDocument.open(connect(t, member), 'flags/', { cacheFile });
+    return [live.value, live.staleReason];
+  };
+  const old = await startMember(t);
+  old.historyId = undefined;
+  for (const name of ['maintenance', 'beta']) old.put(`flags/${name}`, 'true');
+  await visit(old);
+  const saved = readFileSync(cacheFile);
+  await connect(t, old).delete({ prefix: 'flags/' });
+  assert.deepEqual(await visit(old), [{}, undefined]);
+
+  writeFileSync(cacheFile, saved);
+  const next = await old.replace({ historyId: undefined });
+  t.after(() => next.stop());
+  assert.deepEqual(await visit(next), [{ maintenance: true, beta: true }, 'data-lost']);
 });

@@ -11,7 +11,7 @@ import fs, {
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pause } from '@lockstep/client';
+import { pause, Session } from '@lockstep/client';
 import { systemClock } from '@lockstep/client/internal';
 import { z } from 'zod';
 import { warningsOf } from '../../test/support/warnings.ts';
@@ -252,4 +252,22 @@ test('failing writes cause one warning, hold up no update, and resume', async (t
   await put({ host: 'db-4' });
   await live[Symbol.asyncDispose]();
   assert.deepEqual([documentIn(cacheFile).host, warnings.length], ['db-4', 1]);
+});
+
+test('locks and leased keys in the folder do not rewrite the file', async (t) => {
+  const { cacheFile, cluster, root, settle, visit } = await startFolder(t, stored);
+  await visit({ cacheFile });
+  const before = statSync(cacheFile).ino;
+  const session = await cluster.advanceUntil(Session.open(root));
+  await settle(root.put('app/holder', 'web-1', { lease: session.leaseId }));
+  await visit({ cacheFile });
+  assert.equal(statSync(cacheFile).ino, before);
+});
+
+test('a folder that has always been empty is saved too', async (t) => {
+  warningsOf(t);
+  const { cacheFile, put, visit } = await startFolder(t);
+  const { value } = await visit({ schema, cacheFile });
+  await put({ wait: 'soon' });
+  assert.deepEqual(await visit({ schema, cacheFile }), { value, staleReason: 'invalid' });
 });

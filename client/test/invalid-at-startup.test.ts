@@ -31,7 +31,7 @@ const schemas = {
 const fallback = { db: { host: 'localhost', port: 1 }, region: 'local', hosts: ['fallback'] };
 
 for (const [library, schema] of Object.entries(schemas)) {
-  test(`with ${library}, only the invalid keys come from the file, then from the fallback`, async (t) => {
+  test(`with ${library}, only the invalid keys come from the fallback, unless there is a file`, async (t) => {
     const warnings = warningsOf(t);
     const values = { 'db/host': 'db-1', 'db/port': '2', region: 'eu' };
     const { cacheFile, put, visit } = await startFolder(t, values);
@@ -43,17 +43,18 @@ for (const [library, schema] of Object.entries(schemas)) {
       hosts: '["a",1]',
       regoin: 'us',
     });
-    assert.deepEqual(await visit({ schema, cacheFile, fallback }), {
-      value: { db: { host: 'db-2', port: 2 }, payments: false, hosts: ['fallback'], region: 'eu' },
+    assert.deepEqual(await visit({ schema, fallback }), {
+      value: { db: { host: 'db-2', port: 1 }, payments: false, hosts: ['fallback'], region: 'eu' },
       staleReason: 'invalid',
     });
     assert.equal(warnings.length, 1);
-    for (const part of [
-      'takes "app/db/port" from its cache file',
-      'takes "app/hosts" from its fallback',
-      'treats "app/regoin" as unset',
-    ])
-      assert.ok(warnings[0].includes(part), warnings[0]);
+    assert.match(warnings[0], /takes "app\/db\/port", "app\/hosts" from its fallback/);
+    assert.match(warnings[0], /treats "app\/regoin" as unset/);
+    assert.deepEqual(await visit({ schema, cacheFile, fallback }), {
+      value: { db: { host: 'db-1', port: 2 }, payments: true, region: 'eu' },
+      staleReason: 'invalid',
+    });
+    assert.match(warnings[1], /is keeping its last valid value/);
   });
 
   test(`with ${library}, a newly required key costs no other, and later changes apply`, async (t) => {

@@ -1,4 +1,4 @@
-/** Checks every row of the guide's table of what a running and a starting replica use. */
+/** Checks every row of the guide's table of which settings a replica uses, and the text below it. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -76,17 +76,25 @@ const situations: Record<string, { schema?: object; warning?: string; cause(f: F
     },
   };
 
-/** What each cell means, given the backup. Undefined if `open` throws. */
-const meanings: Record<string, (backup?: typeof saved) => object | undefined> = {
-  'the stored values': () => changed,
-  'the last valid document': () => saved,
-  'the stored values, with that key from the backup': (backup) =>
-    backup && { ...changed, limit: backup.limit },
-  'the whole backup': (backup) => backup,
-  'the whole backup, after `timeoutMs` (5 seconds)': (backup) => backup,
-  "the schema's defaults": () => defaults,
-  'the same as for a deleted folder': () => defaults,
-  'nothing: `open` throws': () => undefined,
+/** What each cell means. */
+const meanings: Record<string, object> = {
+  'the stored values': changed,
+  'the last valid document': saved,
+  'the last valid document, but `open` throws': saved,
+  'the stored values, and the last value of each missing key': saved,
+  "the schema's defaults": defaults,
+};
+
+/** What a replica without a file starts with, given a fallback. By default, the whole fallback. */
+const withoutFile: Record<string, { value: object; needsFallback: boolean }> = {
+  'The folder is valid': { value: changed, needsFallback: false },
+  'A key is invalid': { value: { ...changed, limit: fallback.limit }, needsFallback: true },
+  'A required key is missing': {
+    value: { ...changed, limit: fallback.limit },
+    needsFallback: true,
+  },
+  'The folder was deleted, and every key has a default': { value: defaults, needsFallback: false },
+  'The store lost its data': { value: defaults, needsFallback: false },
 };
 
 const guide = readFileSync(new URL('../../docs/guide/watch-config.md', import.meta.url), 'utf8');
@@ -102,37 +110,36 @@ test('the guide and this test list the same situations', () => {
   );
 });
 
-for (const [name, ofRunning, ofStarting, reasonCell] of rows) {
+for (const [name, cell, reasonCell] of rows) {
   test(name, async (t) => {
     const { schema = lenient, warning, cause } = situations[name];
     const codes = warningCodesOf(t);
     const folder = await startFolder(t, { host: 'db-1', limit: '3', max: '300' });
     const { cacheFile, cluster, open, visit } = folder;
     await visit({ schema, cacheFile });
-    const running = await open({ schema, cacheFile, fallback });
+    const running = await open({ schema, fallback });
     await cause(folder);
     await cluster.advance(40_000);
-    const reason = /'(.*)'/.exec(reasonCell)?.[1];
-    assert.deepEqual([running.value, running.staleReason], [meanings[ofRunning](), reason]);
-    assert.deepEqual([running.isStale, codes[0]], [reason !== undefined, warning]);
+    const staleReason = /'(.*)'/.exec(reasonCell)?.[1];
+    const expected = { value: meanings[cell], staleReason };
+    assert.deepEqual({ value: running.value, staleReason: running.staleReason }, expected);
+    assert.deepEqual([running.isStale, codes[0]], [staleReason !== undefined, warning]);
     await running[Symbol.asyncDispose]();
 
-    for (const [options, backup] of [
-      [{ cacheFile, fallback }, saved],
-      [{ cacheFile }, saved],
-      [{ fallback }, fallback],
-      [{}, undefined],
-    ] as const) {
-      const value = meanings[ofStarting](backup);
-      codes.length = 0;
-      const starting = visit({ schema, ...options });
-      if (value === undefined) {
-        await assert.rejects(starting, { code: /undecodable|unavailable|permission_denied/ });
-        continue;
-      }
-      const staleReason = reasonCell.endsWith('while running') ? undefined : reason;
-      assert.deepEqual(await starting, { value, staleReason }, Object.keys(options).join());
-      if ('cacheFile' in options) assert.equal(codes.length > 0, warning !== undefined);
+    if (cell.endsWith('`open` throws')) {
+      for (const options of [{ cacheFile, fallback }, { cacheFile }, { fallback }, {}])
+        await assert.rejects(visit({ schema, ...options }), { code: 'permission_denied' });
+      return;
     }
+    for (const options of [{ cacheFile, fallback }, { cacheFile }]) {
+      codes.length = 0;
+      assert.deepEqual(await visit({ schema, ...options }), expected);
+      assert.equal(codes.length > 0, warning !== undefined);
+    }
+    const { value, needsFallback } = withoutFile[name] ?? { value: fallback, needsFallback: true };
+    const first = { value, staleReason: needsFallback ? staleReason : undefined };
+    assert.deepEqual(await visit({ schema, fallback }), first);
+    if (needsFallback) await assert.rejects(visit({ schema }), { code: /undecodable|unavailable/ });
+    else assert.deepEqual(await visit({ schema }), first);
   });
 }

@@ -8,6 +8,7 @@ export const worldNames = [
   'fifo',
   'elections',
   'jobs',
+  'restarts',
   'fleet',
   'application',
   'months',

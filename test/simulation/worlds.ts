@@ -26,6 +26,7 @@ import { stormGateways } from './gateways/gateway-storm.ts';
 import { rollBackDisk } from './old-disks.ts';
 import { makeMistakes } from './operator-mistakes/operator.ts';
 import { compareWithPlainQueue } from './overload/plain-queue.ts';
+import { compareRestarts } from './settings/restarts.ts';
 import type { WorldName } from './sim-options.ts';
 
 /** Counters of a run, by name. */
@@ -75,6 +76,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
     }),
   jobs: async (seed) =>
     jobDays(seed, seed % 4 === 0 ? await versionOf(recentRelease(seed / 4)) : present),
+  restarts: (seed) => compareRestarts(seed),
   disks: rollBackDisk,
   mistakes: makeMistakes,
   gateway: (seed) => stormGateways(seed),

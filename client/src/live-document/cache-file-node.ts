@@ -1,8 +1,9 @@
 /**
  * A document's cache file, which holds one JSON object:
  *
- *     { "folders": ["app/", "common/"], "filled": ["app/"], "document": { ... } }
+ *     { "folders": ["app/", "common/"], "filled": ["app/"], "document": { ... }, "store": { ... } }
  *
+ * `document` is the last valid document, and `store` is a {@link SavedKeys}, which 1.6 ignores.
  * While a folder is empty, `document` keeps its old keys so that they can be restored, and another
  * field, `emptied`, has the document without them.
  *
@@ -17,7 +18,7 @@ import { messageOf } from '../base/error-message.ts';
 import { warn } from '../options/warnings.ts';
 import { replaceFile } from '../runtime/replace-file-node.ts';
 import { preserveNumbers, stringify } from '../space/exact-numbers.ts';
-import type { CacheFile, SavedDocument } from './cache-file.ts';
+import type { CacheFile, SavedDocument, SavedKeys, ValidDocument } from './cache-file.ts';
 import { isPlainObject } from './plain-data.ts';
 
 /** A temporary file of this age belongs to a process that was killed while writing it. */
@@ -32,12 +33,11 @@ export function openCacheFile(path: string, folders: readonly string[]): CacheFi
 
 class LocalCacheFile implements CacheFile {
   readonly saved: SavedDocument | undefined;
-  readonly #path: string;
+  readonly path: string;
   readonly #folders: readonly string[];
   /** True if the path names something other than a cache file, which must not be replaced. */
   #isForeign = false;
-  /** The last document that no emptied folder affected. */
-  #intact: { readonly text: string; readonly filled: readonly string[] } | undefined;
+  #documents: Omit<SavedDocument, 'store'> | undefined;
   /** What the file holds, as far as this process knows. */
   #content: string | undefined;
   /** What it should hold. Updates that arrive during a write collapse into one more write. */
@@ -48,10 +48,11 @@ class LocalCacheFile implements CacheFile {
   #hasWarned = false;
 
   constructor(path: string, folders: readonly string[]) {
-    this.#path = path;
+    this.path = path;
     this.#folders = folders;
     try {
       this.saved = this.#read();
+      this.#documents = this.saved;
     } catch (error) {
       this.ignore(messageOf(error));
     }
@@ -59,19 +60,25 @@ class LocalCacheFile implements CacheFile {
 
   ignore(reason: string): void {
     if (!this.#hasWarned) {
-      const message = `LiveDocument for "${this.#folders[0]}" is ignoring its cache file ${this.#path}: ${reason}`;
+      const message = `LiveDocument for "${this.#folders[0]}" is ignoring its cache file ${this.path}: ${reason}`;
       warn(message, 'LOCKSTEP_CACHE_FILE');
     }
     this.#hasWarned = true;
   }
 
-  save(text: string, filled: readonly string[]): void {
-    this.#intact = { text, filled };
-    this.#schedule('');
-  }
-
-  saveEmptied(text: string): void {
-    this.#schedule(`,"emptied":${text}`);
+  save(store: SavedKeys, valid: ValidDocument | undefined): void {
+    if (valid !== undefined) this.#documents = documentsAfter(this.#documents, valid);
+    if (this.#isForeign || this.#documents === undefined) return;
+    const { filled, document, emptied } = this.#documents;
+    const fields = [
+      opening + JSON.stringify(this.#folders),
+      `"filled":${JSON.stringify(filled)}`,
+      `"document":${document}`,
+      ...(emptied === undefined ? [] : [`"emptied":${emptied}`]),
+      `"store":${JSON.stringify(store)}`,
+    ];
+    this.#pending = `${fields.join(',')}}\n`;
+    this.#writing ??= Promise.resolve().then(() => this.#writePending());
   }
 
   async settled(): Promise<void> {
@@ -79,12 +86,12 @@ class LocalCacheFile implements CacheFile {
   }
 
   #read(): SavedDocument | undefined {
-    const directory = dirname(this.#path);
-    const stats = statSync(this.#path, { throwIfNoEntry: false });
+    const directory = dirname(this.path);
+    const stats = statSync(this.path, { throwIfNoEntry: false });
     if (stats?.isFile() === false) return this.#leaveAlone();
-    const text = stats && readFileSync(this.#path, 'utf8');
+    const text = stats && readFileSync(this.path, 'utf8');
     const content = text === undefined ? undefined : objectIn(text);
-    const { folders, filled, document, emptied } = content ?? {};
+    const { folders, filled, document, emptied, store } = content ?? {};
     if (text !== undefined && folders === undefined && !isRemnant(text)) return this.#leaveAlone();
     // A file that cannot be updated may hold settings of any age.
     mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -94,20 +101,19 @@ class LocalCacheFile implements CacheFile {
     if (JSON.stringify(folders) !== JSON.stringify(this.#folders))
       throw new Error('it was saved for another folder; give each document its own file');
     this.#content = text;
-    this.#intact = { text: documentTextIn(text), filled };
-    return { document, filled, emptied: isPlainObject(emptied) ? emptied : undefined };
+    // Large numbers must keep their digits, because the documents may be written back.
+    const exact = preserveNumbers(text, JSON.parse(text));
+    return {
+      document: String(stringify(exact.document).text),
+      emptied: isPlainObject(emptied) ? String(stringify(exact.emptied).text) : undefined,
+      filled,
+      store: isSavedKeys(store) ? store : undefined,
+    };
   }
 
   #leaveAlone(): never {
     this.#isForeign = true;
     throw new Error('it is not a cache file, and will not be replaced; choose another path');
-  }
-
-  #schedule(moreFields: string): void {
-    if (this.#isForeign || this.#intact === undefined) return;
-    const { text, filled } = this.#intact;
-    this.#pending = `${opening}${JSON.stringify(this.#folders)},"filled":${JSON.stringify(filled)},"document":${text}${moreFields}}\n`;
-    this.#writing ??= Promise.resolve().then(() => this.#writePending());
   }
 
   async #writePending(): Promise<void> {
@@ -127,7 +133,7 @@ class LocalCacheFile implements CacheFile {
 
   async #write(content: string): Promise<void> {
     // Replace the target of a symbolic link, which may lead to a persistent volume.
-    const path = await realpath(this.#path).catch(() => this.#path);
+    const path = await realpath(this.path).catch(() => this.path);
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
     if (!this.#hasSwept) await removeAbandonedFiles(path).catch(() => {});
     this.#hasSwept = true;
@@ -144,9 +150,21 @@ function isRemnant(text: string): boolean {
   return start === '{}' || start.startsWith(opening) || opening.startsWith(start);
 }
 
-/** Returns the JSON of a file's `document`, without rounding its large numbers. */
-function documentTextIn(content: string): string {
-  return String(stringify(preserveNumbers(content, JSON.parse(content)).document).text);
+function documentsAfter(
+  before: Omit<SavedDocument, 'store'> | undefined,
+  { text, filled, isIntact }: ValidDocument,
+): Omit<SavedDocument, 'store'> {
+  const isEmptied = !isIntact && before !== undefined && before.filled.length > 0;
+  return isEmptied ? { ...before, emptied: text } : { document: text, filled, emptied: undefined };
+}
+
+function isSavedKeys(store: unknown): store is SavedKeys {
+  const isKey = (key: unknown): boolean =>
+    Array.isArray(key) && key.map((part) => typeof part).join() === 'string,string,number';
+  return (
+    isPlainObject(store) &&
+    [store.keys, store.lost].every((keys) => Array.isArray(keys) && keys.every(isKey))
+  );
 }
 
 /** Discards the parser's error, because it quotes the text. */

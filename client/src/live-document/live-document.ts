@@ -28,8 +28,8 @@ export interface DocumentOptions extends CallOptions {
    */
   readonly defaults?: string | undefined;
   /**
-   * The path of a file that keeps the last valid document across restarts. It is used like
-   * `fallback`, but takes precedence. The file holds the values in plain text and has mode 0600.
+   * The path of a file that keeps the last valid document, so that a restarted process has the same
+   * settings as one that kept running. The file holds the values in plain text and has mode 0600.
    * Replicas may share it. Node only.
    */
   readonly cacheFile?: string | undefined;
@@ -37,10 +37,11 @@ export interface DocumentOptions extends CallOptions {
 
 export interface FallbackOptions<Value> extends DocumentOptions {
   /**
-   * The value to start with if the folder cannot be loaded within `timeoutMs`. If the folder loads
-   * but `schema` rejects some keys, the fallback supplies only those. The document emits a warning,
-   * and is stale until it has a valid value from the store. The fallback passes through `schema`,
-   * so `{}` selects the schema's defaults.
+   * The value to start with if there is no usable `cacheFile` and the folder cannot be loaded
+   * within `timeoutMs`. If the folder loads but `schema` rejects some keys, the document combines
+   * the other stored values with the fallback's. It emits a warning, and is stale until it has a
+   * valid value from the store. The fallback passes through `schema`, so `{}` selects the schema's
+   * defaults.
    */
   readonly fallback?: Value | undefined;
 }
@@ -144,27 +145,20 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const valid = new ValidValue(prefix, schema, fallback);
     const file = cacheFile === undefined ? undefined : openCacheFile(cacheFile, folders);
     if (file !== undefined) valid.load(file);
-    const { substitute } = valid;
-    const warnOfSubstitute = ({ message }: Error): void =>
+    const isResumed = valid.lastValid !== undefined;
+    const warnOfOutage = ({ message }: Error): void =>
       warn(
-        `LiveDocument for "${prefix}" is using ${substitute?.name} until it catches up: ${message}`,
+        `LiveDocument for "${prefix}" is using its ${isResumed ? 'cache file' : 'fallback'} until it catches up: ${message}`,
         'LOCKSTEP_STARTED_OFFLINE',
       );
-    const lost = new LostKeys(client, folders);
+    const saved = isResumed ? file?.saved?.store : undefined;
+    const lost = new LostKeys(client, folders, { path: file?.path, saved });
     let followed: FollowedFolders | undefined;
     followed = await followFolders(client, [prefix, others], {
       ...call,
       withShapes: true,
-      onOpenTimeout: substitute && warnOfSubstitute,
-      beforeChanges(changes) {
-        const wasComplete = lost.keys.size === 0;
-        lost.apply(changes, followed);
-        if (wasComplete && lost.keys.size > 0)
-          warn(
-            `LiveDocument for "${prefix}" is stale because the store lost its data; each value is kept until its key is written again or the folder is imported`,
-            'LOCKSTEP_DATA_LOST',
-          );
-      },
+      onOpenTimeout: valid.current && warnOfOutage,
+      beforeChanges: (changes) => lost.apply(changes, followed?.cache),
       report: ({ message }) =>
         warn(
           `LiveDocument for "${prefix}" is stale and will keep its last value until it catches up: ${message}`,
@@ -285,6 +279,8 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
+    // Save the latest changes, which the subscription may not have validated yet.
+    if (this.#file !== undefined) this.#fingerprint();
     await this.#file?.settled();
   }
 
@@ -327,9 +323,8 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
 
   #current(): Content<Value> {
     if (this.#content !== undefined && !this.#isOutdated) return this.#content;
-    const { substitute } = this.#valid;
-    if (substitute !== undefined && this.revision === 0)
-      return { value: substitute.value, omitted: [] };
+    const { current } = this.#valid;
+    if (current !== undefined && this.revision === 0) return { value: current.value, omitted: [] };
     const omitted: string[] = [];
     const layers = this.#folders.map((folder) => this.#layerOf(folder, omitted));
     const { document, displaced } = layeredDocument(layers[0] as AgedLayer, layers[1]);
@@ -342,9 +337,10 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const { isIntact, filled } = this.#emptied;
     const keyOf = (path: FieldPath): string => this.#keyOf(path, layers);
     this.#content = { value: this.#valid.update({ text, isIntact, keyOf }), omitted };
-    if (!this.#valid.isRejected) {
-      if (isIntact) this.#file?.save(text, filled);
-      else this.#file?.saveEmptied(text);
+    const { lastValid, isRejected } = this.#valid;
+    if (lastValid !== undefined) {
+      const valid = isRejected ? undefined : { text: lastValid, filled, isIntact };
+      this.#file?.save(this.#lost.toSaved(this.#cache), valid);
     }
     this.#isOutdated = false;
     return this.#content;

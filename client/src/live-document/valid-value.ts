@@ -21,21 +21,15 @@ export interface StoredDocument {
   keyOf(path: FieldPath): string;
 }
 
-/** The cache file's document or the fallback. */
-interface Substitute<Value> extends Donor {
-  readonly kind: 'substitute';
-  readonly value: Value;
-}
-
 /**
- * Where the value in use came from. A document moves only forward through these kinds, and can
- * start at any of them:
+ * Where the value in use came from. A document moves only forward through these kinds. With a
+ * usable cache file, it starts at the last one.
  *
- *     substitute -> repaired -> store
+ *     fallback -> repaired -> store
  */
 type Source<Value> =
-  | Substitute<Value>
-  /** An invalid stored document, with its rejected keys replaced. */
+  | (Donor & { readonly kind: 'fallback'; readonly value: Value })
+  /** An invalid stored document, with its rejected keys taken from the fallback. */
   | (Donor & { readonly kind: 'repaired'; readonly value: Value })
   /** The last valid stored document. */
   | { readonly kind: 'store'; readonly value: Value; readonly text: string };
@@ -44,8 +38,7 @@ type Source<Value> =
 export class ValidValue<Value> {
   readonly #folder: string;
   readonly #schema: StandardSchema<Value> | undefined;
-  /** In order of preference. */
-  readonly #substitutes: Substitute<Value>[] = [];
+  readonly #fallback: Donor | undefined;
   #source: Source<Value> | undefined;
   /** Set while the schema rejects the stored document, so that each problem causes one warning. */
   #rejected: { readonly text: string; readonly problem: string } | undefined;
@@ -54,25 +47,35 @@ export class ValidValue<Value> {
   constructor(folder: string, schema: StandardSchema<Value> | undefined, fallback: unknown) {
     this.#folder = folder;
     this.#schema = schema;
-    const rejected = fallback === undefined ? undefined : this.#prefer('its fallback', fallback);
-    if (rejected === undefined) return;
-    throw invalid(
-      `LiveDocument.open(): the schema rejects the fallback: ${rejected}; write it as the folder would store it, before defaults and transforms`,
-    );
+    if (fallback === undefined) return;
+    const input = copyOf(fallback);
+    const result = this.#validate(fallback);
+    if (result.issues !== undefined)
+      throw invalid(
+        `LiveDocument.open(): the schema rejects the fallback: ${describeRejection(result, input)}; write it as the folder would store it, before defaults and transforms`,
+      );
+    this.#fallback = { name: 'its fallback', input };
+    this.#source = { kind: 'fallback', ...this.#fallback, value: frozen(result.value) };
   }
 
-  /** Makes the latest saved document that the schema accepts the first choice. */
+  /** Continues from the latest saved document that the schema accepts, or else ignores the file. */
   load(file: CacheFile): void {
     if (file.saved === undefined) return;
     const { document, emptied } = file.saved;
-    if (emptied !== undefined && this.#prefer('its cache file', emptied) === undefined) return;
-    const rejected = this.#prefer('its cache file', document);
-    if (rejected !== undefined) file.ignore(`the schema rejects ${rejected}`);
+    if (emptied !== undefined && this.#adopt(emptied) === undefined) return;
+    const rejection = this.#adopt(document);
+    if (rejection !== undefined)
+      file.ignore(`the schema rejects ${describeRejection(rejection, JSON.parse(document))}`);
   }
 
-  /** The cache file's document or the fallback, while the whole value comes from there. */
-  get substitute(): { readonly name: string; readonly value: Value } | undefined {
-    return this.#source?.kind === 'substitute' ? this.#source : undefined;
+  /** Holds the value in use. Undefined until there is one. */
+  get current(): { readonly value: Value } | undefined {
+    return this.#source;
+  }
+
+  /** The JSON of the last valid document, if this process or an earlier one has seen any. */
+  get lastValid(): string | undefined {
+    return this.#source?.kind === 'store' ? this.#source.text : undefined;
   }
 
   get hasSchema(): boolean {
@@ -92,27 +95,21 @@ export class ValidValue<Value> {
     const { text } = stored;
     const source = this.#source;
     if (source !== undefined && this.#rejected?.text === text) return source.value;
-    const isUnchanged = source?.kind === 'store' && source.text === text;
-    const result: Validation<Value> = isUnchanged ? source : this.#validate(JSON.parse(text));
-    if (result.issues !== undefined) return this.#reject(stored, result);
-    this.#rejected = undefined;
-    this.#source = isUnchanged ? source : { kind: 'store', text, value: frozen(result.value) };
-    return this.#source.value;
+    const rejection = text === this.lastValid ? undefined : this.#adopt(text);
+    if (rejection === undefined) this.#rejected = undefined;
+    else this.#reject(stored, rejection);
+    return (this.#source as Source<Value>).value;
   }
 
-  /**
-   * Puts a substitute ahead of the others. Returns what the schema rejects instead, if anything.
-   */
-  #prefer(name: string, given: unknown): string | undefined {
-    const input = copyOf(given);
-    const result = this.#validate(given);
-    if (result.issues !== undefined) return describeRejection(result, input);
-    this.#source = { kind: 'substitute', name, input, value: frozen(result.value) };
-    this.#substitutes.unshift(this.#source);
+  /** Makes this the last valid document, unless the schema rejects it. */
+  #adopt(text: string): Rejection | undefined {
+    const result = this.#validate(JSON.parse(text));
+    if (result.issues !== undefined) return result;
+    this.#source = { kind: 'store', text, value: frozen(result.value) };
     return undefined;
   }
 
-  #reject(stored: StoredDocument, rejection: Rejection): Value {
+  #reject(stored: StoredDocument, rejection: Rejection): void {
     const document: unknown = JSON.parse(stored.text);
     const keyOf = (path: FieldPath): string => stored.keyOf(upToArray(document, path));
     const nameOf = (path: FieldPath): string => JSON.stringify(keyOf(path));
@@ -122,42 +119,36 @@ export class ValidValue<Value> {
       const key = keyOf(pathsOf(rejection.issues)[0] ?? []);
       throw new DecodeError(reason, { key, cause: rejection.issues });
     }
-    // Only a document that has never had a valid stored value is repaired.
-    const donors = before.kind === 'repaired' ? [before, ...this.#substitutes] : this.#substitutes;
-    const repair =
-      before.kind === 'store' || !stored.isIntact
-        ? undefined
-        : repairDocument(document, donors, (input) => this.#validate(input));
-    const source: Source<Value> =
-      repair === undefined
-        ? before
-        : {
-            kind: 'repaired',
-            name: 'its previous value',
-            input: repair.input,
-            value: frozen(repair.value),
-          };
+    const replacements = stored.isIntact ? this.#repair(document) : undefined;
+    const kept =
+      before.kind === 'fallback'
+        ? 'using its fallback for every setting'
+        : 'keeping its last valid value';
     const message =
-      repair === undefined
-        ? `is ${describeKept(before)} because ${reason}`
-        : `is using only the valid keys because ${reason}; ${describeReplacements(repair.replacements, nameOf)}`;
-    const problem = repair === undefined ? message : reason;
+      replacements === undefined
+        ? `is ${kept} because ${reason}`
+        : `is using only the valid keys because ${reason}; ${describeReplacements(replacements, nameOf)}`;
+    const problem = replacements === undefined ? message : reason;
     if (problem !== this.#rejected?.problem)
       warn(`LiveDocument for "${this.#folder}" ${message}`, 'LOCKSTEP_INVALID_DOCUMENT');
     this.#rejected = { text: stored.text, problem };
-    this.#source = source;
-    return source.value;
+  }
+
+  /** Combines the valid keys with the fallback, but only while no valid document is known. */
+  #repair(document: unknown): readonly Replacement[] | undefined {
+    const [source, fallback] = [this.#source, this.#fallback];
+    if (fallback === undefined || source?.kind === 'store') return undefined;
+    const donors = source?.kind === 'repaired' ? [source, fallback] : [fallback];
+    const repair = repairDocument(document, donors, (input) => this.#validate(input));
+    if (repair === undefined) return undefined;
+    const { input, value, replacements } = repair;
+    this.#source = { kind: 'repaired', name: 'its previous value', input, value: frozen(value) };
+    return replacements;
   }
 
   #validate(input: unknown): Validation<Value> {
     return this.#schema === undefined ? { value: input as Value } : validate(this.#schema, input);
   }
-}
-
-function describeKept(source: Source<unknown>): string {
-  return source.kind === 'substitute'
-    ? `using ${source.name} for every setting`
-    : 'keeping its last valid value';
 }
 
 function describeReplacements(

@@ -23,8 +23,9 @@ export const warningCodes = {
   },
   LOCKSTEP_DATA_LOST: {
     cause:
-      'The store lost its data or was restored, and no longer has keys that a cache or document had read.',
-    remedy: 'Import the folder again, or [restore a backup](../operate/backup.md).',
+      'The store lost its data, or was restored or replaced, and lacks keys that a cache or document had read.',
+    remedy:
+      'Import the folder again, or [restore a backup](../operate/backup.md). If the keys are obsolete, [delete the cache file](stale-configuration.md#data-loss-and-new-clusters) and restart the program.',
   },
   LOCKSTEP_DEPRECATED_IS_HELD: {
     cause: 'The program read `lock.isHeld`, which is an array and therefore always truthy.',
