@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { Auth, Client, LiveDocument, op, pause } from '@lockstep/client';
+import { z } from 'zod';
 import { connect, startMember } from '../../test/support/clients.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
 import { MemberWithCli } from '../../test/support/member-with-cli.ts';
@@ -337,4 +338,14 @@ test('behind a gateway, a restarted document tells an emptied store from a delet
   const next = await old.replace({ historyId: undefined });
   t.after(() => next.stop());
   assert.deepEqual(await visit(next), [{ maintenance: true, beta: true }, 'data-lost']);
+});
+
+test("a map's last entry can be deleted even if it is the only imported setting", async (t) => {
+  warningsOf(t);
+  const { client, load, settled } = await start(t);
+  const schema = z.object({ blocked: z.record(z.string(), z.boolean()) });
+  await load('app', { blocked: { 'tenant-7': true } });
+  await using live = await LiveDocument.open(client, 'app', { schema });
+  await client.delete('app/blocked/tenant-7');
+  assert.deepEqual([await settled(live), live.isStale], [{ blocked: {} }, false]);
 });

@@ -336,7 +336,9 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     );
     const { isIntact, filled } = this.#emptied;
     const keyOf = (path: FieldPath): string => this.#keyOf(path, layers);
-    this.#content = { value: this.#valid.update({ text, isIntact, keyOf }), omitted };
+    const hasEmptyFolder = layers.some(({ values }) => values.size === 0);
+    const value = this.#valid.update({ text, isIntact, hasEmptyFolder, keyOf });
+    this.#content = { value, omitted };
     const { lastValid, isRejected } = this.#valid;
     if (lastValid !== undefined) {
       const valid = isRejected ? undefined : { text: lastValid, filled, isIntact };

@@ -9,6 +9,7 @@ import {
 } from '../space/schema-issues.ts';
 import { type StandardSchema, type Validation, validate } from '../space/standard-schema.ts';
 import type { CacheFile } from './cache-file.ts';
+import { validateWithEmptyMaps } from './empty-maps.ts';
 import { copyOf, frozen } from './plain-data.ts';
 import { type Donor, type Replacement, repairDocument, upToArray } from './repair-document.ts';
 
@@ -17,6 +18,8 @@ export interface StoredDocument {
   readonly text: string;
   /** False if it has no keys, or one of its folders has been emptied. */
   readonly isIntact: boolean;
+  /** True if the folder or its defaults folder has neither values nor type metadata. */
+  readonly hasEmptyFolder: boolean;
   /** Returns the key that holds a field, or would hold it. */
   keyOf(path: FieldPath): string;
 }
@@ -40,8 +43,10 @@ export class ValidValue<Value> {
   readonly #schema: StandardSchema<Value> | undefined;
   readonly #fallback: Donor | undefined;
   #source: Source<Value> | undefined;
-  /** Set while the schema rejects the stored document, so that each problem causes one warning. */
-  #rejected: { readonly text: string; readonly problem: string } | undefined;
+  /** The stored document that was validated last. */
+  #latest: Pick<StoredDocument, 'text' | 'hasEmptyFolder'> | undefined;
+  /** Set while the schema rejects that document, so that each problem causes one warning. */
+  #problem: string | undefined;
 
   /** @throws InvalidError if the fallback is invalid. */
   constructor(folder: string, schema: StandardSchema<Value> | undefined, fallback: unknown) {
@@ -84,7 +89,7 @@ export class ValidValue<Value> {
 
   /** Whether the schema rejects the latest stored document. */
   get isRejected(): boolean {
-    return this.#rejected !== undefined;
+    return this.#problem !== undefined;
   }
 
   /**
@@ -92,20 +97,26 @@ export class ValidValue<Value> {
    * @throws DecodeError if it is invalid and there is nothing to use instead.
    */
   update(stored: StoredDocument): Value {
-    const { text } = stored;
-    const source = this.#source;
-    if (source !== undefined && this.#rejected?.text === text) return source.value;
-    const rejection = text === this.lastValid ? undefined : this.#adopt(text);
-    if (rejection === undefined) this.#rejected = undefined;
-    else this.#reject(stored, rejection);
+    const { text, hasEmptyFolder } = stored;
+    if (text !== this.#latest?.text || hasEmptyFolder !== this.#latest.hasEmptyFolder) {
+      // A deleted folder must not pass for a set of empty maps.
+      const rejection = this.#adopt(text, { addsEmptyMaps: !hasEmptyFolder });
+      if (rejection === undefined) this.#problem = undefined;
+      else this.#reject(stored, rejection);
+      this.#latest = { text, hasEmptyFolder };
+    }
     return (this.#source as Source<Value>).value;
   }
 
   /** Makes this the last valid document, unless the schema rejects it. */
-  #adopt(text: string): Rejection | undefined {
-    const result = this.#validate(JSON.parse(text));
+  #adopt(given: string, { addsEmptyMaps = false } = {}): Rejection | undefined {
+    if (given === this.lastValid) return undefined;
+    const { text, result } = addsEmptyMaps
+      ? validateWithEmptyMaps(given, (input) => this.#validate(input))
+      : { text: given, result: this.#validate(JSON.parse(given)) };
     if (result.issues !== undefined) return result;
-    this.#source = { kind: 'store', text, value: frozen(result.value) };
+    if (text !== this.lastValid)
+      this.#source = { kind: 'store', text, value: frozen(result.value) };
     return undefined;
   }
 
@@ -129,9 +140,9 @@ export class ValidValue<Value> {
         ? `is ${kept} because ${reason}`
         : `is using only the valid keys because ${reason}; ${describeReplacements(replacements, nameOf)}`;
     const problem = replacements === undefined ? message : reason;
-    if (problem !== this.#rejected?.problem)
+    if (problem !== this.#problem)
       warn(`LiveDocument for "${this.#folder}" ${message}`, 'LOCKSTEP_INVALID_DOCUMENT');
-    this.#rejected = { text: stored.text, problem };
+    this.#problem = problem;
   }
 
   /** Combines the valid keys with the fallback, but only while no valid document is known. */

@@ -51,3 +51,43 @@ test('multipleOf is exact for large and small numbers', () => {
     assert.equal(problemsOf({ items: { multipleOf } }, [value]).length === 0, isValid, `${value}`);
   }
 });
+
+const map = { type: 'object', additionalProperties: { type: 'boolean' } };
+const section = (properties, required = Object.keys(properties)) => ({ properties, required });
+const missing = ['p/v is missing'];
+
+for (const [what, rule, expected] of [
+  ['a map', map, []],
+  ['a map without a type', { patternProperties: { '^a': {} } }, []],
+  ['a nullable map', { anyOf: [{ type: 'null' }, { $ref: '#/$defs/map' }] }, []],
+  ['a section of maps', section({ a: map, b: section({ c: map }) }), []],
+  [
+    'a map that needs entries',
+    { ...map, minProperties: 1 },
+    ['p/v must NOT have fewer than 1 properties'],
+  ],
+  ['a value of any type', {}, missing],
+  ['a string', { type: 'string' }, missing],
+  ['a section with a required value', section({ a: map, b: { type: 'number' } }), missing],
+  ['a section with a default', { ...map, ...section({ size: { default: 5 } }, []) }, missing],
+  ['a section with an undeclared field', { ...map, required: ['host'] }, missing],
+  ['a section that requires itself', { $ref: '#/$defs/loop' }, missing],
+]) {
+  test(`if ${what} is required and has no keys, there are ${expected.length} problems`, () => {
+    const $defs = { map, loop: section({ next: { $ref: '#/$defs/loop' } }) };
+    const schema = new Schema(
+      Buffer.from(JSON.stringify({ $defs, ...section({ v: rule }) })),
+      'p/',
+    );
+    const problems = schema.problems('p/', new Map([['p/other', '1']]));
+    assert.deepEqual(
+      problems.map(({ sentence }) => sentence),
+      expected,
+    );
+  });
+}
+
+test('a value that holds an object must include its required maps', () => {
+  const [problem] = problemsOf(section({ blocked: map }), { other: 1 });
+  assert.equal(problem.sentence, 'p/v/blocked is missing');
+});

@@ -21,6 +21,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
 import { printableText } from '../printable.ts';
 import { readJson } from './json-reader.ts';
+import { addMissingMap } from './schema-empty-maps.ts';
 import { withBoundedErrors } from './schema-error-limit.ts';
 import { multipleOf } from './schema-multiple-of.ts';
 import { decode } from './text-encoding.ts';
@@ -130,14 +131,26 @@ export class Schema {
     values: Values,
   ): (Problem & { readonly isOfValue: boolean })[] {
     const data = parseClamped(jsonText(document));
-    this.#validate(data);
-    const errors = this.#validate.errors ?? [];
-    this.#validate.errors = null;
+    let errors = this.#errorsIn(data);
+    // A map that is missing inside a key's value was left out by whoever wrote that value.
+    const added = errors.filter(
+      (error) =>
+        !values.has(subjectOf(error, prefix, values, data)) &&
+        addMissingMap(error, this.#validate.schema),
+    );
+    if (added.length > 0) errors = this.#errorsIn(data);
     return errors.map((error) => ({
       subject: subjectOf(error, prefix, values, data),
       sentence: describeViolation(error, prefix),
       isOfValue: pathOf(error).length === error.instancePath.split('/').length - 1,
     }));
+  }
+
+  #errorsIn(data: unknown): ErrorObject[] {
+    this.#validate(data);
+    const errors = this.#validate.errors ?? [];
+    this.#validate.errors = null;
+    return errors;
   }
 }
 

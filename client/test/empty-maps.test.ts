@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { type } from 'arktype';
+import * as v from 'valibot';
+import { z } from 'zod';
+import { warningsOf } from '../../test/support/warnings.ts';
+import { startFolder } from './support/documents.ts';
+
+const map = z.record(z.string(), z.boolean());
+const schemas = {
+  zod: z.object({ payments: z.boolean(), blocked: map }),
+  valibot: v.object({ payments: v.boolean(), blocked: v.record(v.string(), v.boolean()) }),
+  arktype: type({ payments: 'boolean', blocked: 'Record<string, boolean>' }),
+};
+
+for (const [library, schema] of Object.entries(schemas)) {
+  test(`with ${library}, deleting a map's last entry leaves an empty map`, async (t) => {
+    const warnings = warningsOf(t);
+    const values = { payments: 'true', 'blocked/tenant-7': 'true', id: '76561197980428154' };
+    const { cacheFile, open, put, root, settle, visit } = await startFolder(t, values);
+    const live = await open({ schema, cacheFile });
+    warnings.length = 0;
+    await settle(root.delete('app/blocked/tenant-7'));
+    await put({ payments: 'false' });
+    assert.deepEqual([live.value.payments, live.value.blocked, live.isStale], [false, {}, false]);
+    assert.deepEqual(warnings, []);
+
+    await put({ payments: 'no' });
+    assert.match(`${warnings}`, /rejects "app\/payments" \(a string\)$/);
+    await put({ payments: 'false' });
+    await live[Symbol.asyncDispose]();
+    assert.deepEqual((await visit({ schema })).value.blocked, {});
+    assert.match(readFileSync(cacheFile, 'utf8'), /"id":76561197980428154,[^}]*"blocked":{}/);
+  });
+}
+
+const rejected = Symbol('rejected');
+const loop = z.object({
+  get left() {
+    return loop;
+  },
+  get right() {
+    return loop;
+  },
+});
+
+for (const [what, section, expected] of [
+  ['a section of maps', z.object({ a: map, b: z.object({ c: map }) }), { a: {}, b: { c: {} } }],
+  ['a map in a section with a default', z.object({ a: map }).prefault({}), { a: {} }],
+  ['a map that becomes a set', map.transform((all) => new Set(Object.keys(all))), new Set()],
+  ['an optional map', map.optional(), undefined],
+  ['a map that needs entries', map.refine((all) => Object.keys(all).length > 0), rejected],
+  ['a section with defaults', z.object({ size: z.number().default(5) }), rejected],
+  ['a section with an empty default', z.object({ a: map, b: map.default({}) }), rejected],
+  ['a section with a required key', z.object({ a: map, host: z.string() }), rejected],
+  ['a coerced string', z.coerce.string().min(10), rejected],
+  ['a list', z.array(z.string()), rejected],
+  ['a transform that throws', map.transform(() => assert.fail()), rejected],
+  ['a section that requires itself', loop, rejected],
+]) {
+  test(`without keys, ${what} is ${expected === rejected ? 'missing' : 'valid'}`, async (t) => {
+    const { open } = await startFolder(t, { other: '1' });
+    const opening = open({ schema: z.object({ section }) });
+    if (expected !== rejected) return assert.deepEqual((await opening).value.section, expected);
+    const error = await opening.then(assert.fail, (error) => error);
+    assert.equal(error.message, 'the schema rejects "app/section" (missing)');
+    assert.doesNotMatch(JSON.stringify(error.issues), /received object/);
+  });
+}
+
+test('a check on the whole document still applies beside an empty map', async (t) => {
+  const { open } = await startFolder(t, { payments: 'true' });
+  const schema = schemas.zod.refine(({ payments }) => !payments);
+  await assert.rejects(open({ schema }), { message: 'the schema rejects "app/" (an object)' });
+});
+
+test('a deleted folder does not count as empty maps, even if its defaults remain', async (t) => {
+  warningsOf(t);
+  const { open, root, settle } = await startFolder(t, { 'blocked/tenant-7': 'true' });
+  await settle(root.put('common/payments', 'true'));
+  const documents = [
+    await open({ schema: z.object({ blocked: map }) }),
+    await open({ schema: schemas.zod, defaults: 'common/' }),
+  ];
+  await settle(root.delete({ prefix: 'app/' }));
+  for (const { value, staleReason } of documents)
+    assert.deepEqual([value.blocked, staleReason], [{ 'tenant-7': true }, 'invalid']);
+});
