@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 import { LiveDocument } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
 import { z } from 'zod';
@@ -102,4 +103,29 @@ test('revisions that arrive together are validated once, and isStale never lags'
   const isStale = live.waitFor(live.revision + 1).then(() => live.isStale);
   await cluster.advanceUntil(writer.put('app/port', '8o'));
   assert.equal(await cluster.advanceUntil(isStale), true);
+});
+
+test("a listener can read the schema's issues from the warning, which prints none of them", async (t) => {
+  const { open, put } = await start(t);
+  const emit = t.mock.method(process, 'emitWarning', () => {});
+  const checked = schema
+    .refine(({ port }) => port > 0, 'too low for hunter2')
+    .refine(({ port }) => port < 1000, 'too high for hunter2');
+  await open({ schema: checked });
+  await put('port', '0');
+  await put('port', '1000');
+  await put('tag', 'the same problem');
+  await put('hosts', '["a",1]');
+  const warnings = emit.mock.calls.map((call) => call.arguments[0]);
+  assert.deepEqual(
+    warnings.map(({ cause }) => [cause.key, cause.issues[0].path.join()]),
+    [
+      ['app/', ''],
+      ['app/', ''],
+      ['app/hosts', 'hosts,1'],
+    ],
+  );
+  assert.equal(warnings[1].cause.issues[0].message, 'too high for hunter2');
+  assert.deepEqual([warnings[0].name, warnings[0].code], ['Warning', 'LOCKSTEP_INVALID_DOCUMENT']);
+  assert.doesNotMatch(inspect(warnings, { depth: null }) + JSON.stringify(warnings), /hunter2/);
 });

@@ -3,7 +3,10 @@ import type { TestContext } from 'node:test';
 /** Collects the warnings of this process, instead of printing them, until the test ends. */
 export function warningsOf(t: TestContext): string[] {
   const texts: string[] = [];
-  t.mock.method(process, 'emitWarning', (warning: unknown) => void texts.push(String(warning)));
+  t.mock.method(process, 'emitWarning', (warning: unknown) => {
+    // Node turns a string into an error with this name, so listeners can't tell the two apart.
+    texts.push(Object(warning).name === 'Warning' ? Object(warning).message : String(warning));
+  });
   return texts;
 }
 

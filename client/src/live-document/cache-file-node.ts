@@ -15,7 +15,7 @@ import { accessSync, constants, mkdirSync, readFileSync, statSync } from 'node:f
 import { mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { messageOf } from '../base/error-message.ts';
-import { warn } from '../options/warnings.ts';
+import { warnWithCause } from '../options/warnings.ts';
 import { replaceFile } from '../runtime/replace-file-node.ts';
 import { preserveNumbers, stringify } from '../space/exact-numbers.ts';
 import type { CacheFile, SavedDocument, SavedKeys, ValidDocument } from './cache-file.ts';
@@ -54,14 +54,14 @@ class LocalCacheFile implements CacheFile {
       this.saved = this.#read();
       this.#documents = this.saved;
     } catch (error) {
-      this.ignore(messageOf(error));
+      this.ignore(error as Error);
     }
   }
 
-  ignore(reason: string): void {
+  ignore(cause: Error): void {
     if (!this.#hasWarned) {
-      const message = `LiveDocument for "${this.#folders[0]}" is ignoring its cache file ${this.path}: ${reason}`;
-      warn(message, 'LOCKSTEP_CACHE_FILE');
+      const message = `LiveDocument for "${this.#folders[0]}" is ignoring its cache file ${this.path}: ${cause.message}`;
+      warnWithCause(message, 'LOCKSTEP_CACHE_FILE', cause);
     }
     this.#hasWarned = true;
   }
@@ -125,7 +125,7 @@ class LocalCacheFile implements CacheFile {
         this.#content = content;
         this.#hasWarned = false;
       } catch (error) {
-        this.ignore(`it cannot be updated: ${messageOf(error)}`);
+        this.ignore(new Error(`it cannot be updated: ${messageOf(error)}`));
       }
     }
     this.#writing = undefined;

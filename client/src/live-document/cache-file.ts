@@ -4,7 +4,7 @@ export interface CacheFile {
   /** What the file held when it was opened. Undefined if it didn't exist or is unusable. */
   readonly saved: SavedDocument | undefined;
   /** Warns that the file's content is not being used. */
-  ignore(reason: string): void;
+  ignore(cause: Error): void;
   /**
    * Replaces the file in the background. A failure causes a warning.
    * @param valid undefined if the schema rejects these keys, so that the saved document stays.

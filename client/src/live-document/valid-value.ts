@@ -1,5 +1,5 @@
 import { DecodeError, invalid } from '../errors/errors.ts';
-import { warn } from '../options/warnings.ts';
+import { warnWithCause } from '../options/warnings.ts';
 import {
   describeRejection,
   type FieldPath,
@@ -69,8 +69,9 @@ export class ValidValue<Value> {
     const { document, emptied } = file.saved;
     if (emptied !== undefined && this.#adopt(emptied) === undefined) return;
     const rejection = this.#adopt(document);
-    if (rejection !== undefined)
-      file.ignore(`the schema rejects ${describeRejection(rejection, JSON.parse(document))}`);
+    if (rejection === undefined) return;
+    const reason = `the schema rejects ${describeRejection(rejection, JSON.parse(document))}`;
+    file.ignore(decodeError(reason, rejection, (path) => this.#folder + path.join('/')));
   }
 
   /** Holds the value in use. Undefined until there is one. */
@@ -125,11 +126,9 @@ export class ValidValue<Value> {
     const keyOf = (path: FieldPath): string => stored.keyOf(upToArray(document, path));
     const nameOf = (path: FieldPath): string => JSON.stringify(keyOf(path));
     const reason = `the schema rejects ${describeRejection(rejection, document, nameOf)}`;
+    const error = decodeError(reason, rejection, keyOf);
     const before = this.#source;
-    if (before === undefined) {
-      const key = keyOf(pathsOf(rejection.issues)[0] ?? []);
-      throw new DecodeError(reason, { key, cause: rejection.issues });
-    }
+    if (before === undefined) throw error;
     const replacements = stored.isIntact ? this.#repair(document) : undefined;
     const kept =
       before.kind === 'fallback'
@@ -139,9 +138,17 @@ export class ValidValue<Value> {
       replacements === undefined
         ? `is ${kept} because ${reason}`
         : `is using only the valid keys because ${reason}; ${describeReplacements(replacements, nameOf)}`;
-    const problem = replacements === undefined ? message : reason;
+    // A check on a whole section may fail for a new reason, which only its issue reveals.
+    const problem = JSON.stringify([
+      replacements === undefined ? message : reason,
+      [...rejection.issues].map((issue) => issue.message),
+    ]);
     if (problem !== this.#problem)
-      warn(`LiveDocument for "${this.#folder}" ${message}`, 'LOCKSTEP_INVALID_DOCUMENT');
+      warnWithCause(
+        `LiveDocument for "${this.#folder}" ${message}`,
+        'LOCKSTEP_INVALID_DOCUMENT',
+        error,
+      );
     this.#problem = problem;
   }
 
@@ -160,6 +167,14 @@ export class ValidValue<Value> {
   #validate(input: unknown): Validation<Value> {
     return this.#schema === undefined ? { value: input as Value } : validate(this.#schema, input);
   }
+}
+
+function decodeError(
+  reason: string,
+  { issues }: Rejection,
+  keyOf: StoredDocument['keyOf'],
+): DecodeError {
+  return new DecodeError(reason, { key: keyOf(pathsOf(issues)[0] ?? []), cause: issues });
 }
 
 function describeReplacements(

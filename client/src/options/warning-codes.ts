@@ -75,7 +75,8 @@ export const warningCodes = {
     remedy: 'Store it [as a string](import-export.md#how-files-become-keys).',
   },
   LOCKSTEP_INVALID_DOCUMENT: {
-    cause: "A `LiveDocument`'s schema rejects the keys that the warning names.",
+    cause:
+      "A `LiveDocument`'s schema rejects the keys that the warning names. Its `cause` [has the schema's messages](invalid-values.md#why-a-document-was-rejected).",
     remedy:
       'Correct those keys, or [undo the change](../guide/history.md#undo-a-change). The guide lists [what a replica uses](../guide/watch-config.md#which-settings-a-replica-uses) until then.',
   },

@@ -18,6 +18,11 @@ export function warn(warning: unknown, code?: WarningCode): void {
   }
 }
 
+/** Emits a warning whose `cause` listeners can read, but which Node doesn't print. */
+export function warnWithCause(text: string, code: WarningCode, cause: Error): void {
+  warn(Object.assign(new Error(text, { cause }), { name: 'Warning' }), code);
+}
+
 export function warnOnce(id: string, text: string, code?: WarningCode): void {
   if (warned.has(id)) return;
   warned.add(id);
