@@ -87,7 +87,12 @@ interface Content<Value> {
  * const client = Client.fromEnv();
  * const schema = z.object({ port: z.number().default(8080) });
  * const config = await LiveDocument.open(client, 'config/', { schema, cacheFile: 'config.cache' });
- * config.subscribe(() => console.log(config.value.port));
+ * let { port } = config.value;
+ * config.subscribe(() => {
+ *   if (config.value.port === port) return;
+ *   port = config.value.port;
+ *   console.log(`the port is now ${port}`);
+ * });
  */
 export class LiveDocument<Value = Record<string, unknown>> implements AsyncDisposable {
   readonly #followed: FollowedFolders;
