@@ -169,6 +169,18 @@ test('a .env file gives the values that Node reads', () => {
   assert.deepEqual(pairs('# old Macs\rA=1\rB=2', 'env'), { A: '1', B: '2' });
 });
 
+test('a comment after an unquoted .env value may contain "#"', () => {
+  assert.deepEqual(pairs('A=v # see issue#4\nB= ## none', 'env'), { A: 'v', B: '' });
+  for (const line of ['A=v#4 # note', 'A=#4'])
+    assert.throws(() => readEnv(line), /quote this value/);
+});
+
+test('a .env value that gains a line break is not said to be stored literally', () => {
+  const { notes } = readEnv(`A="C:\\new"\nB='C:\\new'`);
+  assert.equal(notes.length, 1);
+  assert.match(notes[0], /stored as a line break.*: A \(line 1\)$/);
+});
+
 test('byte-order marks, UTF-16 and comments change no key', () => {
   const text = '{"a": "ü"}';
   const little = Buffer.from(`\ufeff${text}`, 'utf16le');

@@ -13,6 +13,7 @@ export function readEnv(text: string): ParsedDocument {
   const variables = new Map<string, string>();
   const lines = text.split(/\r\n?|\n/);
   const doubtful: string[] = [];
+  const withLineBreaks: string[] = [];
   let hasComments = false;
   for (let at = 0; at < lines.length; at++) {
     const line = lines[at] ?? '';
@@ -28,7 +29,7 @@ export function readEnv(text: string): ParsedDocument {
     const quote = /^["'`]/.exec(rest)?.[0];
     let value: string;
     if (quote === undefined) {
-      if (/\S#/.test(line.slice(before.length - 1)))
+      if (/^[^#]*[^\s#]#/.test(line.slice(before.length - 1)))
         throw fail('quote this value, because shells and Node interpret its "#" differently');
       value = trimTrailingBlanks(rest.replace(/#.*/s, ''));
     } else {
@@ -44,13 +45,20 @@ export function readEnv(text: string): ParsedDocument {
       }
       value = rest.slice(0, end);
     }
-    if (shellSyntax[quote ?? '']?.test(value)) doubtful.push(`${name} (line ${first})`);
-    variables.set(name, JSON.stringify(quote === '"' ? value.replaceAll('\\n', '\n') : value));
+    const stored = quote === '"' ? value.replaceAll('\\n', '\n') : value;
+    if (stored !== value) withLineBreaks.push(`${name} (line ${first})`);
+    if (shellSyntax[quote ?? '']?.test(stored)) doubtful.push(`${name} (line ${first})`);
+    variables.set(name, JSON.stringify(stored));
   }
   const warning = `these values are stored literally, although a shell would expand or execute parts of them, such as variable references: ${shortList(doubtful, ', ')}`;
+  const lineBreakNote = `"\\n" between double quotes is stored as a line break, as Node reads it; to keep the backslash, use single quotes: ${shortList(withLineBreaks, ', ')}`;
   return {
     value: variables,
-    notes: [...(doubtful.length > 0 ? [warning] : []), ...(hasComments ? [commentsNote] : [])],
+    notes: [
+      ...(doubtful.length > 0 ? [warning] : []),
+      ...(withLineBreaks.length > 0 ? [lineBreakNote] : []),
+      ...(hasComments ? [commentsNote] : []),
+    ],
   };
 }
 
