@@ -11,7 +11,7 @@ import fs, {
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pause, Session } from '@lockstep/client';
+import { LiveDocument, pause, Session } from '@lockstep/client';
 import { systemClock } from '@lockstep/client/internal';
 import { z } from 'zod';
 import { warningsOf } from '../../test/support/warnings.ts';
@@ -270,4 +270,15 @@ test('a folder that has always been empty is saved too', async (t) => {
   const { value } = await visit({ schema, cacheFile });
   await put({ wait: 'soon' });
   assert.deepEqual(await visit({ schema, cacheFile }), { value, staleReason: 'invalid' });
+});
+
+test('the file is up to date when open resolves, so that a script can exit', async (t) => {
+  const { cacheFile, cluster, put } = await startFolder(t, stored);
+  for (const host of ['db-2', 'db-3']) {
+    await put({ host });
+    const opening = LiveDocument.open(cluster.client(), 'app/', { cacheFile });
+    const saved = await cluster.advanceUntil(opening.then(() => documentIn(cacheFile)));
+    await (await opening)[Symbol.asyncDispose]();
+    assert.deepEqual([saved.host, statSync(cacheFile).mode & 0o777], [host, 0o600]);
+  }
 });

@@ -11,7 +11,17 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { accessSync, constants, mkdirSync, readFileSync, statSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { messageOf } from '../base/error-message.ts';
@@ -43,6 +53,7 @@ class LocalCacheFile implements CacheFile {
   /** What it should hold. Updates that arrive during a write collapse into one more write. */
   #pending: string | undefined;
   #writing: Promise<void> | undefined;
+  #hasSaved = false;
   #hasSwept = false;
   /** True from a warning until the next successful write. */
   #hasWarned = false;
@@ -78,6 +89,8 @@ class LocalCacheFile implements CacheFile {
       `"store":${JSON.stringify(store)}`,
     ];
     this.#pending = `${fields.join(',')}}\n`;
+    if (!this.#hasSaved) this.#writeNow(this.#pending);
+    this.#hasSaved = true;
     this.#writing ??= Promise.resolve().then(() => this.#writePending());
   }
 
@@ -116,7 +129,32 @@ class LocalCacheFile implements CacheFile {
     throw new Error('it is not a cache file, and will not be replaced; choose another path');
   }
 
+  /**
+   * Writes synchronously, so that a short script has a file even if it calls `process.exit()`.
+   * `open` cannot await a write instead, because a test cluster's virtual time doesn't wait for I/O.
+   */
+  #writeNow(content: string): void {
+    if (content === this.#content) return;
+    let temporary = '';
+    try {
+      const path = existsSync(this.path) ? realpathSync(this.path) : this.path;
+      temporary = temporaryPathOf(path);
+      writeFileSync(temporary, content, { flag: 'wx', mode: 0o600, flush: true });
+      renameSync(temporary, path);
+      this.#content = content;
+      this.#hasWarned = false;
+    } catch {
+      // The background write tries again, and reports the error.
+      void rm(temporary, { force: true }).catch(() => {});
+    }
+  }
+
   async #writePending(): Promise<void> {
+    if (!this.#hasSwept)
+      await realpath(this.path)
+        .then(removeAbandonedFiles)
+        .catch(() => {});
+    this.#hasSwept = true;
     for (let content = this.#pending; content !== undefined; content = this.#pending) {
       this.#pending = undefined;
       if (content === this.#content) continue;
@@ -135,13 +173,15 @@ class LocalCacheFile implements CacheFile {
     // Replace the target of a symbolic link, which may lead to a persistent volume.
     const path = await realpath(this.path).catch(() => this.path);
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-    if (!this.#hasSwept) await removeAbandonedFiles(path).catch(() => {});
-    this.#hasSwept = true;
     await replaceFile(path, content, {
-      temporary: `${path}.${randomUUID()}.new`,
+      temporary: temporaryPathOf(path),
       prepare: (file) => file.chmod(0o600),
     });
   }
+}
+
+function temporaryPathOf(path: string): string {
+  return `${path}.${randomUUID()}.new`;
 }
 
 /** Returns whether the text is empty, or what a crash or a full disk may leave of a cache file. */

@@ -6,7 +6,7 @@ export interface CacheFile {
   /** Warns that the file's content is not being used. */
   ignore(cause: Error): void;
   /**
-   * Replaces the file in the background. A failure causes a warning.
+   * Replaces the file, in the background after the first time. A failure causes a warning.
    * @param valid undefined if the schema rejects these keys, so that the saved document stays.
    */
   save(store: SavedKeys, valid: ValidDocument | undefined): void;
