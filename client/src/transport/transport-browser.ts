@@ -8,18 +8,24 @@ import {
   type TransportEnd,
 } from './transport.ts';
 
+/** Browsers don't tell a page why its handshake failed. */
+const notOpened =
+  "the connection failed; if the member is running, check that its --allow-origin includes this page's origin";
+
 export const dialBrowser: Dial = (url, handler, tls) => {
   if (tls !== undefined) {
     throw invalid('the tls option works only in Node; omit it and use an https:// endpoint');
   }
   const socket = new WebSocket(url, subprotocol);
   let done = false;
+  let hasOpened = false;
   const finish = (end: TransportEnd): void => {
     if (done) return;
     done = true;
     handler.closed(end);
   };
   socket.onopen = () => {
+    hasOpened = true;
     if (!done) handler.opened();
   };
   socket.onmessage = (event) => {
@@ -27,7 +33,8 @@ export const dialBrowser: Dial = (url, handler, tls) => {
     if (typeof event.data === 'string') handler.frame(event.data);
     else finish(abnormalEnd('received an unexpected binary frame'));
   };
-  socket.onclose = (event) => finish(closedWith(event.code, event.reason));
+  socket.onclose = (event) =>
+    finish(hasOpened ? closedWith(event.code, event.reason) : abnormalEnd(notOpened));
   return {
     send(frames) {
       for (const frame of frames) socket.send(frame);
