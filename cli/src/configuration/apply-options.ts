@@ -13,8 +13,9 @@ export const applyOptions = {
 export type ApplyOptions = OptionsOf<typeof applyOptions>;
 
 export const transactionHelp = `
-Up to 10,000 keys (about 120 through a gateway) are written per transaction. A transaction fails if
-any key that was compared or is due to be deleted has changed since the differences were shown.`;
+A change of up to 10,000 keys (about 120 through a gateway) is a single transaction. A larger one is
+split into transactions of about 120 keys. A transaction fails if any key that was compared or is
+due to be deleted has changed since the differences were shown.`;
 
 /** Rejects conflicting options. Called before anything is read. @throws UsageError */
 export function checkApplyOptions(options: ApplyOptions): void {
