@@ -8,11 +8,11 @@ import { decodeInvitation } from '../../cli/src/cluster/setup/invitation.ts';
 import { decodeToken } from '../../cli/src/reboots/setup/join-token.ts';
 import { pastMembership } from '../../cli/src/setup/membership-record.ts';
 import { pathsBelow } from '../../cli/src/setup/paths.ts';
-import { apt } from '../../recipes/reboot-coordinator/src/node/install/apt.ts';
 import {
   parseServerList,
   serversIn,
 } from '../../recipes/reboot-coordinator/src/node/nginx/server-list.ts';
+import { apt } from '../../recipes/reboot-coordinator/src/node/packages/apt.ts';
 import { bootByGrub, kernels } from '../../recipes/reboot-coordinator/test/support/fake-grub.ts';
 import { FakeRoot } from '../../recipes/reboot-coordinator/test/support/fake-root.ts';
 import { unpack } from './data/archive.ts';

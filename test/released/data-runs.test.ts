@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Agent, Coordinator, Operator } from '@lockstep/reboot-coordinator';
-import { IncidentFilter } from '../../recipes/reboot-coordinator/src/node/server/incident-filter.ts';
+import { IncidentFilter } from '../../recipes/reboot-coordinator/src/node/webhooks/incident-filter.ts';
 import { singleRun } from './data/single-run.ts';
 import { inState, rebooted } from './data/stored-fleet.ts';
 import { compareAnswers, expectedOf, openMember } from './data/stored-member.ts';

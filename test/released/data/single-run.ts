@@ -2,7 +2,7 @@ import type {
   LocalRun,
   LocalRuns,
   RunReply,
-} from '../../../recipes/reboot-coordinator/src/agent/local-runs.ts';
+} from '../../../recipes/reboot-coordinator/src/agent/runs/local-runs.ts';
 
 /** Simulates one caller of `lockstep reboot run`, whose command exits once `state` says so. */
 export function singleRun(id: string, stage: LocalRun['stage'] = 'waiting') {

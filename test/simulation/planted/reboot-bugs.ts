@@ -5,7 +5,9 @@ const policy = 'recipes/reboot-coordinator/src/policy';
 export const rebootBugs: readonly PlantedBug[] = [
   {
     name: 'disconnected-host-counted-as-up',
-    edits: [{ file: `${policy}/fleet-host.ts`, find: 'alive === undefined || ', replace: '' }],
+    edits: [
+      { file: `${policy}/fleet/fleet-host.ts`, find: 'alive === undefined || ', replace: '' },
+    ],
     effect: 'A host whose agent has disconnected no longer counts against the limits.',
     world: 'fleet',
     seeds: 40,
@@ -35,7 +37,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     name: 'kernel-passes-for-another',
     edits: [
       {
-        file: `${policy}/rules/canary.ts`,
+        file: `${policy}/canary/canary.ts`,
         find: '=> version === target',
         replace: '=> version !== undefined',
       },
@@ -48,7 +50,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     name: 'package-passes-for-its-batch',
     edits: [
       {
-        file: `${policy}/rules/canary.ts`,
+        file: `${policy}/canary/canary.ts`,
         find: 'if (packages.every(',
         replace: 'if (packages.some(',
       },
@@ -59,7 +61,9 @@ export const rebootBugs: readonly PlantedBug[] = [
   },
   {
     name: 'canary-period-counted-from-boot',
-    edits: [{ file: `${policy}/canary-passes.ts`, find: 'Math.max(since, at)', replace: 'since' }],
+    edits: [
+      { file: `${policy}/canary/canary-passes.ts`, find: 'Math.max(since, at)', replace: 'since' },
+    ],
     effect: 'Healthy time before an installation counts toward its canary period.',
     world: 'liveness',
     seeds: 40,
@@ -68,7 +72,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     name: 'canary-forgets-its-packages',
     edits: [
       {
-        file: `${policy}/steps/canary-period.ts`,
+        file: `${policy}/canary/canary-period.ts`,
         find: 'update.name, forMs',
         replace: 'update.name, packages: undefined, forMs',
       },
@@ -81,7 +85,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     name: 'removed-canary-not-blamed',
     edits: [
       {
-        file: `${policy}/steps/blame.ts`,
+        file: `${policy}/blocks/blame.ts`,
         find: "case 'removed':",
         replace: "case 'removed': return undefined;",
       },
@@ -93,7 +97,11 @@ export const rebootBugs: readonly PlantedBug[] = [
   {
     name: 'canary-failure-does-not-block',
     edits: [
-      { file: `${policy}/blocked-versions.ts`, find: 'group === name', replace: 'group !== name' },
+      {
+        file: `${policy}/blocks/blocked-versions.ts`,
+        find: 'group === name',
+        replace: 'group !== name',
+      },
     ],
     effect: 'An update that has failed on its canary continues to roll out.',
     world: 'updates',
@@ -103,7 +111,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     name: 'failed-package-unblocked',
     edits: [
       {
-        file: `${policy}/unblock-packages.ts`,
+        file: `${policy}/blocks/unblock-packages.ts`,
         find: '.filter((one) => retesting.packages.includes(one))',
         replace: '',
       },
@@ -116,7 +124,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     name: 'first-canary-ignores-slots',
     edits: [
       {
-        file: `${policy}/rules/first-canary.ts`,
+        file: `${policy}/canary/first-canary.ts`,
         find: '(isEarlier || isApproved(phase))',
         replace: 'false',
       },
@@ -149,7 +157,7 @@ export const rebootBugs: readonly PlantedBug[] = [
   },
   {
     name: 'sole-host-does-not-wait',
-    edits: [{ file: `${policy}/rules/first-canary.ts`, find: 'now >= until', replace: 'true' }],
+    edits: [{ file: `${policy}/canary/first-canary.ts`, find: 'now >= until', replace: 'true' }],
     effect: "A group's only host tests an update because it has seen it first.",
     world: 'deploys',
     seeds: 40,

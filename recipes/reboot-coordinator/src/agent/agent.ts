@@ -14,17 +14,17 @@ import { type AgentContext, isUnderRepair, syncPolicy } from './context.ts';
 import { HealthMonitor } from './health-monitor.ts';
 import type { MachineFacts } from './host.ts';
 import { claimIdentity, type Identity } from './host-id-claim.ts';
-import { clearFulfilledRequest, manualRebootOf } from './manual-reboot.ts';
-import { nextAgentStep } from './next-step.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
 import { OwnRecord } from './own-host-record.ts';
 import { keepRetiringBalancers } from './retire-balancers.ts';
 import { RetryBackoff } from './retry-backoff.ts';
-import { RunDispatcher } from './run-dispatcher.ts';
-import { runStep } from './steps.ts';
+import { RunDispatcher } from './runs/run-dispatcher.ts';
+import { nextAgentStep } from './steps/next-step.ts';
+import { runStep } from './steps/steps.ts';
+import { undrainWhenReady } from './steps/undrain.ts';
 import { StoreOutage } from './store-outage.ts';
-import { undrainWhenReady } from './undrain.ts';
-import { UpdatePoller } from './update-poller.ts';
+import { clearFulfilledRequest, manualRebootOf } from './updates/manual-reboot.ts';
+import { UpdatePoller } from './updates/update-poller.ts';
 
 const retryMs = 2_000;
 

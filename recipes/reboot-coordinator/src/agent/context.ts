@@ -1,3 +1,4 @@
+import type { NewBoot } from '../policy/canary/canary-period.ts';
 import {
   type HealthFailure,
   isRun,
@@ -7,7 +8,6 @@ import {
   slotOf,
 } from '../policy/records/host-phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/policy-settings.ts';
-import type { NewBoot } from '../policy/steps/canary-period.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import type { Abilities, HookFacts, Rotation } from './host.ts';

@@ -1,4 +1,5 @@
-import { isRerunRequested } from '../policy/fleet-host.ts';
+import { applyCanaryCheck } from '../policy/canary/canary-period.ts';
+import { isRerunRequested } from '../policy/fleet/fleet-host.ts';
 import {
   type HealthFailure,
   healthFailureOf,
@@ -6,7 +7,6 @@ import {
   type RegisteredHost,
 } from '../policy/records/host-phases.ts';
 import { type GroupPolicy, policyDefaults } from '../policy/records/policy-settings.ts';
-import { applyCanaryCheck } from '../policy/steps/canary-period.ts';
 import { recordHealth } from '../policy/steps/health.ts';
 import {
   type AgentContext,

@@ -4,7 +4,7 @@ import {
   reasonOrDefault,
 } from '../policy/records/record-types.ts';
 import { HostRefusedError } from '../store/errors.ts';
-import { type LocalRuns, noRuns } from './local-runs.ts';
+import { type LocalRuns, noRuns } from './runs/local-runs.ts';
 
 /** Whether a host needs a reboot. `unknown` never triggers one. */
 export type Need =

@@ -1,8 +1,8 @@
 import type { Clock } from '@lockstep/client';
 import { policyDefaults } from '../policy/records/policy-settings.ts';
-import { fallBack } from './kernel-fallback.ts';
-import { isCommandRunning } from './local-runs.ts';
 import type { AgentSettings } from './options.ts';
+import { isCommandRunning } from './runs/local-runs.ts';
+import { fallBack } from './steps/kernel-fallback.ts';
 
 /**
  * Brings a host back into service while the agent cannot reach the store. The host keeps its slot.

@@ -1,4 +1,4 @@
-import type { Alert } from '../policy/alerts.ts';
+import type { Alert } from '../policy/alerts/alerts.ts';
 
 const rowsMax = 10;
 const periodMs = 3_600_000;

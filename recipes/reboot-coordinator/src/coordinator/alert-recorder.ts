@@ -1,14 +1,14 @@
 import { type Client, compare, op } from '@lockstep/client';
-import { type Alert, alertsIn, isAnnounced, longWaitAlerts } from '../policy/alerts.ts';
-import type { Fleet } from '../policy/fleet.ts';
+import { type Alert, alertsIn, isAnnounced, longWaitAlerts } from '../policy/alerts/alerts.ts';
 import {
   diagnoseGroups,
   fleetProblems,
   type GroupDiagnosis,
-} from '../policy/group-and-fleet-problems.ts';
-import { problemText } from '../policy/host-problems.ts';
-import { routineMsMax } from '../policy/host-view.ts';
-import { type Incident, incidentsIn } from '../policy/incidents.ts';
+} from '../policy/diagnosis/group-and-fleet-problems.ts';
+import { problemText } from '../policy/diagnosis/host-problems.ts';
+import { routineMsMax } from '../policy/diagnosis/host-view.ts';
+import { type Incident, incidentsIn } from '../policy/diagnosis/incidents.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
 import { policyDefaults } from '../policy/records/policy-settings.ts';
 import type { HistoryEntry } from '../policy/records/record-types.ts';
 import type { Circumstances } from '../policy/rules/decision-inputs.ts';

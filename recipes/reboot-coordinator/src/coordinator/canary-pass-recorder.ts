@@ -1,7 +1,7 @@
 import { type CallOptions, op } from '@lockstep/client';
-import { passesOf } from '../policy/canary-passes.ts';
-import type { Fleet } from '../policy/fleet.ts';
-import type { FleetGroup } from '../policy/fleet-group.ts';
+import { passesOf } from '../policy/canary/canary-passes.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
+import type { FleetGroup } from '../policy/fleet/fleet-group.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { type CallOptions, op } from '@lockstep/client';
-import type { Fleet } from '../policy/fleet.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
 import type { UnmetCondition } from '../policy/records/record-types.ts';
 import { reasonOrDefault } from '../policy/records/record-types.ts';
 import type { FleetStore } from '../store/fleet-store.ts';

@@ -1,7 +1,7 @@
 import type { CallOptions, Client } from '@lockstep/client';
+import type { FleetStatus } from '../policy/diagnosis/status.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { noCoordinator } from '../policy/rules/wait-reason.ts';
-import type { FleetStatus } from '../policy/status.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { readCoordination } from './coordinate.ts';
 

@@ -7,9 +7,9 @@ import {
   optionRule as rule,
 } from '@lockstep/client/internal';
 import { durationOption } from '../description/format-time.ts';
-import { removalTimeOf } from '../policy/departed-hosts.ts';
-import type { Fleet } from '../policy/fleet.ts';
-import type { FleetHost } from '../policy/fleet-host.ts';
+import { removalTimeOf } from '../policy/fleet/departed-hosts.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
+import type { FleetHost } from '../policy/fleet/fleet-host.ts';
 import { holdsSlot, slotOf } from '../policy/records/host-phases.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { policyDefaults } from '../policy/records/policy-settings.ts';

@@ -1,9 +1,9 @@
-import type { Fleet } from '../policy/fleet.ts';
+import { type HostStatus, statusOf } from '../policy/diagnosis/status.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import type { RebootRequest } from '../policy/records/record-types.ts';
 import { encodeHost } from '../policy/records/stored-host.ts';
 import type { Circumstances } from '../policy/rules/decision-inputs.ts';
-import { type HostStatus, statusOf } from '../policy/status.ts';
 import { recordCheck } from '../policy/steps/health.ts';
 import { type PatchIssue, setPatchIssue } from '../policy/steps/patch-issues.ts';
 import { requestReboot, withQueuePlace } from '../policy/steps/reboot-requests.ts';

@@ -1,6 +1,6 @@
 import { pause } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
-import { type FleetStatus, statusOf } from '../policy/status.ts';
+import { type FleetStatus, statusOf } from '../policy/diagnosis/status.ts';
 import { ChangeSignal } from '../store/change-signal.ts';
 import { FleetFeed } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';

@@ -1,7 +1,8 @@
 import { type CallOptions, type Client, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import { unknownGroupText } from '../description/format-group.ts';
-import { Fleet } from '../policy/fleet.ts';
+import { type FleetStatus, type HostStatus, statusOf } from '../policy/diagnosis/status.ts';
+import { Fleet } from '../policy/fleet/fleet.ts';
 import { holdsSlot } from '../policy/records/host-phases.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import {
@@ -12,7 +13,6 @@ import {
 import type { HistoryEntry, RefusedMachine } from '../policy/records/record-types.ts';
 import { readFleet } from '../policy/records/stored-policies.ts';
 import type { Circumstances } from '../policy/rules/decision-inputs.ts';
-import { type FleetStatus, type HostStatus, statusOf } from '../policy/status.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { applyRecord } from '../store/fleet-feed.ts';
 import {

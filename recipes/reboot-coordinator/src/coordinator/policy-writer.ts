@@ -5,8 +5,10 @@ import { durationOption } from '../description/format-time.ts';
 import { zonesOf } from '../policy/calendar/format-time.ts';
 import { storedCalendar } from '../policy/calendar/normalize-window.ts';
 import { Schedule } from '../policy/calendar/schedule.ts';
-import type { Fleet } from '../policy/fleet.ts';
-import { nameOf } from '../policy/fleet-host.ts';
+import { type FleetStatus, statusOf } from '../policy/diagnosis/status.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
+import { nameOf } from '../policy/fleet/fleet-host.ts';
+import type { SlotUsage } from '../policy/fleet/slot-usage.ts';
 import { ifValid } from '../policy/policy-error.ts';
 import {
   type Calendar,
@@ -29,8 +31,6 @@ import {
   type Limits,
   limitIncreases,
 } from '../policy/rules/limit-increase.ts';
-import type { SlotUsage } from '../policy/slot-usage.ts';
-import { type FleetStatus, statusOf } from '../policy/status.ts';
 import { callOf, type FleetStore, rethrowAsInvalid } from '../store/fleet-store.ts';
 import { outdatedCandidates } from './coordinate.ts';
 

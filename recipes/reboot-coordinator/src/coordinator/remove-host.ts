@@ -1,9 +1,9 @@
 import { type CallOptions, compare, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
+import { blame } from '../policy/blocks/blame.ts';
 import { ifValid } from '../policy/policy-error.ts';
 import { readHostOf } from '../policy/records/record-validators.ts';
 import { decodeHost } from '../policy/records/stored-host.ts';
-import { blame } from '../policy/steps/blame.ts';
 import { recordText } from '../store/fleet-feed.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 

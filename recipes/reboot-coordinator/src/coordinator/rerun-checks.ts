@@ -5,8 +5,8 @@
  * agents respond too.
  */
 import { type CallOptions, compare } from '@lockstep/client';
-import type { Fleet } from '../policy/fleet.ts';
-import type { FleetHost } from '../policy/fleet-host.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
+import type { FleetHost } from '../policy/fleet/fleet-host.ts';
 import { budgetsOf } from '../policy/rules/limit-rules.ts';
 import { newlyUnhealthy } from '../policy/rules/recheck.ts';
 import { requestRerun } from '../policy/steps/health.ts';

@@ -1,10 +1,10 @@
 import { type CallOptions, compare, type Operation, op } from '@lockstep/client';
-import { failuresText, groupRemedy } from '../policy/failure-text.ts';
-import type { Fleet } from '../policy/fleet.ts';
+import { failuresText, groupRemedy } from '../policy/blocks/failure-text.ts';
+import { nextUnblock } from '../policy/blocks/unblock-packages.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
 import { encodeBlock, summarizeFailures } from '../policy/records/blocks-and-halts.ts';
 import { packagesText, updateName } from '../policy/records/package-lists.ts';
 import type { FailureRecord } from '../policy/records/record-types.ts';
-import { nextUnblock } from '../policy/unblock-packages.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 
 /** The records of a fleet at one revision. */

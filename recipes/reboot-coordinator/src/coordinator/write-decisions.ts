@@ -1,6 +1,6 @@
 import { type Compare, compare, op } from '@lockstep/client';
-import type { Fleet } from '../policy/fleet.ts';
-import type { FleetHost } from '../policy/fleet-host.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
+import type { FleetHost } from '../policy/fleet/fleet-host.ts';
 import { isRun, type RegisteredHost, slotOf, stateOf } from '../policy/records/host-phases.ts';
 import { backendNamesOf } from '../policy/rules/backends.ts';
 import type { Granting } from '../policy/rules/decide-grants.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Fleet } from '../policy/fleet.ts';
+import { type FleetStatus, statusOf } from '../policy/diagnosis/status.ts';
+import { Fleet } from '../policy/fleet/fleet.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import type { HostRecord } from '../policy/records/record-types.ts';
-import { type FleetStatus, statusOf } from '../policy/status.ts';
 import { openingText, unknownGroupText } from './format-group.ts';
 import { historyLine, historySentence, logLine } from './format-history.ts';
 import { reasonText } from './format-host.ts';

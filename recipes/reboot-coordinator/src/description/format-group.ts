@@ -1,6 +1,6 @@
 import { localTimeText } from '../policy/calendar/format-time.ts';
+import type { FleetStatus, GroupStatus, HostStatus } from '../policy/diagnosis/status.ts';
 import { orderText } from '../policy/records/record-types.ts';
-import type { FleetStatus, GroupStatus, HostStatus } from '../policy/status.ts';
 import { roundedDuration } from './format-time.ts';
 
 /**

@@ -1,11 +1,11 @@
 import { localTimeText } from '../policy/calendar/format-time.ts';
-import { firstOf, hostProblems, problemText } from '../policy/host-problems.ts';
-import { hostWord } from '../policy/host-text.ts';
-import { decodeView } from '../policy/host-view.ts';
+import { firstOf, hostProblems, problemText } from '../policy/diagnosis/host-problems.ts';
+import { hostWord } from '../policy/diagnosis/host-text.ts';
+import { decodeView } from '../policy/diagnosis/host-view.ts';
+import type { HostStatus } from '../policy/diagnosis/status.ts';
 import { isRun } from '../policy/records/host-phases.ts';
 import { showLabels } from '../policy/records/labels.ts';
 import { orderText } from '../policy/records/record-types.ts';
-import type { HostStatus } from '../policy/status.ts';
 import {
   delayText,
   hostName,

@@ -4,12 +4,12 @@ import {
   type HostProblem,
   hostProblems,
   problemText,
-} from '../policy/host-problems.ts';
-import { decodeView } from '../policy/host-view.ts';
+} from '../policy/diagnosis/host-problems.ts';
+import { decodeView } from '../policy/diagnosis/host-view.ts';
+import type { FleetStatus, HostStatus } from '../policy/diagnosis/status.ts';
 import { holdsSlot, isRun, requestOf } from '../policy/records/host-phases.ts';
 import { runReasonPrefix } from '../policy/records/stored-host.ts';
 import { type Block, waitSentence } from '../policy/rules/wait-reason.ts';
-import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import { obstacleOf } from '../policy/steps/patch-issues.ts';
 import { roundedDuration } from './format-time.ts';
 

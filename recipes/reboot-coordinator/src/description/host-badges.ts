@@ -1,5 +1,5 @@
+import type { HostStatus } from '../policy/diagnosis/status.ts';
 import { type HostState, hostStates } from '../policy/records/record-types.ts';
-import type { HostStatus } from '../policy/status.ts';
 
 /**
  * Badges that a host can have in addition to its state. A `HostSign` is either a state or one of

@@ -1,10 +1,15 @@
 /** Answers whether a fleet is patched. */
 
-import { doubtKinds, firstOf, hostProblems, problemText } from '../policy/host-problems.ts';
-import { decodeView } from '../policy/host-view.ts';
+import {
+  doubtKinds,
+  firstOf,
+  hostProblems,
+  problemText,
+} from '../policy/diagnosis/host-problems.ts';
+import { decodeView } from '../policy/diagnosis/host-view.ts';
+import type { FleetStatus, HostStatus } from '../policy/diagnosis/status.ts';
 import { requestOf } from '../policy/records/host-phases.ts';
 import { withoutRun } from '../policy/records/stored-host.ts';
-import type { FleetStatus, HostStatus } from '../policy/status.ts';
 import { hostName, reasonText, stateText } from './format-host.ts';
 import { roundedDuration } from './format-time.ts';
 

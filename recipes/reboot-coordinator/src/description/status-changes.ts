@@ -1,5 +1,5 @@
-import { isDown } from '../policy/host-view.ts';
-import type { FleetStatus, HostStatus } from '../policy/status.ts';
+import { isDown } from '../policy/diagnosis/host-view.ts';
+import type { FleetStatus, HostStatus } from '../policy/diagnosis/status.ts';
 import {
   causeText,
   downText,

@@ -1,7 +1,7 @@
 import { type Client, compare, LockstepError, op, pause } from '@lockstep/client';
 import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client/internal';
-import { Fleet } from '../policy/fleet.ts';
-import { ignoresWindows } from '../policy/fleet-host.ts';
+import { Fleet } from '../policy/fleet/fleet.ts';
+import { ignoresWindows } from '../policy/fleet/fleet-host.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import { holdsSlot, type RegisteredHost, slotOf } from '../policy/records/host-phases.ts';
 import { FleetKeys } from '../policy/records/keys.ts';

@@ -26,6 +26,25 @@ export {
   /** @deprecated Not meant for applications. */ servedAddress,
 } from './balancer/served-address.ts';
 export {
+  /** @deprecated Not meant for applications. */ areTrialsOn,
+  /** @deprecated Not meant for applications. */ whyNoTrials,
+} from './boot/grub-settings.ts';
+export {
+  /** @deprecated Not meant for applications. */ parseCondition,
+} from './checks/conditions.ts';
+export {
+  /** @deprecated Not meant for applications. */ type Check,
+  /** @deprecated Not meant for applications. */ type CheckContext,
+  /** @deprecated Not meant for applications. */ checkForms,
+  /** @deprecated Not meant for applications. */ parseCheck,
+  /** @deprecated Not meant for applications. */ runCheck,
+  /** @deprecated Not meant for applications. */ runChecks,
+} from './checks/health-checks.ts';
+export {
+  /** @deprecated Not meant for applications. */ findConflictingUpdaters as findRivals,
+  /** @deprecated Not meant for applications. */ type UpdaterContext as RivalContext,
+} from './host/conflicting-updaters.ts';
+export {
   /** @deprecated Not meant for applications. */ askAll,
   /** @deprecated Not meant for applications. */ autoSources,
   /** @deprecated Not meant for applications. */ commandSource,
@@ -35,29 +54,7 @@ export {
   /** @deprecated Not meant for applications. */ rpmOstreeSource,
   /** @deprecated Not meant for applications. */ sourceForms,
   /** @deprecated Not meant for applications. */ suseSource,
-} from './host/builtin-reboot-sources.ts';
-export {
-  /** @deprecated Not meant for applications. */ parseCondition,
-} from './host/conditions.ts';
-export {
-  /** @deprecated Not meant for applications. */ findConflictingUpdaters as findRivals,
-  /** @deprecated Not meant for applications. */ type UpdaterContext as RivalContext,
-} from './host/conflicting-updaters.ts';
-export {
-  /** @deprecated Not meant for applications. */ type Check,
-  /** @deprecated Not meant for applications. */ type CheckContext,
-  /** @deprecated Not meant for applications. */ checkForms,
-  /** @deprecated Not meant for applications. */ parseCheck,
-  /** @deprecated Not meant for applications. */ runCheck,
-  /** @deprecated Not meant for applications. */ runChecks,
-} from './host/health-checks.ts';
-export {
-  /** @deprecated Not meant for applications. */ applicationMachineId,
-  /** @deprecated Not meant for applications. */ type ImportedHolder,
-  /** @deprecated Not meant for applications. */ importedHolder,
-  /** @deprecated Not meant for applications. */ readBootId,
-  /** @deprecated Not meant for applications. */ readMachineId,
-} from './host/machine-id.ts';
+} from './reboot-sources/builtin-reboot-sources.ts';
 export {
   /** @deprecated Not meant for applications. */ type FleetLockAnswered,
   /** @deprecated Not meant for applications. */ type FleetLockHandlerOptions,
@@ -69,21 +66,24 @@ export {
   /** @deprecated Not meant for applications. */ fleetMetrics,
 } from './server/metrics.ts';
 export {
-  /** @deprecated Not meant for applications. */ notifiedKinds,
-} from './server/notification.ts';
-export {
-  /** @deprecated Not meant for applications. */ Notifier,
-  /** @deprecated Not meant for applications. */ type NotifierOptions,
-} from './server/notifier.ts';
-export {
   /** @deprecated Not meant for applications. */ RebootServer,
   /** @deprecated Not meant for applications. */ type RebootServerOptions,
   /** @deprecated Not meant for applications. */ type RebootServerTls,
 } from './server/reboot-server.ts';
 export {
-  /** @deprecated Not meant for applications. */ sendTrialMessage,
-} from './server/send-test-message.ts';
+  /** @deprecated Not meant for applications. */ applicationMachineId,
+  /** @deprecated Not meant for applications. */ type ImportedHolder,
+  /** @deprecated Not meant for applications. */ importedHolder,
+  /** @deprecated Not meant for applications. */ readBootId,
+  /** @deprecated Not meant for applications. */ readMachineId,
+} from './system/machine-id.ts';
 export {
-  /** @deprecated Not meant for applications. */ areTrialsOn,
-  /** @deprecated Not meant for applications. */ whyNoTrials,
-} from './trial-boot/grub-settings.ts';
+  /** @deprecated Not meant for applications. */ notifiedKinds,
+} from './webhooks/notification.ts';
+export {
+  /** @deprecated Not meant for applications. */ Notifier,
+  /** @deprecated Not meant for applications. */ type NotifierOptions,
+} from './webhooks/notifier.ts';
+export {
+  /** @deprecated Not meant for applications. */ sendTrialMessage,
+} from './webhooks/send-test-message.ts';

@@ -17,8 +17,11 @@ export {
   /** @deprecated Not meant for applications. */ summerTimeWarning,
 } from './calendar/zone-time.ts';
 export {
+  /** @deprecated Not meant for applications. */ statusOf,
+} from './diagnosis/status.ts';
+export {
   /** @deprecated Not meant for applications. */ Fleet,
-} from './fleet.ts';
+} from './fleet/fleet.ts';
 export {
   /** @deprecated Not meant for applications. */ type GroupElsewhere,
   /** @deprecated Not meant for applications. */ type OtherCoordinator,
@@ -60,6 +63,3 @@ export type {
 export {
   /** @deprecated Not meant for applications. */ voterFault,
 } from './rules/host-rules.ts';
-export {
-  /** @deprecated Not meant for applications. */ statusOf,
-} from './status.ts';

@@ -5,6 +5,8 @@
 
 export type { Opening } from './calendar/schedule.ts';
 export * from './deprecated-exports.ts';
+export type { Standstill } from './diagnosis/stalled-rollout.ts';
+export type { FleetStatus, GroupStatus, HostStatus, StoppedVersion } from './diagnosis/status.ts';
 export { PolicyError } from './policy-error.ts';
 export type { Labels } from './records/labels.ts';
 export type { Calendar, FleetPolicy, GroupPolicy, Limit } from './records/policy-settings.ts';
@@ -23,5 +25,3 @@ export type {
   Verdict,
 } from './records/record-types.ts';
 export type { Block, BlockKind } from './rules/wait-reason.ts';
-export type { Standstill } from './stalled-rollout.ts';
-export type { FleetStatus, GroupStatus, HostStatus, StoppedVersion } from './status.ts';

@@ -3,11 +3,12 @@
 export { zonesOf } from './calendar/format-time.ts';
 export { storedCalendar } from './calendar/normalize-window.ts';
 export { Schedule } from './calendar/schedule.ts';
-export { Fleet } from './fleet.ts';
-export type { FleetProblem, GroupProblem } from './group-and-fleet-problems.ts';
-export { missingCanaryOf } from './group-and-fleet-problems.ts';
-export { doubtKinds, firstOf, type HostProblem, problemText } from './host-problems.ts';
-export type { Incident, Symptom } from './incidents.ts';
+export type { FleetProblem, GroupProblem } from './diagnosis/group-and-fleet-problems.ts';
+export { missingCanaryOf } from './diagnosis/group-and-fleet-problems.ts';
+export { doubtKinds, firstOf, type HostProblem, problemText } from './diagnosis/host-problems.ts';
+export type { Incident, Symptom } from './diagnosis/incidents.ts';
+export { statusOf } from './diagnosis/status.ts';
+export { Fleet } from './fleet/fleet.ts';
 export {
   type GroupElsewhere,
   type OtherCoordinator,
@@ -18,4 +19,3 @@ export { hasLabels, parseLabels, showLabels } from './records/labels.ts';
 export { parseLimit, showLimit } from './records/limit.ts';
 export { policyDefaults, shownPolicy } from './records/policy-settings.ts';
 export { voterFault } from './rules/host-rules.ts';
-export { statusOf } from './status.ts';

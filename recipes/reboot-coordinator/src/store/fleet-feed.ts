@@ -1,6 +1,6 @@
 import { type Client, type KeyValue, LockstepError } from '@lockstep/client';
 import { follow } from '@lockstep/client/internal';
-import { Fleet } from '../policy/fleet.ts';
+import { Fleet } from '../policy/fleet/fleet.ts';
 import type { FleetKeys } from '../policy/records/keys.ts';
 
 const retryMs = 2_000;

@@ -8,7 +8,7 @@ import {
   op,
 } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
-import type { FleetHost } from '../policy/fleet-host.ts';
+import type { FleetHost } from '../policy/fleet/fleet-host.ts';
 import { ifValid, PolicyError } from '../policy/policy-error.ts';
 import { isRun, type RegisteredHost, requestOf, slotOf } from '../policy/records/host-phases.ts';
 import type { FleetKey, FleetKeys } from '../policy/records/keys.ts';

@@ -1,5 +1,5 @@
 import { type Client, pause } from '@lockstep/client';
-import type { Fleet } from '../policy/fleet.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { whyNot } from '../policy/rules/decide-grants.ts';
 import type { Circumstances } from '../policy/rules/decision-inputs.ts';

@@ -1,6 +1,6 @@
 import { type CallOptions, type Client, Maintenance, Members } from '@lockstep/client';
 import { describeUnhealthy, messageOf } from '@lockstep/client/internal';
-import type { Fleet } from '../policy/fleet.ts';
+import type { Fleet } from '../policy/fleet/fleet.ts';
 import { voterFault } from '../policy/rules/host-rules.ts';
 
 export const memberCheckMs = 5_000;

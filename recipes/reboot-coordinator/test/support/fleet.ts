@@ -23,7 +23,7 @@ import { cuttableClient, type OwnProcess } from '../../../../test/support/conten
 import { HostClock } from '../../../../test/support/host-clock.ts';
 import { noUnhandledRejections } from '../../../../test/support/unhandled.ts';
 import { present, type Version, versionAt } from '../../../../test/support/versions.ts';
-import { uptimeMsIn } from '../../src/node/host/machine-id.ts';
+import { uptimeMsIn } from '../../src/node/system/machine-id.ts';
 import { FleetMonitor, type ObservedMachine } from './fleet-monitor.ts';
 import { Callers } from './runs/callers.ts';
 

@@ -1,11 +1,11 @@
 import type { Command } from '../../../../test/support/golden.ts';
-import { Fleet } from '../../src/policy/fleet.ts';
+import { statusOf } from '../../src/policy/diagnosis/status.ts';
+import { Fleet } from '../../src/policy/fleet/fleet.ts';
 import { type RegisteredHost, slotOf } from '../../src/policy/records/host-phases.ts';
 import { FleetKeys } from '../../src/policy/records/keys.ts';
 import { parseLimit } from '../../src/policy/records/limit.ts';
 import { decodeHost, encodeHost } from '../../src/policy/records/stored-host.ts';
 import { decide, whyNot } from '../../src/policy/rules/decide-grants.ts';
-import { statusOf } from '../../src/policy/status.ts';
 import { recordHealth } from '../../src/policy/steps/health.ts';
 import {
   requestReboot,

@@ -2,18 +2,18 @@ import type { Client } from '@lockstep/client';
 import type { NextVersion, Obstacle, Services } from '../../agent/host.ts';
 import { Operator } from '../../coordinator/operator.ts';
 import { groupSettings } from '../../description/format-policy.ts';
+import type { HostStatus } from '../../policy/diagnosis/status.ts';
 import { shownPolicy } from '../../policy/records/policy-settings.ts';
-import type { HostStatus } from '../../policy/status.ts';
 import type { HostFacts } from '../../policy/steps/registration.ts';
 import { servedAddress } from '../balancer/served-address.ts';
+import { whyNoTrials } from '../boot/grub-settings.ts';
 import { disabledUnitWarning } from '../host/agent-systemd-unit.ts';
-import { askAll, autoSources, type Source } from '../host/builtin-reboot-sources.ts';
 import { findConflictingUpdaters } from '../host/conflicting-updaters.ts';
 import { systemReboot } from '../host/hooks.ts';
 import { agentCheckOf, type LinuxHostOptions } from '../host/host-options.ts';
 import { LinuxHost } from '../host/linux-host.ts';
-import { runProgram } from '../host/shell-command.ts';
-import { whyNoTrials } from '../trial-boot/grub-settings.ts';
+import { askAll, autoSources, type Source } from '../reboot-sources/builtin-reboot-sources.ts';
+import { runProgram } from '../system/shell-command.ts';
 import { StateDirectory } from './state-directory.ts';
 
 export interface AgentPreviewOptions {

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { chmod, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import { writeSmallFile } from '../host/small-file.ts';
+import { writeSmallFile } from '../system/small-file.ts';
 
 const secretFile = 'secret';
 const pidFile = 'agent.pid';

@@ -1,7 +1,7 @@
 /** Waits for the open requests that a reboot would interrupt. */
 import type { OnWait } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
-import { namesText } from '../host/format-text.ts';
+import { namesText } from '../system/format-text.ts';
 import { type OpenRequest, type PollClock, pollUntil } from './balancer.ts';
 
 export interface RequestWatch {

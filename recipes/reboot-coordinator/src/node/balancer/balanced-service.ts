@@ -11,7 +11,7 @@ import type {
   OnWait,
   Rotation,
 } from '../../agent/host.ts';
-import { type CheckContext, runCheck } from '../host/health-checks.ts';
+import { type CheckContext, runCheck } from '../checks/health-checks.ts';
 import { awaitRequests, type RequestWatch, whyInUse } from './await-open-requests.ts';
 import { type Balancer, type OpenRequest, type PollClock, realTime } from './balancer.ts';
 import { type DrainMethod, Haproxy, type HaproxyOptions } from './haproxy.ts';

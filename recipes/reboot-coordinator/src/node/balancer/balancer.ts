@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
-import type { CheckContext } from '../host/health-checks.ts';
+import type { CheckContext } from '../checks/health-checks.ts';
 
 export interface Balancer {
   /** Returns whether the balancer sends requests to a host that is not drained. */

@@ -2,8 +2,8 @@
 import { formatAddress } from '@lockstep/client/internal';
 import type { Backend, Backends, CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { maskPassword } from '../../policy/records/policy-settings.ts';
-import { namesText } from '../host/format-text.ts';
-import type { CheckContext } from '../host/health-checks.ts';
+import type { CheckContext } from '../checks/health-checks.ts';
+import { namesText } from '../system/format-text.ts';
 import { type Balancer, type OpenRequest, type PollClock, pollUntil } from './balancer.ts';
 import { type PageResult, portOfPage, type ServerRow } from './stats-page.ts';
 import {

@@ -6,7 +6,7 @@
 import { formatAddress } from '@lockstep/client/internal';
 import type { CheckResult, OnWait, Rotation } from '../../agent/host.ts';
 import { durationText } from '../../policy/duration-text.ts';
-import { type CheckContext, parseCheck, runChecks } from '../host/health-checks.ts';
+import { type CheckContext, parseCheck, runChecks } from '../checks/health-checks.ts';
 import { type Balancer, type PollClock, pollUntil } from './balancer.ts';
 import { type AgentCheck, probedWithinMs } from './haproxy-agent-check.ts';
 import { type Connection, isLoopback } from './tcp-connections.ts';

@@ -1,5 +1,5 @@
 import { PolicyError } from '../../policy/policy-error.ts';
-import { parseCheck } from '../host/health-checks.ts';
+import { parseCheck } from '../checks/health-checks.ts';
 
 /**
  * Returns where a service listens. @throws PolicyError unless the string is an HTTP, HTTPS or TCP

@@ -5,8 +5,8 @@ import { unescape as unescapeQuery } from 'node:querystring';
 import { LinkedController, parseAddress } from '@lockstep/client/internal';
 import { PolicyError } from '../../policy/policy-error.ts';
 import { maskPassword } from '../../policy/records/policy-settings.ts';
-import { oneLine } from '../host/format-text.ts';
 import { httpRequest, isSuccess, reasonOf, textOf } from '../http-request.ts';
+import { oneLine } from '../system/format-text.ts';
 import { plainAddress } from './tcp-connections.ts';
 
 export interface ServerRow {

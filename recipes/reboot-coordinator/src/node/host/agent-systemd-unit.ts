@@ -1,7 +1,7 @@
 import { join } from 'node:path';
+import { runProgram } from '../system/shell-command.ts';
+import { readSmallFile } from '../system/small-file.ts';
 import type { UpdaterContext } from './conflicting-updaters.ts';
-import { runProgram } from './shell-command.ts';
-import { readSmallFile } from './small-file.ts';
 
 /** The unit that Lockstep's packages install. */
 const packagedUnit = 'lockstep-reboot-agent.service';

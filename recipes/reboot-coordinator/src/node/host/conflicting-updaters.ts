@@ -1,7 +1,7 @@
-import { readAutomaticConfig } from './dnf-automatic.ts';
-import { listFolder, textOf } from './host-files.ts';
-import { runProgram } from './shell-command.ts';
-import type { SystemContext } from './systemd.ts';
+import { readAutomaticConfig } from '../packages/dnf-automatic.ts';
+import { listFolder, textOf } from '../system/host-files.ts';
+import { runProgram } from '../system/shell-command.ts';
+import type { SystemContext } from '../system/systemd.ts';
 
 export interface UpdaterContext extends SystemContext {
   /** Whether the agent installs the updates itself, inside its slot. */

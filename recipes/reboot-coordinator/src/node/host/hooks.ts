@@ -1,10 +1,10 @@
 import type { HookFacts, HookResult, OnWait } from '../../agent/host.ts';
-import { namesText, oneLine } from './format-text.ts';
+import { namesText, oneLine } from '../system/format-text.ts';
+import { whyInhibited } from '../system/inhibitor-locks.ts';
+import { awaitUsers, loggedInUsers } from '../system/logged-in-users.ts';
+import { type CommandResult, failureOf, runProgram, runShell } from '../system/shell-command.ts';
+import type { SystemContext } from '../system/systemd.ts';
 import type { Durations, LinuxHostOptions } from './host-options.ts';
-import { whyInhibited } from './inhibitor-locks.ts';
-import { awaitUsers, loggedInUsers } from './logged-in-users.ts';
-import { type CommandResult, failureOf, runProgram, runShell } from './shell-command.ts';
-import type { SystemContext } from './systemd.ts';
 
 type HookPhase = 'drain' | 'undrain' | 'reboot';
 

@@ -1,11 +1,11 @@
 import { LinkedController, systemClock } from '@lockstep/client/internal';
 import type { CheckResult, HookFacts, HookResult, OnWait } from '../../agent/host.ts';
 import type { BalancedService } from '../balancer/balanced-service.ts';
+import { whyInhibited } from '../system/inhibitor-locks.ts';
+import { hasSystemd, isStopping, type SystemContext } from '../system/systemd.ts';
 import { done, type Hooks } from './hooks.ts';
 import type { LinuxHostOptions } from './host-options.ts';
-import { whyInhibited } from './inhibitor-locks.ts';
 import { drainedFile, readyFile, type StateFiles } from './state-files.ts';
-import { hasSystemd, isStopping, type SystemContext } from './systemd.ts';
 
 /**
  * How long undoing a drain may take when the agent shuts down. systemd gives it 30 seconds in

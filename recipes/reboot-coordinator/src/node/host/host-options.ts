@@ -2,8 +2,8 @@ import { durationText } from '../../policy/duration-text.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
 import { agentCheckPort } from '../balancer/haproxy-agent-check.ts';
 import { balancerDelayMsDefault } from '../balancer/health-port.ts';
-import type { Source } from './builtin-reboot-sources.ts';
-import type { KeyCheck } from './health-checks.ts';
+import type { KeyCheck } from '../checks/health-checks.ts';
+import type { Source } from '../reboot-sources/builtin-reboot-sources.ts';
 
 /**
  * Options for a {@link LinuxHost}. Commands are run with `sh`. Durations are in milliseconds, up to

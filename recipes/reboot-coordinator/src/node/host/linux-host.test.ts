@@ -6,10 +6,10 @@ import { release } from 'node:os';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { unknownVersion } from '../../agent/host.ts';
-import { parseSource } from './builtin-reboot-sources.ts';
+import { parseSource } from '../reboot-sources/builtin-reboot-sources.ts';
+import { HostError } from '../system/machine-id.ts';
 import type { LinuxHostOptions } from './host-options.ts';
 import { LinuxHost } from './linux-host.ts';
-import { HostError } from './machine-id.ts';
 
 const facts = { id: 'host-1', group: 'web', grant: 'g-7', reason: 'linux-image\n6.1\0' };
 const signal = new AbortController().signal;

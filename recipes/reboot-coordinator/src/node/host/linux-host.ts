@@ -18,28 +18,47 @@ import {
   type Services,
   unknownVersion,
 } from '../../agent/host.ts';
+import { checksApplication } from '../../policy/diagnosis/supervisors.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
-import { checksApplication } from '../../policy/supervisors.ts';
 import { BalancedService, type ServiceOptions } from '../balancer/balanced-service.ts';
 import { servedAddress } from '../balancer/served-address.ts';
-import { DetachedJob } from '../install/detached-job.ts';
-import { InstalledVersions } from '../install/installed-versions.ts';
-import { LinuxInstaller, parseSystem } from '../install/linux-installer.ts';
-import { RunInbox } from '../runs/run-inbox.ts';
-import { GrubTrials } from '../trial-boot/grub-trials.ts';
-import { disabledUnitWarning } from './agent-systemd-unit.ts';
-import { findConflictingUpdaters } from './conflicting-updaters.ts';
-import { oneLine } from './format-text.ts';
+import { GrubTrials } from '../boot/grub-trials.ts';
+import { runningKernel } from '../boot/installed-kernels.ts';
 import {
   type Check,
   type CheckContext,
   parseCheck,
   parseStoredCheck,
   runChecks,
-} from './health-checks.ts';
+} from '../checks/health-checks.ts';
+import {
+  checkServices,
+  enabledSupervisor,
+  runningServices,
+} from '../checks/systemd-services-check.ts';
+import { DetachedJob } from '../packages/detached-job.ts';
+import { InstalledVersions } from '../packages/installed-versions.ts';
+import { LinuxInstaller, parseSystem } from '../packages/linux-installer.ts';
+import { packageFiles, packageObstacle } from '../packages/package-state.ts';
+import { hasNeedrestart } from '../reboot-sources/needrestart.ts';
+import { RebootNeedDetector } from '../reboot-sources/reboot-required.ts';
+import { RunInbox } from '../runs/run-inbox.ts';
+import { oneLine } from '../system/format-text.ts';
+import { hasPath } from '../system/host-files.ts';
+import { readBootId, readHardwareIds, readUptimeMs } from '../system/machine-id.ts';
+import {
+  failureOf,
+  firstLine,
+  ranToCompletion,
+  runShell,
+  withoutCredentials,
+} from '../system/shell-command.ts';
+import { hasSystemd, reachesSystemd, type SystemContext, whyBooting } from '../system/systemd.ts';
+import { watchFiles } from '../system/watch-files.ts';
+import { disabledUnitWarning } from './agent-systemd-unit.ts';
+import { findConflictingUpdaters } from './conflicting-updaters.ts';
 import { Hooks } from './hooks.ts';
 import { HostDrain } from './host-drain.ts';
-import { hasPath } from './host-files.ts';
 import {
   agentCheckOf,
   checkCommands,
@@ -47,22 +66,7 @@ import {
   type Durations,
   type LinuxHostOptions,
 } from './host-options.ts';
-import { runningKernel } from './installed-kernels.ts';
-import { readBootId, readHardwareIds, readUptimeMs } from './machine-id.ts';
-import { hasNeedrestart } from './needrestart.ts';
-import { packageFiles, packageObstacle } from './package-state.ts';
-import { RebootNeedDetector } from './reboot-required.ts';
-import {
-  failureOf,
-  firstLine,
-  ranToCompletion,
-  runShell,
-  withoutCredentials,
-} from './shell-command.ts';
 import { drainedFile, StateFiles, stoppedFile } from './state-files.ts';
-import { hasSystemd, reachesSystemd, type SystemContext, whyBooting } from './systemd.ts';
-import { checkServices, enabledSupervisor, runningServices } from './systemd-services-check.ts';
-import { watchFiles } from './watch-files.ts';
 
 const never = new AbortController().signal;
 

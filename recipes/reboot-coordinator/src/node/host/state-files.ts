@@ -3,8 +3,8 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isObject } from '@lockstep/client/internal';
 import type { MachineFacts } from '../../agent/host.ts';
+import { readSmallFile, writeSmallFile } from '../system/small-file.ts';
 import type { LinuxHostOptions } from './host-options.ts';
-import { readSmallFile, writeSmallFile } from './small-file.ts';
 
 const lastRebootFile = 'last-reboot.json';
 /** Exists from the drain to the undrain. */

@@ -2,7 +2,7 @@
 import { readdir, readFile, realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { type PollClock, pollUntil } from '../balancer/balancer.ts';
-import { type CommandResult, failureOf, runProgram } from '../host/shell-command.ts';
+import { type CommandResult, failureOf, runProgram } from '../system/shell-command.ts';
 
 export interface NginxContext {
   readonly env: NodeJS.ProcessEnv;

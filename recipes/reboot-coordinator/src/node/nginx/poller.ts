@@ -7,7 +7,7 @@ import { hostname } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import { type PollClock, realTime } from '../balancer/balancer.ts';
 import type { AppliedState } from '../balancer/nginx-report.ts';
-import { applicationMachineId, readMachineId } from '../host/machine-id.ts';
+import { applicationMachineId, readMachineId } from '../system/machine-id.ts';
 import { pollAgent } from './agent-health.ts';
 import { findMaster, type NginxContext, reload, testConfiguration } from './nginx-process.ts';
 import { isModified, readServerFile, type ServerFile, writeServerFile } from './server-file.ts';

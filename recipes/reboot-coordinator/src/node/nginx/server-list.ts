@@ -2,7 +2,7 @@
  * Parses and edits a file of nginx `server` lines. A comment distinguishes our `down` from an
  * operator's, and preserves the reason across restarts.
  */
-import { oneLine } from '../host/format-text.ts';
+import { oneLine } from '../system/format-text.ts';
 
 export type Mark = 'drained' | 'failing';
 

@@ -1,7 +1,7 @@
 import { livingProcess } from '@lockstep/client/internal/node';
-import type { RunReply } from '../../agent/local-runs.ts';
+import type { RunReply } from '../../agent/runs/local-runs.ts';
 import { StateDirectory } from '../agent/state-directory.ts';
-import { oneLine } from '../host/format-text.ts';
+import { oneLine } from '../system/format-text.ts';
 import { identifyProcess, isAlive, monotonicMs, type RunFile, RunFiles } from './run-files.ts';
 
 const labelCharactersMax = 200;

@@ -7,7 +7,7 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { livingProcess } from '@lockstep/client/internal/node';
-import type { RunReply } from '../../agent/local-runs.ts';
+import type { RunReply } from '../../agent/runs/local-runs.ts';
 import { ifValid } from '../../policy/policy-error.ts';
 import {
   anyText,
@@ -21,8 +21,8 @@ import {
   record,
   text,
 } from '../../policy/records/field-validators.ts';
-import { readBootId } from '../host/machine-id.ts';
-import { readSmallFile, writeSmallFile } from '../host/small-file.ts';
+import { readBootId } from '../system/machine-id.ts';
+import { readSmallFile, writeSmallFile } from '../system/small-file.ts';
 
 /** Identifies a process even after its ID has been reused. */
 export interface ProcessId {

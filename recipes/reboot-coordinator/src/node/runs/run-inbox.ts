@@ -6,7 +6,7 @@ import {
   type LocalRuns,
   mayReplace,
   type RunReply,
-} from '../../agent/local-runs.ts';
+} from '../../agent/runs/local-runs.ts';
 import { identifyProcess, isAlive, monotonicMs, RunFiles } from './run-files.ts';
 
 /** The agent's side of {@link RunFiles}. */

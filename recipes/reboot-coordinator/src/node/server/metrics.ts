@@ -1,12 +1,12 @@
 import { metricHeader, metricLabels, metricSample } from '@lockstep/client/internal';
-import type { Fleet } from '../../policy/fleet.ts';
 import {
   diagnoseGroups,
   fleetProblems,
   type GroupDiagnosis,
-} from '../../policy/group-and-fleet-problems.ts';
-import { doubtKinds, firstOf, type HostProblem } from '../../policy/host-problems.ts';
-import { type Incident, incidentsIn } from '../../policy/incidents.ts';
+} from '../../policy/diagnosis/group-and-fleet-problems.ts';
+import { doubtKinds, firstOf, type HostProblem } from '../../policy/diagnosis/host-problems.ts';
+import { type Incident, incidentsIn } from '../../policy/diagnosis/incidents.ts';
+import type { Fleet } from '../../policy/fleet/fleet.ts';
 import { stateOf } from '../../policy/records/host-phases.ts';
 import { policyDefaults } from '../../policy/records/policy-settings.ts';
 import { hostStates } from '../../policy/records/record-types.ts';

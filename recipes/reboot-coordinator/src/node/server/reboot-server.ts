@@ -16,12 +16,12 @@ import { CoordinatorMonitor } from '../../coordinator/coordinator-monitor.ts';
 import { isAuthError } from '../../coordinator/while-elected.ts';
 import { FleetLock } from '../../fleetlock/fleet-lock.ts';
 import { FleetView } from '../../store/fleet-view.ts';
-import { conditionCheck } from '../host/conditions.ts';
+import { conditionCheck } from '../checks/conditions.ts';
+import { Notifier } from '../webhooks/notifier.ts';
+import { totalCounts } from '../webhooks/webhook.ts';
+import { Messenger } from '../webhooks/webhook-messenger.ts';
 import { fleetLockHandler } from './fleetlock-handler.ts';
 import { FleetLockCounts, fleetMetrics } from './metrics.ts';
-import { Notifier } from './notifier.ts';
-import { totalCounts } from './webhook.ts';
-import { Messenger } from './webhook-messenger.ts';
 
 export interface RebootServerOptions {
   /** The address as host:port, with IPv6 as `[::1]:3333`. Port 0 selects a free port. */

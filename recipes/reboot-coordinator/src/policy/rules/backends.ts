@@ -3,7 +3,7 @@
  * rule.
  */
 
-import type { FleetHost } from '../fleet-host.ts';
+import type { FleetHost } from '../fleet/fleet-host.ts';
 import { holdsSlot, type Phase, requestOf, slotOf } from '../records/host-phases.ts';
 import type { BackendReport, HostRecord, SharedBackend } from '../records/record-types.ts';
 import { fullGroup, ignoredBy } from './limit-rules.ts';

@@ -2,8 +2,8 @@
  * A load balancer's host and the hosts behind it take turns. While its stats page is down, those
  * hosts can confirm neither a drain nor their return, so their reboots would be canceled.
  */
-import { type FleetHost, nameOf } from '../fleet-host.ts';
-import type { FleetState } from '../fleet-state.ts';
+import { type FleetHost, nameOf } from '../fleet/fleet-host.ts';
+import type { FleetState } from '../fleet/fleet-state.ts';
 import { requestOf } from '../records/host-phases.ts';
 import type { HostContext } from './rule-context.ts';
 import type { Block } from './wait-reason.ts';

@@ -1,10 +1,10 @@
-import type { Fleet } from '../fleet.ts';
-import type { FleetGroup } from '../fleet-group.ts';
-import { availabilityOf, type FleetHost, ignoresWindows } from '../fleet-host.ts';
-import { compareEntries, type QueueEntry } from '../host-queue.ts';
+import type { Fleet } from '../fleet/fleet.ts';
+import type { FleetGroup } from '../fleet/fleet-group.ts';
+import { availabilityOf, type FleetHost, ignoresWindows } from '../fleet/fleet-host.ts';
+import { compareEntries, type QueueEntry } from '../fleet/host-queue.ts';
+import type { IgnoredHosts } from '../fleet/slot-usage.ts';
 import { isRun } from '../records/host-phases.ts';
 import { policyDefaults } from '../records/policy-settings.ts';
-import type { IgnoredHosts } from '../slot-usage.ts';
 import { grantSlot } from '../steps/slot-transitions.ts';
 import { backendNamesOf } from './backends.ts';
 import type { Circumstances } from './decision-inputs.ts';

@@ -3,10 +3,10 @@
  * the table in `rules.ts`.
  */
 
+import { failuresText, groupRemedy, resumeGroupRemedy } from '../blocks/failure-text.ts';
 import { displayTimeZone, localTimeText } from '../calendar/format-time.ts';
-import { failuresText, groupRemedy, resumeGroupRemedy } from '../failure-text.ts';
-import { nameOf } from '../fleet-host.ts';
-import type { FleetState } from '../fleet-state.ts';
+import { nameOf } from '../fleet/fleet-host.ts';
+import type { FleetState } from '../fleet/fleet-state.ts';
 import { summarizeFailures } from '../records/blocks-and-halts.ts';
 import { stateOf } from '../records/host-phases.ts';
 import { policyDefaults } from '../records/policy-settings.ts';

@@ -1,8 +1,9 @@
 /** The rules about a single host. Each function is a row of the table in `rules.ts`. */
 
+import { failuresText, newerVersionHint, retryRemedy } from '../blocks/failure-text.ts';
 import { displayTimeZone, localTimeText } from '../calendar/format-time.ts';
-import { removalTimeOf } from '../departed-hosts.ts';
-import { failuresText, newerVersionHint, retryRemedy } from '../failure-text.ts';
+import { hostWord, quarantineTexts } from '../diagnosis/host-text.ts';
+import { removalTimeOf } from '../fleet/departed-hosts.ts';
 import {
   availabilityOf,
   type FleetHost,
@@ -11,9 +12,8 @@ import {
   isUnproven,
   nameOf,
   notBeforeOf,
-} from '../fleet-host.ts';
-import type { FleetState } from '../fleet-state.ts';
-import { hostWord, quarantineTexts } from '../host-text.ts';
+} from '../fleet/fleet-host.ts';
+import type { FleetState } from '../fleet/fleet-state.ts';
 import { blockedPackagesOf, isOnlyForNewKernel } from '../records/blocks-and-halts.ts';
 import { requestOf } from '../records/host-phases.ts';
 import { packagesText } from '../records/package-lists.ts';

@@ -1,7 +1,7 @@
 /** Detects policy changes that let more hosts go down than before. */
-import type { Fleet } from '../fleet.ts';
+import type { Fleet } from '../fleet/fleet.ts';
+import type { SlotUsage } from '../fleet/slot-usage.ts';
 import type { Limit, PastLimits } from '../records/policy-settings.ts';
-import type { SlotUsage } from '../slot-usage.ts';
 
 export type Limits = Pick<PastLimits, 'limit' | 'zoneLimit' | 'writeOff'>;
 

@@ -1,14 +1,14 @@
 /** The rules that count unavailable hosts against the group, zone and fleet limits. */
 
-import type { FleetGroup } from '../fleet-group.ts';
-import { type FleetHost, nameOf } from '../fleet-host.ts';
-import type { FleetState } from '../fleet-state.ts';
-import { downSentence } from '../host-text.ts';
+import { downSentence } from '../diagnosis/host-text.ts';
+import type { FleetGroup } from '../fleet/fleet-group.ts';
+import { type FleetHost, nameOf } from '../fleet/fleet-host.ts';
+import type { FleetState } from '../fleet/fleet-state.ts';
+import type { IgnoredHosts, SlotUsage } from '../fleet/slot-usage.ts';
 import { holdsSlot, requestOf, slotOf } from '../records/host-phases.ts';
 import { showLimit } from '../records/limit.ts';
 import { type Limit, type PastLimits, policyDefaults } from '../records/policy-settings.ts';
 import type { HostRecord } from '../records/record-types.ts';
-import type { IgnoredHosts, SlotUsage } from '../slot-usage.ts';
 import type { FleetContext, GroupContext, ZoneContext } from './rule-context.ts';
 import type { Block } from './wait-reason.ts';
 

@@ -1,10 +1,10 @@
 /** Reevaluates the rules for a host that holds a slot, between the grant and the reboot command. */
 
-import type { Fleet } from '../fleet.ts';
-import { type FleetHost, isRerunRequested } from '../fleet-host.ts';
+import type { Fleet } from '../fleet/fleet.ts';
+import { type FleetHost, isRerunRequested } from '../fleet/fleet-host.ts';
+import type { IgnoredHosts } from '../fleet/slot-usage.ts';
 import { holdsSlot } from '../records/host-phases.ts';
 import type { Verdict } from '../records/record-types.ts';
-import type { IgnoredHosts } from '../slot-usage.ts';
 import type { Circumstances } from './decision-inputs.ts';
 import { budgetAtRisk, budgetsOf, ignoredBy, pendingRerunsText } from './limit-rules.ts';
 import { waitReasonsOf } from './rules.ts';

@@ -1,9 +1,9 @@
 /** The inputs to the rules. */
 
-import type { FleetGroup } from '../fleet-group.ts';
-import type { FleetHost } from '../fleet-host.ts';
-import type { FleetState } from '../fleet-state.ts';
-import type { IgnoredHosts } from '../slot-usage.ts';
+import type { FleetGroup } from '../fleet/fleet-group.ts';
+import type { FleetHost } from '../fleet/fleet-host.ts';
+import type { FleetState } from '../fleet/fleet-state.ts';
+import type { IgnoredHosts } from '../fleet/slot-usage.ts';
 import type { Circumstances } from './decision-inputs.ts';
 import type { Block } from './wait-reason.ts';
 

@@ -3,11 +3,11 @@
  * wait reasons in `status` all come from this table.
  */
 
-import { ignoresWindows } from '../fleet-host.ts';
+import { canaryWaitReason } from '../canary/canary.ts';
+import { ignoresWindows } from '../fleet/fleet-host.ts';
 import { isOutOfServiceRun, isRun } from '../records/host-phases.ts';
 import { lastServerReason } from './backends.ts';
 import { balancerTurn } from './balancer-turns.ts';
-import { canaryWaitReason } from './canary.ts';
 import * as group from './group-rules.ts';
 import * as host from './host-rules.ts';
 import * as limits from './limit-rules.ts';

@@ -6,7 +6,7 @@
  * 2. A later run may be the fix. It starts on the failed host, and the healthy hosts wait for the
  *    result. If no run arrives on the failed host, theirs are rejected.
  */
-import { nameOf } from '../fleet-host.ts';
+import { nameOf } from '../fleet/fleet-host.ts';
 import { isRun, type RegisteredHost, requestOf, slotOf } from '../records/host-phases.ts';
 import { deploySpreadMs, hasFailedRun, hasUnverifiedRun } from '../steps/runs.ts';
 import { pausedFleet } from './group-rules.ts';

@@ -1,5 +1,5 @@
 import { localTimeText } from '../calendar/format-time.ts';
-import { waitersText } from '../host-text.ts';
+import { waitersText } from '../diagnosis/host-text.ts';
 import { type Order, orderText } from '../records/record-types.ts';
 
 /** The kind of wait reason. Also used as a metric label, so the set must stay small. */

@@ -1,5 +1,13 @@
 /** Records a host's health check results, and whether it is still drained. */
 
+import { withFailingSince } from '../canary/canary-period.ts';
+import {
+  isClockPaused,
+  withClockPaused,
+  withClockRestarted,
+  withClockResumed,
+  withHealthyTimeReset,
+} from '../canary/healthy-time.ts';
 import {
   type Health,
   type HealthFailure,
@@ -9,14 +17,6 @@ import {
   type SoakState,
   soakStateOf,
 } from '../records/host-phases.ts';
-import { withFailingSince } from './canary-period.ts';
-import {
-  isClockPaused,
-  withClockPaused,
-  withClockRestarted,
-  withClockResumed,
-  withHealthyTimeReset,
-} from './healthy-time.ts';
 import type { Step } from './step.ts';
 
 export interface CheckRun {

@@ -1,17 +1,17 @@
 /** The steps by which a host joins the fleet, reports its properties and leaves. */
 
-import { PolicyError } from '../policy-error.ts';
-import { holdsSlot, type RegisteredHost, slotOf } from '../records/host-phases.ts';
-import type { Labels } from '../records/labels.ts';
-import type { HostRecord, RefusedMachine } from '../records/record-types.ts';
-import { blame, type EventContext, type StartEvent } from './blame.ts';
-import { withUpdateRetest } from './canary-period.ts';
+import { blame, type EventContext, type StartEvent } from '../blocks/blame.ts';
+import { withUpdateRetest } from '../canary/canary-period.ts';
 import {
   withClockPaused,
   withClockRestarted,
   withHealthyTimeReset,
   withVersion,
-} from './healthy-time.ts';
+} from '../canary/healthy-time.ts';
+import { PolicyError } from '../policy-error.ts';
+import { holdsSlot, type RegisteredHost, slotOf } from '../records/host-phases.ts';
+import type { Labels } from '../records/labels.ts';
+import type { HostRecord, RefusedMachine } from '../records/record-types.ts';
 import type { Step } from './step.ts';
 
 /** The properties that a host reports when it registers. */

@@ -2,6 +2,9 @@
  * The steps of `lockstep reboot run`. A run goes through the same phases as a reboot, except that a
  * local command takes the place of `rebooting`. A failed host runs it in the slot that it holds.
  */
+
+import { blame, type EventContext } from '../blocks/blame.ts';
+import { withClockResumed } from '../canary/healthy-time.ts';
 import {
   holdsSlot,
   isRun,
@@ -12,8 +15,6 @@ import {
 } from '../records/host-phases.ts';
 import type { BackendReport, LastRun, RunRequest } from '../records/record-types.ts';
 import { encodeRequest, runReasonPrefix, withoutRun } from '../records/stored-host.ts';
-import { blame, type EventContext } from './blame.ts';
-import { withClockResumed } from './healthy-time.ts';
 import { reportToStore } from './reboot-requests.ts';
 import { nextPhase, requireApproval, requireSlot } from './slot-transitions.ts';
 import type { Step } from './step.ts';

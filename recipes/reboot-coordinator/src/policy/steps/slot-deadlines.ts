@@ -1,6 +1,6 @@
-import type { Fleet } from '../fleet.ts';
-import type { FleetGroup } from '../fleet-group.ts';
-import { type FleetHost, isOutOfRotation } from '../fleet-host.ts';
+import type { Fleet } from '../fleet/fleet.ts';
+import type { FleetGroup } from '../fleet/fleet-group.ts';
+import { type FleetHost, isOutOfRotation } from '../fleet/fleet-host.ts';
 import { type OverdueStep, type RegisteredHost, slotOf, stateOf } from '../records/host-phases.ts';
 import { policyDefaults } from '../records/policy-settings.ts';
 import { markOverdue, returnSlot } from './slot-transitions.ts';

@@ -3,6 +3,16 @@
  * throws a PolicyError if the host holds a different slot or is in the wrong phase.
  */
 
+import { blame, type EventContext, isSlotBlamed } from '../blocks/blame.ts';
+import { type NewBoot, withCanaryPeriod, withUntested } from '../canary/canary-period.ts';
+import {
+  isClockPaused,
+  withClockPaused,
+  withClockRestarted,
+  withClockResumed,
+  withHealthyTimeReset,
+  withVersion,
+} from '../canary/healthy-time.ts';
 import { PolicyError } from '../policy-error.ts';
 import {
   type Drain,
@@ -22,17 +32,7 @@ import {
 import { kernelsAmong, packagesText } from '../records/package-lists.ts';
 import { policyDefaults } from '../records/policy-settings.ts';
 import type { BackendReport, Grant, Verdict } from '../records/record-types.ts';
-import { blame, type EventContext, isSlotBlamed } from './blame.ts';
-import { type NewBoot, withCanaryPeriod, withUntested } from './canary-period.ts';
 import { withoutRerunRequest, withSoakState } from './health.ts';
-import {
-  isClockPaused,
-  withClockPaused,
-  withClockRestarted,
-  withClockResumed,
-  withHealthyTimeReset,
-  withVersion,
-} from './healthy-time.ts';
 import { hasNewPackages, repeatsAfter } from './reboot-requests.ts';
 import type { Step } from './step.ts';
 

@@ -3,7 +3,7 @@ import {
   type LocalRuns,
   mayReplace,
   type RunReply,
-} from '../../../src/agent/local-runs.ts';
+} from '../../../src/agent/runs/local-runs.ts';
 
 export interface Command {
   readonly ms?: number;

@@ -1,0 +1,322 @@
+/** The agent's steps from getting a slot until it is cleared to install or reboot. */
+
+import { compare } from '@lockstep/client';
+import { LinkedController } from '@lockstep/client/internal';
+import { durationText } from '../../policy/duration-text.ts';
+import {
+  isOutOfServiceRun,
+  isRun,
+  type RegisteredHost,
+  type SlotHolder,
+  slotOf,
+} from '../../policy/records/host-phases.ts';
+import type { Order, Verdict } from '../../policy/records/record-types.ts';
+import { manualReason } from '../../policy/records/stored-host.ts';
+import { withdrawRun, yieldToRun } from '../../policy/steps/runs.ts';
+import { expireUnusedSlot } from '../../policy/steps/slot-deadlines.ts';
+import {
+  markDrained,
+  markDraining,
+  markInstalling,
+  markRebooting,
+  withWait,
+} from '../../policy/steps/slot-transitions.ts';
+import { memberFaultOf } from '../../store/member-health.ts';
+import { type AgentContext, checksOf, hookFactsOf, syncPolicy } from '../context.ts';
+import type { HookResult, OnWait } from '../host.ts';
+import { asSubmitted } from '../runs/local-runs.ts';
+import { startRun, whyRunCanceled } from '../runs/run-command.ts';
+import {
+  ifVersionAllowed,
+  syncBlockedUpdates,
+  wouldBootBlocked,
+} from '../updates/blocked-updates.ts';
+import { manualRebootOf, whyRequestCanceled } from '../updates/manual-reboot.ts';
+import { obstacleFor, recordPatchIssue } from '../updates/update-poller.ts';
+import { advance, isAtSameStep } from './advance-phase.ts';
+import { checkBeforeDrain, checkLastServer, watchLastServer } from './backend-capacity.ts';
+import { Cancellation, notPermitted } from './cancellation.ts';
+import { type GiveUpReason, giveUp, yieldSlot } from './give-up-slot.ts';
+import { pendingUpdates } from './install-updates.ts';
+
+/**
+ * How long a drained host waits for the recheck: long enough to elect a coordinator, check its
+ * conditions and have other hosts rerun their checks.
+ */
+const recheckMsMax = 2 * 60_000;
+
+type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
+
+/**
+ * Records the running services and the backends that use the host, then enters the `draining`
+ * phase.
+ */
+export async function begin(own: SlotHolder, context: AgentContext): Promise<void> {
+  const { store, settings, until } = context;
+  const { id: grant, startBy } = own.phase.slot;
+  // Give up a slot that wasn't used in time. The coordinator does this too, but not while its clock
+  // is wrong.
+  if (store.clock.now() > startBy) {
+    await advance(own, context, expireUnusedSlot);
+    return;
+  }
+  if (isRun(own.phase)) {
+    if ((await whyRunCanceled(own, context)) !== undefined)
+      return void (await advance(own, context, withdrawRun));
+  } else if ((await deferToRuns(own, context)) || (await waitForObstacle(own, context))) return;
+  const services = await settings.host.services(until);
+  const { report, fault, shortage } = await checkBeforeDrain(own, context);
+  if (until.aborted) return;
+  if (fault !== undefined && !isOutOfServiceRun(own.phase))
+    return giveUp(own, { cause: 'fault', reason: fault }, context);
+  if (shortage !== undefined) return yieldSlot(own, shortage, report, context);
+  if ('fault' in services) {
+    const reason = `cannot determine which services are running: ${services.fault}`;
+    return giveUp(own, { cause: 'fault', reason }, context);
+  }
+  settings.onEvent(`slot ${grant} granted; draining`);
+  // Look for a manual reboot request, because the slot may have been granted before the agent's
+  // poll saw it.
+  const manual = await manualRebootOf(own.id, context);
+  const isBlocked = manual && (await wouldBootBlocked(await syncBlockedUpdates(context), context));
+  const order = isBlocked ? undefined : manual;
+  // Include the services from before the previous update: if it broke one, that service must be
+  // running again after this update.
+  const names = [...new Set([...services.names, ...(own.services ?? [])])];
+  await advance(own, context, (host, at) =>
+    markDraining(
+      order === undefined ? host : withoutPackages(host, order),
+      grant,
+      at,
+      names,
+      report,
+    ),
+  );
+}
+
+/** Returns true if a run goes first, or has yet to report its outcome to its caller. */
+async function deferToRuns(own: SlotHolder, context: AgentContext): Promise<boolean> {
+  const { settings, record } = context;
+  const [run] = await settings.host.runs.list();
+  if (run === undefined) return false;
+  if (run.stage !== 'waiting') await record.nextChange(settings.checkEveryMs);
+  else
+    await advance(own, context, (host, at) =>
+      yieldToRun(host, own.phase.slot.id, asSubmitted(run, at), at),
+    );
+  return true;
+}
+
+/**
+ * Waits briefly and returns true if the host can't reboot yet. An installation may have begun since
+ * the last poll, and most of them end before the slot expires.
+ */
+async function waitForObstacle(own: SlotHolder, context: AgentContext): Promise<boolean> {
+  const obstacle = await obstacleFor(own, context);
+  if (context.until.aborted) return true;
+  if (obstacle !== undefined || own.unknownNeed !== undefined)
+    await recordPatchIssue(obstacle, context);
+  if (obstacle !== undefined) await context.record.nextChange(context.settings.checkEveryMs);
+  return obstacle !== undefined;
+}
+
+/** Turns a request to install packages into a manual reboot request, which installs nothing. */
+function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
+  const { phase } = host;
+  if (phase.kind !== 'granted' || phase.request.packages === undefined) return host;
+  const request = {
+    ...phase.request,
+    packages: undefined,
+    origin: 'operator',
+    reason: manualReason(order),
+  } as const;
+  return { ...host, phase: { ...phase, request } };
+}
+
+/** Drains the host and requests the recheck. A restarted agent repeats the drain. */
+export async function drain(own: SlotHolder, context: AgentContext): Promise<void> {
+  const { until, record } = context;
+  const cancellation = new Cancellation(own, context);
+  const giveUpReason = await drainAndRecheck(own, cancellation, context);
+  if (until.aborted) return;
+  if (giveUpReason === undefined) cancellation.disarm();
+  else cancellation.abort();
+  if (giveUpReason === undefined && (await startIfAllowed(own, context))) return;
+  if (!isAtSameStep(own, await record.read(), context)) return;
+  const causes =
+    'it was paused or blocked, its request was canceled, the window closed, or the approval expired';
+  const reason = `after draining, ${notPermitted}: ${causes}`;
+  await giveUp(own, giveUpReason ?? { cause: 'objection', reason }, context);
+}
+
+/** Returns why the host gives up its slot; undefined if it is drained and may reboot. */
+async function drainAndRecheck(
+  own: SlotHolder,
+  cancellation: Cancellation,
+  context: AgentContext,
+): Promise<GiveUpReason | undefined> {
+  const { until } = context;
+  const before = (await localObjection(own, context)) ?? (await whyBackendNeedsHost(own, context));
+  if (before !== undefined) return { cause: 'objection', reason: before };
+  const result = await cancellation.during(drainWatchingBackends(own, cancellation, context));
+  if (until.aborted) return undefined;
+  if (cancellation.why !== undefined) return { cause: 'objection', reason: cancellation.why };
+  if (!result.isDone) {
+    const reason = `draining failed: ${result.why}`;
+    if (!isOutOfServiceRun(own.phase)) return { cause: 'fault', reason };
+    context.settings.onEvent(reason);
+  }
+  const { whyNot: reason, suspects } = await recheck(own, context);
+  if (reason !== undefined) return { cause: 'objection', reason, suspects };
+  const { fault, shortage = fault } = await checkLastServer(own, context, until);
+  return shortage === undefined ? undefined : { cause: 'objection', reason: shortage };
+}
+
+async function whyBackendNeedsHost(
+  own: SlotHolder,
+  context: AgentContext,
+): Promise<string | undefined> {
+  const { slot, request } = own.phase;
+  // Repeat the pre-drain check if a 1.3 agent made the request. Those agents wait for earlier slots
+  // in this phase, and may be upgraded while waiting.
+  const isInherited = slot.backends !== undefined && request.backends === undefined;
+  const inherited = isInherited ? await checkBeforeDrain(own, context) : {};
+  const { fault, shortage = fault } = await checkLastServer(own, context, context.until);
+  return inherited.shortage ?? shortage;
+}
+
+/** Drains the host, and cancels the drain if the last other server of a backend fails. */
+async function drainWatchingBackends(
+  own: SlotHolder,
+  cancellation: Cancellation,
+  context: AgentContext,
+): Promise<HookResult> {
+  const onWait = waitReporter(own, context);
+  const ended = new LinkedController(cancellation.signal);
+  const watching = watchLastServer(own, context, ended.signal).then((shortage) => {
+    if (shortage !== undefined) cancellation.abort(shortage);
+  });
+  try {
+    return await context.settings.host.drain(
+      hookFactsOf(own),
+      context.until,
+      onWait,
+      cancellation.signal,
+    );
+  } finally {
+    ended.abort();
+    await watching;
+  }
+}
+
+/**
+ * Returns the callback that records what the drain is waiting for. The coordinator may cancel a
+ * waiting drain.
+ */
+function waitReporter(own: SlotHolder, context: AgentContext): OnWait {
+  const { store, settings } = context;
+  const recordWait: OnWait = async (wait) => {
+    const shown = wait && {
+      what: wait.what,
+      until: store.clock.now() + wait.ms,
+      isRed: await hasFailingCheck(own, context),
+    };
+    await advance(own, context, (host) => withWait(host, own.phase.slot.id, shown));
+  };
+  return (wait) => {
+    if (wait !== undefined)
+      settings.onEvent(`waiting up to ${durationText(wait.ms)} for ${wait.what}`);
+    // The drain continues if the store is unreachable.
+    return recordWait(wait).catch(() => {});
+  };
+}
+
+async function hasFailingCheck(own: SlotHolder, context: AgentContext): Promise<boolean> {
+  const { settings, until } = context;
+  const policy = await syncPolicy(own, context);
+  return !(await settings.host.check(checksOf(policy, own.id), until)).isGreen;
+}
+
+/**
+ * Records that the host is about to install or reboot. Returns false if a pause, a halted rollout
+ * or a blocked version has ruled that out since the recheck. Rejects if the store is unreachable.
+ */
+async function startIfAllowed(own: SlotHolder, context: AgentContext): Promise<boolean> {
+  if (isRun(own.phase)) return startRun(own, context);
+  const { keys } = context.store;
+  const { request, slot } = own.phase;
+  const notPaused = keys.stops(own.group, own.id).map((key) => compare.missing(key));
+  if (request.target !== undefined) notPaused.push(await ifVersionAllowed(request.target, context));
+  const order = request.origin === 'operator' ? [compare.exists(keys.now(own.id))] : [];
+  const next = request.packages === undefined ? markRebooting : markInstalling;
+  return advance(own, context, (host, at) => next(host, slot.id, at), [...notPaused, ...order]);
+}
+
+/** Checks that the reboot is still allowed, because the drain may have taken a long time. */
+async function recheck(own: SlotHolder, context: AgentContext): Promise<Objection> {
+  const { store, until, record } = context;
+  let whyNot = await localObjection(own, context);
+  if (own.member !== undefined)
+    whyNot ??= await memberFaultOf(store.client, { signal: until }, own.member);
+  if (whyNot !== undefined) return { whyNot };
+  // Read the slot again to see whether it requires a recheck, because the coordinator may have been
+  // upgraded since the grant.
+  const currentSlot = slotOf((await record.read()).phase);
+  if (currentSlot?.needsVerdict !== true && own.phase.slot.needsVerdict !== true) return {};
+  const verdict = await requestRecheck(own, context);
+  if (verdict.whyNot === undefined) return {};
+  return { ...verdict, whyNot: `after draining, ${notPermitted}: ${verdict.whyNot}` };
+}
+
+async function requestRecheck(own: SlotHolder, context: AgentContext): Promise<Objection> {
+  const { settings, until, store, record } = context;
+  const { clock } = store.client;
+  const grant = own.phase.slot.id;
+  const isRed = await hasFailingCheck(own, context);
+  await syncBlockedUpdates(context);
+  const installs = own.phase.request.packages !== undefined;
+  const { packages } = installs ? await pendingUpdates(context, true) : {};
+  if (packages?.length === 0) return { whyNot: 'there are no longer any pending updates' };
+  const next = installs || isRun(own.phase) ? { packages } : await settings.host.nextVersion(until);
+  const end = { at: store.clock.now(), isRed, ...next };
+  await advance(own, context, (host) => markDrained(host, grant, end));
+  const timeoutAt = clock.now() + recheckMsMax;
+  while (clock.now() < timeoutAt && !until.aborted) {
+    const { phase } = await record.read();
+    if (slotOf(phase)?.id !== grant) return { whyNot: 'the slot was released' };
+    if (phase.kind === 'rechecked') return phase.verdict;
+    await record.nextChange(Math.min(settings.checkEveryMs, timeoutAt - clock.now()));
+  }
+  return { whyNot: `no coordinator made a decision within ${durationText(recheckMsMax)}` };
+}
+
+/** Returns any reason not to reboot that the agent can find without the coordinator. */
+async function localObjection(own: SlotHolder, context: AgentContext): Promise<string | undefined> {
+  if (isRun(own.phase)) return whyRunCanceled(own, context);
+  // A reboot would kill the waiting caller, so the host would miss its deploy.
+  if (
+    own.phase.request.packages === undefined &&
+    (await context.settings.host.runs.list()).length > 0
+  )
+    return 'a run is waiting on this host';
+  return (
+    (await whyRequestCanceled(own, context)) ??
+    (await obstacleFor(own, context))?.why ??
+    whyMustGoLast(own, context)
+  );
+}
+
+/**
+ * Returns a reason to wait if, since getting its slot, the host has become the one that must reboot
+ * last. Manual reboots are exempt.
+ */
+async function whyMustGoLast(
+  { id, phase }: SlotHolder,
+  context: AgentContext,
+): Promise<string | undefined> {
+  const { settings, until } = context;
+  if (phase.request.isLast === true || !(await settings.host.isLast(until))) return undefined;
+  return (await manualRebootOf(id, context)) === undefined
+    ? 'it now has to reboot last'
+    : undefined;
+}

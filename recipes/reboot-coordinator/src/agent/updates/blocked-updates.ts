@@ -1,0 +1,73 @@
+/**
+ * Tells the host which blocked or paused updates to skip, so that it can still take other updates.
+ */
+import { type Compare, compare } from '@lockstep/client';
+import { ifValid } from '../../policy/policy-error.ts';
+import {
+  blockedPackagesOf,
+  decodeVersionPause,
+  isOnlyForNewKernel,
+  retestablePackages,
+} from '../../policy/records/blocks-and-halts.ts';
+import type { VersionPauseRecord } from '../../policy/records/record-types.ts';
+import { readVersionPause } from '../../policy/records/record-validators.ts';
+import type { AgentContext } from '../context.ts';
+import type { BlockedUpdates } from '../host.ts';
+
+export interface BlockedForHost extends BlockedUpdates {
+  /**
+   * The packages that were blocked after this host failed with them, and that it can unblock by
+   * staying healthy.
+   */
+  readonly ownPackages: readonly string[];
+}
+
+/** Reads which updates are blocked or paused, and tells the host. */
+export async function syncBlockedUpdates(context: AgentContext): Promise<BlockedForHost> {
+  const { store, settings, until } = context;
+  const [versions, packages, ownPackages]: [string[], string[], string[]] = [[], [], []];
+  for await (const { what, text } of store.records(store.keys.versionPauses, { signal: until })) {
+    if (what.kind !== 'versionPause') continue;
+    // Ignoring an unreadable record is safe, because no host gets a slot while one exists.
+    const hold = ifValid(() => readVersionPause(text));
+    if (what.version !== context.version || !exemptsRunningKernel(hold))
+      versions.push(what.version);
+    packages.push(...blockedPackagesOf(hold?.stop));
+    const own = hold?.stop?.failures?.filter(({ host }) => host === settings.id) ?? [];
+    ownPackages.push(...own.flatMap(retestablePackages));
+  }
+  settings.host.holdBack({ versions, packages });
+  return { versions, packages, ownPackages };
+}
+
+function exemptsRunningKernel(hold: VersionPauseRecord | undefined): boolean {
+  const { pause, stop } = hold === undefined ? {} : decodeVersionPause(hold);
+  return pause === undefined && stop !== undefined && isOnlyForNewKernel(stop);
+}
+
+/**
+ * Returns a transaction condition that fails if the target version is paused or blocked for this
+ * host.
+ */
+export async function ifVersionAllowed(target: string, context: AgentContext): Promise<Compare> {
+  const { client, keys } = context.store;
+  const key = keys.versionPause(target);
+  const kv =
+    target === context.version ? await client.get(key, { signal: context.until }) : undefined;
+  const isExempt =
+    kv !== undefined && exemptsRunningKernel(ifValid(() => readVersionPause(kv.value)));
+  return isExempt ? compare.modRevision(key, '=', kv.modRevision) : compare.missing(key);
+}
+
+/**
+ * Returns whether the next boot would start a blocked or paused version, which not even a manual
+ * reboot may do.
+ */
+export async function wouldBootBlocked(
+  { versions }: BlockedUpdates,
+  context: AgentContext,
+): Promise<boolean> {
+  if (versions.length === 0) return false;
+  const { target } = await context.settings.host.nextVersion(context.until);
+  return target !== undefined && versions.includes(target);
+}

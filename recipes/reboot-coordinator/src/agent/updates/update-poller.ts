@@ -1,0 +1,207 @@
+import { pause } from '@lockstep/client';
+import { LinkedController } from '@lockstep/client/internal';
+import {
+  holdsSlot,
+  type RegisteredHost,
+  type Request,
+  requestOf,
+} from '../../policy/records/host-phases.ts';
+import { packagesMax, packagesText } from '../../policy/records/package-lists.ts';
+import { manualReason } from '../../policy/records/stored-host.ts';
+import {
+  allowsManualReboot,
+  type PatchIssue,
+  setPatchIssue,
+  unanswered,
+} from '../../policy/steps/patch-issues.ts';
+import { requestReboot, withdrawRequest } from '../../policy/steps/reboot-requests.ts';
+import { type AgentContext, readStatsPages } from '../context.ts';
+import type { Need, Obstacle, PendingUpdates } from '../host.ts';
+import { readBackends } from '../steps/backend-capacity.ts';
+import { pendingUpdates } from '../steps/install-updates.ts';
+import { syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
+import { manualRebootOf, parseManualReboot } from './manual-reboot.ts';
+import { recordRetesting } from './retest-blocked-packages.ts';
+import { recordPendingAgain, recordRollbacks } from './rollbacks.ts';
+
+/**
+ * How long the first poll of the sources may take before the host's patch status counts as unknown.
+ */
+const firstPollGraceMs = 1_000;
+
+/**
+ * Whether the host needs a reboot or an installation. An obstacle (`not now`) takes precedence,
+ * because what the sources report may be about to change.
+ */
+type PollResult =
+  | (Need & Pick<Request, 'origin' | 'packages'>)
+  | ({ readonly needed: 'not now'; readonly isOrdered: boolean } & Obstacle);
+
+export interface PollHooks {
+  /** Logs a message, unless it repeats the previous one. */
+  report(sentence: string): void;
+  /**
+   * Updates the rest of the host's record, just before its reboot request is written or withdrawn.
+   */
+  beforeRequest(isNeeded: boolean): Promise<void>;
+}
+
+/** Asks the host whether it needs a reboot, and keeps the request in its record up to date. */
+export class UpdatePoller {
+  #hasPolled = false;
+
+  async run(own: RegisteredHost, context: AgentContext, hooks: PollHooks): Promise<void> {
+    const { record, until, store, settings, retryPause } = context;
+    const found = await this.#awaitPoll(own, context);
+    await recordRollbacks(context);
+    if (until.aborted) return;
+    if (found.needed === 'unknown' || found.needed === 'not now') {
+      const isObstacle = found.needed === 'not now';
+      await recordPatchIssue(isObstacle ? found : { why: found.why }, context);
+      // Withdraw a manual request that the operator has canceled. While one is active, the result
+      // is never `unknown`.
+      const isOrdered = isObstacle && found.isOrdered;
+      if (!isOrdered && isManualRequest(record.latest)) {
+        await record.change((now) =>
+          isManualRequest(now) ? withdrawRequest(now, store.clock.now()) : undefined,
+        );
+      }
+      const what = isObstacle ? 'reboot postponed' : 'cannot determine whether a reboot is needed';
+      return hooks.report(`${what}: ${found.why}`);
+    }
+    await recordPendingAgain(found.packages ?? [], context);
+    await hooks.beforeRequest(found.needed === 'yes');
+    const isLast = found.needed === 'yes' && (await settings.host.isLast(until));
+    const { report, fault } = found.needed === 'yes' ? await readBackends(context, until) : {};
+    const { outdated, skipped } = found.needed === 'no' ? found : {};
+    // The host must never look patched between writes, so record a new issue before withdrawing the
+    // request, and clear an old one last.
+    if (outdated !== undefined)
+      await recordPatchIssue({ cause: 'outdated', why: outdated, skipped }, context);
+    const next = await record.change((now) => {
+      if (holdsSlot(now.phase)) return undefined;
+      const at = store.clock.now();
+      if (found.needed === 'no') return withdrawRequest(now, at);
+      const backends = fault === undefined ? report : requestOf(now.phase)?.backends;
+      return retryPause.applyTo(now, requestReboot(now, { ...found, isLast, backends }, at));
+    });
+    if (outdated !== undefined) return hooks.report(`not patched: ${outdated}`);
+    if (record.latest?.unknownNeed !== undefined) await recordPatchIssue(undefined, context);
+    const [was, phase] = [own.phase, next?.host.phase];
+    if (phase?.kind === 'waiting' && was.kind !== 'waiting') {
+      const { packages, reason } = phase.request;
+      hooks.report(`${packages ? '' : 'reboot needed: '}${reason}; waiting for a slot`);
+    }
+    if (phase?.kind === 'idle' && was.kind === 'waiting') hooks.report('reboot no longer needed');
+  }
+
+  /** Polls the host. If that takes too long, records that the host isn't known to be patched. */
+  async #awaitPoll(own: RegisteredHost, context: AgentContext): Promise<PollResult> {
+    const { record, until, store, settings } = context;
+    const answered = new LinkedController(until);
+    const over = answered.signal;
+    const recordIfSlow = async (): Promise<void> => {
+      const graceMs = this.#hasPolled
+        ? Math.max(settings.pollMs, firstPollGraceMs)
+        : firstPollGraceMs;
+      await pause(store.client.clock, graceMs, over);
+      if (over.aborted) return;
+      await record.change((now) =>
+        (now.unknownNeed ?? requestOf(now.phase)) !== undefined
+          ? undefined
+          : setPatchIssue(now, unanswered, store.clock.now()),
+      );
+    };
+    const [found, noted] = await Promise.allSettled([
+      pollHost(own, context).finally(() => answered.abort()),
+      recordIfSlow(),
+    ]);
+    if (found.status === 'rejected') throw found.reason;
+    if (noted.status === 'rejected') throw noted.reason;
+    this.#hasPolled = true;
+    return found.value;
+  }
+}
+
+function isManualRequest(host: RegisteredHost | undefined): boolean {
+  return requestOf(host?.phase)?.origin === 'operator';
+}
+
+async function pollHost(own: RegisteredHost, context: AgentContext): Promise<PollResult> {
+  const { store, settings, until } = context;
+  const [order, blocked] = await Promise.all([
+    store.client.get(store.keys.now(own.id), { signal: until }).then(parseManualReboot),
+    syncBlockedUpdates(context),
+  ]);
+  await recordRetesting(blocked.ownPackages, context);
+  const isOrdered = order !== undefined;
+  const need = await settings.host.needsReboot(until);
+  // A manual reboot installs nothing, unless it would boot a blocked version that a newer update
+  // may replace.
+  const canRunManual = isOrdered && !(await wouldBootBlocked(blocked, context));
+  const pending = canRunManual ? { packages: [] } : await pendingUpdates(context);
+  // Check for obstacles after the sources, because a package requests a reboot before it has
+  // finished installing.
+  const reboots = need.needed === 'yes' && pending.packages.length === 0;
+  const obstacle = await obstacleFor(own, context, reboots);
+  if (obstacle !== undefined) return { needed: 'not now', isOrdered, ...obstacle };
+  if (order === undefined || need.needed === 'yes' || pending.packages.length > 0)
+    return withUpdates(need, pending);
+  const reason = manualReason(order);
+  // Report the target of a manual reboot too, because it boots the installed version, which may be
+  // paused or untested.
+  return { needed: 'yes', origin: 'operator', reason, ...(await settings.host.nextVersion(until)) };
+}
+
+/**
+ * Combines the need for a reboot with the pending package updates. Packages take priority, because
+ * they may replace the kernel that the host would boot.
+ */
+function withUpdates(need: Need, pending: PendingUpdates): PollResult {
+  const { packages, fault, heldBack } = pending;
+  const origin = 'source';
+  if (packages.length > 0)
+    return { needed: 'yes', origin, packages, reason: `updates: ${packagesText(packages)}` };
+  if (need.needed !== 'no') return { ...need, origin };
+  if (fault) return { needed: 'unknown', origin, why: fault };
+  // If the host is outdated for a reason other than skipping blocked updates, report that reason,
+  // because it needs an operator.
+  const reasons = [need, { outdated: heldBack, skipped: pending.skipped }].filter(
+    (one) => one.outdated,
+  );
+  const other = reasons.find((one) => one.skipped === undefined);
+  if (other !== undefined || reasons.length === 0)
+    return { needed: 'no', origin, outdated: other?.outdated };
+  const skipped = reasons.flatMap((one) => one.skipped ?? []).slice(0, packagesMax);
+  return { needed: 'no', origin, outdated: reasons[0]?.outdated, skipped };
+}
+
+/**
+ * Returns any local obstacle to the host's next step, unless an operator's request for this
+ * specific host overrides it.
+ * @param checksBalancers false for an installation, which leaves a local load balancer running.
+ */
+export async function obstacleFor(
+  { id, phase }: RegisteredHost,
+  context: AgentContext,
+  checksBalancers = requestOf(phase)?.packages === undefined,
+): Promise<Obstacle | undefined> {
+  const obstacle =
+    (await context.settings.host.obstacle(context.until)) ??
+    (checksBalancers ? await onlyBalancerObstacle(context) : undefined);
+  if (obstacle === undefined || !allowsManualReboot(obstacle)) return obstacle;
+  return (await manualRebootOf(id, context)) === undefined ? obstacle : undefined;
+}
+
+async function onlyBalancerObstacle(context: AgentContext): Promise<Obstacle | undefined> {
+  const { settings, until } = context;
+  const why = await settings.host.whyOnlyBalancer(await readStatsPages(context), until);
+  return why === undefined ? undefined : { cause: 'only-balancer', why };
+}
+
+export async function recordPatchIssue(
+  issue: PatchIssue | undefined,
+  { record, store }: AgentContext,
+): Promise<void> {
+  await record.change((now) => setPatchIssue(now, issue, store.clock.now()));
+}

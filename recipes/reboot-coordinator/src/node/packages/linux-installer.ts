@@ -1,0 +1,205 @@
+import type {
+  HookFacts,
+  Installer,
+  InstallResult,
+  Obstacle,
+  PendingUpdates,
+  Rollbacks,
+} from '../../agent/host.ts';
+import { durationText } from '../../policy/duration-text.ts';
+import { PolicyError } from '../../policy/policy-error.ts';
+import { policyDefaults } from '../../policy/records/policy-settings.ts';
+import { restartServices } from '../reboot-sources/needrestart.ts';
+import { apt } from './apt.ts';
+import type { DetachedJob } from './detached-job.ts';
+import { Dnf } from './dnf.ts';
+import { findFullDisk } from './full-disk.ts';
+import { installCommand } from './install-command.ts';
+import type { InstalledVersions } from './installed-versions.ts';
+import { isSinceBoot, packageObstacle } from './package-state.ts';
+import type { PackageSystem } from './package-system.ts';
+
+export interface InstallerOptions {
+  readonly system: PackageSystem;
+  readonly job: Pick<DetachedJob, 'run' | 'isRunning'>;
+  readonly versions: Pick<
+    InstalledVersions,
+    'note' | 'reportRollbacks' | 'missingAmong' | 'installedAmong'
+  >;
+  readonly root: string;
+  readonly env: NodeJS.ProcessEnv;
+  /** Returns whether needrestart is to restart the services after an installation. */
+  readonly restartsServices?: (() => Promise<boolean>) | undefined;
+  /** Returns a time in milliseconds. Default: a monotonic clock. */
+  readonly now?: (() => number) | undefined;
+}
+
+const retryMs = 5 * 60_000;
+/**
+ * How long the package manager must have been idle before we check for updates. Checking acquires
+ * the dpkg lock, which could make a running script's next command fail.
+ */
+const quietMs = 2 * 60_000;
+
+/** Parses `apt`, `dnf` or `command:LINE`. @throws PolicyError */
+export function parseSystem(text: string, env: NodeJS.ProcessEnv, folder: string): PackageSystem {
+  if (text === 'apt') return apt(env, folder);
+  if (text === 'dnf') return new Dnf(env, folder);
+  const [, line = ''] = /^command:(.*)$/s.exec(text) ?? [];
+  if (line.trim() !== '') return installCommand(line, env);
+  throw new PolicyError(`"${text}" is not a valid install method; use apt, dnf or command:LINE`);
+}
+
+/** Looks for updates once an hour, and soon after the packages of the host have changed. */
+export class LinuxInstaller implements Installer {
+  readonly #options: InstallerOptions;
+  #refreshAt = Number.NEGATIVE_INFINITY;
+  #wasRefreshOk = false;
+  /**
+   * Why the last refresh failed. A single failure after a success is routine and isn't recorded.
+   */
+  #fault: string | undefined;
+  #listed: { readonly stamp: string; readonly pending: PendingUpdates } | undefined;
+  #blocked: readonly string[] = [];
+  /** When this installer itself last changed the files of the package manager. */
+  #ownChangeAt = 0;
+  /**
+   * What kept the last `pending` from looking for updates. The next `obstacle` reports it even if
+   * it has just cleared, because an ordinary wait would otherwise look like a failure to list
+   * updates.
+   */
+  #postponedBy: Obstacle | undefined;
+  /** Whether the last installation failed on a disk that has been full ever since. */
+  #lacksSpace = false;
+
+  constructor(options: InstallerOptions) {
+    this.#options = options;
+  }
+
+  /** Leaves out these packages, each as `name=version`, if the system can. */
+  holdBack(packages: readonly string[]): void {
+    this.#blocked = packages;
+  }
+
+  async pending(signal: AbortSignal, isDecisive = false): Promise<PendingUpdates> {
+    const { system, root, now = () => performance.now() } = this.#options;
+    this.#postponedBy = undefined;
+    const busy = await packageObstacle(root);
+    if (busy !== undefined && this.#listed !== undefined) return this.#listed.pending;
+    const obstacle = busy ?? (await this.#recentActivity());
+    if (obstacle !== undefined) {
+      this.#postponedBy = obstacle;
+      return { packages: [], fault: obstacle.why };
+    }
+    if (now() >= this.#refreshAt) {
+      const fault = await system.refresh(signal);
+      this.#ownChangeAt = await system.changedAt();
+      if (signal.aborted) return { packages: [], fault: 'aborted' };
+      this.#fault = this.#wasRefreshOk ? undefined : fault;
+      this.#wasRefreshOk = fault === undefined;
+      this.#refreshAt = now() + (fault === undefined ? policyDefaults.updateCheckMs : retryMs);
+      this.#listed = undefined;
+    }
+    const blockedPackages = this.#blocked;
+    const stamp = `${await system.changedAt()} ${blockedPackages.toSorted()}`;
+    const listed =
+      this.#listed?.stamp === stamp && !isDecisive
+        ? this.#listed
+        : { stamp, pending: await system.list(blockedPackages, signal) };
+    this.#listed = signal.aborted ? undefined : listed;
+    const { pending } = listed;
+    if (pending.fault !== undefined) this.#refreshAt = Math.min(this.#refreshAt, now() + retryMs);
+    return { ...pending, fault: pending.fault ?? this.#fault };
+  }
+
+  installedAmong(packages: readonly string[], signal: AbortSignal): Promise<string[] | undefined> {
+    return this.#options.versions.installedAmong(packages, signal);
+  }
+
+  reportRollbacks(
+    report: (found: Rollbacks) => Promise<boolean>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    return this.#options.versions.reportRollbacks(report, signal);
+  }
+
+  async install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult> {
+    const result = await this.#install(facts, signal);
+    if (result.isDone || signal.aborted) return result;
+    const fullDisk = await findFullDisk(this.#options.root);
+    this.#lacksSpace = fullDisk !== undefined;
+    return this.#lacksSpace
+      ? { ...result, why: `${fullDisk}; ${result.why}`, isDiskFull: true }
+      : result;
+  }
+
+  async #install({ grant, packages = [] }: HookFacts, signal: AbortSignal): Promise<InstallResult> {
+    const { system, job, versions, env, restartsServices } = this.#options;
+    this.#listed = undefined;
+    try {
+      const blockedPackages = this.#blocked;
+      const { words, env: own } = await system.installation(packages, blockedPackages);
+      // Restart the services inside the detached job, because doing so may kill the agent.
+      const afterSuccess = (await restartsServices?.()) ? restartServices : undefined;
+      const program = { words, env: { ...env, ...own }, afterSuccess };
+      // Include the packages in the job's name, because slot IDs can repeat after the store is
+      // restored.
+      const end = await job.run(`${grant} ${packages}`, program, signal);
+      if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
+      this.#ownChangeAt = await system.changedAt();
+      await versions.note(packages, signal);
+      const missing = await versions.missingAmong(packages, signal);
+      return await system.resultOf(end, { missing, blockedPackages }, signal);
+    } catch (error) {
+      return { isDone: false, why: (error as Error).message, hasBegun: false };
+    }
+  }
+
+  /** Returns why the host must neither install nor reboot now. */
+  async obstacle(): Promise<Obstacle | undefined> {
+    const postponedBy = this.#postponedBy;
+    this.#postponedBy = undefined;
+    if (await this.isRunning())
+      return { cause: 'installing', why: 'an installation from an earlier slot is still running' };
+    const ofPackages = (await packageObstacle(this.#options.root)) ?? (await this.#unfinished());
+    if (ofPackages?.cause === 'installing') return ofPackages;
+    return (
+      (await this.#diskObstacle(ofPackages)) ??
+      ofPackages ??
+      (await this.#recentActivity()) ??
+      postponedBy
+    );
+  }
+
+  async #unfinished(): Promise<Obstacle | undefined> {
+    const why = this.#options.system.whyUnfinished?.();
+    if (why === undefined) return undefined;
+    // The finding may be outdated if someone has just repaired the host.
+    return (await this.#recentActivity()) ?? { cause: 'half-installed', why };
+  }
+
+  /** After a failed installation, neither a retry nor a repair can work until there is space. */
+  async #diskObstacle(unfinished: Obstacle | undefined): Promise<Obstacle | undefined> {
+    if (!this.#lacksSpace && unfinished === undefined) return undefined;
+    const fullDisk = await findFullDisk(this.#options.root);
+    this.#lacksSpace &&= fullDisk !== undefined;
+    if (fullDisk === undefined) return undefined;
+    const why = `${fullDisk}, so free up space there${unfinished ? ` first: ${unfinished.why}` : ' to install updates'}`;
+    return { cause: 'half-installed', why };
+  }
+
+  async #recentActivity(): Promise<Obstacle | undefined> {
+    const { system, root } = this.#options;
+    const changedAt = await system.changedAt();
+    // Use the absolute difference, so that a clock that jumps backward can't make the wait endless.
+    const isRecent = Math.abs(Date.now() - changedAt) < quietMs;
+    if (!isRecent || changedAt === this.#ownChangeAt || !(await isSinceBoot(root, changedAt)))
+      return undefined;
+    const why = `the package manager was active less than ${durationText(quietMs)} ago and may not be finished`;
+    return { cause: 'installing', why };
+  }
+
+  isRunning(): Promise<boolean> {
+    return this.#options.job.isRunning();
+  }
+}

@@ -1,0 +1,101 @@
+/** Tells whether a host needs a reboot, and which kernel the reboot would start. */
+import type { Need } from '../../agent/host.ts';
+import type { GrubTrials } from '../boot/grub-trials.ts';
+import {
+  isNewInThisBoot,
+  type Kernels,
+  olderKernelText,
+  readKernels,
+} from '../boot/installed-kernels.ts';
+import {
+  askAll,
+  autoSources,
+  debianPackages,
+  debianSource,
+  needsRestartingSource,
+  type Source,
+  type SourceContext,
+} from './builtin-reboot-sources.ts';
+
+export interface NeedOptions extends Omit<SourceContext, 'signal'> {
+  /** The sources to poll. Defaults to the result of `autoSources`. */
+  readonly sources: readonly Source[] | undefined;
+  readonly trials: GrubTrials | undefined;
+  /** Whether the boot ID changes without a reboot of this machine. */
+  readonly isSimulatedBoot: boolean;
+}
+
+const mutedSource: Source = { name: debianSource.name, ask: async () => ({ needed: 'no' }) };
+
+export class RebootNeedDetector {
+  readonly #options: NeedOptions;
+  /** The default sources by name. All polls use the same ones, because some cache their result. */
+  readonly #defaults = new Map<string, Source>();
+
+  constructor(options: NeedOptions) {
+    this.#options = options;
+  }
+
+  async sources(): Promise<readonly Source[]> {
+    if (this.#options.sources !== undefined) return this.#options.sources;
+    const found = await autoSources(this.#options);
+    for (const source of found)
+      if (!this.#defaults.has(source.name)) this.#defaults.set(source.name, source);
+    return found.flatMap(({ name }) => this.#defaults.get(name) ?? []);
+  }
+
+  /** Returns whether a reboot is needed, without the target version. */
+  async ask(signal: AbortSignal): Promise<Need> {
+    const { root, env, timeoutMs, trials } = this.#options;
+    const heldBack = await trials?.heldBack();
+    const sources = await this.sources();
+    const mutesDebian = heldBack !== undefined && (await this.#isOnlyForBlockedKernels());
+    const asked = sources.map((one) =>
+      mutesDebian && one.name === debianSource.name ? mutedSource : one,
+    );
+    const need = await askAll(asked, { root, env, timeoutMs, signal });
+    if (signal.aborted) return { needed: 'unknown', why: 'aborted' };
+    if (need.needed === 'yes') return need;
+    // Request a reboot for an untested kernel, because nothing else would ever boot it.
+    const untried = (await trials?.untried()) ?? (await this.#overlookedKernel(sources));
+    if (untried !== undefined)
+      return { needed: 'yes', reason: `the kernel ${untried} is installed` };
+    if (need.needed === 'unknown') return need;
+    if (heldBack !== undefined) {
+      const outdated = `kernel ${heldBack} is installed but blocked or paused, so the host is waiting for a newer one`;
+      return { needed: 'no', outdated, skipped: [heldBack] };
+    }
+    const kernels = await this.kernels();
+    const outdated = kernels && olderKernelText(kernels);
+    return outdated === undefined ? need : { needed: 'no', outdated };
+  }
+
+  /**
+   * `needs-restarting` knows kernel packages only by name, and overlooks some, such as
+   * `kernel6.12`.
+   */
+  async #overlookedKernel(sources: readonly Source[]): Promise<string | undefined> {
+    const { root, sources: configured } = this.#options;
+    if (configured !== undefined || !sources.includes(needsRestartingSource)) return undefined;
+    const kernels = await this.kernels();
+    return kernels !== undefined && (await isNewInThisBoot(kernels, root))
+      ? kernels.next
+      : undefined;
+  }
+
+  /** Returns whether `/run/reboot-required` exists for kernels that a reboot would not start. */
+  async #isOnlyForBlockedKernels(): Promise<boolean> {
+    const { root, trials } = this.#options;
+    // Ignore `linux-base`, which Ubuntu lists along with each kernel.
+    const names = (await debianPackages(root)).filter((name) => name !== 'linux-base');
+    const isStopped = (name: string): boolean =>
+      trials?.isStopped(/^linux-\D+-(\d.*?)(?:-unsigned)?$/.exec(name)?.[1]) === true;
+    return names.length > 0 && names.every(isStopped);
+  }
+
+  async kernels(): Promise<Kernels | undefined> {
+    const { root, trials, isSimulatedBoot } = this.#options;
+    const kernels = isSimulatedBoot ? undefined : await readKernels(root);
+    return kernels && { ...kernels, next: (await trials?.untried()) ?? kernels.next };
+  }
+}

@@ -1,0 +1,69 @@
+/** Explains why a rollout is halted or a version is blocked, and what to do about it. */
+
+import { failedText, listText } from '../diagnosis/host-text.ts';
+import { nameOf } from '../fleet/fleet-host.ts';
+import type { FleetState } from '../fleet/fleet-state.ts';
+import { type FailureRecord, quoteVersion, type Stop } from '../records/record-types.ts';
+import { namesPackages } from '../records/update.ts';
+
+/**
+ * Describes the failures behind a blocked version or halted rollout, each with its host, version
+ * and reason.
+ * @param about a version to leave out because the surrounding message already names it.
+ */
+export function failuresText(
+  fleet: FleetState,
+  { reason, failures }: Stop,
+  about?: string,
+): string {
+  // Records from before 1.2 have only a reason.
+  if (failures === undefined || failures.length === 0) return `hosts failed (${reason})`;
+  const sentence = ({ host: id, version, reason: why }: FailureRecord): string => {
+    const host = fleet.hosts.get(id);
+    return `${host ? nameOf(host) : id} ${failedText(version === about ? undefined : version)} (${why})`;
+  };
+  return listText(failures.map(sentence));
+}
+
+/**
+ * Returns the remedy for a blocked version. It suggests waiting first, because `resume` lets hosts
+ * boot the failed version. That command is still needed for a fixed libc, which doesn't change the
+ * version.
+ */
+export function blockRemedy(fleet: FleetState, { failures = [] }: Stop, version: string): string {
+  const broken = fleet.holders.filter(
+    ({ record, phase }) =>
+      phase.kind === 'broken' && failures.some(({ host }) => host === record.id),
+  );
+  const repair =
+    broken.length === 0
+      ? ''
+      : `fix ${listText(broken.map(nameOf))} first, because a failed host keeps its slot; `;
+  return `${repair}${newerVersionHint}; ${retryRemedy(version)}`;
+}
+
+export const newerVersionHint = 'a newer version will roll out automatically';
+
+export function retryRemedy(version: string): string {
+  return `to retry this one, run: lockstep reboot resume --os-version ${quoteVersion(version)}`;
+}
+
+export function resumeGroupRemedy(group: string): string {
+  return `fix the hosts, then run: lockstep reboot resume --group ${group}`;
+}
+
+/**
+ * Returns the remedy for a halted rollout. It suggests pausing the failed version unless that is
+ * already blocked or paused, because a resumed group would boot it again.
+ */
+export function groupRemedy(fleet: FleetState, group: string, { failures = [] }: Stop): string {
+  const resume = resumeGroupRemedy(group);
+  const isAllowed = (version: string): boolean =>
+    !namesPackages(version) &&
+    !fleet.blockedVersions.has(version) &&
+    !fleet.pausedVersions.has(version);
+  const { version } =
+    failures.find((one) => one.version !== undefined && isAllowed(one.version)) ?? {};
+  if (version === undefined) return resume;
+  return `if the update is the cause, run: lockstep reboot pause --os-version ${quoteVersion(version)}; ${resume}`;
+}

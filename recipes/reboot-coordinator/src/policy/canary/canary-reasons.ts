@@ -1,0 +1,28 @@
+import { downSentence } from '../diagnosis/host-text.ts';
+import { hasLeft } from '../fleet/departed-hosts.ts';
+import { availabilityOf, type FleetHost, nameOf } from '../fleet/fleet-host.ts';
+import { holdsSlot } from '../records/host-phases.ts';
+import { type Block, lastingReason } from '../rules/wait-reason.ts';
+
+export function canaryWait(message: string, until?: number): Block {
+  return { kind: 'canary', message, ...(until === undefined ? {} : { until }) };
+}
+
+/** If there is no canary yet, the requesting host becomes the canary. */
+export function waitForCanary(first: FleetHost | undefined, update: string): Block | undefined {
+  if (first === undefined) return undefined;
+  const isLost = availabilityOf(first) === 'lost';
+  return isLost
+    ? canaryDownReason(first)
+    : canaryWait(`${nameOf(first)} is the canary for ${update}`);
+}
+
+export function canaryDownReason(host: FleetHost): Block {
+  const { health, phase, record } = host;
+  const why = health.kind === 'unhealthy' && !holdsSlot(phase) ? ` (${health.why})` : '';
+  const message = `in group ${record.group}, canary ${downSentence([host])}${why}`;
+  // The wait needs no operator if the canary was stopped permanently, because it will be removed
+  // automatically.
+  if (hasLeft(host)) return { kind: 'canary', message };
+  return { ...lastingReason('canary', message), canary: record.id };
+}

@@ -1,0 +1,165 @@
+/**
+ * What the fleet's canaries know about each update at one moment. Every waiting group asks the same
+ * questions, so each answer is computed on first use, in one pass over the hosts.
+ */
+
+import { hasLeft } from '../fleet/departed-hosts.ts';
+import type { FleetGroup } from '../fleet/fleet-group.ts';
+import { availabilityOf, type FleetHost, isConnected } from '../fleet/fleet-host.ts';
+import { holdsSlot, requestOf, slotOf } from '../records/host-phases.ts';
+import { policyDefaults } from '../records/policy-settings.ts';
+import type { CanaryPass } from '../records/record-types.ts';
+import { withoutRun } from '../records/stored-host.ts';
+import { decodeUpdate } from '../records/update.ts';
+import { passesOf } from './canary-passes.ts';
+
+/** An OS version, or a package as `name=version`. */
+type UpdateName = string;
+
+export class CanarySurvey {
+  readonly #groups: ReadonlyMap<string, FleetGroup>;
+  readonly #now: number;
+  readonly #passes = new Map<FleetGroup, readonly CanaryPass[]>();
+
+  constructor(groups: ReadonlyMap<string, FleetGroup>, now: number) {
+    this.#groups = groups;
+    this.#now = now;
+  }
+
+  /** Returns the canary periods for which a group's hosts test updates, shortest first. */
+  periodsOf(group: string): readonly number[] {
+    return this.#roles().periods.get(group) ?? [];
+  }
+
+  /** Returns whether another group uses this one as its canary. */
+  isFollowed(group: string): boolean {
+    return this.#roles().followed.has(group);
+  }
+
+  passesIn(group: FleetGroup): readonly CanaryPass[] {
+    const passes =
+      this.#passes.get(group) ?? passesOf(group, this.periodsOf(group.name), this.#now).all;
+    this.#passes.set(group, passes);
+    return passes;
+  }
+
+  /** Returns whether an update has passed a canary period in any group. */
+  hasPassed(update: UpdateName): boolean {
+    return this.#passed().has(update);
+  }
+
+  /** Returns the hosts that run this version, in the groups that test updates. */
+  hostsRunning(version: string | undefined): readonly FleetHost[] {
+    return this.#running().get(version) ?? [];
+  }
+
+  /** Returns the version that a kernel package boots, once some host has installed it. */
+  versionOf(kernelPackage: string): string | undefined {
+    return this.#kernelVersions().get(kernelPackage);
+  }
+
+  /** Returns whether any group that tests updates has a host to spare. */
+  get hasSpares(): boolean {
+    return this.#groupsWithSpares().length > 0;
+  }
+
+  /** Returns a host that has requested or is testing an update, in a group with a host to spare. */
+  spareHostFor(update: UpdateName): FleetHost | undefined {
+    return this.#spareHosts().get(update);
+  }
+
+  readonly #roles = once(() => {
+    const [periods, followed] = [new Map<string, number[]>(), new Set<string>()];
+    for (const { name, policy } of this.#groups.values()) {
+      const { canary, canaryForMs = policyDefaults.canaryForMs } = policy ?? {};
+      if (canary === undefined) continue;
+      if (canary !== name) followed.add(canary);
+      for (const group of [name, canary]) {
+        const known = periods.get(group) ?? [];
+        if (!known.includes(canaryForMs))
+          periods.set(group, [...known, canaryForMs].sort(ascending));
+      }
+    }
+    return { periods, followed };
+  });
+
+  readonly #testingGroups = once(() =>
+    [...this.#groups.values()].filter(({ name }) => this.periodsOf(name).length > 0),
+  );
+
+  readonly #groupsWithSpares = once(() =>
+    this.#testingGroups().filter(({ usage }) => usage.agents > 1),
+  );
+
+  readonly #passed = once(() => {
+    const passed = new Set<UpdateName | undefined>();
+    for (const group of this.#testingGroups()) {
+      for (const { version, packages = [version] } of this.passesIn(group))
+        for (const update of packages) passed.add(update);
+    }
+    return passed;
+  });
+
+  readonly #running = once(() => {
+    const running = new Map<string | undefined, FleetHost[]>();
+    for (const host of hostsIn(this.#testingGroups())) {
+      const { version } = host.record;
+      if (version !== undefined && !running.get(version)?.push(host)) running.set(version, [host]);
+    }
+    return running;
+  });
+
+  readonly #kernelVersions = once(() => {
+    const versions = new Map<string, string | undefined>();
+    const add = (version: string | undefined, packages: readonly string[] = []): void => {
+      for (const one of packages) versions.set(one, versions.get(one) ?? version);
+    };
+    for (const { record, phase } of hostsIn(this.#groups.values())) {
+      const tested = record.trying && decodeUpdate(record.trying);
+      if (tested?.kind === 'kernel') add(tested.name, tested.packages);
+      // A host may have installed the kernel in an earlier slot, for example before a fallback.
+      const target = requestOf(phase)?.target;
+      if (target !== (slotOf(phase)?.version ?? record.version)) add(target, record.newKernels);
+    }
+    return versions;
+  });
+
+  readonly #spareHosts = once(() => {
+    const hosts = new Map<UpdateName | undefined, FleetHost>();
+    for (const host of hostsIn(this.#groupsWithSpares())) {
+      for (const update of upcomingUpdatesOf(host)) {
+        const known = hosts.get(update);
+        if (known === undefined || known.paused !== undefined) hosts.set(update, host);
+      }
+    }
+    return hosts;
+  });
+}
+
+/** Returns the updates for which a host may still produce a result. */
+function upcomingUpdatesOf(host: FleetHost): (UpdateName | undefined)[] {
+  const { record, phase } = host;
+  if (record.via !== 'agent' || hasLeft(host)) return [];
+  const isActive = holdsSlot(phase) || isConnected(host);
+  const { target, packages = [] } = (isActive && requestOf(withoutRun(phase))) || {};
+  const requested = [target, ...packages, ...(slotOf(phase)?.installed ?? [])];
+  const isTesting = record.trying !== undefined || availabilityOf(host) !== 'lost';
+  if (!isTesting || host.paused !== undefined) return requested;
+  return [...requested, record.version, ...(record.installed?.packages ?? [])];
+}
+
+function* hostsIn(groups: Iterable<FleetGroup>): Generator<FleetHost> {
+  for (const { hosts } of groups) yield* hosts.values();
+}
+
+function ascending(a: number, b: number): number {
+  return a - b;
+}
+
+function once<Value extends object>(compute: () => Value): () => Value {
+  let value: Value | undefined;
+  return () => {
+    value ??= compute();
+    return value;
+  };
+}

@@ -1,0 +1,209 @@
+/**
+ * The canary rule: a host goes ahead if its update has passed the canary period, waits while
+ * another host is testing an update, and otherwise becomes the canary itself.
+ */
+
+import { availabilityOf, type FleetHost, isConnected, nameOf } from '../fleet/fleet-host.ts';
+import { holdsSlot, isRun, requestOf } from '../records/host-phases.ts';
+import { kernelsAmong } from '../records/package-lists.ts';
+import { policyDefaults } from '../records/policy-settings.ts';
+import type { CanaryPass, HostRecord } from '../records/record-types.ts';
+import { withoutRun } from '../records/stored-host.ts';
+import { kernelUpdate, passedUpdate, requestedUpdate, type Update } from '../records/update.ts';
+import type { CanaryResult, HostContext } from '../rules/rule-context.ts';
+import { type Block, lastingReason } from '../rules/wait-reason.ts';
+import { healthyMsOf } from './canary-passes.ts';
+import { canaryDownReason, canaryWait, waitForCanary } from './canary-reasons.ts';
+import { firstCanaryWaitReason, soleHostWaitReason } from './first-canary.ts';
+
+interface CanaryContext extends HostContext {
+  readonly canary: string;
+  readonly forMs: number;
+}
+
+export function canaryWaitReason(given: HostContext): Block | undefined {
+  const { group, host, canaryResults } = given;
+  const { canary, canaryForMs: forMs = policyDefaults.canaryForMs } = group.policy ?? {};
+  const request = requestOf(host.phase);
+  if (canary === undefined || request === undefined) return undefined;
+  const what = { ...given, canary, forMs };
+  const { origin, at } = request;
+  const update = requestedUpdate(request, host.record.version);
+  const { kind, name, packages } = update;
+  const cached = (key: string, find: () => CanaryResult): CanaryResult => {
+    const result = canaryResults.get(key) ?? find();
+    canaryResults.set(key, result);
+    return result;
+  };
+  if (kind === 'packages') {
+    const result = cached('packages', () => packageResult(what));
+    if (packages.every((one) => result.packages?.has(one))) return undefined;
+    if (result.block !== undefined) return result.block;
+    const find = (): CanaryResult => ({ block: firstCanaryWaitReason(what, update, forMs) });
+    const block =
+      canary === group.name
+        ? cached(`kernels ${kernelsAmong(packages)}`, find).block
+        : headStartReason(what, at);
+    return block ?? soleHostWaitReason(what, update);
+  }
+  if (kind === 'kernel' && name !== undefined)
+    return cached(`version ${name}`, () => ({ block: versionWaitReason(what, name) })).block;
+  if (name === undefined && canary !== group.name) return unknownTarget(canary);
+  if (origin === 'operator' || host.ordered !== undefined || group.isJob(host)) return undefined;
+  const { coversUntil = Number.NEGATIVE_INFINITY, block } = cached('unnamed', () =>
+    unnamedResult(what),
+  );
+  return at <= coversUntil ? undefined : (block ?? headStartReason(what, at));
+}
+
+/**
+ * Holds a host back for a limited time, so that the canary group can get the update first. Some
+ * updates never reach that group, so the host then tests it itself.
+ */
+function headStartReason(what: CanaryContext, requestedAt: number): Block | undefined {
+  const { group, canary, forMs, now } = what;
+  const until = requestedAt + Math.min(forMs, policyDefaults.headStartMsMax);
+  if (canary === group.name || now >= until) return undefined;
+  return canaryWait(
+    `canary group ${canary} may also get this update and would test it first`,
+    until,
+  );
+}
+
+function unknownTarget(canary: string): Block {
+  return lastingReason(
+    'canary',
+    `its next version is unknown, so it cannot follow canary group ${canary} (an agent that finds no kernel needs --target-command, and FleetLock clients do not report versions)`,
+  );
+}
+
+function passesIn(
+  { fleet, forMs, now }: CanaryContext,
+  names: readonly string[],
+  kind: Update['kind'],
+): CanaryPass[] {
+  return [...new Set(names)]
+    .flatMap((name) => fleet.groups.get(name) ?? [])
+    .flatMap((group) => fleet.survey(now).passesIn(group))
+    .filter((pass) => pass.healthyMs >= forMs && passedUpdate(pass).kind === kind);
+}
+
+function versionWaitReason(what: CanaryContext, target: string): Block | undefined {
+  const { group, canary, forMs, now } = what;
+  const hasPassed = passesIn(what, [canary], 'kernel').some(({ version }) => version === target);
+  // Within its own group, a canary that is down already counts against the limit.
+  if (hasPassed && canary === group.name) return undefined;
+  const hosts = othersIn(what, canary);
+  const running = hosts.filter(({ record }) => record.version === target);
+  const down = running.find((host) => availabilityOf(host) === 'lost');
+  if (down !== undefined) return canaryDownReason(down);
+  if (hasPassed) return undefined;
+  const healthyMs = highest(running.map((host) => healthyMsOf(host, 0, now)));
+  if (Number.isFinite(healthyMs))
+    return canaryWait(`canary group ${canary} is still testing ${target}`, now + forMs - healthyMs);
+  const coming = hosts.filter(({ phase }) => requestOf(withoutRun(phase))?.target === target);
+  const holder = [...running, ...coming.filter(({ phase }) => !isRun(phase))].find(({ phase }) =>
+    holdsSlot(phase),
+  );
+  const update = kernelUpdate(target);
+  if (canary === group.name)
+    return (
+      waitForCanary(holder, target) ??
+      firstCanaryWaitReason(what, update, forMs) ??
+      soleHostWaitReason(what, update)
+    );
+  if (holder !== undefined && isRun(holder.phase)) return waitForCanary(holder, target);
+  const message = `no host in canary group ${canary} is running ${target} yet`;
+  return coming.length > 0 ? canaryWait(message) : lastingReason('canary', message);
+}
+
+/**
+ * Returns the canary result for unnamed updates, such as a new libc. A request counts as tested if
+ * a host that rebooted for an update after it was made has stayed healthy.
+ */
+function unnamedResult(what: CanaryContext): CanaryResult {
+  const passes = passesIn(what, [what.canary, what.group.name], 'unnamed');
+  const coversUntil = highest(passes.map(({ updatedAt }) => updatedAt));
+  const testedSince = ({ updatedAt }: HostRecord): number | undefined =>
+    updatedAt !== undefined && updatedAt > coversUntil ? updatedAt : undefined;
+  return downCanary(what) ?? { coversUntil, block: testInProgress(what, testedSince) };
+}
+
+function packageResult(what: CanaryContext): CanaryResult {
+  const passes = passesIn(what, [what.canary, what.group.name], 'packages');
+  const packages = new Set(passes.flatMap((pass) => pass.packages ?? []));
+  const lastPassedAt = highest(passes.map(({ updatedAt }) => updatedAt));
+  const testedSince = ({ installed, trying }: HostRecord): number | undefined => {
+    if (installed === undefined || installed.packages.every((one) => packages.has(one)))
+      return undefined;
+    // Ignore an installation from before the latest pass unless it is still being tested, so that a
+    // host that has been down for months can't hold up today's updates.
+    return trying !== undefined || installed.at > lastPassedAt ? installed.at : undefined;
+  };
+  return downCanary(what) ?? { packages, block: testInProgress(what, testedSince) };
+}
+
+/**
+ * Returns a wait if a host in the canary group is down during its canary period, even if another
+ * one has passed.
+ */
+function downCanary(what: CanaryContext): CanaryResult | undefined {
+  const down = canaryGroupHosts(what).find(
+    (host) => host.record.trying !== undefined && availabilityOf(host) === 'lost',
+  );
+  return down && { block: canaryDownReason(down) };
+}
+
+/**
+ * Returns why no further host may start testing an update.
+ * @param testedSince returns when a host got an update that has not passed yet, if it has one.
+ */
+function testInProgress(
+  what: CanaryContext,
+  testedSince: (record: HostRecord) => number | undefined,
+): Block | undefined {
+  const { group, forMs, now } = what;
+  const canaries = canaryGroupHosts(what);
+  const hosts = [...canaries, ...othersIn(what, group.name)];
+  let first: { readonly host: FleetHost; readonly healthyMs: number } | undefined;
+  for (const host of hosts) {
+    const since = holdsSlot(host.phase) ? undefined : testedSince(host.record);
+    if (since === undefined) continue;
+    const healthyMs = healthyMsOf(host, since, now) ?? Number.NEGATIVE_INFINITY;
+    if (first === undefined || healthyMs > first.healthyMs) first = { host, healthyMs };
+  }
+  if (first !== undefined) {
+    if (!Number.isFinite(first.healthyMs)) return canaryDownReason(first.host);
+    const until = now + forMs - first.healthyMs;
+    return canaryWait(`${nameOf(first.host)} is still in its canary period`, until);
+  }
+  const next =
+    hosts.find(({ phase }) => holdsSlot(phase)) ??
+    canaries.find(
+      (host) => host.phase.kind === 'waiting' && isConnected(host) && host.paused === undefined,
+    );
+  return waitForCanary(next, 'the update');
+}
+
+function canaryGroupHosts(what: CanaryContext): FleetHost[] {
+  return what.canary === what.group.name ? [] : othersIn(what, what.canary);
+}
+
+/**
+ * Returns a group's hosts. A host that is being rechecked doesn't wait for itself or for later
+ * slots.
+ */
+function othersIn({ fleet, host }: CanaryContext, name: string): FleetHost[] {
+  const group = fleet.groups.get(name);
+  const hosts = [...(group?.hosts.values() ?? [])].filter((one) => !group?.isJob(one));
+  if (!holdsSlot(host.phase)) return hosts;
+  const own = Number(host.phase.slot.id);
+  return hosts.filter(({ phase }) => !holdsSlot(phase) || Number(phase.slot.id) < own);
+}
+
+function highest(numbers: readonly (number | undefined)[]): number {
+  return numbers.reduce<number>(
+    (most, one) => Math.max(most, one ?? most),
+    Number.NEGATIVE_INFINITY,
+  );
+}

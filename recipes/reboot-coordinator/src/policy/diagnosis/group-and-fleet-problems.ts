@@ -1,0 +1,185 @@
+/** Diagnoses group and fleet problems. See `host-problems.ts` for individual hosts. */
+
+import { blocksInEffect } from '../blocks/blocks-in-effect.ts';
+import { blockRemedy, failuresText } from '../blocks/failure-text.ts';
+import type { Fleet } from '../fleet/fleet.ts';
+import type { FleetGroup } from '../fleet/fleet-group.ts';
+import { type FleetHost, nameOf } from '../fleet/fleet-host.ts';
+import type { GroupPolicy } from '../records/policy-settings.ts';
+import type { AliveRecord, DeliveryFailure } from '../records/record-types.ts';
+import { explainWaits, type WaitReasons } from '../rules/decide-grants.ts';
+import type { Circumstances } from '../rules/decision-inputs.ts';
+import { openBreaker } from '../rules/group-rules.ts';
+import { fleetWaitReasons } from '../rules/rules.ts';
+import { type BlockKind, waitSentence } from '../rules/wait-reason.ts';
+import { type HostProblem, hostProblems, type Problem } from './host-problems.ts';
+import { describeHost } from './host-view.ts';
+import { type StallCause, stallCauseOf, standstillsOf } from './stalled-rollout.ts';
+
+export interface GroupProblem
+  extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer'>,
+    StallCause {
+  /** The ID and name of the host that this problem has delayed the longest. */
+  readonly host?: string | undefined;
+  readonly name?: string | undefined;
+  /** Why the hosts are waiting. */
+  readonly block?: BlockKind | undefined;
+  /** The blocked version that the hosts are waiting for. */
+  readonly version?: string | undefined;
+}
+
+export interface FleetProblem
+  extends Problem<'version-stopped' | 'stands-still' | 'undelivered'>,
+    StallCause {
+  readonly block?: BlockKind | undefined;
+  readonly version?: string | undefined;
+}
+
+/** Returns what is wrong with a group, the most urgent problem first. */
+export function groupProblems(
+  fleet: Fleet,
+  group: FleetGroup,
+  what: Circumstances,
+  explain: () => WaitReasons = () => explainWaits(fleet, group, what),
+): readonly GroupProblem[] {
+  const standstills = standstillsOf(group, explain).map(
+    ({ block, names, ...first }): GroupProblem => {
+      const { kind, version } = block;
+      return {
+        kind: 'stands-still',
+        ...first,
+        why: waitSentence(names, block),
+        ...stallCauseOf(fleet, block, fleet.hosts.get(first.host), what.now),
+        block: kind,
+        ...(version !== undefined && { version }),
+      };
+    },
+  );
+  return [
+    breakerOf(fleet, group, what),
+    ...standstills,
+    undeclaredOf(group),
+    unseenBalancerOf(group),
+  ].filter((one) => one !== undefined);
+}
+
+function breakerOf(fleet: Fleet, group: FleetGroup, what: Circumstances): GroupProblem | undefined {
+  const block = openBreaker({ ...what, fleet, group });
+  if (block === undefined) return undefined;
+  const since = group.breaker?.at || undefined;
+  return { kind: 'breaker-open', since, why: block.message, needsPerson: true, block: block.kind };
+}
+
+function undeclaredOf({ name, title, policy, hosts }: FleetGroup): GroupProblem | undefined {
+  if (policy !== undefined || hosts.size === 0) return undefined;
+  let first: FleetHost | undefined;
+  for (const host of hosts.values()) {
+    const { kind, since } = host.phase;
+    if (kind === 'waiting' && since < (first?.phase.since ?? Infinity)) first = host;
+  }
+  return {
+    kind: 'undeclared',
+    ...(first && { since: first.phase.since, host: first.record.id, name: nameOf(first) }),
+    why: `${title} is not declared`,
+    cure: `to declare it, run: lockstep reboot groups set ${name} --limit 1`,
+    needsPerson: true,
+  };
+}
+
+/** Warns about a group that neither has a canary nor is one, if other groups in the fleet do. */
+export function missingCanaryOf(
+  name: string,
+  policy: GroupPolicy | undefined,
+  all: readonly (GroupPolicy | undefined)[],
+): Problem<'no-canary'> | undefined {
+  if (policy === undefined || policy.canary !== undefined) return undefined;
+  const canaries = all.flatMap((other) => other?.canary ?? []);
+  if (canaries.length === 0 || canaries.includes(name)) return undefined;
+  return {
+    kind: 'no-canary',
+    why: `group ${name} has no canary, so its hosts reboot into untested updates`,
+    cure: `to add one, run: lockstep reboot groups set ${name} --canary ${name} --canary-for 1h`,
+    needsPerson: false,
+  };
+}
+
+function unseenBalancerOf({ name, policy, hosts }: FleetGroup): GroupProblem | undefined {
+  const askedBy = (how: AliveRecord['askedBy']): FleetHost | undefined => {
+    for (const host of hosts.values()) if (host.alive && host.alive.askedBy === how) return host;
+    return undefined;
+  };
+  const problem = (why: string, cure?: string): GroupProblem => {
+    return { kind: 'unseen-balancer', why, cure, needsPerson: false };
+  };
+  if (policy?.balancers?.length) {
+    const old = askedBy(undefined);
+    const remedy = 'upgrade and restart that agent';
+    return (
+      old && problem(`the agent on ${nameOf(old)} is too old to read HAProxy's stats page`, remedy)
+    );
+  }
+  const unseen =
+    "Lockstep cannot see the load balancer's state, so a host that gets no traffic may still count as up";
+  if (askedBy('agent-check') !== undefined) {
+    const command = `lockstep reboot groups set ${name} --balancer http://HAPROXY:8404/`;
+    return problem(unseen, `enable HAProxy's stats page, then run: ${command}`);
+  }
+  return askedBy('http') && problem(`except with nginx, ${unseen}`);
+}
+
+/** Returns what is wrong with a fleet as a whole. */
+export function fleetProblems(fleet: Fleet, what: Circumstances): readonly FleetProblem[] {
+  const inEffect = blocksInEffect(fleet);
+  const blocked = [...fleet.blockedVersions].map((version): FleetProblem => {
+    const stop = fleet.versions.stopOf(version, what.now);
+    // Use the time of the first failure, which doesn't change when the block is recorded.
+    const since = stop.failures?.[0]?.at ?? stop.at;
+    const [why, cure] = [failuresText(fleet, stop, version), blockRemedy(fleet, stop, version)];
+    return {
+      kind: 'version-stopped',
+      version,
+      since,
+      why,
+      cure,
+      needsPerson: inEffect.has(version),
+    };
+  });
+  const standstills = fleetWaitReasons({ ...what, fleet })
+    .filter(({ isLasting }) => isLasting)
+    .map((block): FleetProblem => {
+      return {
+        kind: 'stands-still',
+        why: waitSentence([], block),
+        ...stallCauseOf(fleet, block, undefined, what.now),
+        block: block.kind,
+      };
+    });
+  return [...[...fleet.undelivered.values()].map(undeliveredProblem), ...blocked, ...standstills];
+}
+
+function undeliveredProblem({ to, from, since, why, isDropped }: DeliveryFailure): FleetProblem {
+  const what = isDropped
+    ? `the webhook at ${to} is rejecting messages (${why}), so they are being dropped`
+    : `${from || 'the sender'} cannot deliver to the webhook at ${to} (${why}), so messages are queued`;
+  const cure =
+    'fix the webhook, then test or replace it with: lockstep reboot fleet set --notify URL';
+  return { kind: 'undelivered', since, why: what, cure, needsPerson: true };
+}
+
+/** What is wrong with a group and with its hosts. */
+export interface GroupDiagnosis {
+  readonly group: FleetGroup;
+  readonly ofGroup: readonly GroupProblem[];
+  readonly ofHosts: readonly (HostProblem & { readonly host: FleetHost })[];
+}
+
+/** Returns the problems of each group, without the cost of a whole status. */
+export function diagnoseGroups(fleet: Fleet, what: Circumstances): GroupDiagnosis[] {
+  return [...fleet.groups.values()].map((group) => ({
+    group,
+    ofGroup: groupProblems(fleet, group, what),
+    ofHosts: [...group.hosts.values()].flatMap((host) =>
+      hostProblems(describeHost(host, group.policy), what.now).map((one) => ({ host, ...one })),
+    ),
+  }));
+}
