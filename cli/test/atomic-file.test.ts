@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { diskTmpdir } from '../../test/runner/environment.ts';
-import { turn } from '../../test/support/turn.ts';
+import { turn } from '../../test/support/time/turn.ts';
 import { removeLeftovers, replaceSharedFile } from '../src/files/atomic-file.ts';
 
 function emptyDirectory(t: TestContext): string {

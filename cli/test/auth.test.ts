@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { openApis } from '../../test/support/apis.ts';
 import { type CommandOptions, lockstep, type Outcome } from '../../test/support/command.ts';
-import { enforcePermissions, openSecuredApis } from '../../test/support/secured-apis.ts';
+import { openApis } from '../../test/support/members/apis.ts';
+import { enforcePermissions, openSecuredApis } from '../../test/support/members/secured-apis.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 type At = (line: string, options?: CommandOptions) => Promise<Outcome>;

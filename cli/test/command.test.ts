@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
-import { ended, spawnLockstep } from '../../test/support/built-command.ts';
 import { lockstep, type Outcome, startLockstep } from '../../test/support/command.ts';
-import { FakeMember } from '../../test/support/fake-member.ts';
-import { TestStore } from '../../test/support/test-store.ts';
+import { FakeMember } from '../../test/support/members/fake-member.ts';
+import { TestStore } from '../../test/support/members/test-store.ts';
+import { ended, spawnLockstep } from '../../test/support/processes/built-command.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 type Command = (...args: string[]) => Promise<Outcome>;

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { lockstep } from '../../test/support/command.ts';
-import { isInstalled, withPrograms } from '../../test/support/programs.ts';
+import { isInstalled, withPrograms } from '../../test/support/processes/programs.ts';
 import { pathOf } from '../src/framework/command-path.ts';
 import { processIo } from '../src/framework/io.ts';
 import { buildProgram } from '../src/program.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lockstep } from '../../test/support/command.ts';
-import { useDnsServer } from '../../test/support/dns-server.ts';
-import { FakeMember } from '../../test/support/fake-member.ts';
+import { FakeMember } from '../../test/support/members/fake-member.ts';
+import { useDnsServer } from '../../test/support/network/dns-server.ts';
 
 test('commands find the members by --discovery-srv or its variable', async (t) => {
   const member = await FakeMember.start();

@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
-import { startMember } from '../../test/support/clients.ts';
 import { lockstep } from '../../test/support/command.ts';
-import { MemberWithCli } from '../../test/support/member-with-cli.ts';
-import { turn } from '../../test/support/turn.ts';
+import { startMember } from '../../test/support/members/clients.ts';
+import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
+import { turn } from '../../test/support/time/turn.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 async function start(t: TestContext) {

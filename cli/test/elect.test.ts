@@ -3,7 +3,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { Election, inspectElection } from '@lockstep/election';
 import { rawCandidate } from '../../recipes/election/test/support/elections.ts';
 import { startLockstep } from '../../test/support/command.ts';
-import { MemberWithCli } from '../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 
 describe('elect and inspect election', () => {
   const member = new MemberWithCli();

@@ -20,8 +20,8 @@ import { Client, leaseInHex } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import fc from 'fast-check';
 import { lockstep, type Outcome, type Running, startLockstep } from '../../test/support/command.ts';
-import { FakeMember } from '../../test/support/fake-member.ts';
-import { turn } from '../../test/support/turn.ts';
+import { FakeMember } from '../../test/support/members/fake-member.ts';
+import { turn } from '../../test/support/time/turn.ts';
 import { HookCommand } from '../src/hook/hook-command.ts';
 
 interface Rig {

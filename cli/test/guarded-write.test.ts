@@ -4,7 +4,7 @@ import { AmbiguousError } from '@lockstep/client';
 import { GuardedWrite, planOf } from '@lockstep/editing';
 import { DocumentFile } from '@lockstep/editing/read';
 import { createTestCluster } from '@lockstep/server/testing';
-import { connect, startMember } from '../../test/support/clients.ts';
+import { connect, startMember } from '../../test/support/members/clients.ts';
 
 for (const [what, isChanged] of [
   ['is written', false],

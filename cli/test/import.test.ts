@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type CommandOptions, lockstep, type Outcome } from '../../test/support/command.ts';
-import { FakeMember } from '../../test/support/fake-member.ts';
+import { FakeMember } from '../../test/support/members/fake-member.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 interface Started {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Command } from 'commander';
 import { lockstep } from '../../test/support/command.ts';
-import { FakeMember } from '../../test/support/fake-member.ts';
+import { FakeMember } from '../../test/support/members/fake-member.ts';
 import { pathOf } from '../src/framework/command-path.ts';
 import { processIo } from '../src/framework/io.ts';
 import { buildProgram } from '../src/program.ts';

@@ -4,7 +4,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
 import { inspectJob, type JobTask, PeriodicJob } from '@lockstep/election';
 import { lockstep } from '../../test/support/command.ts';
-import { MemberWithCli } from '../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 import { rowsOf } from './support/outcomes.ts';
 
 describe('jobs', () => {

@@ -6,9 +6,9 @@ import { describe, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { Auth, Client, LiveDocument, op, pause } from '@lockstep/client';
 import { z } from 'zod';
-import { connect, startMember } from '../../test/support/clients.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
-import { MemberWithCli } from '../../test/support/member-with-cli.ts';
+import { connect, startMember } from '../../test/support/members/clients.ts';
+import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 import { warningsOf } from '../../test/support/warnings.ts';
 
 async function start(t) {

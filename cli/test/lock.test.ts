@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { before, describe, type TestContext, test } from 'node:test';
-import { connect } from '../../test/support/clients.ts';
 import { lockstep, type Outcome, startLockstep } from '../../test/support/command.ts';
-import { FakeMember } from '../../test/support/fake-member.ts';
-import { MemberWithCli } from '../../test/support/member-with-cli.ts';
+import { connect } from '../../test/support/members/clients.ts';
+import { FakeMember } from '../../test/support/members/fake-member.ts';
+import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 import { assertEnds, rowsOf } from './support/outcomes.ts';
 
 describe('lock and inspect lock', () => {

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createServer } from 'node:tls';
-import { onLinux } from '../../test/support/on-linux.ts';
+import { onLinux } from '../../test/support/processes/on-linux.ts';
 import {
   certify,
   createAuthority,

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type StartOptions, startMember } from '@lockstep/server';
-import { startMember as startFakeMember } from '../../test/support/clients.ts';
 import { lockstep, type Outcome } from '../../test/support/command.ts';
+import { startMember as startFakeMember } from '../../test/support/members/clients.ts';
 import { assertEnds } from './support/outcomes.ts';
 
 type At = (line: string, input?: string) => Promise<Outcome>;

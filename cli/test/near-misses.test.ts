@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startMember } from '../../test/support/clients.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
+import { startMember } from '../../test/support/members/clients.ts';
 
 test('"jobs list" and "lock list" keep their meaning, and name the command that lists', async (t) => {
   const env = { LOCKSTEP_ENDPOINTS: (await startMember(t)).address };

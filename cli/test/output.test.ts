@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
-import { FakeMember } from '../../test/support/fake-member.ts';
+import { FakeMember } from '../../test/support/members/fake-member.ts';
 import { rowsOf } from './support/outcomes.ts';
 
 test('get, lease, alarm, health and member list print tables, with escapes for binary data', async (t) => {

@@ -8,7 +8,7 @@ import { PeriodicJob, pauseJob, runJobNow } from '@lockstep/election';
 import { Semaphore } from '@lockstep/locks';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { lockstep } from '../../test/support/command.ts';
-import { MemberWithCli } from '../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 
 describe('the records of jobs, semaphores and reboots between settings', () => {
   const member = new MemberWithCli();

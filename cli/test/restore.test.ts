@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { lockstep } from '../../test/support/command.ts';
-import { savedState, segmentBytes } from '../../test/support/saved-state.ts';
+import { savedState, segmentBytes } from '../../test/support/members/saved-state.ts';
 
 test('snapshot restore accepts the same flags and variables as serve', async (t) => {
   const { directory, file } = await savedState(t);

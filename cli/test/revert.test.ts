@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { lockstep, type Outcome } from '../../test/support/command.ts';
-import { FakeMember } from '../../test/support/fake-member.ts';
-import { harmless } from '../../test/support/machine-guard.ts';
+import { FakeMember } from '../../test/support/members/fake-member.ts';
+import { harmless } from '../../test/support/processes/machine-guard.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 interface Started {

@@ -3,7 +3,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { Session } from '@lockstep/client';
 import { inspectRwLock, inspectSemaphore, RwLock, Semaphore } from '@lockstep/locks';
 import { lockstep, type Outcome, type Running, startLockstep } from '../../test/support/command.ts';
-import { MemberWithCli } from '../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 import { assertEnds, rowsOf } from './support/outcomes.ts';
 
 describe('semaphore, inspect semaphore and inspect rwlock', () => {

@@ -15,9 +15,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { RequestError } from '@lockstep/client/protocol';
-import { openApis } from '../../test/support/apis.ts';
 import { lockstep } from '../../test/support/command.ts';
-import { backupOf, openSecuredApis } from '../../test/support/secured-apis.ts';
+import { openApis } from '../../test/support/members/apis.ts';
+import { backupOf, openSecuredApis } from '../../test/support/members/secured-apis.ts';
 import { assertEnds } from './support/outcomes.ts';
 
 function directory(t: TestContext): string {

@@ -12,9 +12,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { http, openApis } from '../../test/support/apis.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
-import { backupOf } from '../../test/support/secured-apis.ts';
+import { http, openApis } from '../../test/support/members/apis.ts';
+import { backupOf } from '../../test/support/members/secured-apis.ts';
 
 const others = ['lockstep-mine.snap', 'notes.txt'];
 const old = ['lockstep-2026-01-01T00-00-00Z.snap', 'lockstep-2026-01-02T00-00-00Z.snap'];

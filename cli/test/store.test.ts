@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { lockstep, type Outcome, startLockstep } from '../../test/support/command.ts';
-import { FakeMember } from '../../test/support/fake-member.ts';
+import { FakeMember } from '../../test/support/members/fake-member.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 type Command = (...args: string[]) => Promise<Outcome>;

@@ -13,9 +13,9 @@ import {
   filledIn,
   type Suggestion,
 } from '../../test/lint/suggested-commands.ts';
-import { openApis } from '../../test/support/apis.ts';
 import { type CommandOptions, lockstep } from '../../test/support/command.ts';
-import { hazardIn } from '../../test/support/machine-guard.ts';
+import { openApis } from '../../test/support/members/apis.ts';
+import { hazardIn } from '../../test/support/processes/machine-guard.ts';
 import { processIo } from '../src/framework/io.ts';
 import { buildProgram } from '../src/program.ts';
 

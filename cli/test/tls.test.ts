@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { openApis } from '../../test/support/apis.ts';
 import { openIdentity, TestAuthority } from '../../test/support/certificates.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
-import { TcpProxy } from '../../test/support/tcp-proxy.ts';
+import { openApis } from '../../test/support/members/apis.ts';
+import { TcpProxy } from '../../test/support/network/tcp-proxy.ts';
 
 test('TLS options override LOCKSTEP variables, which override ETCDCTL variables', async (t) => {
   const authority = new TestAuthority(t);

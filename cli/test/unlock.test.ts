@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { describe, test } from 'node:test';
 import { PeriodicJob } from '@lockstep/election';
 import { Mutex, Semaphore } from '@lockstep/locks';
-import { MemberWithCli } from '../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 
 describe('unlock', () => {
   const member = new MemberWithCli();

@@ -3,9 +3,9 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import { type TestContext, test } from 'node:test';
-import { ended, spawnLockstep } from '../../test/support/built-command.ts';
 import { lockstep, startLockstep } from '../../test/support/command.ts';
-import { FakeMember } from '../../test/support/fake-member.ts';
+import { FakeMember } from '../../test/support/members/fake-member.ts';
+import { ended, spawnLockstep } from '../../test/support/processes/built-command.ts';
 
 async function start(t: TestContext): Promise<{ member: FakeMember; env: Record<string, string> }> {
   const member = await FakeMember.start();

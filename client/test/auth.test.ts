@@ -9,8 +9,8 @@ import {
   Session,
   UnauthenticatedError,
 } from '@lockstep/client';
-import { type OpenApis, openApis } from '../../test/support/apis.ts';
-import { openSecuredApis } from '../../test/support/secured-apis.ts';
+import { type OpenApis, openApis } from '../../test/support/members/apis.ts';
+import { openSecuredApis } from '../../test/support/members/secured-apis.ts';
 
 /**
  * Creates root, and ada with all permissions under `a/`. Passwords are the same as the names.

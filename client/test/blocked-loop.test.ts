@@ -13,8 +13,8 @@ import {
   Session,
   stm,
 } from '@lockstep/client';
-import { connect, startMember, startPair } from '../../test/support/clients.ts';
-import { turn } from '../../test/support/turn.ts';
+import { connect, startMember, startPair } from '../../test/support/members/clients.ts';
+import { turn } from '../../test/support/time/turn.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 async function start(t: TestContext, options: ClientOptions = {}) {

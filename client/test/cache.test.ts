@@ -12,8 +12,8 @@ import {
   UnavailableError,
 } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
-import { connect, startMember } from '../../test/support/clients.ts';
-import type { FakeMember } from '../../test/support/fake-member.ts';
+import { connect, startMember } from '../../test/support/members/clients.ts';
+import type { FakeMember } from '../../test/support/members/fake-member.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
 import { warningsOf } from '../../test/support/warnings.ts';
 import { FakeClock } from './support/fake-clock.ts';

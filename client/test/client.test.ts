@@ -20,7 +20,7 @@ import {
   startMember,
   startPair,
   take,
-} from '../../test/support/clients.ts';
+} from '../../test/support/members/clients.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 test('put, get, range and delete return the data of the store', async (t) => {

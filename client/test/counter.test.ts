@@ -9,7 +9,7 @@ import {
   stm,
 } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
-import { startCluster } from '../../test/support/contenders.ts';
+import { startCluster } from '../../test/support/contests/contenders.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
 import { balance, clientsOf } from './support/contention.ts';
 

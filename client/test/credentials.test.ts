@@ -11,10 +11,10 @@ import {
   Maintenance,
   UnavailableError,
 } from '@lockstep/client';
-import { type OpenApis, openApis } from '../../test/support/apis.ts';
-import { connect, failedAttempt, startMember } from '../../test/support/clients.ts';
 import { lockstep } from '../../test/support/command.ts';
-import { enforcePermissions, openSecuredApis } from '../../test/support/secured-apis.ts';
+import { type OpenApis, openApis } from '../../test/support/members/apis.ts';
+import { connect, failedAttempt, startMember } from '../../test/support/members/clients.ts';
+import { enforcePermissions, openSecuredApis } from '../../test/support/members/secured-apis.ts';
 import { warningsOf } from '../../test/support/warnings.ts';
 
 function clientOf(t: TestContext, { apis }: OpenApis, options: ClientOptions): Client {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startMember } from '../../test/support/clients.ts';
-import { runScript } from '../../test/support/script-process.ts';
+import { startMember } from '../../test/support/members/clients.ts';
+import { runScript } from '../../test/support/processes/script-process.ts';
 
 test('NODE_DEBUG=lockstep logs connections, sessions, watches and waits, without credentials', async (t) => {
   const member = await startMember(t);

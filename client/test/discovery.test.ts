@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import test from 'node:test';
 import { Client, InvalidError, Maintenance } from '@lockstep/client';
-import { openApis } from '../../test/support/apis.ts';
-import { useDnsServer } from '../../test/support/dns-server.ts';
+import { openApis } from '../../test/support/members/apis.ts';
+import { useDnsServer } from '../../test/support/network/dns-server.ts';
 import { checkDomain } from '../src/platform/platform-browser.ts';
 
 const record = '_etcd-client._tcp.example.com';

@@ -7,8 +7,8 @@ import {
   type LockstepError,
 } from '@lockstep/client';
 import { limits } from '@lockstep/client/protocol';
-import { connect, startMember, startPair } from '../../test/support/clients.ts';
-import type { FakeMember } from '../../test/support/fake-member.ts';
+import { connect, startMember, startPair } from '../../test/support/members/clients.ts';
+import type { FakeMember } from '../../test/support/members/fake-member.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 function onceParamsOf(member: FakeMember): unknown[] {

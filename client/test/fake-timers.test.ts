@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { DeadlineError } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
-import { connect, startMember } from '../../test/support/clients.ts';
+import { connect, startMember } from '../../test/support/members/clients.ts';
 
 /**
  * Replaces the functions that `jest.useFakeTimers()` replaces. Returns a function that restores

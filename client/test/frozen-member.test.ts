@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Client, type ClientOptions, Session } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
-import { NodeProcess } from '../../test/support/node-process.ts';
+import { NodeProcess } from '../../test/support/contests/node-process.ts';
 
 async function start(t: TestContext, role = 'follower', options: ClientOptions = {}) {
   const cluster = await createTestCluster({ members: 3, networkDelayMs: 1 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { codecs, Space } from '@lockstep/client';
 import { z } from 'zod';
-import { connect, startMember } from '../../test/support/clients.ts';
+import { connect, startMember } from '../../test/support/members/clients.ts';
 import { warningsOf } from '../../test/support/warnings.ts';
 
 const flag = z.object({

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { connect, startMember, startPair } from '../../test/support/clients.ts';
+import { connect, startMember, startPair } from '../../test/support/members/clients.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 test('a new client sends nothing to a member without a leader if another member has one', async (t) => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Client, type ClientOptions, type Dial, Maintenance } from '@lockstep/client';
-import { openApis } from '../../test/support/apis.ts';
-import { connect, startPair } from '../../test/support/clients.ts';
-import { enforcePermissions, openSecuredApis } from '../../test/support/secured-apis.ts';
+import { openApis } from '../../test/support/members/apis.ts';
+import { connect, startPair } from '../../test/support/members/clients.ts';
+import { enforcePermissions, openSecuredApis } from '../../test/support/members/secured-apis.ts';
 import { httpGet as getOnNode } from '../src/transport/http-get-node.ts';
 import { httpGet as getInBrowser } from '../src/transport/transport-browser.ts';
 import { dialNode } from '../src/transport/transport-node.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '@lockstep/client/protocol';
-import { connect, startMember } from '../../test/support/clients.ts';
+import { connect, startMember } from '../../test/support/members/clients.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 /** Starts calls with a 5 s timeout, and has the member reject them all after `afterMs`. */

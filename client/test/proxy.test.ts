@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import test from 'node:test';
 import { Client, Maintenance } from '@lockstep/client';
-import { openApis } from '../../test/support/apis.ts';
-import { setProxyVariables, startProxy } from '../../test/support/proxy.ts';
+import { openApis } from '../../test/support/members/apis.ts';
+import { setProxyVariables, startProxy } from '../../test/support/network/proxy.ts';
 import { routeTo } from '../src/transport/proxy-node.ts';
 
 function isProxied(url: string): boolean {

@@ -4,7 +4,7 @@ import { createServer, type RequestListener } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import test, { type TestContext } from 'node:test';
 import { Client } from '@lockstep/client';
-import { openApis } from '../../test/support/apis.ts';
+import { openApis } from '../../test/support/members/apis.ts';
 
 /** Returns why a client cannot connect to the endpoint. */
 async function reasonAt(endpoint: string): Promise<string> {

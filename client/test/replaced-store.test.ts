@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { LiveCache, type Watch, WatchCompactedError } from '@lockstep/client';
 import { onStoreReplaced } from '@lockstep/client/internal';
-import { connect, iterate, startMember, take } from '../../test/support/clients.ts';
-import type { FakeMember } from '../../test/support/fake-member.ts';
+import { connect, iterate, startMember, take } from '../../test/support/members/clients.ts';
+import type { FakeMember } from '../../test/support/members/fake-member.ts';
 import { warningsOf } from '../../test/support/warnings.ts';
 
 /** Starts a member with revisions up to 21. */

@@ -9,8 +9,8 @@ import {
   type SessionOptions,
 } from '@lockstep/client';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import { connect, iterate, startMember, startPair } from '../../test/support/clients.ts';
-import type { FakeMember } from '../../test/support/fake-member.ts';
+import { connect, iterate, startMember, startPair } from '../../test/support/members/clients.ts';
+import type { FakeMember } from '../../test/support/members/fake-member.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
 import { FakeClock } from './support/fake-clock.ts';
 

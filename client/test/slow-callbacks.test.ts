@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTestCluster } from '@lockstep/server/testing';
-import { turn } from '../../test/support/turn.ts';
+import { turn } from '../../test/support/time/turn.ts';
 import { pause } from '../src/base/clock.ts';
 import { resolveOption } from '../src/options/callback-options.ts';
 import { FakeClock } from './support/fake-clock.ts';

@@ -10,7 +10,7 @@ import {
   type StandardSchema,
 } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
-import { connect, startMember } from '../../test/support/clients.ts';
+import { connect, startMember } from '../../test/support/members/clients.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
 
 interface Port {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Client, stm, type Transaction } from '@lockstep/client';
 import fc from 'fast-check';
-import { startCluster } from '../../test/support/contenders.ts';
+import { startCluster } from '../../test/support/contests/contenders.ts';
 import { balance, clientsOf, once } from './support/contention.ts';
 
 for (const [what, change] of [

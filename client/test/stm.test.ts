@@ -12,7 +12,7 @@ import {
   stm,
   type Transaction,
 } from '@lockstep/client';
-import { startCluster } from '../../test/support/contenders.ts';
+import { startCluster } from '../../test/support/contests/contenders.ts';
 import { balance, clientsOf, once } from './support/contention.ts';
 
 test('stm() runs the function once when there is no conflict', async (t) => {

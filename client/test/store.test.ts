@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compare, Maintenance, op } from '@lockstep/client';
-import { connect, startMember, startPair } from '../../test/support/clients.ts';
-import { pairsPerChunk } from '../../test/support/fake-member.ts';
+import { connect, startMember, startPair } from '../../test/support/members/clients.ts';
+import { pairsPerChunk } from '../../test/support/members/fake-member.ts';
 
 test('range() sends the options that are set and omits the others', async (t) => {
   const member = await startMember(t);

@@ -11,7 +11,7 @@ import {
   Session,
   Space,
 } from '@lockstep/client';
-import { connect, startMember } from '../../test/support/clients.ts';
+import { connect, startMember } from '../../test/support/members/clients.ts';
 
 function warningsOf(t: TestContext): string[] {
   const warnings: string[] = [];

@@ -9,7 +9,7 @@ import {
   startMember,
   startPair,
   take,
-} from '../../test/support/clients.ts';
+} from '../../test/support/members/clients.ts';
 import { noUnhandledRejections } from '../../test/support/unhandled.ts';
 import { FakeClock } from './support/fake-clock.ts';
 

@@ -3,8 +3,14 @@ import { test } from 'node:test';
 import { Client, WatchCompactedError } from '@lockstep/client';
 import { formatNotification, limits } from '@lockstep/client/protocol';
 import { createTestCluster } from '@lockstep/server/testing';
-import { openApis } from '../../test/support/apis.ts';
-import { connect, iterate, startMember, startPair, take } from '../../test/support/clients.ts';
+import { openApis } from '../../test/support/members/apis.ts';
+import {
+  connect,
+  iterate,
+  startMember,
+  startPair,
+  take,
+} from '../../test/support/members/clients.ts';
 import { FakeClock } from './support/fake-clock.ts';
 
 test('a watch delivers all events in order, one batch per revision', async (t) => {

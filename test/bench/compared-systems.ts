@@ -1,4 +1,4 @@
-import { builtCommand } from '../support/built-command.ts';
+import { builtCommand } from '../support/processes/built-command.ts';
 import type { System } from './clusters.ts';
 import { comparedCommand } from './compared-release.ts';
 import { etcd } from './etcd.ts';

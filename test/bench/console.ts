@@ -1,9 +1,9 @@
 /** Measures the console with 20,000 keys in Chromium: `npm run bench:console`. */
 import { Client, op } from '@lockstep/client';
 import type { Page } from 'playwright-core';
-import { openBrowser } from '../support/browser.ts';
-import { freePortRun } from '../support/ports.ts';
-import { Program, temporaryDirectory } from '../support/processes.ts';
+import { freePortRun } from '../support/network/ports.ts';
+import { openBrowser } from '../support/processes/browser.ts';
+import { Program, temporaryDirectory } from '../support/processes/processes.ts';
 
 const keyCount = 20_000;
 const loads = 5;

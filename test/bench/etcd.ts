@@ -1,4 +1,4 @@
-import { etcdArguments } from '../support/etcd-process.ts';
+import { etcdArguments } from '../support/etcd/etcd-process.ts';
 import { advertisedPeer, at, post, type System } from './clusters.ts';
 
 /** Returns etcd with its default settings: like Lockstep, it syncs every write to disk. */

@@ -10,8 +10,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
 import { Election } from '@lockstep/election';
 import { coordinate, FleetKeys, Operator } from '@lockstep/reboot-coordinator';
-import { startCluster } from '../support/real-cluster.ts';
-import { TcpProxy } from '../support/tcp-proxy.ts';
+import { TcpProxy } from '../support/network/tcp-proxy.ts';
+import { startCluster } from '../support/processes/real-cluster.ts';
 
 const keys = new FleetKeys();
 const connections = 20;

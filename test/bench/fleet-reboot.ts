@@ -9,8 +9,8 @@ import type { Host } from '@lockstep/reboot-coordinator';
 import { writeHost } from '../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { latestRelease } from '../released/releases.ts';
 import { versionOf } from '../released/version.ts';
-import { startCluster } from '../support/real-cluster.ts';
-import { TcpProxy } from '../support/tcp-proxy.ts';
+import { TcpProxy } from '../support/network/tcp-proxy.ts';
+import { startCluster } from '../support/processes/real-cluster.ts';
 import { present, type Version } from '../support/versions.ts';
 
 const reboots = 100;

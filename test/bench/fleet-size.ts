@@ -10,10 +10,10 @@ import { parseArgs, promisify } from 'node:util';
 import { Client } from '@lockstep/client';
 import { FleetKeys, type HostRecord } from '@lockstep/reboot-coordinator';
 import { writeHost } from '../../recipes/reboot-coordinator/test/support/written-fleet.ts';
-import { builtCommand } from '../support/built-command.ts';
-import { freePorts } from '../support/ports.ts';
-import { Program } from '../support/processes.ts';
-import { startCluster } from '../support/real-cluster.ts';
+import { freePorts } from '../support/network/ports.ts';
+import { builtCommand } from '../support/processes/built-command.ts';
+import { Program } from '../support/processes/processes.ts';
+import { startCluster } from '../support/processes/real-cluster.ts';
 import { comparedCommand } from './compared-release.ts';
 import { median } from './statistics.ts';
 

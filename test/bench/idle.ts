@@ -1,7 +1,7 @@
 /** Measures what members, a client and a reboot agent do while nothing happens. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Program } from '../support/processes.ts';
+import { Program } from '../support/processes/processes.ts';
 import { startCluster } from './clusters.ts';
 import { type ComparedSystem, comparedSystems } from './compared-systems.ts';
 import { markdownTable } from './markdown.ts';

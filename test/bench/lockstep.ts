@@ -1,5 +1,5 @@
-import { builtCommand } from '../support/built-command.ts';
-import { serveArguments } from '../support/real-cluster.ts';
+import { builtCommand } from '../support/processes/built-command.ts';
+import { serveArguments } from '../support/processes/real-cluster.ts';
 import { advertisedPeer, at, post, type System } from './clusters.ts';
 
 /** Returns the start of a command line that runs `lockstep`. */

@@ -1,4 +1,4 @@
-import type { Server } from '../support/server.ts';
+import type { Server } from '../support/processes/server.ts';
 import type { Shares } from './cpu-shares.ts';
 
 export type StoreName = 'lockstep' | 'etcd';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type MemberPlan, planMembers } from '../support/real-cluster.ts';
-import type { Server } from '../support/server.ts';
+import { type MemberPlan, planMembers } from '../support/processes/real-cluster.ts';
+import type { Server } from '../support/processes/server.ts';
 import { endpointOf, fill as putAll, type System, serverOf } from './clusters.ts';
 import type { Endpoint } from './model.ts';
 import { scratchDirectory } from './processes.ts';

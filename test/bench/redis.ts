@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { freePorts } from '../support/ports.ts';
-import { isListening, Server } from '../support/server.ts';
+import { freePorts } from '../support/network/ports.ts';
+import { isListening, Server } from '../support/processes/server.ts';
 import type { Cluster } from './model.ts';
 
 export function hasRedis(): boolean {

@@ -10,11 +10,11 @@ import { sortTests } from '../runner/groups.ts';
 import { References } from '../runner/references.ts';
 import { batchesOf } from '../runner/schedule.ts';
 import { select } from '../runner/selection.ts';
-import { withPrograms } from '../support/programs.ts';
+import { withPrograms } from '../support/processes/programs.ts';
 import { files, read } from './sources.ts';
 
 const references = new References(files);
-const command = 'test/support/built-command.ts';
+const command = 'test/support/processes/built-command.ts';
 const tests = files.filter((file) => file.endsWith('.test.ts'));
 const reach = (...changed: string[]) => testsReached(changed, tests, references);
 
@@ -22,7 +22,7 @@ describe('a change reaches the tests that use the file', () => {
   const uses: readonly (readonly [how: string, file: string, test: string])[] = [
     ['through an import', 'server/src/core/mvcc/store.ts', 'server/src/core/mvcc/store.test.ts'],
     ['by package name', 'client/src/session/session.ts', 'recipes/locks/test/locks.test.ts'],
-    ['in a worker', 'test/simulation/worker.ts', 'test/simulation/sim-tools.test.ts'],
+    ['in a worker', 'test/simulation/runner/worker.ts', 'test/simulation/runner/sim-tools.test.ts'],
     ['as a golden script', 'server/test/scripts/raft/any.txt', 'server/test/scripts/raft.test.ts'],
     ['as a document', 'docs/reference/protocol.md', 'test/lint/documents.test.ts'],
     ['with a computed name', 'test/released/data/any.tar', 'test/released/data.test.ts'],

@@ -4,7 +4,7 @@ import { mainNames } from '../reference/libraries.ts';
 import { anchorOf } from '../reference/library-links.ts';
 import { folder, referencePages } from '../reference/pages.ts';
 // The libraries are read from the build.
-import '../support/built-command.ts';
+import '../support/processes/built-command.ts';
 import { read, shippedSources } from './sources.ts';
 
 const pages = await referencePages();

@@ -13,7 +13,7 @@ import { sharedProcessesFor } from '../runner/schedule.ts';
 import { runScript } from '../runner/steps.ts';
 import { Summary } from '../runner/summary.ts';
 import type { FileResult } from '../runner/tally.ts';
-import { onLinux } from '../support/on-linux.ts';
+import { onLinux } from '../support/processes/on-linux.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 

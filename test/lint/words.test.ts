@@ -11,7 +11,7 @@ const core = files.filter(
 const realClockTests = /^test\/(system|bench|runner)\//;
 
 /** Only tests of real processes may import these files. */
-const processHelpers = ['test/support/processes.ts', 'test/support/network.ts'];
+const processHelpers = ['test/support/processes/processes.ts', 'test/support/network/network.ts'];
 
 const testFiles = files.filter((file) => /^test\/.*\.ts$|\.test\.ts$/.test(file));
 const tests = testFiles.filter((file) => file.endsWith('.test.ts'));

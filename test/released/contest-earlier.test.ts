@@ -5,7 +5,7 @@ import { PeriodicJob } from '@lockstep/election';
 import { freeLock, inspectMutex } from '@lockstep/locks';
 import { contendForLeadership } from '../../recipes/election/test/support/election-contest.ts';
 import { contendForJobs } from '../../recipes/election/test/support/job-contest.ts';
-import { startCluster } from '../support/contenders.ts';
+import { startCluster } from '../support/contests/contenders.ts';
 import { clientOf, present } from '../support/versions.ts';
 import { testLocksAndElections } from './contests/every-release.ts';
 import {

@@ -16,7 +16,7 @@ import {
 import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm.ts';
 import { waitingFleet } from '../../recipes/reboot-coordinator/test/support/waiting-fleet.ts';
 import { Random } from '../../server/src/core/base/random.ts';
-import { cuttableClient } from '../support/contenders.ts';
+import { cuttableClient } from '../support/contests/contenders.ts';
 import { clientOf, present, type Version, versionAt } from '../support/versions.ts';
 import { eitherWay } from './contests/pairs.ts';
 import { releases, releasesSince } from './releases.ts';

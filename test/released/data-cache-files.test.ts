@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { LiveDocument } from '@lockstep/client';
-import { startCluster } from '../support/contenders.ts';
+import { startCluster } from '../support/contests/contenders.ts';
 import { warningsOf } from '../support/warnings.ts';
 import { storedDirectory } from './data/stored-member.ts';
 import { cachedDocuments } from './data/stored-values.ts';

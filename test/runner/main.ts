@@ -10,7 +10,7 @@ import { saveTimes } from './times.ts';
 import { projectFiles } from './tree.ts';
 
 /** Tests that import this file start the built command. */
-const builtCommand = 'test/support/built-command.ts';
+const builtCommand = 'test/support/processes/built-command.ts';
 
 /**
  * Builds, lints and tests the project, except for the files that opt out. "all" adds those that CI

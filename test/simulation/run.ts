@@ -7,17 +7,23 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { History } from '../support/checkers/history.ts';
 import { timelinePage } from '../support/checkers/timeline.ts';
-import { markFaults } from './fault-marks.ts';
+import type { SimReport } from './cluster/sim-task.ts';
+import { markFaults } from './faults/fault-marks.ts';
 import type { SimPlan } from './plan.ts';
 import { runPlanted } from './planted/run-planted.ts';
-import { ruleOf } from './rule.ts';
-import { runMatrix } from './run-matrix.ts';
-import { runWorld } from './run-world.ts';
-import { swarm } from './seed-swarm.ts';
-import { shrink, triesMax } from './shrink.ts';
-import { commandOf, OptionError, parseSimOptions, type SimCommand, usage } from './sim-options.ts';
-import type { SimReport } from './sim-task.ts';
-import { SimWorker } from './sim-worker.ts';
+import { ruleOf } from './runner/rule.ts';
+import { runMatrix } from './runner/run-matrix.ts';
+import { runWorld } from './runner/run-world.ts';
+import { swarm } from './runner/seed-swarm.ts';
+import { shrink, triesMax } from './runner/shrink.ts';
+import {
+  commandOf,
+  OptionError,
+  parseSimOptions,
+  type SimCommand,
+  usage,
+} from './runner/sim-options.ts';
+import { SimWorker } from './runner/sim-worker.ts';
 import { simulate } from './simulate.ts';
 
 /** A swarm of this size must reach all situations in the coverage table. */

@@ -4,13 +4,13 @@ import type { Machine } from '../../server/src/core/state-machine.ts';
 import { checkHistory } from '../support/checkers/check-history.ts';
 import { History } from '../support/checkers/history.ts';
 import type { LinearizabilityReport } from '../support/checkers/linearizability.ts';
-import { AppliedCommands } from './applied-commands.ts';
-import { Checks } from './checks.ts';
-import { Coverage } from './coverage.ts';
-import { FaultInjector } from './fault-injector.ts';
+import { AppliedCommands } from './checks/applied-commands.ts';
+import { Checks } from './checks/checks.ts';
+import { Coverage } from './checks/coverage.ts';
+import { Workload } from './clients/workload.ts';
+import { SimCluster } from './cluster/sim-cluster.ts';
+import { FaultInjector } from './faults/fault-injector.ts';
 import { adaptiveFaultOf, type SimPlan } from './plan.ts';
-import { SimCluster } from './sim-cluster.ts';
-import { Workload } from './workload.ts';
 
 export interface SimResult {
   readonly seed: number;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { seedsToRun } from '../support/seeds.ts';
-import { Coverage, mustReach } from './coverage.ts';
-import { crashPoints } from './crash-points.ts';
+import { Coverage, mustReach } from './checks/coverage.ts';
+import { crashPoints } from './faults/crash-points.ts';
 import { planOf } from './plan.ts';
 import { simulate } from './simulate.ts';
 

@@ -20,14 +20,14 @@ import { updates } from '../../recipes/reboot-coordinator/test/support/updates/u
 import { Random } from '../../server/src/core/base/random.ts';
 import { latestRelease, type Release, releasesSince } from '../released/releases.ts';
 import { versionOf } from '../released/version.ts';
-import type { Ends } from '../support/contest.ts';
+import type { Ends } from '../support/contests/contest.ts';
 import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
-import { rollBackDisk } from './old-disks.ts';
 import { makeMistakes } from './operator-mistakes/operator.ts';
 import { compareWithPlainQueue } from './overload/plain-queue.ts';
+import type { WorldName } from './runner/sim-options.ts';
+import { rollBackDisk } from './scenarios/old-disks.ts';
 import { compareRestarts } from './settings/restarts.ts';
-import type { WorldName } from './sim-options.ts';
 
 /** Counters of a run, by name. */
 export type WorldReport = Readonly<Record<string, number>>;

@@ -12,7 +12,7 @@ import {
   Operator,
 } from '@lockstep/reboot-coordinator';
 import { type Running, startLockstep } from '../../../test/support/command.ts';
-import { MemberWithCli } from '../../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 import { stateDirDefault } from '../../src/reboots/agent/agent-options.ts';
 
 const steps = [

@@ -12,7 +12,7 @@ import {
   writeHost,
 } from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { startLockstep } from '../../../test/support/command.ts';
-import { MemberWithCli } from '../../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 import { assertEnds, rowsOf } from '../support/outcomes.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-reboot-'));

@@ -14,7 +14,7 @@ import {
   writeHost,
 } from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { startLockstep } from '../../../test/support/command.ts';
-import { MemberWithCli } from '../../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 
 describe('reboots of a store that requires a login', () => {
   const member = new MemberWithCli();

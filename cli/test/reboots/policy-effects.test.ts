@@ -5,7 +5,7 @@ import {
   writeHost,
 } from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
 import { lockstep, type Outcome } from '../../../test/support/command.ts';
-import { MemberWithCli } from '../../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 
 describe('changes of policies that let more hosts go down', () => {
   const member = new MemberWithCli();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
 import { emptyBytes } from '@lockstep/client/protocol';
-import { MemberWithCli } from '../../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 import { CurrentUser } from './current-user.ts';
 
 describe('the current user', () => {

@@ -10,9 +10,9 @@ import {
   runJobNow,
 } from '@lockstep/election';
 import type { TestCluster } from '@lockstep/server/testing';
-import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
-import { HostClock } from '../../../test/support/host-clock.ts';
+import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
+import { HostClock } from '../../../test/support/time/host-clock.ts';
 import { present } from '../../../test/support/versions.ts';
 
 const minuteMs = 60_000;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Election } from '@lockstep/election';
-import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
+import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
 import { Observer } from './support/elections.ts';
 
 test('observe yields each leader, each proclaimed value, and undefined between terms', async (t) => {

@@ -4,7 +4,7 @@ import { codecs, DecodeError, InvalidError } from '@lockstep/client';
 import { Election, inspectElection, type Term, TransferError } from '@lockstep/election';
 import { LockLostError } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
-import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
+import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
 import { Observer, rawCandidate } from './support/elections.ts';
 
 /** Starts campaigns in this order, and collects the terms. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ClosedError, op, pause, Session } from '@lockstep/client';
 import { Election, PeriodicJob, type Term } from '@lockstep/election';
 import { LockLostError, Mutex } from '@lockstep/locks';
-import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
+import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
 import { gate, Observer } from './support/elections.ts';
 
 /** A task that returns when `stop` aborts. */

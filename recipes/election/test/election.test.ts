@@ -5,7 +5,7 @@ import { DeadlineError, LeaseLostError, op, type TracedWait } from '@lockstep/cl
 import { Election, inspectElection, type Term } from '@lockstep/election';
 import { LockLostError } from '@lockstep/locks';
 import { internalLockMethods, unboundMethodsOf } from '../../../test/support/bound-methods.ts';
-import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
+import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
 import { rawCandidate } from './support/elections.ts';
 
 test('a second candidate waits until the leader resigns, and gets a larger token', async (t) => {

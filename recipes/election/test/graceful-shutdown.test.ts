@@ -11,8 +11,8 @@ import {
   type ScheduledTask,
 } from '@lockstep/election';
 import { remarkOn } from '@lockstep/election/internal';
-import { startCluster } from '../../../test/support/contenders.ts';
-import { NodeProcess } from '../../../test/support/node-process.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
+import { NodeProcess } from '../../../test/support/contests/node-process.ts';
 
 test('after the first step of a stop, another replica starts the run that is due', async (t) => {
   const cluster = await startCluster(t, 1);

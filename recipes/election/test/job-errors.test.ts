@@ -9,8 +9,8 @@ import {
   PeriodicJob,
   type PeriodicJobOptions,
 } from '@lockstep/election';
-import { startCluster } from '../../../test/support/contenders.ts';
-import { NodeProcess } from '../../../test/support/node-process.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
+import { NodeProcess } from '../../../test/support/contests/node-process.ts';
 
 const everyMs = 60_000;
 const first = { job: 'mail', run: 1, attempt: 1 };

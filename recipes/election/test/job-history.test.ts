@@ -14,8 +14,8 @@ import {
 import { CommandRuns, jobProblems, remarkOn } from '@lockstep/election/internal';
 import { Mutex } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
-import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
-import { NodeProcess } from '../../../test/support/node-process.ts';
+import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
+import { NodeProcess } from '../../../test/support/contests/node-process.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
 import { gate } from './support/elections.ts';
 

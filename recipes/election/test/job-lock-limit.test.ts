@@ -4,8 +4,8 @@ import { type TestContext, test } from 'node:test';
 import { type Client, pause } from '@lockstep/client';
 import { PeriodicJob } from '@lockstep/election';
 import { Mutex, ReentryError, Semaphore } from '@lockstep/locks';
-import { startCluster } from '../../../test/support/contenders.ts';
-import { NodeProcess } from '../../../test/support/node-process.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
+import { NodeProcess } from '../../../test/support/contests/node-process.ts';
 
 const maxMs = 2_000;
 const nothing = (): void => {};

@@ -15,8 +15,8 @@ import {
   type Term,
 } from '@lockstep/election';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import { startCluster } from '../../../test/support/contenders.ts';
-import { reportReplacedStore } from '../../../test/support/replaced-store.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
+import { reportReplacedStore } from '../../../test/support/members/replaced-store.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
 
 const minuteMs = 60_000;

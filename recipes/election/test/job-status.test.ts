@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { pause } from '@lockstep/client';
 import { inspectJob, type JobRunStatus, type JobTask, PeriodicJob } from '@lockstep/election';
 import type { TestCluster } from '@lockstep/server/testing';
-import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
+import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
 import { gate } from './support/elections.ts';
 import { join } from './support/periodic-jobs.ts';
 

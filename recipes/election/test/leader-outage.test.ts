@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op, pause, UnavailableError } from '@lockstep/client';
 import { Election } from '@lockstep/election';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 
 for (const [restart, expected] of [
   ['always', { terms: 2, end: 'resolved' }],

@@ -13,8 +13,8 @@ import {
 import { jobProblems, remarkOn } from '@lockstep/election/internal';
 import { freeLock, type Lockable, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
-import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
-import { NodeProcess } from '../../../test/support/node-process.ts';
+import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
+import { NodeProcess } from '../../../test/support/contests/node-process.ts';
 
 const daily = { everyMs: 86_400_000, retries: 3 };
 const nothing = (): void => {};

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { Client, InvalidError, LiveCache, op, Session, stm } from '@lockstep/client';
 import { Election, PeriodicJob, runJobNow } from '@lockstep/election';
 import { acquireAll, Mutex, RwLock, Semaphore } from '@lockstep/locks';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
 
 const wrong = {

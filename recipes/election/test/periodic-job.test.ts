@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { InvalidError, op, pause } from '@lockstep/client';
 import { type JobTask, MissedRunError, PeriodicJob } from '@lockstep/election';
 import { Lock } from '@lockstep/locks';
-import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
+import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
 import { gate } from './support/elections.ts';
 import { gaps, join, type Start } from './support/periodic-jobs.ts';
 

@@ -4,7 +4,7 @@ import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { Auth, Client, DeniedError } from '@lockstep/client';
 import { Election, inspectElection } from '@lockstep/election';
-import { openApis } from '../../../test/support/apis.ts';
+import { openApis } from '../../../test/support/members/apis.ts';
 
 async function securedStore(t) {
   const clients = [];

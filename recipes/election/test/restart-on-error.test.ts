@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidError, pause } from '@lockstep/client';
 import { Election, type Term } from '@lockstep/election';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 
 const refused = new Error('connection refused');
 const quietly = { restartOnError: true, onError: (): void => {} };

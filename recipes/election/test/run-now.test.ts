@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Client, DeadlineError, DeniedError, type WatchRequest } from '@lockstep/client';
 import { inspectJob, MissedRunError, PeriodicJob, runJobNow } from '@lockstep/election';
-import { cuttableClient, startCluster } from '../../../test/support/contenders.ts';
+import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
 import { gate } from './support/elections.ts';
 import { join, type Start } from './support/periodic-jobs.ts';
 

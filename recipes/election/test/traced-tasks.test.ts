@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { pause, type TracedTask } from '@lockstep/client';
 import { Election, type JobContext, PeriodicJob } from '@lockstep/election';
 import { AllOf, type Lock, Mutex, ReentryError, RwLock, Semaphore } from '@lockstep/locks';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 
 const nothing = (): void => {};
 const refused = new Error('connection refused');

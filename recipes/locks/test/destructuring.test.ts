@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllOf, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { internalLockMethods, unboundMethodsOf } from '../../../test/support/bound-methods.ts';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 
 const kinds = {
   'a mutex': (client) => new Mutex(client, 'a'),

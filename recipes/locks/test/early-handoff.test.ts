@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { compare, op } from '@lockstep/client';
 import { AllOf, LockLostError, Mutex } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
-import * as gateways from '../../../test/support/gateway-clusters.ts';
+import * as gateways from '../../../test/support/gateways/gateway-clusters.ts';
 import { contendForHandoffs } from './support/handoff-contest.ts';
 
 const mutexOf = (client) => new Mutex(client, 'a');

@@ -11,7 +11,7 @@ import {
   RwLock,
   Semaphore,
 } from '@lockstep/locks';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 
 const kinds = {
   mutex: [

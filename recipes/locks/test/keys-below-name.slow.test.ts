@@ -5,8 +5,8 @@ import { invalid } from '@lockstep/client/internal';
 import { Election, PeriodicJob } from '@lockstep/election';
 import { inspectMutex, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
-import { startCluster } from '../../../test/support/contenders.ts';
-import { NodeProcess } from '../../../test/support/node-process.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
+import { NodeProcess } from '../../../test/support/contests/node-process.ts';
 
 /** Stores more below `users/` than fits into one response. */
 async function fill(client: Client, keys: number): Promise<void> {

@@ -10,7 +10,7 @@ import {
   RwLock,
   Semaphore,
 } from '@lockstep/locks';
-import { contender, startCluster } from '../../../test/support/contenders.ts';
+import { contender, startCluster } from '../../../test/support/contests/contenders.ts';
 
 test('acquireAll acquires several locks with one token, and its txn() requires all of them', async (t) => {
   const cluster = await startCluster(t, 1);

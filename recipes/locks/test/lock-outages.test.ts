@@ -5,8 +5,8 @@ import { DeadlineError, LeaseLostError, op, Session } from '@lockstep/client';
 import { Turns } from '@lockstep/client/internal';
 import { type Lock, LockLostError, Mutex, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
-import { connect, startMember } from '../../../test/support/clients.ts';
-import { contender, startCluster } from '../../../test/support/contenders.ts';
+import { contender, startCluster } from '../../../test/support/contests/contenders.ts';
+import { connect, startMember } from '../../../test/support/members/clients.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
 
 test('acquire continues to wait during an outage that is longer than the request timeout', async (t) => {

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { processName } from '@lockstep/client/internal';
 import { AllOf, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
-import { startCluster } from '../../../test/support/contenders.ts';
-import { NodeProcess } from '../../../test/support/node-process.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
+import { NodeProcess } from '../../../test/support/contests/node-process.ts';
 
 const mutex = (client, options) => new Mutex(client, 'a', options);
 const reader = (client, options) => new RwLock(client, 'a', options).read;

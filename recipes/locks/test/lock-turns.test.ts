@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Session } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
-import { contender, startCluster } from '../../../test/support/contenders.ts';
+import { contender, startCluster } from '../../../test/support/contests/contenders.ts';
 
 /**
  * Returns a session whose connection a test can break, and whose members can seem to be of version

@@ -18,7 +18,7 @@ import {
   RwLock,
   Semaphore,
 } from '@lockstep/locks';
-import { contender, startCluster } from '../../../test/support/contenders.ts';
+import { contender, startCluster } from '../../../test/support/contests/contenders.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
 
 test('a mutex ignores unrelated keys with its prefix, and other kinds of locks with its name', async (t) => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Client, Session } from '@lockstep/client';
 import { type Lock, Mutex, Semaphore } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 
 interface Counted {
   readonly session: Session;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClosedError, DeadlineError, LeaseLostError, op } from '@lockstep/client';
 import { type Lock, LockLostError, Mutex, ReentryError } from '@lockstep/locks';
-import { contender, startCluster } from '../../../test/support/contenders.ts';
+import { contender, startCluster } from '../../../test/support/contests/contenders.ts';
 
 test('a second client waits until a mutex is released, and gets a larger token', async (t) => {
   const cluster = await startCluster(t);

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { type Client, pause } from '@lockstep/client';
 import { type Lockable, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Run } from '@lockstep/locks/queueing';
-import { startCluster } from '../../../test/support/contenders.ts';
-import { NodeProcess } from '../../../test/support/node-process.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
+import { NodeProcess } from '../../../test/support/contests/node-process.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
 import { assertOneDeadlockError } from './support/deadlock-cycle.ts';
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { op } from '@lockstep/client';
 import { LockLostError, Mutex } from '@lockstep/locks';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
 import { contendForMutex, contendForPermits } from './support/lock-contests.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Session } from '@lockstep/client';
 import { leave, QueueEntry, type QueueRules } from '@lockstep/locks/queueing';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 
 const rules: QueueRules = { prefix: 'q/', scope: 'q/', value: () => '', judge: () => 'blocks' };
 

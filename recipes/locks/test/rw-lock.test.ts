@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op } from '@lockstep/client';
 import { type Lock, LockLostError, ReentryError, RwLock } from '@lockstep/locks';
-import { contender, startCluster } from '../../../test/support/contenders.ts';
+import { contender, startCluster } from '../../../test/support/contests/contenders.ts';
 
 /** Acquires locks, and records the order in which they are granted. */
 function order(): { readonly had: string[]; note(name: string, lock: Promise<Lock>): void } {

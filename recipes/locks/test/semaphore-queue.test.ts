@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
-import { contender, startCluster } from '../../../test/support/contenders.ts';
+import { contender, startCluster } from '../../../test/support/contests/contenders.ts';
 
 async function fill(cluster, isShared, length, options) {
   const first = await contender(cluster, 60);

@@ -10,7 +10,7 @@ import {
   Semaphore,
 } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
-import { contender, startCluster } from '../../../test/support/contenders.ts';
+import { contender, startCluster } from '../../../test/support/contests/contenders.ts';
 
 /** Requests permits one after the other, and records which are granted. */
 async function queue(

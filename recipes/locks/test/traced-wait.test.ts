@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { ClosedError, DeadlineError, Session, type TracedWait } from '@lockstep/client';
 import { acquireAll, LockLostError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 
 /** Returns the waits that have begun, and the lines of those that have ended. */
 function recordWaits(t: TestContext): { readonly begun: TracedWait[]; readonly ended: string[] } {

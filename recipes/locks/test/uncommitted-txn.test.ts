@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
 
 test("a lock's uncommitted transaction warns when the lock is released", async (t) => {

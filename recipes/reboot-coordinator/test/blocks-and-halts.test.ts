@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { skipTime } from '../../../test/support/skip-time.ts';
+import { skipTime } from '../../../test/support/time/skip-time.ts';
 import { startFleet, type TestFleet } from './support/fleet.ts';
 import { failWithV2, startTwoGroups } from './support/two-groups.ts';
 

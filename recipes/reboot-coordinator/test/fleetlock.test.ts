@@ -8,7 +8,7 @@ import {
   type FleetLockOptions,
   type HostRecord,
 } from '@lockstep/reboot-coordinator';
-import { cuttableClient } from '../../../test/support/contenders.ts';
+import { cuttableClient } from '../../../test/support/contests/contenders.ts';
 import { startFleet, type TestFleet } from './support/fleet.ts';
 
 const keys = new FleetKeys();

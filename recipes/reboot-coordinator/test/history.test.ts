@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { op } from '@lockstep/client';
 import { FleetKeys, Operator } from '@lockstep/reboot-coordinator';
-import { MemberWithCli } from '../../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 import { startFleet } from './support/fleet.ts';
 
 describe('Operator.history', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Operator } from '@lockstep/reboot-coordinator';
-import { MemberWithCli } from '../../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 
 describe('Operator.importHolders', () => {
   const member = new MemberWithCli();

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Messenger, type Notification } from '@lockstep/reboot-coordinator/node';
-import { skipTime } from '../../../test/support/skip-time.ts';
+import { skipTime } from '../../../test/support/time/skip-time.ts';
 import { startFleet } from './support/fleet.ts';
 
 const minuteMs = 60_000;

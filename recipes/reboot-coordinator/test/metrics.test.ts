@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet, FleetKeys, FleetView } from '@lockstep/reboot-coordinator';
 import { FleetLockCounts, fleetMetrics } from '@lockstep/reboot-coordinator/node';
-import { cuttableClient } from '../../../test/support/contenders.ts';
+import { cuttableClient } from '../../../test/support/contests/contenders.ts';
 import { startFleet } from './support/fleet.ts';
 
 function samples(page: string): Map<string, number> {

@@ -20,8 +20,8 @@ import {
   type NotifierOptions,
   notifiedKinds,
 } from '@lockstep/reboot-coordinator/node';
-import { MemberWithCli } from '../../../test/support/member-with-cli.ts';
-import { setProxyVariables, startProxy } from '../../../test/support/proxy.ts';
+import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
+import { setProxyVariables, startProxy } from '../../../test/support/network/proxy.ts';
 
 /** A webhook receiver that records the requests and responds with the given statuses. */
 class Receiver {

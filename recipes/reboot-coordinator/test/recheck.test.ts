@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pause } from '@lockstep/client';
-import { skipTime } from '../../../test/support/skip-time.ts';
+import { skipTime } from '../../../test/support/time/skip-time.ts';
 import { nearEndOfDrain, reasonsOf, startDatabases } from './support/databases.ts';
 import type { Machine, TestFleet } from './support/fleet.ts';
 

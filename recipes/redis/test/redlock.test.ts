@@ -5,7 +5,7 @@ import { LockLostError, Mutex } from '@lockstep/locks';
 import { ExecutionError, Redlock } from '@lockstep/redis';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import { unboundMethodsOf } from '../../../test/support/bound-methods.ts';
-import { cuttableClient } from '../../../test/support/contenders.ts';
+import { cuttableClient } from '../../../test/support/contests/contenders.ts';
 
 interface Scene {
   readonly cluster: TestCluster;

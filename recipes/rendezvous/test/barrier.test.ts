@@ -8,7 +8,7 @@ import {
   InvalidError,
 } from '@lockstep/client';
 import { Barrier, Countdown, ResetError } from '@lockstep/rendezvous';
-import { contender, startCluster } from '../../../test/support/contenders.ts';
+import { contender, startCluster } from '../../../test/support/contests/contenders.ts';
 
 function settledState<Result>(promise: Promise<Result>): { readonly settled: boolean } {
   const state = { settled: false };

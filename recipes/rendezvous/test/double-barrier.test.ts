@@ -9,7 +9,11 @@ import {
 } from '@lockstep/rendezvous';
 import type { TestCluster } from '@lockstep/server/testing';
 import fc from 'fast-check';
-import { type Contender, contender, startCluster } from '../../../test/support/contenders.ts';
+import {
+  type Contender,
+  contender,
+  startCluster,
+} from '../../../test/support/contests/contenders.ts';
 
 interface Participant extends Contender {
   readonly barrier: DoubleBarrier;

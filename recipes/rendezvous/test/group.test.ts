@@ -12,8 +12,12 @@ import {
   TooLargeError,
 } from '@lockstep/client';
 import { Barrier, Countdown, Group, type GroupChange, ReplacedError } from '@lockstep/rendezvous';
-import { contender, cuttableClient, startCluster } from '../../../test/support/contenders.ts';
-import { reportReplacedStore } from '../../../test/support/replaced-store.ts';
+import {
+  contender,
+  cuttableClient,
+  startCluster,
+} from '../../../test/support/contests/contenders.ts';
+import { reportReplacedStore } from '../../../test/support/members/replaced-store.ts';
 
 function webOf(client: Client): Group<string> {
   return new Group<string>(client, 'web');

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { createServer, type Server } from 'node:net';
 import { test } from 'node:test';
-import { onLinux } from '../../../test/support/on-linux.ts';
-import { freePorts } from '../../../test/support/ports.ts';
+import { freePorts } from '../../../test/support/network/ports.ts';
+import { onLinux } from '../../../test/support/processes/on-linux.ts';
 import { splitAddress } from '../config/config.ts';
 import { listenOnAll } from '../io/listen-on-all-addresses.ts';
 import { checkListenAddresses } from './listen-check.ts';

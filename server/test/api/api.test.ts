@@ -5,7 +5,12 @@ import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import test, { type TestContext } from 'node:test';
 import { methodNames, paramNames } from '@lockstep/client/protocol';
-import { connect, type OpenApis, openApis, type WireClient } from '../../../test/support/apis.ts';
+import {
+  connect,
+  type OpenApis,
+  openApis,
+  type WireClient,
+} from '../../../test/support/members/apis.ts';
 
 async function pair(t: TestContext): Promise<{ open: OpenApis; client: WireClient }> {
   const open = await openApis(t);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { http, openApis } from '../../../test/support/apis.ts';
+import { http, openApis } from '../../../test/support/members/apis.ts';
 import { type ConsoleFile, consoleHandler } from '../../src/api/console/static-files.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);

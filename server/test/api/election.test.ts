@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { http, type OpenApis, openApis } from '../../../test/support/apis.ts';
+import { http, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
 
 const since = Date.UTC(2026, 0, 2);
 

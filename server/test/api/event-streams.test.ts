@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { connect, http, type OpenApis, open, openApis } from '../../../test/support/apis.ts';
-import { enforcePermissions } from '../../../test/support/secured-apis.ts';
-import { turn } from '../../../test/support/turn.ts';
+import {
+  connect,
+  http,
+  type OpenApis,
+  open,
+  openApis,
+} from '../../../test/support/members/apis.ts';
+import { enforcePermissions } from '../../../test/support/members/secured-apis.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { eventsOf, PageValues } from '../support/event-stream.ts';
 
 const put = (apis: OpenApis, key: string, body: string) =>

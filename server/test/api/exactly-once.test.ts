@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { limits, type MethodName } from '@lockstep/client/protocol';
-import { connect, http, openApis } from '../../../test/support/apis.ts';
+import { connect, http, openApis } from '../../../test/support/members/apis.ts';
 import { refuses, throughEveryApi } from '../support/every-api.ts';
 
 const lost = ['leader_changed', 'etcdserver: leader changed'] as const;

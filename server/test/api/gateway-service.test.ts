@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ByteString, RequestError } from '@lockstep/client/protocol';
-import { TestStore } from '../../../test/support/test-store.ts';
+import { TestStore } from '../../../test/support/members/test-store.ts';
 import { JsonApi } from '../../src/api/json/json-api.ts';
 import { GatewayService } from '../../src/gateway/service.ts';
 import type { Authenticator } from '../../src/service/auth/authenticator.ts';

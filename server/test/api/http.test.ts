@@ -3,8 +3,14 @@ import { execFile } from 'node:child_process';
 import test from 'node:test';
 import { promisify } from 'node:util';
 import { isUnaryMethodName, methodNames } from '@lockstep/client/protocol';
-import { connect, http, type OpenApis, open, openApis } from '../../../test/support/apis.ts';
-import { withPrograms } from '../../../test/support/programs.ts';
+import {
+  connect,
+  http,
+  type OpenApis,
+  open,
+  openApis,
+} from '../../../test/support/members/apis.ts';
+import { withPrograms } from '../../../test/support/processes/programs.ts';
 import { blocksOf, eventsOf } from '../support/event-stream.ts';
 
 const put = (apis: OpenApis, path: string, body: string | Uint8Array) =>

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { Client } from '@lockstep/client';
 import { bytesSubprotocol, subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
-import { connect, openApis } from '../../../test/support/apis.ts';
+import { connect, openApis } from '../../../test/support/members/apis.ts';
 
 const values = [
   Buffer.from('small'),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { ByteString, Relation, TurnRule } from '@lockstep/client/protocol';
-import { connect, http, openApis } from '../../../test/support/apis.ts';
+import { connect, http, openApis } from '../../../test/support/members/apis.ts';
 import { decodeRange } from '../../src/api/json/key-value-codec.ts';
 import { ConnectionTurns } from '../../src/api/json/lock-turn-notifications.ts';
 import { Random } from '../../src/core/base/random.ts';

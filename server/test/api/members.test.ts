@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TestStore } from '../../../test/support/test-store.ts';
+import { TestStore } from '../../../test/support/members/test-store.ts';
 import { JsonApi } from '../../src/api/json/json-api.ts';
 import { MemberService } from '../../src/service/member-service.ts';
 import { refuses, throughEveryApi } from '../support/every-api.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { http, openApis } from '../../../test/support/apis.ts';
-import { readMetrics } from '../../../test/support/metrics-text.ts';
+import { http, openApis } from '../../../test/support/members/apis.ts';
+import { readMetrics } from '../../../test/support/members/metrics-text.ts';
 import { contentType, formatMetrics } from '../../src/api/metrics/prometheus-format.ts';
 import { exponentialBuckets, Histogram } from '../../src/metrics/histogram.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { connect, http, openApis } from '../../../test/support/apis.ts';
+import { connect, http, openApis } from '../../../test/support/members/apis.ts';
 
 const refused = { status: 403, code: 'forbidden_origin' };
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { type ByteString, limits } from '@lockstep/client/protocol';
-import type { Frame } from '../../../test/support/apis.ts';
-import { TestStore } from '../../../test/support/test-store.ts';
+import type { Frame } from '../../../test/support/members/apis.ts';
+import { TestStore } from '../../../test/support/members/test-store.ts';
 import { JsonApi } from '../../src/api/json/json-api.ts';
 import { batchJson } from '../../src/api/json/watch-events-json.ts';
 import { ProtocolConnection } from '../../src/api/json/ws/protocol-connection.ts';

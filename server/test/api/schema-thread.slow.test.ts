@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Maintenance, op, pause } from '@lockstep/client';
-import { MemberWithCli } from '../../../test/support/member-with-cli.ts';
+import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 
 describe('the schemas of a member', () => {
   const member = new MemberWithCli();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Client, type ClientOptions, compare, op } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
-import { openApis } from '../../../test/support/apis.ts';
+import { openApis } from '../../../test/support/members/apis.ts';
 import { putMessage } from '../../src/core/messages/requests.ts';
 import { folderRange } from '../../src/core/schema-keys.ts';
 

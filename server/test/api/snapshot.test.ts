@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { Client, Maintenance, UnavailableError } from '@lockstep/client';
 import { RequestError } from '@lockstep/client/protocol';
-import { http, open, openApis } from '../../../test/support/apis.ts';
+import { http, open, openApis } from '../../../test/support/members/apis.ts';
 
 const parts = ['one', 'two', 'three'].map((text) => new TextEncoder().encode(text));
 

@@ -4,8 +4,8 @@ import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
-import { http, openApis } from '../../../test/support/apis.ts';
-import { turn } from '../../../test/support/turn.ts';
+import { http, openApis } from '../../../test/support/members/apis.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { openPort } from '../../src/api/connections/start-apis.ts';
 
 test('requests that arrive before the APIs open are answered once the APIs are open', async (t) => {

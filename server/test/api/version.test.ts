@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { RequestError } from '@lockstep/client/protocol';
-import { http } from '../../../test/support/apis.ts';
-import { readMetrics } from '../../../test/support/metrics-text.ts';
+import { http } from '../../../test/support/members/apis.ts';
+import { readMetrics } from '../../../test/support/members/metrics-text.ts';
 import { refuses, throughEveryApi } from '../support/every-api.ts';
 
 throughEveryApi((scenario) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { connect, openApis } from '../../../test/support/apis.ts';
+import { connect, openApis } from '../../../test/support/members/apis.ts';
 import type { Answer } from '../support/every-api.ts';
 
 describe('watch options', () => {

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { connect, type OpenApis, openApis, type WireClient } from '../../../test/support/apis.ts';
+import {
+  connect,
+  type OpenApis,
+  openApis,
+  type WireClient,
+} from '../../../test/support/members/apis.ts';
 
 /**
  * Enables auth with the users root and ada; ada may read and write `a`. The password of each user

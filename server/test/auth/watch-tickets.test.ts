@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test, { type TestContext } from 'node:test';
-import { http, type OpenApis, open, openApis } from '../../../test/support/apis.ts';
+import { http, type OpenApis, open, openApis } from '../../../test/support/members/apis.ts';
 import { eventsOf } from '../support/event-stream.ts';
 
 /**

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startCluster } from '../../../test/support/contenders.ts';
+import { startCluster } from '../../../test/support/contests/contenders.ts';
 
 test('a lease continues from its last checkpoint after all members restart', async (t) => {
   const cluster = await startCluster(t, 3);

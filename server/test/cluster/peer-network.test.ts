@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
-import { turn } from '../../../test/support/turn.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { crc32c } from '../../src/core/base/crc32c.ts';
 import { TcpPeerNetwork, type TcpPeerNetworkOptions } from '../../src/io/tcp-peer-network.ts';
 import type { PeerLink, PeerLinkHandler } from '../../src/io-interfaces.ts';

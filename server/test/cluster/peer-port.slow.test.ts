@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { Client, Maintenance, Members } from '@lockstep/client';
 import { type StartOptions, startMember } from '@lockstep/server';
 import { TestAuthority } from '../../../test/support/certificates.ts';
-import { freePortRun } from '../../../test/support/ports.ts';
+import { freePortRun } from '../../../test/support/network/ports.ts';
 import { restoreBackup } from '../../src/backup/restore.ts';
 
 const limit = { timeout: 60_000, skip: process.platform !== 'linux' && 'needs Linux' };

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Client, Maintenance, Members, NoSpaceError } from '@lockstep/client';
 import { type StartOptions, startMember } from '@lockstep/server';
-import { freePorts } from '../../../test/support/ports.ts';
+import { freePorts } from '../../../test/support/network/ports.ts';
 
 const quotaBytes = 1024 * 1024;
 const value = 'x'.repeat(50_000);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { DescMethod, MessageInitShape } from '@bufbuild/protobuf';
-import { openApis } from '../../../test/support/apis.ts';
-import { GrpcClient, type Metadata } from '../../../test/support/grpc-client.ts';
+import { GrpcClient, type Metadata } from '../../../test/support/etcd/grpc-client.ts';
+import { openApis } from '../../../test/support/members/apis.ts';
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../src/etcd/gen/rpc_pb.ts';
 
 const key = Buffer.from('a');

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { errorTable } from '@lockstep/client/protocol';
-import { openApis } from '../../../test/support/apis.ts';
-import { GrpcClient, type GrpcStream } from '../../../test/support/grpc-client.ts';
+import { GrpcClient, type GrpcStream } from '../../../test/support/etcd/grpc-client.ts';
+import { openApis } from '../../../test/support/members/apis.ts';
 import {
   KV,
   Lease,

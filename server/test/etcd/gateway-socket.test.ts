@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { WebSocket } from 'ws';
-import { http, type OpenApis, openApis } from '../../../test/support/apis.ts';
+import { http, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
 
 const createWatch = '{"create_request":{"key":"YQ=="}}';
 

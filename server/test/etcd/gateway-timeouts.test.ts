@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { type Answer, http, type OpenApis, openApis } from '../../../test/support/apis.ts';
-import { turn } from '../../../test/support/turn.ts';
+import { type Answer, http, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { closeOf } from '../support/socket-close.ts';
 
 function post(apis: OpenApis, path: string, body: object): Promise<Answer> {

@@ -5,7 +5,13 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect as connectSocket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
-import { type Answer, http, type OpenApis, open, openApis } from '../../../test/support/apis.ts';
+import {
+  type Answer,
+  http,
+  type OpenApis,
+  open,
+  openApis,
+} from '../../../test/support/members/apis.ts';
 import { routes } from '../../src/api/etcd/json/routes.ts';
 import { closeOf } from '../support/socket-close.ts';
 

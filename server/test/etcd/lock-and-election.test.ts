@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { openApis } from '../../../test/support/apis.ts';
-import { GrpcClient, type GrpcOutcome } from '../../../test/support/grpc-client.ts';
+import { GrpcClient, type GrpcOutcome } from '../../../test/support/etcd/grpc-client.ts';
+import { openApis } from '../../../test/support/members/apis.ts';
 import { KV, Lease } from '../../src/etcd/gen/rpc_pb.ts';
 import { Election } from '../../src/etcd/gen/v3election_pb.ts';
 import { Lock } from '../../src/etcd/gen/v3lock_pb.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startMember } from '@lockstep/server';
-import { GrpcClient } from '../../../test/support/grpc-client.ts';
+import { GrpcClient } from '../../../test/support/etcd/grpc-client.ts';
 import { Auth } from '../../src/etcd/gen/rpc_pb.ts';
 
 const password = 'brought along';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { turn } from '../../../test/support/turn.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { ClientConnection } from '../../src/etcd/client/client-connection.ts';
 import { withLengthPrefix } from '../../src/etcd/client/message-codec.ts';
 import { callUnary } from '../../src/etcd/client/unary-call.ts';

@@ -4,7 +4,7 @@ import { connect as connectTcp } from 'node:net';
 import { test } from 'node:test';
 import { errorTable, methodNames } from '@lockstep/client/protocol';
 import fc from 'fast-check';
-import { http, type OpenApis, openApis } from '../../../test/support/apis.ts';
+import { http, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
 import { sampleCalls } from '../support/fuzz/calls.ts';
 import { byteMutations, fuzz, fuzzRuns, joined, mutatedBytes } from '../support/fuzz/fuzz.ts';
 import { jsonMutations, mutatedJson } from '../support/fuzz/json.ts';

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { http, type OpenApis, openApis } from '../../../test/support/apis.ts';
-import { turn } from '../../../test/support/turn.ts';
+import { http, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { byteMutations, fuzz, mutatedBytes } from '../support/fuzz/fuzz.ts';
 import {
   data,

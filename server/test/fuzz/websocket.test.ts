@@ -4,7 +4,7 @@ import { connect as connectTcp } from 'node:net';
 import { describe, test } from 'node:test';
 import { jsonRefusal, limits } from '@lockstep/client/protocol';
 import fc from 'fast-check';
-import { connect, type OpenApis, openApis } from '../../../test/support/apis.ts';
+import { connect, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
 import { createTestCluster, type TestCluster } from '../../testing/index.ts';
 import { sampleCalls } from '../support/fuzz/calls.ts';
 import { byteMutations, fuzz, fuzzRuns, joined, mutatedBytes } from '../support/fuzz/fuzz.ts';

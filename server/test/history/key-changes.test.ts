@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { type ErrorCode, RequestError } from '@lockstep/client/protocol';
-import { http, type OpenApis, openApis } from '../../../test/support/apis.ts';
-import { enforcePermissions } from '../../../test/support/secured-apis.ts';
-import { TestStore } from '../../../test/support/test-store.ts';
+import { http, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
+import { enforcePermissions } from '../../../test/support/members/secured-apis.ts';
+import { TestStore } from '../../../test/support/members/test-store.ts';
 import { GatewayService } from '../../src/gateway/service.ts';
 import type { Authenticator } from '../../src/service/auth/authenticator.ts';
 import { anyone } from '../../src/service/caller.ts';

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
 import { connect, createServer, type Server } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { openApis } from '../../../test/support/apis.ts';
-import { onLinux } from '../../../test/support/on-linux.ts';
+import { openApis } from '../../../test/support/members/apis.ts';
+import { onLinux } from '../../../test/support/processes/on-linux.ts';
 import { TcpPeerNetwork } from '../../src/io/tcp-peer-network.ts';
 
 /** Lets each host name resolve to these IPv4 addresses. */

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { withLinuxPrograms } from '../../../test/support/programs.ts';
+import { withLinuxPrograms } from '../../../test/support/processes/programs.ts';
 
 const start = `
 import { standardOutput } from '@lockstep/server/process-output';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Client, Members } from '@lockstep/client';
 import { ConfigError, type Logger, type StartOptions, startMember } from '@lockstep/server';
-import { runScript } from '../../../test/support/script-process.ts';
+import { runScript } from '../../../test/support/processes/script-process.ts';
 
 function directory(t: TestContext): string {
   const made = mkdtempSync(join(tmpdir(), 'lockstep-member-'));

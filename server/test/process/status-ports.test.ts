@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openApis } from '../../../test/support/apis.ts';
 import { openIdentity, TestAuthority } from '../../../test/support/certificates.ts';
+import { openApis } from '../../../test/support/members/apis.ts';
 import { https } from '../support/tls-calls.ts';
 
 test('a status port serves metrics and health checks only', async (t) => {

@@ -8,7 +8,7 @@ import {
   savedState,
   segmentBytes,
   withMember,
-} from '../../../test/support/saved-state.ts';
+} from '../../../test/support/members/saved-state.ts';
 import { killAtEachChange } from '../support/crash-points.ts';
 
 test('the next recovery reverts an interrupted one, and changes nothing else without confirmation', async (t) => {

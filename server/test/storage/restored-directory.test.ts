@@ -8,8 +8,8 @@ import {
   savedState,
   segmentBytes,
   withMember,
-} from '../../../test/support/saved-state.ts';
-import { runScript } from '../../../test/support/script-process.ts';
+} from '../../../test/support/members/saved-state.ts';
+import { runScript } from '../../../test/support/processes/script-process.ts';
 import { killAtEachChange } from '../support/crash-points.ts';
 import { mountedOn } from '../support/mounts.ts';
 

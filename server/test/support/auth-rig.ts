@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { PermissionKind, UnaryMethodName } from '@lockstep/client/protocol';
-import { FakeCredentials } from '../../../test/support/fake-credentials.ts';
-import { TestStore } from '../../../test/support/test-store.ts';
+import { FakeCredentials } from '../../../test/support/members/fake-credentials.ts';
+import { TestStore } from '../../../test/support/members/test-store.ts';
 import { JsonApi } from '../../src/api/json/json-api.ts';
 import type { Caller } from '../../src/service/caller.ts';
 import { MemberService } from '../../src/service/member-service.ts';

@@ -7,7 +7,7 @@ import {
   type OpenApis,
   openApis,
   type WireClient,
-} from '../../../test/support/apis.ts';
+} from '../../../test/support/members/apis.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: tests read arbitrary JSON.
 export type Answer = any;

@@ -13,7 +13,7 @@ import {
   type MigrationOptions,
   type MigrationResult,
 } from '@lockstep/server/migration';
-import { TcpProxy } from '../../../test/support/tcp-proxy.ts';
+import { TcpProxy } from '../../../test/support/network/tcp-proxy.ts';
 
 /** A cluster of one member, which migrations reach through a proxy. */
 export class MigrationSide {

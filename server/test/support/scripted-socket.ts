@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream';
-import { turn } from '../../../test/support/turn.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { framesIn, preface, type ReceivedFrame } from './http2-frames.ts';
 
 /** The socket of an HTTP/2 client whose server is a test. */

@@ -1,4 +1,4 @@
-import { turn } from '../../../test/support/turn.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { SimClock, SimTime } from '../../testing/sim-time.ts';
 
 /** A clock that advances only on request, and runs all promises that are due after each step. */

@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { LockstepError, Maintenance, type TransportHandler } from '@lockstep/client';
 import { createTestCluster, type TestCluster, type TestMember } from '@lockstep/server/testing';
 import { files, read } from '../../../test/lint/sources.ts';
-import { runScript } from '../../../test/support/script-process.ts';
+import { runScript } from '../../../test/support/processes/script-process.ts';
 import { openDirectory, type Recovered } from '../../src/member/bootstrap.ts';
 import { readDataDirectory } from '../../src/storage/data-directory.ts';
 

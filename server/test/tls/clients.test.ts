@@ -11,15 +11,15 @@ import type { TLSSocket } from 'node:tls';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { Client } from '@lockstep/client';
 import { startMember } from '@lockstep/server';
-import { type OpenApis, openApis } from '../../../test/support/apis.ts';
 import {
   inDays,
   type Kept,
   openIdentity,
   TestAuthority,
 } from '../../../test/support/certificates.ts';
-import { failedAttempt } from '../../../test/support/clients.ts';
-import { setProxyVariables, startProxy } from '../../../test/support/proxy.ts';
+import { type OpenApis, openApis } from '../../../test/support/members/apis.ts';
+import { failedAttempt } from '../../../test/support/members/clients.ts';
+import { setProxyVariables, startProxy } from '../../../test/support/network/proxy.ts';
 import { RangeRequestSchema, RangeResponseSchema } from '../../src/etcd/gen/rpc_pb.ts';
 import type { TlsIdentityOptions } from '../../src/io/tls/tls-identity.ts';
 import { handshake, https, https2, plaintext } from '../support/tls-calls.ts';

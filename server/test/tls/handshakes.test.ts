@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
-import { openApis } from '../../../test/support/apis.ts';
 import { openIdentity, TestAuthority } from '../../../test/support/certificates.ts';
-import { onLinux } from '../../../test/support/on-linux.ts';
-import { turn } from '../../../test/support/turn.ts';
+import { openApis } from '../../../test/support/members/apis.ts';
+import { onLinux } from '../../../test/support/processes/on-linux.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { defaultApiLimits, openPort } from '../../src/api/connections/start-apis.ts';
 import { https } from '../support/tls-calls.ts';
 

@@ -14,7 +14,7 @@ import {
   openIdentity,
   TestAuthority,
 } from '../../../test/support/certificates.ts';
-import { freePorts } from '../../../test/support/ports.ts';
+import { freePorts } from '../../../test/support/network/ports.ts';
 import { MemberListRequestSchema, MemberListResponseSchema } from '../../src/etcd/gen/rpc_pb.ts';
 import { TcpPeerNetwork, type TcpPeerNetworkOptions } from '../../src/io/tcp-peer-network.ts';
 import type { TlsIdentityOptions } from '../../src/io/tls/tls-identity.ts';

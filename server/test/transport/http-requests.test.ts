@@ -5,8 +5,8 @@ import { connect as connectTcp } from 'node:net';
 import test from 'node:test';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
-import { connect, http, open, openApis } from '../../../test/support/apis.ts';
-import { withPrograms } from '../../../test/support/programs.ts';
+import { connect, http, open, openApis } from '../../../test/support/members/apis.ts';
+import { withPrograms } from '../../../test/support/processes/programs.ts';
 import { openPort } from '../../src/api/connections/start-apis.ts';
 
 /** As Java's HTTP client and `curl --http2` send it with each request. */

@@ -4,8 +4,8 @@ import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { http, openApis } from '../../../test/support/apis.ts';
-import { turn } from '../../../test/support/turn.ts';
+import { http, openApis } from '../../../test/support/members/apis.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { PipelinedRequests } from '../../src/api/connections/http-request.ts';
 
 const create = '{"create_request":{"key":"YQ=="}}';

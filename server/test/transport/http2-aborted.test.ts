@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { constants } from 'node:http2';
 import { test } from 'node:test';
-import { http, openApis } from '../../../test/support/apis.ts';
-import { GrpcClient } from '../../../test/support/grpc-client.ts';
-import { turn } from '../../../test/support/turn.ts';
+import { GrpcClient } from '../../../test/support/etcd/grpc-client.ts';
+import { http, openApis } from '../../../test/support/members/apis.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { KV } from '../../src/etcd/gen/rpc_pb.ts';
 import { connectFrames, data, frame, frameTypes, headers, reset } from '../support/http2-frames.ts';
 import { closeOf } from '../support/socket-close.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { constants } from 'node:http2';
 import { type TestContext, test } from 'node:test';
-import { turn } from '../../../test/support/turn.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { encodeHeaders } from '../../src/etcd/http2/header-encoder.ts';
 import type { Http2Stream } from '../../src/etcd/http2/http2-stream.ts';
 import {

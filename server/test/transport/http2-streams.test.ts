@@ -4,7 +4,7 @@ import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { connect as connectSocket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
-import { turn } from '../../../test/support/turn.ts';
+import { turn } from '../../../test/support/time/turn.ts';
 import { encodeHeaders } from '../../src/etcd/http2/header-encoder.ts';
 import type { Http2Stream } from '../../src/etcd/http2/http2-stream.ts';
 import { Http2Request } from '../../src/etcd/http2/request.ts';

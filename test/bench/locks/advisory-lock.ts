@@ -3,9 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { chownSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { freePorts } from '../../support/ports.ts';
-import { binDirectory, owner } from '../../support/postgres.ts';
-import { Program, temporaryDirectory } from '../../support/processes.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { binDirectory, owner } from '../../support/processes/postgres.ts';
+import { Program, temporaryDirectory } from '../../support/processes/processes.ts';
 
 export interface AdvisoryLock {
   /** A Node program that holds the lock, and then prints a line. */

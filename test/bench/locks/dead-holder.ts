@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
-import { builtCommand } from '../../support/built-command.ts';
-import { childrenOf, crashesOnSignals, crashSignals } from '../../support/crashes.ts';
-import { Program } from '../../support/processes.ts';
+import { builtCommand } from '../../support/processes/built-command.ts';
+import { childrenOf, crashesOnSignals, crashSignals } from '../../support/processes/crashes.ts';
+import { Program } from '../../support/processes/processes.ts';
 import type { Endpoint } from '../model.ts';
 import { startAdvisoryLock } from './advisory-lock.ts';
 

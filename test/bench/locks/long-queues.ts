@@ -1,6 +1,6 @@
 import * as client from '@lockstep/client';
 import * as locks from '@lockstep/locks';
-import { TcpProxy } from '../../support/tcp-proxy.ts';
+import { TcpProxy } from '../../support/network/tcp-proxy.ts';
 import { comparedLibraries } from '../compared-release.ts';
 import type { Cluster, LockStyle } from '../model.ts';
 import { cpuSeconds } from '../processes.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { TcpProxy } from '../../support/tcp-proxy.ts';
+import { TcpProxy } from '../../support/network/tcp-proxy.ts';
 import type { Endpoint, LockStyle, OtherLock } from '../model.ts';
 import { Contender } from './contender.ts';
 import { monotonicMs } from './order.ts';

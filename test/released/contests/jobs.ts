@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { inspectJob, runJobNow } from '@lockstep/election';
 import type { TestCluster } from '@lockstep/server/testing';
-import { startCluster } from '../../support/contenders.ts';
-import { NodeProcess } from '../../support/node-process.ts';
+import { startCluster } from '../../support/contests/contenders.ts';
+import { NodeProcess } from '../../support/contests/node-process.ts';
 import { clientOf, present, type Version } from '../../support/versions.ts';
 import { eitherWay } from './pairs.ts';
 

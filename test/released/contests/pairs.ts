@@ -1,6 +1,6 @@
 import type { TestContext } from 'node:test';
 import type { TestCluster } from '@lockstep/server/testing';
-import { type Contender, contender, startCluster } from '../../support/contenders.ts';
+import { type Contender, contender, startCluster } from '../../support/contests/contenders.ts';
 import { present, type Version } from '../../support/versions.ts';
 
 /** For tests in which the first and the second version have different roles. One of them is this version. */

@@ -1,4 +1,4 @@
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import { released } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';
 

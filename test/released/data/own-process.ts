@@ -1,4 +1,4 @@
-import { TcpProxy } from '../../support/tcp-proxy.ts';
+import { TcpProxy } from '../../support/network/tcp-proxy.ts';
 import { released } from './latest.ts';
 
 /** A client of the latest release. `crash` cuts its connection, so that its leases remain as after a crash. */

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { temporaryDirectory, until } from '../../support/processes.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { released } from './latest.ts';
 import { cachedDocuments } from './stored-values.ts';
 

@@ -1,6 +1,6 @@
 /** Writes what 1.4 added to a fleet: passed and paused canary periods, kernel changes, retests and backend reports. */
 import assert from 'node:assert/strict';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import { done, FleetWriter, noNeed, red, withUpdates } from './fleet-writer.ts';
 import { released } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';

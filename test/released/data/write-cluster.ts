@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { lockstep, temporaryDirectory } from '../../support/processes.ts';
-import { MemberProcess, planMembers, RealCluster } from '../../support/real-cluster.ts';
+import { lockstep, temporaryDirectory } from '../../support/processes/processes.ts';
+import { MemberProcess, planMembers, RealCluster } from '../../support/processes/real-cluster.ts';
 import { releasedCommand as command, released } from './latest.ts';
 import { longTtl } from './own-process.ts';
 import { lastKey, peerAddresses } from './stored-values.ts';

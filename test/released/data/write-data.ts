@@ -11,11 +11,17 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { EtcdProcess } from '../../support/etcd-process.ts';
-import { GatewayProcess } from '../../support/gateways.ts';
-import { freePorts } from '../../support/ports.ts';
-import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { MemberProcess, planMembers, RealCluster } from '../../support/real-cluster.ts';
+import { EtcdProcess } from '../../support/etcd/etcd-process.ts';
+import { GatewayProcess } from '../../support/gateways/gateways.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import {
+  http,
+  lockstep,
+  Program,
+  temporaryDirectory,
+  until,
+} from '../../support/processes/processes.ts';
+import { MemberProcess, planMembers, RealCluster } from '../../support/processes/real-cluster.ts';
 import { latestRelease } from '../releases.ts';
 import { type Answer, commandLine, documentsIn, type Expected } from './answers.ts';
 import { pack } from './archive.ts';

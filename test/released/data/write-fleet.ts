@@ -1,4 +1,4 @@
-import { atExit, until } from '../../support/processes.ts';
+import { atExit, until } from '../../support/processes/processes.ts';
 import { FleetWriter, never, noNeed, red } from './fleet-writer.ts';
 import { released } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { addGrub } from '../../../recipes/reboot-coordinator/test/support/fake-grub.ts';
 import { FakeRoot } from '../../../recipes/reboot-coordinator/test/support/fake-root.ts';
-import { atExit, lockstep } from '../../support/processes.ts';
+import { atExit, lockstep } from '../../support/processes/processes.ts';
 import { releasedCheckout } from '../checkout.ts';
 import { latestRelease } from '../releases.ts';
 import { releasedCommand as command, released } from './latest.ts';

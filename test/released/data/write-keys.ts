@@ -1,4 +1,4 @@
-import { http } from '../../support/processes.ts';
+import { http } from '../../support/processes/processes.ts';
 import type { OnceCall } from './answers.ts';
 import { released } from './latest.ts';
 import { longTtl } from './own-process.ts';

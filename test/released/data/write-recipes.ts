@@ -1,4 +1,4 @@
-import { lockstep, until } from '../../support/processes.ts';
+import { lockstep, until } from '../../support/processes/processes.ts';
 import { releasedCommand as command, released } from './latest.ts';
 import { longTtl, type OwnProcesses } from './own-process.ts';
 import { resizedLimits, retriedJob } from './stored-values.ts';

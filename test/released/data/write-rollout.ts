@@ -2,7 +2,7 @@
  * Writes what 1.1 added to a fleet: a group reboot request, an unconfirmed limit, recheck results
  * and alerts.
  */
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import { type FleetWriter, noNeed, red } from './fleet-writer.ts';
 import { rolloutHosts } from './stored-values.ts';
 

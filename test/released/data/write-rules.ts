@@ -1,6 +1,6 @@
 /** Writes the records of rules that delay or refuse reboots, and of hosts that were lost, cloned or removed. */
 import assert from 'node:assert/strict';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import { type FleetWriter, never, noNeed, red } from './fleet-writer.ts';
 
 const dayMs = 24 * 3_600_000;

@@ -1,6 +1,6 @@
 /** Writes what 1.5 added to a fleet: runs in each phase, the webhook filter, and an open alert. */
 import assert from 'node:assert/strict';
-import { atExit, until } from '../../support/processes.ts';
+import { atExit, until } from '../../support/processes/processes.ts';
 import { FleetWriter, noNeed, red } from './fleet-writer.ts';
 import { released } from './latest.ts';
 import { longTtl, type OwnProcesses } from './own-process.ts';

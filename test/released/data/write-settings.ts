@@ -1,7 +1,7 @@
 /** Writes what people who change settings leave: imported documents, a schema, changes with authors, and erased values. */
 import assert from 'node:assert/strict';
-import { write } from '../../support/installed-package.ts';
-import { lockstep, temporaryDirectory, until } from '../../support/processes.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { lockstep, temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { releasedCommand as command, released } from './latest.ts';
 import { documents, erased, nestedDocument, typedDocuments, users } from './stored-values.ts';
 

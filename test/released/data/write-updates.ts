@@ -1,6 +1,6 @@
 /** Writes what 1.2 has added to a fleet: installations, trial boots, stops with their failures, doubts and webhooks. */
 import assert from 'node:assert/strict';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import { done, FleetWriter, never, noNeed, red, withUpdates } from './fleet-writer.ts';
 import { released } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';

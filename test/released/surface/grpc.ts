@@ -1,7 +1,7 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { ServerReflection } from '../../../server/src/etcd/gen/reflection-v1_pb.ts';
-import { GrpcClient } from '../../support/grpc-client.ts';
+import { GrpcClient } from '../../support/etcd/grpc-client.ts';
 
 /** Lists the gRPC methods that the reflection service of a member describes. */
 export async function grpcFacts(address: string): Promise<string[]> {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shippedSources } from '../../lint/sources.ts';
 // The exports are read from the build.
-import '../../support/built-command.ts';
+import '../../support/processes/built-command.ts';
 import { isInnerName, readDeclarations } from './declarations.ts';
 import { isPromised } from './exports.ts';
 import { publicEntries } from './packages.ts';

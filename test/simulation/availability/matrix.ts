@@ -3,7 +3,7 @@
  * every route.
  */
 import { present } from '../../support/versions.ts';
-import type { Matrix } from '../run-matrix.ts';
+import type { Matrix } from '../runner/run-matrix.ts';
 import { type Fault, type FaultName, faults } from './faults.ts';
 import { browserLibraries, type Libraries } from './libraries.ts';
 import { isReady } from './proxy.ts';

@@ -1,5 +1,5 @@
 import type { TokenClaims, Tokens } from '../../../server/src/io-interfaces.ts';
-import { FakeCredentials } from '../../support/fake-credentials.ts';
+import { FakeCredentials } from '../../support/members/fake-credentials.ts';
 
 interface Issued {
   readonly claims: TokenClaims;

@@ -1,6 +1,6 @@
 import { type Client, LockstepError, Session } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
-import { ExclusionMonitor, type Occupation } from '../../support/exclusion-monitor.ts';
+import { ExclusionMonitor, type Occupation } from '../../support/contests/exclusion-monitor.ts';
 import type { EtcdWorld } from './etcd-world.ts';
 import type { Histories } from './histories.ts';
 

@@ -2,7 +2,7 @@
  * Runs tests of the client and the recipes again, with a gateway in front of each member of their
  * simulated clusters. To run other files in this way:
  *
- *   node --conditions=lockstep-source --import tsx --import ./test/support/through-gateways.js --test FILE...
+ *   node --conditions=lockstep-source --import tsx --import ./test/support/gateways/through-gateways.js --test FILE...
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -16,7 +16,7 @@ import { sourceFlags } from '../../loader/flags.ts';
 import { Queue } from '../../runner/queue.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const hook = fileURLToPath(new URL('../../support/through-gateways.js', import.meta.url));
+const hook = fileURLToPath(new URL('../../support/gateways/through-gateways.js', import.meta.url));
 const entry = fileURLToPath(new URL('../../runner/entry.ts', import.meta.url));
 
 /** Tests of behavior that differs behind a gateway, and why. */

@@ -1,7 +1,7 @@
 /** A quick selection from the matrix. `npm run sim -- --overload` runs all of it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as gateways from '../../support/gateway-clusters.ts';
+import * as gateways from '../../support/gateways/gateway-clusters.ts';
 import { cells, nameOf, overload, runCell, startSlowCluster } from './matrix.ts';
 
 const hotMutex = { kind: 'mutex', method: 'run', taskMs: 1, burst: 1 };

@@ -1,6 +1,6 @@
 /** Overloads a lock, and requires progress during the overload and recovery after it. */
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import type { Matrix } from '../run-matrix.ts';
+import type { Matrix } from '../runner/run-matrix.ts';
 import { type Load, OpenLoop, type Request } from './open-loop.ts';
 import { kinds, methods } from './workloads.ts';
 

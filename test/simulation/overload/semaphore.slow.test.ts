@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as gateways from '../../support/gateway-clusters.ts';
+import * as gateways from '../../support/gateways/gateway-clusters.ts';
 import { startSlowCluster } from './matrix.ts';
 import { utilization } from './utilization.ts';
 

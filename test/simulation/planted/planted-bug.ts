@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { WorldName } from '../sim-options.ts';
+import type { WorldName } from '../runner/sim-options.ts';
 
 export interface Edit {
   readonly file: string;

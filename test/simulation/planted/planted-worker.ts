@@ -1,5 +1,5 @@
 /** The simulator's worker in a process with a planted bug. */
-import '../worker.ts';
+import '../runner/worker.ts';
 import { findBug } from './all-bugs.ts';
 import { patchedModules } from './planted-bug.ts';
 

@@ -1,7 +1,7 @@
 import { planOf } from '../plan.ts';
-import { ruleOf } from '../rule.ts';
-import { OptionError } from '../sim-options.ts';
-import { SimWorker } from '../sim-worker.ts';
+import { ruleOf } from '../runner/rule.ts';
+import { OptionError } from '../runner/sim-options.ts';
+import { SimWorker } from '../runner/sim-worker.ts';
 import { allBugs, findBug } from './all-bugs.ts';
 import { PatchError, type PlantedBug, patchedModules } from './planted-bug.ts';
 

@@ -8,8 +8,8 @@ import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
-import { projectWithPacked, run } from '../../support/installed-package.ts';
-import { withPrograms } from '../../support/programs.ts';
+import { projectWithPacked, run } from '../../support/processes/installed-package.ts';
+import { withPrograms } from '../../support/processes/programs.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const client = join(root, 'client');

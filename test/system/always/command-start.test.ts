@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { startMember } from '@lockstep/server';
 import { ChunkLoader } from '../../../packaging/chunk-loader.js';
-import { builtCommand } from '../../support/built-command.ts';
-import { run, write } from '../../support/installed-package.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { builtCommand } from '../../support/processes/built-command.ts';
+import { run, write } from '../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 
 /** Reports whether V8 accepted the cache of each chunk, and which other modules were loaded. */
 const recorder = `

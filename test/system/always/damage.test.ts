@@ -9,8 +9,8 @@ import {
   scanSegment,
   segmentHeaderBytes,
 } from '../../../server/src/storage/wal/segment.ts';
-import { diskDirectory, until } from '../../support/processes.ts';
-import { MemberProcess, planMembers } from '../../support/real-cluster.ts';
+import { diskDirectory, until } from '../../support/processes/processes.ts';
+import { MemberProcess, planMembers } from '../../support/processes/real-cluster.ts';
 
 const smallest = ['--wal-segment-bytes', '65536', '--snapshot-bytes-min', '65536'];
 const keys = 200;

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import { freePortRun } from '../../support/ports.ts';
-import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { lockstep, Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 describe('the four uses, with one member', { concurrency: 2 }, () => {
   let member: Program;

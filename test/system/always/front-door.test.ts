@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
-import { run } from '../../support/installed-package.ts';
+import { run } from '../../support/processes/installed-package.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const entries = ['client', 'locks', 'election', 'redis'].map((name) => `lockstep/${name}`);

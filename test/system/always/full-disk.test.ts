@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { Client, LockstepError, Maintenance } from '@lockstep/client';
-import { lockstep, until } from '../../support/processes.ts';
-import { withLinuxPrograms } from '../../support/programs.ts';
+import { lockstep, until } from '../../support/processes/processes.ts';
+import { withLinuxPrograms } from '../../support/processes/programs.ts';
 import {
   MemberProcess,
   planMembers,
   serveArguments,
   smallFiles,
-} from '../../support/real-cluster.ts';
+} from '../../support/processes/real-cluster.ts';
 import { smallDisk } from '../support/small-disk.ts';
 
 const value = 'v'.repeat(4 * 1024);

@@ -16,9 +16,9 @@ import {
 } from '../../../packaging/contained-node.js';
 import { mendLinks } from '../../../packaging/manual.js';
 import { repositoryUrl } from '../../../packaging/repository.js';
-import { run, write } from '../../support/installed-package.ts';
-import { onLinux } from '../../support/on-linux.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { run, write } from '../../support/processes/installed-package.ts';
+import { onLinux } from '../../support/processes/on-linux.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 
 const repository = 'https://git.example/team/lockstep';
 const linuxOnly = onLinux('the Linux packages');

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
-import { run, write } from '../../support/installed-package.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
-import { withLinuxPrograms, withPrograms } from '../../support/programs.ts';
+import { run, write } from '../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { withLinuxPrograms, withPrograms } from '../../support/processes/programs.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

@@ -5,9 +5,15 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { limits } from '@lockstep/client/protocol';
-import { freePortRun } from '../../support/ports.ts';
-import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { withPrograms } from '../../support/programs.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import {
+  http,
+  lockstep,
+  Program,
+  temporaryDirectory,
+  until,
+} from '../../support/processes/processes.ts';
+import { withPrograms } from '../../support/processes/programs.ts';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 

@@ -1,9 +1,14 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Network } from '../../support/network.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
-import { behind, type MemberPlan, planMembers, RealCluster } from '../../support/real-cluster.ts';
-import type { Server } from '../../support/server.ts';
+import { Network } from '../../support/network/network.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
+import {
+  behind,
+  type MemberPlan,
+  planMembers,
+  RealCluster,
+} from '../../support/processes/real-cluster.ts';
+import type { Server } from '../../support/processes/server.ts';
 import type { Fault } from '../faults/fault.ts';
 import { type SmallDisk, smallDisk } from '../support/small-disk.ts';
 import type { Tools } from './tools.ts';

@@ -1,6 +1,6 @@
 import { cpSync, lstatSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import type { Recording } from '../faults/history-file.ts';
 import { Load } from '../faults/load.ts';
 import { ChaosCluster } from './chaos-cluster.ts';

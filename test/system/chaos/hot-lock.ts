@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, LockstepError, op } from '@lockstep/client';
 import { type Lock, Mutex } from '@lockstep/locks';
 import { Random } from '../../../server/src/core/base/random.ts';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import { startingAt } from '../faults/calls.ts';
 import { longestGapMs } from '../faults/load.ts';
 import type { ChaosOptions } from './chaos.ts';

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { until } from '../../support/processes.ts';
-import type { Server } from '../../support/server.ts';
+import { until } from '../../support/processes/processes.ts';
+import type { Server } from '../../support/processes/server.ts';
 import type { ChaosFault } from './chaos-cluster.ts';
 
 const attachWithinMs = 5_000;

@@ -3,8 +3,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { sourceFlags } from '../../loader/flags.ts';
-import { write } from '../../support/installed-package.ts';
-import { Program, temporaryDirectory } from '../../support/processes.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { Program, temporaryDirectory } from '../../support/processes/processes.ts';
 
 const script = `
   import { writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
 import { Client, LockstepError, Maintenance, Members } from '@lockstep/client';
-import type { Server } from '../../support/server.ts';
+import type { Server } from '../../support/processes/server.ts';
 import { kill, leaderAmong, pause } from '../faults/fault.ts';
 import type { ChaosFault } from './chaos-cluster.ts';
 

@@ -2,8 +2,14 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { freePortRun } from '../../support/ports.ts';
-import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import {
+  http,
+  lockstep,
+  Program,
+  temporaryDirectory,
+  until,
+} from '../../support/processes/processes.ts';
 
 /** Members start faster with small log segments. They inherit this environment. */
 const variables = { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' };

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client, type MemberInfo, Members } from '@lockstep/client';
 import { type Logger, type StartOptions, startMember } from '@lockstep/server';
-import { useDnsServer } from '../../support/dns-server.ts';
-import { freePorts } from '../../support/ports.ts';
-import { temporaryDirectory, until } from '../../support/processes.ts';
+import { useDnsServer } from '../../support/network/dns-server.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 const record = '_etcd-server._tcp.example.com';
 

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { appendFileSync, readFileSync, rmSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { lockstep } from '../../support/command.ts';
-import { write } from '../../support/installed-package.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 import {
   add,

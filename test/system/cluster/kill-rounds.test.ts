@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startCluster } from '../../support/real-cluster.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { inject, kill, untilClientsGoOn } from '../faults/fault.ts';
 import { startLoad } from '../faults/load.ts';
 

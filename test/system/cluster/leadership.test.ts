@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type HttpAnswer, http, until } from '../../support/processes.ts';
-import { type RealCluster, smallFiles, startCluster } from '../../support/real-cluster.ts';
+import { type HttpAnswer, http, until } from '../../support/processes/processes.ts';
+import {
+  type RealCluster,
+  smallFiles,
+  startCluster,
+} from '../../support/processes/real-cluster.ts';
 import { inject, pause, restart } from '../faults/fault.ts';
 import { type Load, startLoad } from '../faults/load.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Client, Maintenance } from '@lockstep/client';
-import { until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 const flags = ['--hash-check-ms', '1000'];
 

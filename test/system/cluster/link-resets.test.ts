@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
-import { startBehindNetwork } from '../../support/real-cluster.ts';
+import { startBehindNetwork } from '../../support/processes/real-cluster.ts';
 
 /** For a run of minutes, use `node --test`, because `npm test` would stop this file earlier. */
 const seconds = Number(process.env.LOCKSTEP_RESET_SECONDS ?? 5);

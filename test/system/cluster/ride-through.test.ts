@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client, LiveCache, Session } from '@lockstep/client';
-import { startBehindNetwork } from '../../support/real-cluster.ts';
+import { startBehindNetwork } from '../../support/processes/real-cluster.ts';
 import { pairOf } from '../faults/calls.ts';
 import { cutOff, inject, kill, pause } from '../faults/fault.ts';
 import { startLoad } from '../faults/load.ts';

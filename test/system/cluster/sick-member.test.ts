@@ -5,15 +5,21 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { Client, LiveCache, Maintenance, op } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
-import { gatewaysTo } from '../../support/gateways.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { gatewaysTo } from '../../support/gateways/gateways.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import {
+  http,
+  lockstep,
+  Program,
+  temporaryDirectory,
+  until,
+} from '../../support/processes/processes.ts';
 import {
   type MemberProcess,
   type RealCluster,
   startBehindNetwork,
   startCluster,
-} from '../../support/real-cluster.ts';
+} from '../../support/processes/real-cluster.ts';
 import { noProxies, startHaproxy } from '../support/reverse-proxies.ts';
 
 const noStrace = spawnSync('strace', ['true']).status !== 0 && 'needs a working strace';

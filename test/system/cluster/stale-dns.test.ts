@@ -9,8 +9,8 @@ import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
 import { TestAuthority } from '../../support/certificates.ts';
-import { onLinux } from '../../support/on-linux.ts';
-import { MemberProcess, planMembers, RealCluster } from '../../support/real-cluster.ts';
+import { onLinux } from '../../support/processes/on-linux.ts';
+import { MemberProcess, planMembers, RealCluster } from '../../support/processes/real-cluster.ts';
 
 const ips: Record<string, string> = {
   'a.test': '127.0.0.2',

@@ -24,9 +24,9 @@ import { parseMemberAddress } from '../../../cli/src/setup/member-address.ts';
 import { namesOf, servedCertificate } from '../../../cli/src/setup/member-certificate.ts';
 import { agentUnit, memberUnit } from '../../../cli/src/setup/systemd-host.ts';
 import { lockstep } from '../../support/command.ts';
-import { write } from '../../support/installed-package.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { until } from '../../support/processes/processes.ts';
 import {
   add,
   asRoot,

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { builtCommand } from '../../support/built-command.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { builtCommand } from '../../support/processes/built-command.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { Folders } from './folders.ts';
 
 test('an import does its work and keeps its exit code when the reader of its output is gone', async (t) => {

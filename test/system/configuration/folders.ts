@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '@lockstep/client';
 import { lockstep, type Outcome } from '../../support/command.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 
 /** Runs commands at a store. Each case has a prefix of its own. */
 export class Folders {

@@ -4,7 +4,7 @@ import { op } from '@lockstep/client';
 import { limits } from '@lockstep/client/protocol';
 import { commandOf } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
-import { planMembers, RealCluster } from '../../support/real-cluster.ts';
+import { planMembers, RealCluster } from '../../support/processes/real-cluster.ts';
 import { Folders } from './folders.ts';
 
 const documentOf = (count: number, value: string): Record<string, string> =>

@@ -6,9 +6,9 @@ import { describe, test } from 'node:test';
 import { Auth, Client, LiveDocument } from '@lockstep/client';
 import { readVisibleShape } from '@lockstep/client/internal';
 import { lockstep } from '../../support/command.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { MemberWithCli } from '../../support/member-with-cli.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import { MemberWithCli } from '../../support/members/member-with-cli.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { warningsOf } from '../../support/warnings.ts';
 
 async function withUsers(t, endpoints) {

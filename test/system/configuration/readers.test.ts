@@ -14,7 +14,7 @@ import { historyOf, systemClock } from '@lockstep/client/internal';
 import { startMember } from '@lockstep/server';
 import fc from 'fast-check';
 import { lockstep, startLockstep } from '../../support/command.ts';
-import { freePorts } from '../../support/ports.ts';
+import { freePorts } from '../../support/network/ports.ts';
 import { warningsOf } from '../../support/warnings.ts';
 
 const speed = 25;

@@ -11,9 +11,9 @@ import { Auth, Client, LiveDocument } from '@lockstep/client';
 import { documentOf, readVisibleShape } from '@lockstep/client/internal';
 import fc from 'fast-check';
 import { lockstep, type Outcome } from '../../support/command.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import {
   commandOf,
   isTree,

@@ -3,10 +3,10 @@ import type { ChildProcess } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { builtCommand, ended, spawnLockstep } from '../../support/built-command.ts';
 import { lockstep } from '../../support/command.ts';
-import { FakeMember } from '../../support/fake-member.ts';
-import { temporaryDirectory, until } from '../../support/processes.ts';
+import { FakeMember } from '../../support/members/fake-member.ts';
+import { builtCommand, ended, spawnLockstep } from '../../support/processes/built-command.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 interface Hooked {
   readonly process: ChildProcess;

@@ -5,8 +5,8 @@ import { inspectJob, PeriodicJob, runJobNow } from '@lockstep/election';
 import { inspectMutex } from '@lockstep/locks';
 import { FleetKeys, Operator } from '@lockstep/reboot-coordinator';
 import type { Page } from 'playwright-core';
-import { noBrowser } from '../../support/browser.ts';
-import { until } from '../../support/processes.ts';
+import { noBrowser } from '../../support/processes/browser.ts';
+import { until } from '../../support/processes/processes.ts';
 import { button, ConsoleSuite, confirm, logIn, shows } from '../support/console-page.ts';
 import {
   stageFailingJob,

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Client, op } from '@lockstep/client';
 import type { Page } from 'playwright-core';
-import { noBrowser } from '../../support/browser.ts';
-import { noEtcd } from '../../support/etcd-process.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { lockstep, temporaryDirectory, until } from '../../support/processes.ts';
+import { noEtcd } from '../../support/etcd/etcd-process.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import { noBrowser } from '../../support/processes/browser.ts';
+import { lockstep, temporaryDirectory, until } from '../../support/processes/processes.ts';
 import {
   button,
   ConsoleSuite,

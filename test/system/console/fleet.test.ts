@@ -3,7 +3,7 @@ import { beforeEach, describe, test } from 'node:test';
 import { type Client, op } from '@lockstep/client';
 import { FleetKeys, type HostRecord } from '@lockstep/reboot-coordinator/policy';
 import type { Page } from 'playwright-core';
-import { noBrowser } from '../../support/browser.ts';
+import { noBrowser } from '../../support/processes/browser.ts';
 import { ConsoleSuite } from '../support/console-page.ts';
 
 describe('the fleet in the console', { skip: noBrowser }, () => {

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { op, Session } from '@lockstep/client';
 import { Mutex, Semaphore } from '@lockstep/locks';
 import type { Page } from 'playwright-core';
-import { noBrowser } from '../../support/browser.ts';
+import { noBrowser } from '../../support/processes/browser.ts';
 import {
   button,
   ConsoleSuite,

@@ -4,7 +4,7 @@ import { type Client, Session } from '@lockstep/client';
 import { Election, PeriodicJob } from '@lockstep/election';
 import { Mutex, resizeSemaphore, Semaphore } from '@lockstep/locks';
 import type { Locator, Page } from 'playwright-core';
-import { noBrowser } from '../../support/browser.ts';
+import { noBrowser } from '../../support/processes/browser.ts';
 import { button, ConsoleSuite, confirm, shows } from '../support/console-page.ts';
 
 describe('the locks and leases in the console', { skip: noBrowser }, () => {

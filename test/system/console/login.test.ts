@@ -3,7 +3,7 @@ import { after, before, describe, type TestContext, test } from 'node:test';
 import { Auth, Client, Session } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import type { Page } from 'playwright-core';
-import { noBrowser } from '../../support/browser.ts';
+import { noBrowser } from '../../support/processes/browser.ts';
 import {
   button,
   ConsoleSuite,

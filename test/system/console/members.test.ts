@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Client, Maintenance, Members } from '@lockstep/client';
-import { noBrowser } from '../../support/browser.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { lockstep, temporaryDirectory, until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
-import { Server } from '../../support/server.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { noBrowser } from '../../support/processes/browser.ts';
+import { lockstep, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
+import { Server } from '../../support/processes/server.ts';
 import { button, ConsoleSuite, replaceText, row, shows } from '../support/console-page.ts';
 
 describe('the members in the console', { skip: noBrowser }, () => {

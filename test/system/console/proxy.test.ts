@@ -3,9 +3,9 @@ import { describe, type TestContext, test } from 'node:test';
 import { Client } from '@lockstep/client';
 import { codeBlocks } from '../../lint/documents.ts';
 import { files, read } from '../../lint/sources.ts';
-import { noBrowser } from '../../support/browser.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { smallFiles, startCluster } from '../../support/real-cluster.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { noBrowser } from '../../support/processes/browser.ts';
+import { smallFiles, startCluster } from '../../support/processes/real-cluster.ts';
 import { button, ConsoleSuite, replaceText, shows } from '../support/console-page.ts';
 import { noProxies, startNginx } from '../support/reverse-proxies.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { op } from '@lockstep/client';
-import { noBrowser } from '../../support/browser.ts';
+import { noBrowser } from '../../support/processes/browser.ts';
 import { ConsoleSuite, confirm, shows } from '../support/console-page.ts';
 
 describe('undo in the console', { skip: noBrowser }, () => {

@@ -3,14 +3,14 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { TestAuthority } from '../../support/certificates.ts';
-import { freePorts } from '../../support/ports.ts';
-import { lockstep, Program, temporaryDirectory } from '../../support/processes.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { lockstep, Program, temporaryDirectory } from '../../support/processes/processes.ts';
 import {
   type MemberPlan,
   MemberProcess,
   planMembers,
   serveArguments,
-} from '../../support/real-cluster.ts';
+} from '../../support/processes/real-cluster.ts';
 
 /** Runs a command that must exit with code 1. Returns its error output. */
 async function refusal(args: readonly string[]): Promise<string> {

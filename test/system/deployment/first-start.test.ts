@@ -4,9 +4,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { run } from '../../support/installed-package.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { temporaryDirectory, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { run } from '../../support/processes/installed-package.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { parseServers } from '../../../recipes/reboot-coordinator/src/node/balancer/stats-page.ts';
 import { HaproxyModel } from '../../../recipes/reboot-coordinator/test/support/backends/haproxy-model.ts';
-import { freePorts } from '../../support/ports.ts';
+import { freePorts } from '../../support/network/ports.ts';
 import { noProxies, startHaproxy } from '../support/reverse-proxies.ts';
 
 const host = '127.0.0.1';

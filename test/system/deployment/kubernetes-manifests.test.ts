@@ -7,8 +7,8 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parseAllDocuments } from 'yaml';
 import { FakeKubernetes } from '../../../recipes/reboot-coordinator/test/support/fake-kubernetes.ts';
-import { run, write } from '../../support/installed-package.ts';
-import { lockstep, temporaryDirectory } from '../../support/processes.ts';
+import { run, write } from '../../support/processes/installed-package.ts';
+import { lockstep, temporaryDirectory } from '../../support/processes/processes.ts';
 
 const noKubectl =
   spawnSync('kubectl', ['help']).error === undefined

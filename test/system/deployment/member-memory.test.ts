@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { builtCommand, ended } from '../../support/built-command.ts';
+import { builtCommand, ended } from '../../support/processes/built-command.ts';
 
 interface Report {
   readonly semiSpaceMiB: number;

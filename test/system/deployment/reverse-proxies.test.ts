@@ -7,11 +7,15 @@ import { type TestContext, test } from 'node:test';
 import { Client } from '@lockstep/client';
 import { codeBlocks } from '../../lint/documents.ts';
 import { read } from '../../lint/sources.ts';
-import { noBrowser, openBrowser } from '../../support/browser.ts';
 import { TestAuthority } from '../../support/certificates.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { http, temporaryDirectory, until } from '../../support/processes.ts';
-import { type RealCluster, startBehindNetwork, startCluster } from '../../support/real-cluster.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { noBrowser, openBrowser } from '../../support/processes/browser.ts';
+import { http, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import {
+  type RealCluster,
+  startBehindNetwork,
+  startCluster,
+} from '../../support/processes/real-cluster.ts';
 import { noProxies, startHaproxy, startNginx } from '../support/reverse-proxies.ts';
 
 /** Returns the configuration in the page, with the ports of the test. */

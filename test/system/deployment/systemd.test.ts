@@ -9,8 +9,8 @@ import { after, before, describe, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { handshake } from '../../../server/test/support/tls-calls.ts';
 import { TestAuthority } from '../../support/certificates.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { atExit, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { atExit, Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 const python = '/usr/bin/python3';
 const missing = [python, '/usr/bin/perl'].find((program) => !existsSync(program));
@@ -23,7 +23,9 @@ class FakeSystemd {
   #output = '';
 
   constructor() {
-    const script = fileURLToPath(new URL('../../support/notify-socket.py', import.meta.url));
+    const script = fileURLToPath(
+      new URL('../../support/processes/notify-socket.py', import.meta.url),
+    );
     this.#child = spawn(python, [script, this.path], { stdio: ['ignore', 'pipe', 'inherit'] });
     this.#child.stdout?.setEncoding('utf8').on('data', (text: string) => {
       this.#output += text;

@@ -9,9 +9,9 @@ import {
   KV,
   Maintenance,
 } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { GrpcClient } from '../../support/grpc-client.ts';
-import { until } from '../../support/processes.ts';
-import { planMembers, RealCluster, smallFiles } from '../../support/real-cluster.ts';
+import { GrpcClient } from '../../support/etcd/grpc-client.ts';
+import { until } from '../../support/processes/processes.ts';
+import { planMembers, RealCluster, smallFiles } from '../../support/processes/real-cluster.ts';
 
 const key = Buffer.from('a');
 

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { KV, Maintenance, Watch } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
-import { freePorts } from '../../support/ports.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { EtcdProcess, noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { noProxies, startNginx } from '../support/reverse-proxies.ts';
 
 async function startEtcd(t: TestContext): Promise<string> {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { noEtcd as skip } from '../../support/etcd-process.ts';
-import { GrpcClient } from '../../support/grpc-client.ts';
+import { noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { GrpcClient } from '../../support/etcd/grpc-client.ts';
 import { AllowList } from './comparison/allowed.ts';
 import { Reach } from './comparison/reach.ts';
 import { report } from './comparison/report.ts';

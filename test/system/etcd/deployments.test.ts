@@ -3,13 +3,13 @@ import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
 import { TestAuthority } from '../../support/certificates.ts';
-import { freePorts } from '../../support/ports.ts';
+import { freePorts } from '../../support/network/ports.ts';
 import {
   lockstep,
   Program,
   type ProgramOptions,
   temporaryDirectory,
-} from '../../support/processes.ts';
+} from '../../support/processes/processes.ts';
 
 /** The settings that a common way to run etcd passes to it. */
 interface Deployment {

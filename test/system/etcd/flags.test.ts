@@ -3,16 +3,16 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { builtCommand } from '../../support/built-command.ts';
 import { TestAuthority } from '../../support/certificates.ts';
-import { freePorts } from '../../support/ports.ts';
-import { lockstep, Program, temporaryDirectory } from '../../support/processes.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { builtCommand } from '../../support/processes/built-command.ts';
+import { lockstep, Program, temporaryDirectory } from '../../support/processes/processes.ts';
 import {
   type MemberPlan,
   planMembers,
   serveArguments,
   smallFiles,
-} from '../../support/real-cluster.ts';
+} from '../../support/processes/real-cluster.ts';
 
 test("lockstep serve accepts etcd's flags and variables, and refuses etcd's data directory", async (t) => {
   const [plan] = await planMembers(1);

@@ -10,9 +10,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
-import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
-import { http, temporaryDirectory } from '../../support/processes.ts';
-import { MemberProcess, planMembers } from '../../support/real-cluster.ts';
+import { EtcdProcess, noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { http, temporaryDirectory } from '../../support/processes/processes.ts';
+import { MemberProcess, planMembers } from '../../support/processes/real-cluster.ts';
 
 type Json = null | boolean | number | string | Json[] | { [name: string]: Json };
 

@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { Deployment } from '../../support/deployment.ts';
-import { noEtcd } from '../../support/etcd-process.ts';
-import { freePorts } from '../../support/ports.ts';
-import { lockstep, Program, temporaryDirectory } from '../../support/processes.ts';
+import { noEtcd } from '../../support/etcd/etcd-process.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import type { Deployment } from '../../support/processes/deployment.ts';
+import { lockstep, Program, temporaryDirectory } from '../../support/processes/processes.ts';
 import { serveEtcd, serveLockstep } from './clients/served.ts';
 
 /** Debian's interpreter, which finds Debian's packages. PATH may name another interpreter. */

@@ -8,9 +8,9 @@ import { describe, type TestContext, test } from 'node:test';
 import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { Permission_Type } from '../../../server/src/etcd/gen/auth_pb.ts';
 import { Auth, KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { EtcdProcess } from '../../support/etcd-process.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
-import { planMembers, startCluster } from '../../support/real-cluster.ts';
+import { EtcdProcess } from '../../support/etcd/etcd-process.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { planMembers, startCluster } from '../../support/processes/real-cluster.ts';
 import { offline, saved, serveRestored } from '../support/backups.ts';
 
 const isMissing = [

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { Client, KeyHistory } from '@lockstep/client';
 import { inspectJob } from '@lockstep/election';
 import { inspectMutex } from '@lockstep/locks';
-import { temporaryDirectory, until } from '../../support/processes.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 const program = fileURLToPath(
   new URL('../../../examples/fleet-demo/dist/tour.js', import.meta.url),

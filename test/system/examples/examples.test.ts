@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { noRedis, RedisProcess } from '../../../recipes/redis/test/support/redis-process.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 const folder = fileURLToPath(new URL('../../../examples', import.meta.url));
 const run = promisify(execFile);

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { startCluster } from '../../support/real-cluster.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { Service, stop } from './replicas.ts';
 
 const pathOf = (path) => fileURLToPath(new URL(`../../../${path}`, import.meta.url));

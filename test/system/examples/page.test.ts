@@ -5,8 +5,8 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
-import { noBrowser, openBrowser, record } from '../../support/browser.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { noBrowser, openBrowser, record } from '../../support/processes/browser.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 const server = fileURLToPath(new URL('../../../examples/05-browser/serve.js', import.meta.url));
 

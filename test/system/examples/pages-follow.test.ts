@@ -8,10 +8,10 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { codeBlocks } from '../../lint/documents.ts';
 import { read } from '../../lint/sources.ts';
-import { noBrowser, openBrowser } from '../../support/browser.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { http, lockstep, temporaryDirectory, until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { noBrowser, openBrowser } from '../../support/processes/browser.ts';
+import { http, lockstep, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { offline, serveRestored } from '../support/backups.ts';
 import { noProxies, startNginx } from '../support/reverse-proxies.ts';
 

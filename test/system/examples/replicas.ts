@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { temporaryDirectory, until } from '../../support/processes.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 /** Replicas of the service append to one file, so that it has the order of their writes. */
 export class Service {

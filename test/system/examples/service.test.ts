@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { Agent, request } from 'node:http';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { http } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { http } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { Service, stop } from './replicas.ts';
 
 const service = fileURLToPath(new URL('../../../examples/14-service/service.js', import.meta.url));

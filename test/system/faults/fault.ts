@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../../server/src/core/base/random.ts';
-import type { Deployment } from '../../support/deployment.ts';
-import type { Network } from '../../support/network.ts';
-import { statusOf } from '../../support/processes.ts';
-import type { Server } from '../../support/server.ts';
+import type { Network } from '../../support/network/network.ts';
+import type { Deployment } from '../../support/processes/deployment.ts';
+import { statusOf } from '../../support/processes/processes.ts';
+import type { Server } from '../../support/processes/server.ts';
 
 /** Servers and their clients. */
 export interface Scene<Servers extends Deployment = Deployment> {

@@ -1,10 +1,10 @@
 import { Client, Maintenance } from '@lockstep/client';
 import type { Pair } from '../../support/checkers/history.ts';
 import { isWithin } from '../../support/checkers/model.ts';
-import type { Deployment } from '../../support/deployment.ts';
-import { EtcdProcess } from '../../support/etcd-process.ts';
-import { until } from '../../support/processes.ts';
-import type { Server } from '../../support/server.ts';
+import { EtcdProcess } from '../../support/etcd/etcd-process.ts';
+import type { Deployment } from '../../support/processes/deployment.ts';
+import { until } from '../../support/processes/processes.ts';
+import type { Server } from '../../support/processes/server.ts';
 import { EtcdReader } from '../support/etcd-reader.ts';
 import { pairOf } from './calls.ts';
 import { everything } from './request-generator.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { encodeFrame, type HandshakeInfo } from '../../../server/src/member/peers/frame.ts';
-import { type Callers, Network } from '../../support/network.ts';
+import { type Callers, Network } from '../../support/network/network.ts';
 
 test('link faults add up in each direction until they are reverted', () => {
   const network = new Network();

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import * as present from '@lockstep/client';
-import { noEtcd } from '../../support/etcd-process.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { noEtcd } from '../../support/etcd/etcd-process.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import type { Library } from './calls.ts';
 import { checkRecording } from './check-recording.ts';
 import { startLoad } from './load.ts';

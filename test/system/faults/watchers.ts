@@ -8,8 +8,8 @@ import type {
   WatcherRecord,
   WatchSession,
 } from '../../support/checkers/history.ts';
-import type { Deployment } from '../../support/deployment.ts';
-import { until } from '../../support/processes.ts';
+import type { Deployment } from '../../support/processes/deployment.ts';
+import { until } from '../../support/processes/processes.ts';
 import { type Library, pairOf, startingAt } from './calls.ts';
 import { everything } from './request-generator.ts';
 

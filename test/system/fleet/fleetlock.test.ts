@@ -7,9 +7,15 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { closeOf } from '../../../server/test/support/socket-close.ts';
-import { freePorts } from '../../support/ports.ts';
-import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { MemberProcess, planMembers } from '../../support/real-cluster.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import {
+  http,
+  lockstep,
+  Program,
+  temporaryDirectory,
+  until,
+} from '../../support/processes/processes.ts';
+import { MemberProcess, planMembers } from '../../support/processes/real-cluster.ts';
 import {
   curlArguments,
   type FleetLockRow,

@@ -10,10 +10,10 @@ import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
 import { FleetKeys, type HostState, Operator } from '@lockstep/reboot-coordinator';
 import { FakeKubernetes } from '../../../recipes/reboot-coordinator/test/support/fake-kubernetes.ts';
-import { builtCommand } from '../../support/built-command.ts';
-import { run, write } from '../../support/installed-package.ts';
-import { atExit, Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { builtCommand } from '../../support/processes/built-command.ts';
+import { run, write } from '../../support/processes/installed-package.ts';
+import { atExit, Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 const noKubectl =
   spawnSync('kubectl', ['help']).error === undefined

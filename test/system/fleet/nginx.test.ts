@@ -17,9 +17,15 @@ import { describe, type TestContext, test } from 'node:test';
 import { realTime } from '../../../recipes/reboot-coordinator/src/node/balancer/balancer.ts';
 import { HealthPort } from '../../../recipes/reboot-coordinator/src/node/balancer/health-port.ts';
 import { NginxPoller } from '../../../recipes/reboot-coordinator/src/node/nginx/poller.ts';
-import { freePorts } from '../../support/ports.ts';
-import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { Server } from '../../support/server.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import {
+  http,
+  lockstep,
+  Program,
+  temporaryDirectory,
+  until,
+} from '../../support/processes/processes.ts';
+import { Server } from '../../support/processes/server.ts';
 
 const executable = '/usr/sbin/nginx';
 const [a, b] = ['127.0.0.1', '127.0.0.2'];

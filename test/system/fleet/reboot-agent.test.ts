@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { Client } from '@lockstep/client';
 import { Coordinator, FleetKeys, type HostStatus, Operator } from '@lockstep/reboot-coordinator';
-import { Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { type RealCluster, startCluster } from '../../support/real-cluster.ts';
+import { Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { type RealCluster, startCluster } from '../../support/processes/real-cluster.ts';
 
 type Step = 'waiting' | 'granted' | 'draining' | 'rebooting' | 'verifying';
 

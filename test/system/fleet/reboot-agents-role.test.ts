@@ -9,8 +9,8 @@ import { conditionCheck, LinuxHost } from '@lockstep/reboot-coordinator/node';
 import fc from 'fast-check';
 import { setSharedAgentRole } from '../../../recipes/reboot-coordinator/src/coordinator/agent-role.ts';
 import { runs } from '../../support/damage.ts';
-import { gatewaysTo } from '../../support/gateways.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { gatewaysTo } from '../../support/gateways/gateways.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 const role = 'reboot-agents';
 

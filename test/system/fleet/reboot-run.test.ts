@@ -9,9 +9,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
 import { Coordinator, Operator } from '@lockstep/reboot-coordinator';
 import { StateDirectory } from '@lockstep/reboot-coordinator/internal/node';
-import { lockstepScript } from '../../support/built-command.ts';
-import { Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { lockstepScript } from '../../support/processes/built-command.ts';
+import { Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 /** Runs until the test creates the file `end`, or removes the directory. */
 const gated =

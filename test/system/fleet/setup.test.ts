@@ -14,10 +14,10 @@ import { decodeToken } from '../../../cli/src/reboots/setup/join-token.ts';
 import { localAccess } from '../../../cli/src/reboots/setup/local-credentials.ts';
 import { agentUnit, memberUnit } from '../../../cli/src/setup/systemd-host.ts';
 import { lockstep } from '../../support/command.ts';
-import { write } from '../../support/installed-package.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { assertRefused, filesOf, SetupHost } from '../support/setup-host.ts';
 
 /** Serves as the webhook, and as the service of the hosts. */

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { httpPost } from '../../../recipes/reboot-coordinator/src/node/webhooks/webhook-post.ts';
 import { startLockstep } from '../../support/command.ts';
-import { MemberWithCli } from '../../support/member-with-cli.ts';
-import { temporaryDirectory, until } from '../../support/processes.ts';
+import { MemberWithCli } from '../../support/members/member-with-cli.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 async function startReceiver(t) {
   const receiver = { url: '', status: 200, headers: {}, texts: [] as string[] };

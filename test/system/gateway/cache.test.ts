@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
-import { gatewaysTo, startLockstepGateways } from '../../support/gateways.ts';
-import { http, temporaryDirectory, until } from '../../support/processes.ts';
+import { EtcdProcess, noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { gatewaysTo, startLockstepGateways } from '../../support/gateways/gateways.ts';
+import { http, temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 const flags = ['--cache-bytes', '16MiB'];
 const readers = 50;

@@ -7,9 +7,9 @@ import { test } from 'node:test';
 import { Auth, Client, op } from '@lockstep/client';
 import { receiptPrefix } from '../../../server/src/gateway/exactly-once/hide-receipts.ts';
 import { TestAuthority } from '../../support/certificates.ts';
-import { noEtcd as skip } from '../../support/etcd-process.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { lockstep, temporaryDirectory } from '../../support/processes.ts';
+import { noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import { lockstep, temporaryDirectory } from '../../support/processes/processes.ts';
 
 const upstream = ['--upstream', 'https://127.0.0.1:1'];
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { noEtcd } from '../../support/etcd-process.ts';
-import { startGateways, startLockstepGateways } from '../../support/gateways.ts';
-import { http } from '../../support/processes.ts';
+import { noEtcd } from '../../support/etcd/etcd-process.ts';
+import { startGateways, startLockstepGateways } from '../../support/gateways/gateways.ts';
+import { http } from '../../support/processes/processes.ts';
 
 for (const { upstream, start, skip, method } of [
   { upstream: 'etcd has compacted', start: startGateways, skip: noEtcd, method: 'kv.compact' },

@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { Client, op } from '@lockstep/client';
 import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { KV } from '../../../server/src/etcd/gen/rpc_pb.ts';
-import { Deployment } from '../../support/deployment.ts';
-import { noEtcd as skip } from '../../support/etcd-process.ts';
-import { GatewayProcess, planGateways, startGateways } from '../../support/gateways.ts';
-import { until } from '../../support/processes.ts';
-import { smallFiles, startCluster } from '../../support/real-cluster.ts';
+import { noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { GatewayProcess, planGateways, startGateways } from '../../support/gateways/gateways.ts';
+import { Deployment } from '../../support/processes/deployment.ts';
+import { until } from '../../support/processes/processes.ts';
+import { smallFiles, startCluster } from '../../support/processes/real-cluster.ts';
 
 const raised = ['--max-request-bytes', '10485760', '--max-txn-ops', '1024'];
 const all = { key: Buffer.from('s/'), rangeEnd: Buffer.from('s0') };

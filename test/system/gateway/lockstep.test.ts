@@ -7,9 +7,15 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client, LiveCache } from '@lockstep/client';
 import { TestAuthority } from '../../support/certificates.ts';
-import { gatewaysTo, startLockstepGateways } from '../../support/gateways.ts';
-import { freePorts } from '../../support/ports.ts';
-import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { gatewaysTo, startLockstepGateways } from '../../support/gateways/gateways.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import {
+  http,
+  lockstep,
+  Program,
+  temporaryDirectory,
+  until,
+} from '../../support/processes/processes.ts';
 
 async function post(address: string, method: string, params: object): Promise<unknown> {
   const { status, body } = await http(address, `/v1/${method}`, {

@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { Auth, Client, Maintenance, Members } from '@lockstep/client';
 import { memberFaultOf } from '../../../recipes/reboot-coordinator/src/store/member-health.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { lockstep, until } from '../../support/processes.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import { lockstep, until } from '../../support/processes/processes.ts';
 
 test('a gateway starts before a cluster with authentication, and serves its users', async (t) => {
   const { gateways, endpoints } = await startGateways(t, { members: 1, gateways: 1 });

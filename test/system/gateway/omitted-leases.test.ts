@@ -7,12 +7,12 @@ import { Mutex } from '@lockstep/locks';
 import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { KV } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { lockstep } from '../../support/command.ts';
-import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
-import { omitLeases } from '../../support/etcd-without-leases.ts';
-import { GatewayProcess } from '../../support/gateways.ts';
-import { freePorts } from '../../support/ports.ts';
-import { http, temporaryDirectory } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { EtcdProcess, noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { omitLeases } from '../../support/etcd/etcd-without-leases.ts';
+import { GatewayProcess } from '../../support/gateways/gateways.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { http, temporaryDirectory } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 async function start(t) {
   const etcd = await EtcdProcess.start(temporaryDirectory());

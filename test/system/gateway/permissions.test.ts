@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { Client, DeniedError, Session } from '@lockstep/client';
 import { PeriodicJob } from '@lockstep/election';
 import { Mutex } from '@lockstep/locks';
-import { noEtcd as skip } from '../../support/etcd-process.ts';
-import { until } from '../../support/processes.ts';
+import { noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { until } from '../../support/processes/processes.ts';
 import { jwtFlag, startWithUsers } from '../support/gateway-users.ts';
 
 const basic = (name: string, password: string) => `Basic ${btoa(`${name}:${password}`)}`;

@@ -9,7 +9,7 @@ import {
   type Need,
   Operator,
 } from '@lockstep/reboot-coordinator';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import type { RecipeScene } from './recipes.ts';
 
 const done: HookResult = { isDone: true };

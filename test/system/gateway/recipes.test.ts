@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Client, Session } from '@lockstep/client';
 import { noRedis, RedisProcess } from '../../../recipes/redis/test/support/redis-process.ts';
-import type { Deployment } from '../../support/deployment.ts';
-import { noEtcd } from '../../support/etcd-process.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { until } from '../../support/processes.ts';
+import { noEtcd } from '../../support/etcd/etcd-process.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import type { Deployment } from '../../support/processes/deployment.ts';
+import { until } from '../../support/processes/processes.ts';
 import { useReboots } from './reboots.ts';
 import { recipes } from './recipes.ts';
 

@@ -6,7 +6,7 @@ import { acquireAll, type Lock, type Lockable, Mutex, RwLock, Semaphore } from '
 import { Mirror } from '@lockstep/redis';
 import { Barrier, DoubleBarrier, Group } from '@lockstep/rendezvous';
 import type { RedisProcess } from '../../../recipes/redis/test/support/redis-process.ts';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 
 export interface RecipeScene {
   /** Connected to the gateway that is killed. */

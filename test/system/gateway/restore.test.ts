@@ -5,10 +5,10 @@ import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Client, LiveCache } from '@lockstep/client';
-import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
-import { gatewaysTo, startGateways } from '../../support/gateways.ts';
-import { freePorts } from '../../support/ports.ts';
-import { http, temporaryDirectory, until } from '../../support/processes.ts';
+import { EtcdProcess, noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { gatewaysTo, startGateways } from '../../support/gateways/gateways.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { http, temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 async function scene(t: TestContext) {
   const { members: etcd, gateways, endpoints } = await startGateways(t, { gateways: 2 });

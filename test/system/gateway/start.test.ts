@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Auth, Client, DeniedError, Session, UnauthenticatedError } from '@lockstep/client';
 import { TestAuthority } from '../../support/certificates.ts';
-import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
-import { GatewayProcess, startGateways } from '../../support/gateways.ts';
-import { freePorts } from '../../support/ports.ts';
-import { type TestLike, temporaryDirectory } from '../../support/processes.ts';
+import { EtcdProcess, noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { GatewayProcess, startGateways } from '../../support/gateways/gateways.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { type TestLike, temporaryDirectory } from '../../support/processes/processes.ts';
 import { EtcdReader } from '../support/etcd-reader.ts';
 
 async function startEtcd(

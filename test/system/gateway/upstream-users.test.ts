@@ -12,8 +12,8 @@ import { UpstreamAuthentication } from '../../../server/src/gateway/authenticati
 import type { UpstreamCalls } from '../../../server/src/gateway/upstream-types.ts';
 import type { UpstreamUser } from '../../../server/src/service/caller.ts';
 import type { RequestOf } from '../../../server/src/store.ts';
-import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { EtcdProcess, noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 
 /** Sends each call with the token of its user, over a connection of its own. */
 function callsTo(endpoint: string): UpstreamCalls {

@@ -13,11 +13,15 @@ import type { UpstreamWatchStream } from '../../../server/src/gateway/watch/conn
 import { UpstreamWatches } from '../../../server/src/gateway/watch/upstream-watches.ts';
 import { SystemClock } from '../../../server/src/io/system-clock.ts';
 import type { KeyRange, WatchRequest } from '../../../server/src/store.ts';
-import { iterate, take } from '../../support/clients.ts';
-import { EtcdProcess, progressIntervalFlag, noEtcd as skip } from '../../support/etcd-process.ts';
-import { startGateways } from '../../support/gateways.ts';
+import {
+  EtcdProcess,
+  progressIntervalFlag,
+  noEtcd as skip,
+} from '../../support/etcd/etcd-process.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
 import { inRange } from '../../support/in-range.ts';
-import { http, temporaryDirectory, until } from '../../support/processes.ts';
+import { iterate, take } from '../../support/members/clients.ts';
+import { http, temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 /** The default of etcd. A shorter interval would hide missing progress requests. */
 const flags = [progressIntervalFlag, '10m'];

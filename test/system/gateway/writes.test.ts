@@ -6,8 +6,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client, EvictedReplyError } from '@lockstep/client';
-import { noEtcd as skip } from '../../support/etcd-process.ts';
-import { startGateways } from '../../support/gateways.ts';
+import { noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
 import { inject, kill } from '../faults/fault.ts';
 import { startLoad } from '../faults/load.ts';
 

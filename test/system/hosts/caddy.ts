@@ -1,8 +1,8 @@
 /** Caddy in front of two guests. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../support/processes.ts';
-import { Server } from '../../support/server.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { Server } from '../../support/processes/server.ts';
 import type { Guest } from './guest.ts';
 import { caddyConfiguration } from './manual.ts';
 import { outside } from './network.ts';

@@ -1,6 +1,6 @@
 /** Small Debian packages that play the updates of a scenario. */
-import { write } from '../../support/installed-package.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { quoted, shell } from './shell.ts';
 
 export interface Package {

@@ -5,8 +5,8 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type CacheEntry, cached } from '../../released/cache.ts';
-import { write } from '../../support/installed-package.ts';
-import { atExit } from '../../support/processes.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { atExit } from '../../support/processes/processes.ts';
 import { shell, shellInRoot } from './shell.ts';
 
 /**

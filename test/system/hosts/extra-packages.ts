@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import type { Guest } from './guest.ts';
 import { outside } from './network.ts';
 import { quoted, shell } from './shell.ts';

@@ -6,8 +6,8 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeLoad, Patience } from '../../runner/deadline.ts';
-import { lockstep, temporaryDirectory } from '../../support/processes.ts';
-import { Server } from '../../support/server.ts';
+import { lockstep, temporaryDirectory } from '../../support/processes/processes.ts';
+import { Server } from '../../support/processes/server.ts';
 import { Requests, serverStates, startBalancer } from './balancer.ts';
 import { startCaddy, upstreamStates } from './caddy.ts';
 import type { Debian, Versions } from './debian.ts';

@@ -3,8 +3,8 @@
  * for the tests.
  */
 import { join } from 'node:path';
-import { write } from '../../support/installed-package.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import type { Debian } from './debian.ts';
 import { quoted, shell, shellInRoot } from './shell.ts';
 

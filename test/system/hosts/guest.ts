@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
-import { Program } from '../../support/processes.ts';
+import { Program } from '../../support/processes/processes.ts';
 import { shellPort } from './guest-system.ts';
 import { guestAddress, removePort } from './network.ts';
 import { quoted } from './shell.ts';

@@ -3,7 +3,7 @@
  * network namespace of the scenario.
  */
 import { randomUUID } from 'node:crypto';
-import { run } from '../../support/installed-package.ts';
+import { run } from '../../support/processes/installed-package.ts';
 
 /** The address of the store and of HAProxy, which run outside of the guests. */
 export const outside = '10.0.0.1';

@@ -6,7 +6,7 @@ import { checkoutRecipe, releasedCheckout } from '../../released/checkout.ts';
 import { idOf, root } from '../../released/history.ts';
 import type { Release } from '../../released/releases.ts';
 import { builtExecutable } from '../../runner/environment.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { quoted, shell } from './shell.ts';
 
 export function packageOfWorkingTree(): Promise<string> {

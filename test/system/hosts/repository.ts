@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createReadStream, existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { basename, dirname, join } from 'node:path';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { buildDeb, type Package } from './deb-package.ts';
 import { indexAsSecurityUpdates, updatePackage } from './debian.ts';
 import type { Fleet } from './fleet.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createReadStream, existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join, normalize } from 'node:path';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import type { Fleet } from './fleet.ts';
 import { outside } from './network.ts';
 import { basePackage, buildRpm, type RpmPackage } from './rpm-package.ts';

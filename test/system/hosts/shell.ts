@@ -1,6 +1,6 @@
 /** Shell scripts that build the image, outside of the guests. */
 import assert from 'node:assert/strict';
-import { Program } from '../../support/processes.ts';
+import { Program } from '../../support/processes/processes.ts';
 
 const scriptMsMax = 15 * 60_000;
 

@@ -1,6 +1,6 @@
 /** An operator's machine, which logs in to the guests through their sshd. */
-import { write } from '../../support/installed-package.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import type { Fleet } from './fleet.ts';
 import { shell } from './shell.ts';
 

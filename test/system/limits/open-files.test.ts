@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { Program } from '../../support/processes.ts';
-import { planMembers, serveArguments } from '../../support/real-cluster.ts';
+import { Program } from '../../support/processes/processes.ts';
+import { planMembers, serveArguments } from '../../support/processes/real-cluster.ts';
 
 const filesMax = 200;
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client, op } from '@lockstep/client';
 import { limitsOf } from '@lockstep/client/internal';
-import { noEtcd as skip } from '../../support/etcd-process.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 async function checkLimits(endpoints: readonly string[], bytes: number, operations: number) {
   await using client = new Client({ endpoints, callTimeoutMs: 60_000 });

@@ -7,8 +7,8 @@ import { describe, type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { closeOf } from '../../../server/test/support/socket-close.ts';
 import { TestAuthority } from '../../support/certificates.ts';
-import { Program } from '../../support/processes.ts';
-import { planMembers, smallFiles } from '../../support/real-cluster.ts';
+import { Program } from '../../support/processes/processes.ts';
+import { planMembers, smallFiles } from '../../support/processes/real-cluster.ts';
 
 const limitMs = 5_000;
 /** With this pause between two bytes, each request takes more than three times the limit. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client, Maintenance } from '@lockstep/client';
-import { Program, until } from '../../support/processes.ts';
-import { planMembers, serveArguments } from '../../support/real-cluster.ts';
+import { Program, until } from '../../support/processes/processes.ts';
+import { planMembers, serveArguments } from '../../support/processes/real-cluster.ts';
 
 test('a member with a heap of 128 MB survives a full quota and the way out of it', async (t) => {
   const [plan] = await planMembers(1, []);

@@ -8,10 +8,10 @@ import { Client, type Clock, LiveCache } from '@lockstep/client';
 import { inBackground } from '@lockstep/client/internal';
 import { AllOf, Mutex, Semaphore } from '@lockstep/locks';
 import { systemClock } from '../../../client/src/base/clock.ts';
-import { until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
-import { runScript } from '../../support/script-process.ts';
-import { TcpProxy } from '../../support/tcp-proxy.ts';
+import { TcpProxy } from '../../support/network/tcp-proxy.ts';
+import { until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
+import { runScript } from '../../support/processes/script-process.ts';
 
 const request = new AsyncLocalStorage<string>();
 

@@ -5,21 +5,21 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
-import { builtCommand } from '../../support/built-command.ts';
+import { TcpProxy } from '../../support/network/tcp-proxy.ts';
+import { builtCommand } from '../../support/processes/built-command.ts';
 import {
   lockstep,
   Program,
   type ProgramOptions,
   temporaryDirectory,
   until,
-} from '../../support/processes.ts';
+} from '../../support/processes/processes.ts';
 import {
   MemberProcess,
   planMembers,
   type RealCluster,
   startCluster,
-} from '../../support/real-cluster.ts';
-import { TcpProxy } from '../../support/tcp-proxy.ts';
+} from '../../support/processes/real-cluster.ts';
 
 /**
  * Touches the file $BEAT every 50 ms, for at most a minute in case a failed test does not stop it.

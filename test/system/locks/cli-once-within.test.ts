@@ -9,8 +9,8 @@ import { Election } from '@lockstep/election';
 import { CommandRuns } from '@lockstep/election/internal';
 import { Mutex } from '@lockstep/locks';
 import { type Running, startLockstep } from '../../support/command.ts';
-import { MemberWithCli } from '../../support/member-with-cli.ts';
-import { TcpProxy } from '../../support/tcp-proxy.ts';
+import { MemberWithCli } from '../../support/members/member-with-cli.ts';
+import { TcpProxy } from '../../support/network/tcp-proxy.ts';
 
 describe('a command under cron', () => {
   const member = new MemberWithCli();

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, LockstepError, op, Session } from '@lockstep/client';
 import { type Lock, Mutex } from '@lockstep/locks';
-import { monotonicMs } from '../../support/processes.ts';
+import { monotonicMs } from '../../support/processes/processes.ts';
 
 /** The argument of this program, as JSON. */
 export interface ContendersPlan {

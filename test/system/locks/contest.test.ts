@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startBehindNetwork } from '../../support/real-cluster.ts';
+import { startBehindNetwork } from '../../support/processes/real-cluster.ts';
 import { contest } from './contest.ts';
 
 test('a mutex has one holder at a time, and no late write succeeds, while members and contenders fail', async (t) => {

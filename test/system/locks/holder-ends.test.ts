@@ -8,13 +8,18 @@ import { Client } from '@lockstep/client';
 import { Election } from '@lockstep/election';
 import { Mutex } from '@lockstep/locks';
 import { build } from 'esbuild';
-import { builtCommand } from '../../support/built-command.ts';
 import { TestAuthority } from '../../support/certificates.ts';
-import { childrenOf, crashesOnSignals, crashSignals, preload } from '../../support/crashes.ts';
-import { projectWithPacked, run, write } from '../../support/installed-package.ts';
-import { temporaryDirectory, until } from '../../support/processes.ts';
-import { MemberProcess, planMembers, startCluster } from '../../support/real-cluster.ts';
-import { TcpProxy } from '../../support/tcp-proxy.ts';
+import { TcpProxy } from '../../support/network/tcp-proxy.ts';
+import { builtCommand } from '../../support/processes/built-command.ts';
+import {
+  childrenOf,
+  crashesOnSignals,
+  crashSignals,
+  preload,
+} from '../../support/processes/crashes.ts';
+import { projectWithPacked, run, write } from '../../support/processes/installed-package.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { MemberProcess, planMembers, startCluster } from '../../support/processes/real-cluster.ts';
 import { longTtl, nodeHolder, shellWork, Witness } from '../support/witness.ts';
 
 const ends: Readonly<Record<string, (pid: number) => void>> = {

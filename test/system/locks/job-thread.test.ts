@@ -11,9 +11,9 @@ import { promisify } from 'node:util';
 import { Client } from '@lockstep/client';
 import { inspectJob } from '@lockstep/election';
 import { build } from 'esbuild';
-import { until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
-import { TcpProxy } from '../../support/tcp-proxy.ts';
+import { TcpProxy } from '../../support/network/tcp-proxy.ts';
+import { until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const run = promisify(execFile);

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { Client, op, Session } from '@lockstep/client';
 import { LockLostError, Mutex } from '@lockstep/locks';
-import { MemberProcess, planMembers } from '../../support/real-cluster.ts';
-import { runScript } from '../../support/script-process.ts';
+import { MemberProcess, planMembers } from '../../support/processes/real-cluster.ts';
+import { runScript } from '../../support/processes/script-process.ts';
 
 async function startMember(t: { after(run: () => Promise<void>): void }): Promise<MemberProcess> {
   const [plan] = await planMembers(1);

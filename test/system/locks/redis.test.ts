@@ -12,8 +12,8 @@ import type { RedisKind } from '../../../recipes/redis/test/support/redis.ts';
 import { fenceSuite } from '../../../recipes/redis/test/support/redis-fence-suite.ts';
 import { mirrorSuite } from '../../../recipes/redis/test/support/redis-mirror-suite.ts';
 import { noRedis, RedisProcess } from '../../../recipes/redis/test/support/redis-process.ts';
-import { until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 const url = process.env.REDIS_URL ?? '';
 

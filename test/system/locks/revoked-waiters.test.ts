@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Auth, Client, Session } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
-import { startCluster } from '../../support/real-cluster.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 const rounds = 200;
 

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { MemberProcess, planMembers } from '../../support/real-cluster.ts';
+import { MemberProcess, planMembers } from '../../support/processes/real-cluster.ts';
 
 /**
  * Uses the built package: a loader for TypeScript sources does not work in the session's thread.

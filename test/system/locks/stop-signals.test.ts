@@ -9,8 +9,8 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
 import { inspectMutex } from '@lockstep/locks';
-import { until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { codeOf } from '../manual/blocks.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));

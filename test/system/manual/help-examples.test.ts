@@ -7,11 +7,11 @@ import type { Command } from 'commander';
 import { pathOf } from '../../../cli/src/framework/command-path.ts';
 import { processIo } from '../../../cli/src/framework/io.ts';
 import { buildProgram } from '../../../cli/src/program.ts';
-import { lockstepScript } from '../../support/built-command.ts';
 import { lockstep } from '../../support/command.ts';
-import { hazardIn } from '../../support/machine-guard.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { http, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { lockstepScript } from '../../support/processes/built-command.ts';
+import { hazardIn } from '../../support/processes/machine-guard.ts';
+import { http, Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 /** Commands that run until Ctrl-C, and the output that shows that they have started. */
 const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] = [

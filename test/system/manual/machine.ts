@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { memberUnit } from '../../../cli/src/setup/systemd-host.ts';
 import { read, root } from '../../lint/sources.ts';
-import { lockstepScript } from '../../support/built-command.ts';
-import { harmless } from '../../support/machine-guard.ts';
+import { lockstepScript } from '../../support/processes/built-command.ts';
+import { harmless } from '../../support/processes/machine-guard.ts';
 import { SetupHost } from '../support/setup-host.ts';
 import { Running } from './shell.ts';
 

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { codeBlocks } from '../../lint/documents.ts';
 import { files, read, root } from '../../lint/sources.ts';
 import { TestAuthority } from '../../support/certificates.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { http, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { http, until } from '../../support/processes/processes.ts';
 import { assertShown, isShown } from './output.ts';
 import { Shell } from './shell.ts';
 

@@ -7,8 +7,8 @@ import { promisify } from 'node:util';
 import { Auth, Client } from '@lockstep/client';
 import { build } from 'esbuild';
 import { root } from '../../lint/sources.ts';
-import { noBrowser, openBrowser } from '../../support/browser.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { noBrowser, openBrowser } from '../../support/processes/browser.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { codeOf } from './blocks.ts';
 
 async function bundle(address) {

@@ -7,7 +7,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname } from 'node:path';
 import { describe, test } from 'node:test';
 import { files, root } from '../../lint/sources.ts';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import { blocksOf, codeOf, commandsOf } from './blocks.ts';
 import { type Running, Shell, type Variables } from './shell.ts';
 

@@ -3,10 +3,10 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { lockstepScript } from '../../support/built-command.ts';
-import { harmless } from '../../support/machine-guard.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { temporaryDirectory, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { lockstepScript } from '../../support/processes/built-command.ts';
+import { harmless } from '../../support/processes/machine-guard.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 

@@ -16,7 +16,7 @@ import {
   MigrationSide,
   migrated,
 } from '../../../server/test/support/migration-rig.ts';
-import { openApis } from '../../support/apis.ts';
+import { openApis } from '../../support/members/apis.ts';
 
 const range = rangeOfPrefix(bytesFromText('app/') ?? assert.fail());
 

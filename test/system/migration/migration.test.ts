@@ -8,11 +8,11 @@ import type { EtcdTls } from '../../../server/src/etcd/client/dialing.ts';
 import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { Auth, KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { TestAuthority } from '../../support/certificates.ts';
-import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
-import { harmless } from '../../support/machine-guard.ts';
-import { freePorts } from '../../support/ports.ts';
-import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { EtcdProcess, noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { harmless } from '../../support/processes/machine-guard.ts';
+import { lockstep, Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { EtcdWorkload } from '../support/etcd-workload.ts';
 
 const page = readFileSync(new URL('../../../docs/extras/migrate.md', import.meta.url), 'utf8');

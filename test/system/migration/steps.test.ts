@@ -6,7 +6,7 @@ import {
   MigrationSide,
   migrated,
 } from '../../../server/test/support/migration-rig.ts';
-import { TcpProxy } from '../../support/tcp-proxy.ts';
+import { TcpProxy } from '../../support/network/tcp-proxy.ts';
 
 async function sides(t: Parameters<typeof MigrationSide.start>[0]) {
   return Promise.all([MigrationSide.start(t), MigrationSide.start(t)]);

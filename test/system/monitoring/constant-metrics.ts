@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { apiVersion, clusterVersion } from '../../../server/src/api/etcd/version.ts';
 import { version } from '../../../server/src/version.ts';
-import { amountOf, type MeasuredMember } from '../../support/measured-member.ts';
+import { amountOf, type MeasuredMember } from '../../support/members/measured-member.ts';
 import { shows } from './metric-rows.ts';
 
 /** Defines tests for the metrics that do not change while a member runs. */

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { http, until } from '../../support/processes.ts';
-import { MemberProcess, planMembers, startCluster } from '../../support/real-cluster.ts';
+import { http, until } from '../../support/processes/processes.ts';
+import { MemberProcess, planMembers, startCluster } from '../../support/processes/real-cluster.ts';
 
 type Line = Readonly<Record<string, unknown>>;
 

@@ -13,14 +13,20 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { freePorts } from '../../support/ports.ts';
-import { http, lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import {
+  http,
+  lockstep,
+  Program,
+  temporaryDirectory,
+  until,
+} from '../../support/processes/processes.ts';
 import {
   type MemberPlan,
   planMembers,
   serveArguments,
   startCluster,
-} from '../../support/real-cluster.ts';
+} from '../../support/processes/real-cluster.ts';
 
 interface Output {
   readonly redirection?: string;

@@ -7,7 +7,7 @@ import {
   type MeasuredMember,
   oneMember,
   type Page,
-} from '../../support/measured-member.ts';
+} from '../../support/members/measured-member.ts';
 
 type Labels = Record<string, string>;
 

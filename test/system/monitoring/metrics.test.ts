@@ -7,18 +7,18 @@ import { after, before, describe, test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
 import { metricDescriptions } from '../../../server/src/api/metrics/render-metrics.ts';
 import { write } from '../../../server/test/support/store-requests.ts';
-import { MeasuredHost } from '../../simulation/measured-host.ts';
-import type { SimHost } from '../../simulation/sim-host.ts';
-import { simulatedCluster } from '../../simulation/simulated-cluster.ts';
-import type { WireClient } from '../../support/apis.ts';
+import { MeasuredHost } from '../../simulation/cluster/measured-host.ts';
+import type { SimHost } from '../../simulation/cluster/sim-host.ts';
+import { simulatedCluster } from '../../simulation/cluster/simulated-cluster.ts';
+import type { WireClient } from '../../support/members/apis.ts';
 import {
   amountOf,
   type MeasuredMember,
   oneMember,
   type Page,
   threeMembers,
-} from '../../support/measured-member.ts';
-import { http } from '../../support/processes.ts';
+} from '../../support/members/measured-member.ts';
+import { http } from '../../support/processes/processes.ts';
 import { constantMetrics } from './constant-metrics.ts';
 import { covered, etcdCallMoves, moves, note, seen, shows, showsExpiry } from './metric-rows.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { lockstep } from '../../support/processes.ts';
+import { lockstep } from '../../support/processes/processes.ts';
 import { offline, saved } from '../support/backups.ts';
 
 describe('snapshot restore refuses', () => {

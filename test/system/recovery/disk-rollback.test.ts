@@ -13,9 +13,13 @@ import {
 } from 'node:fs';
 import { extname, join } from 'node:path';
 import { test } from 'node:test';
-import { harmless } from '../../support/machine-guard.ts';
-import { http, lockstep, temporaryDirectory, until } from '../../support/processes.ts';
-import { type MemberProcess, smallFiles, startCluster } from '../../support/real-cluster.ts';
+import { harmless } from '../../support/processes/machine-guard.ts';
+import { http, lockstep, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import {
+  type MemberProcess,
+  smallFiles,
+  startCluster,
+} from '../../support/processes/real-cluster.ts';
 
 async function run(to: readonly MemberProcess[], ...words: string[]): Promise<string> {
   const endpoints = to.map(({ address }) => address).join(',');

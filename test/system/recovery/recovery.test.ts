@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { Client, CompactedError, Members } from '@lockstep/client';
-import { until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { commandsOf } from '../manual/blocks.ts';
 import { pairs, readAll, serveRestored, typeCommand } from '../support/backups.ts';
 

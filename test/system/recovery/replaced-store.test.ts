@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { Client, LiveCache } from '@lockstep/client';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import { offline, saved, serveRestored } from '../support/backups.ts';
 
 test('[W-14] a cache and a watch follow a cluster that lost its data, and then its restored backup', async (t) => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '../../support/processes.ts';
-import { MemberProcess, planMembers } from '../../support/real-cluster.ts';
+import { until } from '../../support/processes/processes.ts';
+import { MemberProcess, planMembers } from '../../support/processes/real-cluster.ts';
 import { offline, saved } from '../support/backups.ts';
 
 test('members restored with different options, and a new member, do not form one cluster', async (t) => {

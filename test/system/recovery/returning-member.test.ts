@@ -10,8 +10,8 @@ import { emptyMembership } from '../../../server/src/core/raft/membership.ts';
 import { Machine } from '../../../server/src/core/state-machine.ts';
 import { EtcdSnapshotWriter } from '../../../server/src/etcd/file/snapshot-writer.ts';
 import { type RunningMember, type Settings, startMember } from '../../../server/src/main.ts';
-import { freePorts } from '../../support/ports.ts';
-import { until } from '../../support/processes.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { until } from '../../support/processes/processes.ts';
 
 class Host {
   readonly name: string;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { http, lockstep, until } from '../../support/processes.ts';
-import { type RealCluster, startCluster } from '../../support/real-cluster.ts';
+import { http, lockstep, until } from '../../support/processes/processes.ts';
+import { type RealCluster, startCluster } from '../../support/processes/real-cluster.ts';
 import { offline, serveRestored } from '../support/backups.ts';
 
 /** A replacement needs a cluster version that rises only while all members run. */

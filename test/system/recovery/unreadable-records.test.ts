@@ -9,7 +9,7 @@ import { Election, inspectJob, listJobs, PeriodicJob } from '@lockstep/election'
 import { Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Barrier, Countdown, Group } from '@lockstep/rendezvous';
 import fc from 'fast-check';
-import { startCluster } from '../../support/contenders.ts';
+import { startCluster } from '../../support/contests/contenders.ts';
 import { damage, runs } from '../../support/damage.ts';
 
 /**

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseCondition, runCheck } from '@lockstep/reboot-coordinator/node';
-import { temporaryDirectory, until } from '../../support/processes.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { noPrometheus, Prometheus } from './prometheus.ts';
 
 test('a Prometheus restart does not make a condition pass', {

@@ -5,8 +5,8 @@ import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { run, write } from '../../support/installed-package.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { run, write } from '../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 
 const noAnsible =
   spawnSync('ansible-playbook', ['--version']).error === undefined

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { http } from '../../support/processes.ts';
+import { http } from '../../support/processes/processes.ts';
 import { noProxies } from '../support/reverse-proxies.ts';
 import { startSite, withinMs } from './web-site.ts';
 

@@ -11,9 +11,9 @@ import {
   type IOptions,
   type WatchBuilder,
 } from 'etcd3';
-import type { Deployment } from '../../support/deployment.ts';
-import { noEtcd } from '../../support/etcd-process.ts';
-import { until } from '../../support/processes.ts';
+import { noEtcd } from '../../support/etcd/etcd-process.ts';
+import type { Deployment } from '../../support/processes/deployment.ts';
+import { until } from '../../support/processes/processes.ts';
 import { serveEtcd, serveLockstep } from '../etcd/clients/served.ts';
 
 type Serve = (count: number) => Promise<Deployment>;

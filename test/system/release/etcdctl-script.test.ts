@@ -1,5 +1,5 @@
 import { describe } from 'node:test';
-import { noEtcd } from '../../support/etcd-process.ts';
+import { noEtcd } from '../../support/etcd/etcd-process.ts';
 import { serveEtcd } from '../etcd/clients/served.ts';
 import { noEtcdctl, runsScript } from '../etcd/etcdctl/suite.ts';
 

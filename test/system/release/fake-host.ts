@@ -3,9 +3,9 @@
 import { chmodSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { write } from '../../support/installed-package.ts';
-import { harmless } from '../../support/machine-guard.ts';
-import { Program, type TestLike, temporaryDirectory } from '../../support/processes.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { harmless } from '../../support/processes/machine-guard.ts';
+import { Program, type TestLike, temporaryDirectory } from '../../support/processes/processes.ts';
 import { codeOf } from '../manual/blocks.ts';
 
 export interface Application {

@@ -4,16 +4,16 @@ import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, type TestContext, test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { npm, npmPackages, run, write } from '../../support/installed-package.ts';
-import { freePorts } from '../../support/ports.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { npm, npmPackages, run, write } from '../../support/processes/installed-package.ts';
 import {
   diskDirectory,
   http,
   Program,
   temporaryDirectory,
   until,
-} from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+} from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { codeOf, commandsOf } from '../manual/blocks.ts';
 import { installNode, noNode } from '../runtimes/install.ts';
 

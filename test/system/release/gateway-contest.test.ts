@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noEtcd as skip } from '../../support/etcd-process.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { Network } from '../../support/network.ts';
+import { noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import { Network } from '../../support/network/network.ts';
 import { contest } from '../locks/contest.ts';
 
 test('a mutex has one holder at a time, and no late write succeeds, while gateways, members of etcd and contenders fail', {

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { describe, type TestContext, test } from 'node:test';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import { addAda, jwtFlag, startWithUsers } from '../support/gateway-users.ts';
 
 const has = (program: string): boolean => spawnSync(program, ['version']).error === undefined;

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { test } from 'node:test';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 import { codeOf } from '../manual/blocks.ts';
 import { Shell } from '../manual/shell.ts';
 

@@ -10,8 +10,8 @@ import {
   run,
   usualPackageBytes,
   write,
-} from '../../support/installed-package.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+} from '../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 
 const program = `
 import { Client } from 'lockstep';

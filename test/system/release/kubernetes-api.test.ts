@@ -8,12 +8,12 @@ import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parseAllDocuments } from 'yaml';
-import { builtCommand } from '../../support/built-command.ts';
-import { run, write } from '../../support/installed-package.ts';
-import { freePorts } from '../../support/ports.ts';
-import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
-import { Server } from '../../support/server.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { builtCommand } from '../../support/processes/built-command.ts';
+import { run, write } from '../../support/processes/installed-package.ts';
+import { lockstep, Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
+import { Server } from '../../support/processes/server.ts';
 import { hasMicromamba, installFromCondaForge } from '../support/conda-forge.ts';
 
 const root = join(import.meta.dirname, '../../..');

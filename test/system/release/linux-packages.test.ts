@@ -15,9 +15,9 @@ import {
 import { basename, join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { run, write } from '../../support/installed-package.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { atExit, http, temporaryDirectory, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { run, write } from '../../support/processes/installed-package.ts';
+import { atExit, http, temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { assertCliComplete } from '../support/packaged-cli.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));

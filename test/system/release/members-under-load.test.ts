@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import type { MemberInfo } from '@lockstep/client/protocol';
-import { freePorts } from '../../support/ports.ts';
-import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { lockstep, Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
 import {
   MemberProcess,
   RealCluster,
   smallFiles,
   startCluster,
-} from '../../support/real-cluster.ts';
+} from '../../support/processes/real-cluster.ts';
 import { startLoad } from '../faults/load.ts';
 
 async function member(endpoints: readonly string[], ...words: string[]): Promise<string> {

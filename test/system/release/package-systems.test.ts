@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { debianWithDnf, dnf5Codename } from '../hosts/container/dnf-image.ts';
 import { codenames, debianForContainers } from '../hosts/container/image.ts';
 import { whyNoContainers } from '../hosts/container/requirements.ts';

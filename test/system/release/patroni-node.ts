@@ -2,10 +2,16 @@ import { execFile } from 'node:child_process';
 import { chownSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts } from '../../support/ports.ts';
-import { binDirectory, owner } from '../../support/postgres.ts';
-import { atExit, type Exit, http, temporaryDirectory, until } from '../../support/processes.ts';
-import { Server } from '../../support/server.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { binDirectory, owner } from '../../support/processes/postgres.ts';
+import {
+  atExit,
+  type Exit,
+  http,
+  temporaryDirectory,
+  until,
+} from '../../support/processes/processes.ts';
+import { Server } from '../../support/processes/server.ts';
 
 const run = promisify(execFile);
 

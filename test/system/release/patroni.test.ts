@@ -5,10 +5,10 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import type { Deployment } from '../../support/deployment.ts';
-import { planGateways } from '../../support/gateways.ts';
-import { until } from '../../support/processes.ts';
-import { planMembers, RealCluster } from '../../support/real-cluster.ts';
+import { planGateways } from '../../support/gateways/gateways.ts';
+import type { Deployment } from '../../support/processes/deployment.ts';
+import { until } from '../../support/processes/processes.ts';
+import { planMembers, RealCluster } from '../../support/processes/real-cluster.ts';
 import { noPatroni, type PatroniMember, PatroniNode } from './patroni-node.ts';
 
 /** The leader lock expires after 10 s; the rest is a margin for a busy machine. */

@@ -11,9 +11,9 @@ import {
   waiting,
   writeHost,
 } from '../../../recipes/reboot-coordinator/test/support/written-fleet.ts';
-import { freePorts } from '../../support/ports.ts';
-import { http, lockstep, Program, until } from '../../support/processes.ts';
-import { planMembers, RealCluster } from '../../support/real-cluster.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { http, lockstep, Program, until } from '../../support/processes/processes.ts';
+import { planMembers, RealCluster } from '../../support/processes/real-cluster.ts';
 import { noPrometheus, Prometheus } from './prometheus.ts';
 
 const pathOf = (name: string): string =>

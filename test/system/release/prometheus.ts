@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '../../support/ports.ts';
-import { http, temporaryDirectory } from '../../support/processes.ts';
-import { respondsOk, Server } from '../../support/server.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { http, temporaryDirectory } from '../../support/processes/processes.ts';
+import { respondsOk, Server } from '../../support/processes/server.ts';
 
 /** The reason why tests with Prometheus cannot run, or false. CI installs it. */
 export const noPrometheus =

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { describe, type TestContext, test } from 'node:test';
 import { haproxyScript, scriptOptions } from '../../released/haproxy-script.ts';
-import { freePorts } from '../../support/ports.ts';
-import { http, Program } from '../../support/processes.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { http, Program } from '../../support/processes/processes.ts';
 import { noProxies } from '../support/reverse-proxies.ts';
 import { type SitePlan, startSite, withinMs } from './web-site.ts';
 

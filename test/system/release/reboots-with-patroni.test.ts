@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { run, write } from '../../support/installed-package.ts';
-import { harmless } from '../../support/machine-guard.ts';
-import { freePorts } from '../../support/ports.ts';
-import { lockstep, temporaryDirectory, until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { run, write } from '../../support/processes/installed-package.ts';
+import { harmless } from '../../support/processes/machine-guard.ts';
+import { lockstep, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { codeOf } from '../manual/blocks.ts';
 import { FakeHost } from './fake-host.ts';
 import { noPatroni, PatroniNode } from './patroni-node.ts';

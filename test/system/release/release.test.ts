@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { officialBuilds, whyUnmaintained } from '../../../packaging/contained-node.js';
 import { installEnvironment } from '../../runner/environment.ts';
-import { npm, run, write } from '../../support/installed-package.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { npm, run, write } from '../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const skip = spawnSync('rpmbuild', ['--version']).error && "install Debian's package rpm";

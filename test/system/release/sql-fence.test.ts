@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
-import { until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { codeOf } from '../manual/blocks.ts';
 import { noPatroni, PatroniNode } from './patroni-node.ts';
 

@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { startMember } from '@lockstep/server';
 import { build } from 'esbuild';
 import { brokenLinks } from '../../lint/documents.ts';
-import { noBrowser, openBrowser } from '../../support/browser.ts';
+import { noBrowser, openBrowser } from '../../support/processes/browser.ts';
 import {
   addModules,
   assertNotDoubled,
@@ -24,8 +24,8 @@ import {
   run,
   usualPackageBytes,
   write,
-} from '../../support/installed-package.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+} from '../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { assertCliComplete } from '../support/packaged-cli.ts';
 
 const tools = fileURLToPath(new URL('toolchains/', import.meta.url));

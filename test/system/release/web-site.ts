@@ -8,10 +8,10 @@ import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { haproxySocket } from '../../released/haproxy-script.ts';
 import { lockstep } from '../../support/command.ts';
-import { freePorts } from '../../support/ports.ts';
-import { http, temporaryDirectory, until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
-import { isListening, Server } from '../../support/server.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { http, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
+import { isListening, Server } from '../../support/processes/server.ts';
 import { codeOf } from '../manual/blocks.ts';
 import { FakeHost } from './fake-host.ts';
 

@@ -13,8 +13,8 @@ import { commandOf } from '../../released/build.ts';
 import { type Release, releasesSince } from '../../released/releases.ts';
 import type { Libraries, ReleasedVersion } from '../../released/version.ts';
 import { withVersions } from '../../released/with-versions.ts';
-import { lockstep, Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { lockstep, Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { present } from '../../support/versions.ts';
 
 const permits = 2;

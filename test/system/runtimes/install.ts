@@ -4,7 +4,7 @@
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { npm } from '../../support/installed-package.ts';
+import { npm } from '../../support/processes/installed-package.ts';
 import { hasMicromamba, installFromCondaForge } from '../support/conda-forge.ts';
 
 const modules = join(import.meta.dirname, 'node_modules');

@@ -7,11 +7,11 @@ import { Client, type ClientOptions } from '@lockstep/client';
 import { startMember } from '@lockstep/server';
 import { build } from 'esbuild';
 import { TestAuthority } from '../../support/certificates.ts';
-import { projectWithPacked, run, write } from '../../support/installed-package.ts';
-import { freePorts } from '../../support/ports.ts';
-import { http, Program, temporaryDirectory } from '../../support/processes.ts';
-import { isListening, Server } from '../../support/server.ts';
-import { TcpProxy } from '../../support/tcp-proxy.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { TcpProxy } from '../../support/network/tcp-proxy.ts';
+import { projectWithPacked, run, write } from '../../support/processes/installed-package.ts';
+import { http, Program, temporaryDirectory } from '../../support/processes/processes.ts';
+import { isListening, Server } from '../../support/processes/server.ts';
 import { installNode, installPackage, noNode } from './install.ts';
 
 const expected = {

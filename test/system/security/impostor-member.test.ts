@@ -2,9 +2,19 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../support/ports.ts';
-import { http, lockstep, Program, statusOf, temporaryDirectory } from '../../support/processes.ts';
-import { MemberProcess, serveArguments, startCluster } from '../../support/real-cluster.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import {
+  http,
+  lockstep,
+  Program,
+  statusOf,
+  temporaryDirectory,
+} from '../../support/processes/processes.ts';
+import {
+  MemberProcess,
+  serveArguments,
+  startCluster,
+} from '../../support/processes/real-cluster.ts';
 
 /** Checks that each member accepts a write and returns it. */
 async function assertWhole(members: readonly MemberProcess[], value: string): Promise<void> {

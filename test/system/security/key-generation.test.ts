@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sourceFlags } from '../../loader/flags.ts';
-import { Program } from '../../support/processes.ts';
+import { Program } from '../../support/processes/processes.ts';
 
 const certificates = new URL('../../../cli/src/certificates/certificate.ts', import.meta.url);
 

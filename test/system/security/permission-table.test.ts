@@ -4,9 +4,9 @@ import { type TestContext, test } from 'node:test';
 import { Auth, Client, op } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import { receiptPrefix } from '../../../server/src/gateway/exactly-once/hide-receipts.ts';
-import { noEtcd } from '../../support/etcd-process.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { noEtcd } from '../../support/etcd/etcd-process.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 /** A method, its params, and what the user "app" lacks for it. */
 type Row = readonly [method: string, params: object, lacking?: string];

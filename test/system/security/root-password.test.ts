@@ -2,8 +2,12 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { lockstep, Program, temporaryDirectory } from '../../support/processes.ts';
-import { type MemberPlan, planMembers, serveArguments } from '../../support/real-cluster.ts';
+import { lockstep, Program, temporaryDirectory } from '../../support/processes/processes.ts';
+import {
+  type MemberPlan,
+  planMembers,
+  serveArguments,
+} from '../../support/processes/real-cluster.ts';
 
 test('with ETCD_ROOT_PASSWORD, the members of a new cluster enable authentication', async (t) => {
   const file = join(temporaryDirectory(), 'password');

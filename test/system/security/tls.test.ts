@@ -4,10 +4,10 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { chromium } from 'playwright-core';
-import { browserPath, noBrowser } from '../../support/browser.ts';
-import { builtCommand } from '../../support/built-command.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { Program, temporaryDirectory } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { browserPath, noBrowser } from '../../support/processes/browser.ts';
+import { builtCommand } from '../../support/processes/built-command.ts';
+import { Program, temporaryDirectory } from '../../support/processes/processes.ts';
 
 const missing = ['/usr/bin/curl', '/usr/bin/etcdctl', '/usr/bin/openssl'].find(
   (tool) => !existsSync(tool),

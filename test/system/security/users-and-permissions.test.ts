@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Auth, Client, type ClientAuth, Maintenance } from '@lockstep/client';
-import { type RealCluster, startCluster } from '../../support/real-cluster.ts';
+import { type RealCluster, startCluster } from '../../support/processes/real-cluster.ts';
 
 type Code = string | undefined;
 

@@ -3,10 +3,10 @@ import { type TestContext, test } from 'node:test';
 import { eventsOf } from '../../../server/test/support/event-stream.ts';
 import { codeBlocks } from '../../lint/documents.ts';
 import { read } from '../../lint/sources.ts';
-import { open } from '../../support/apis.ts';
-import { noBrowser, openBrowser } from '../../support/browser.ts';
-import { until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { open } from '../../support/members/apis.ts';
+import { noBrowser, openBrowser } from '../../support/processes/browser.ts';
+import { until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 test('[W-58] the ticket of one member opens the event stream on another member, and no log contains it', async (t) => {
   const cluster = await startCluster(t, 3);

@@ -3,9 +3,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { Client, type RangeReply } from '@lockstep/client';
-import { harmless } from '../../support/machine-guard.ts';
-import { lockstep, temporaryDirectory } from '../../support/processes.ts';
-import { type MemberPlan, MemberProcess, startCluster } from '../../support/real-cluster.ts';
+import { harmless } from '../../support/processes/machine-guard.ts';
+import { lockstep, temporaryDirectory } from '../../support/processes/processes.ts';
+import {
+  type MemberPlan,
+  MemberProcess,
+  startCluster,
+} from '../../support/processes/real-cluster.ts';
 
 /** Small segments, because a new data directory is then created faster. */
 const smallSegments = { LOCKSTEP_WAL_SEGMENT_BYTES: '1048576' };

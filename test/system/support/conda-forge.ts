@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { run } from '../../support/installed-package.ts';
+import { run } from '../../support/processes/installed-package.ts';
 
 export const hasMicromamba = spawnSync('micromamba', ['--version']).status === 0;
 

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { after, before, type TestContext } from 'node:test';
 import { Client } from '@lockstep/client';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
-import { openBrowser, record } from '../../support/browser.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
-import { Server } from '../../support/server.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { openBrowser, record } from '../../support/processes/browser.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { Server } from '../../support/processes/server.ts';
 
 export interface PageOptions {
   /** The errors that the page may log. */

@@ -3,8 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Auth, Client } from '@lockstep/client';
 import { receiptPrefix } from '../../../server/src/gateway/exactly-once/hide-receipts.ts';
-import { startGateways } from '../../support/gateways.ts';
-import { type TestLike, temporaryDirectory } from '../../support/processes.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
+import { type TestLike, temporaryDirectory } from '../../support/processes/processes.ts';
 
 export interface GatewaysWithUsers {
   readonly endpoints: readonly string[];

@@ -5,8 +5,8 @@ import type { TestContext } from 'node:test';
 import type { MemberInfo } from '@lockstep/client';
 import { variablesIn } from '../../../cli/src/setup/env-file.ts';
 import { lockstep } from '../../support/command.ts';
-import { write } from '../../support/installed-package.ts';
-import { freePortRun } from '../../support/ports.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { write } from '../../support/processes/installed-package.ts';
 import { SetupHost } from './setup-host.ts';
 
 export type Host = SetupHost & { readonly address: string };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
-import { run, write } from '../../support/installed-package.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
-import { Server } from '../../support/server.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { run, write } from '../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { Server } from '../../support/processes/server.ts';
 
 const builtConsole = new URL('../../../server/dist/console/', import.meta.url);
 

@@ -3,8 +3,8 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { temporaryDirectory } from '../../support/processes.ts';
-import { isListening, Server } from '../../support/server.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { isListening, Server } from '../../support/processes/server.ts';
 
 const nginx = '/usr/sbin/nginx';
 const haproxy = '/usr/sbin/haproxy';

@@ -15,8 +15,8 @@ import { join } from '../../../cli/src/reboots/setup/join.ts';
 import { splitWords, variablesIn } from '../../../cli/src/setup/env-file.ts';
 import { type Paths, pathsBelow } from '../../../cli/src/setup/paths.ts';
 import { agentUnit, type Machine, memberUnit } from '../../../cli/src/setup/systemd-host.ts';
-import { write } from '../../support/installed-package.ts';
-import { Program, type TestLike, temporaryDirectory } from '../../support/processes.ts';
+import { write } from '../../support/processes/installed-package.ts';
+import { Program, type TestLike, temporaryDirectory } from '../../support/processes/processes.ts';
 
 /** Node complains if it garbage-collects the open file of a command that never resumes. */
 const interrupted: unknown[] = [];

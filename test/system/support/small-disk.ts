@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { atExit, temporaryDirectory } from '../../support/processes.ts';
+import { atExit, temporaryDirectory } from '../../support/processes/processes.ts';
 
 export interface SmallDisk {
   readonly directory: string;

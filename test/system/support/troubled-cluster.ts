@@ -3,7 +3,7 @@ import { type Client, op, Session } from '@lockstep/client';
 import { PeriodicJob } from '@lockstep/election';
 import { inspectMutex, Mutex } from '@lockstep/locks';
 import { FleetKeys, type HistoryKind, type HostRecord } from '@lockstep/reboot-coordinator/policy';
-import { until } from '../../support/processes.ts';
+import { until } from '../../support/processes/processes.ts';
 
 const keys = new FleetKeys();
 const [oldKernel, newKernel] = ['6.1.0-31-amd64', '6.1.0-32-amd64'];

@@ -7,7 +7,7 @@ import {
   type ProgramOptions,
   temporaryDirectory,
   until,
-} from '../../support/processes.ts';
+} from '../../support/processes/processes.ts';
 
 /** Outlasts every test, so that a lock that passes on has not expired. */
 export const longTtl = 3_600;

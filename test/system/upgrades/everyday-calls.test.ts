@@ -10,10 +10,10 @@ import { Client } from '@lockstep/client';
 import { commandOf } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
 import { latestRelease } from '../../released/releases.ts';
-import { builtCommand } from '../../support/built-command.ts';
-import { freePorts } from '../../support/ports.ts';
-import { lockstep, temporaryDirectory } from '../../support/processes.ts';
-import { smallFiles, startCluster } from '../../support/real-cluster.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { builtCommand } from '../../support/processes/built-command.ts';
+import { lockstep, temporaryDirectory } from '../../support/processes/processes.ts';
+import { smallFiles, startCluster } from '../../support/processes/real-cluster.ts';
 import { regressions, sessions } from './everyday-calls.ts';
 
 /** Masks what differs between any two runs: times, durations, process IDs and random IDs. */

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commandOf } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
-import { until } from '../../support/processes.ts';
-import { MemberProcess, planMembers, RealCluster } from '../../support/real-cluster.ts';
+import { until } from '../../support/processes/processes.ts';
+import { MemberProcess, planMembers, RealCluster } from '../../support/processes/real-cluster.ts';
 
 test('one member with --cluster-version-max keeps the cluster version, so that members can be downgraded', {
   skip: noHistory,

@@ -11,8 +11,8 @@ import { storedFile } from '../../released/data/stored-member.ts';
 import { firstHost } from '../../released/data/stored-values.ts';
 import { releasesSince } from '../../released/releases.ts';
 import { lockstep } from '../../support/command.ts';
-import { freePortRun } from '../../support/ports.ts';
-import { Program, until } from '../../support/processes.ts';
+import { freePortRun } from '../../support/network/ports.ts';
+import { Program, until } from '../../support/processes/processes.ts';
 import { filesOf, SetupHost } from '../support/setup-host.ts';
 
 for (const release of releasesSince('1.3.0')) {

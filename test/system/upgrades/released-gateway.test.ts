@@ -21,10 +21,10 @@ import {
 import { users } from '../../released/data/stored-values.ts';
 import { noHistory } from '../../released/history.ts';
 import { type Release, releasesSince } from '../../released/releases.ts';
-import { EtcdProcess, noEtcd as skip } from '../../support/etcd-process.ts';
-import { GatewayProcess, gatewaysTo } from '../../support/gateways.ts';
-import { freePorts } from '../../support/ports.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { EtcdProcess, noEtcd as skip } from '../../support/etcd/etcd-process.ts';
+import { GatewayProcess, gatewaysTo } from '../../support/gateways/gateways.ts';
+import { freePorts } from '../../support/network/ports.ts';
+import { temporaryDirectory } from '../../support/processes/processes.ts';
 
 const changing = [
   // Each gateway has an id of its own.

@@ -6,8 +6,8 @@ import { commandOf } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
 import { releasesSince, upgradedInCi } from '../../released/releases.ts';
 import { versionOf } from '../../released/version.ts';
-import { gatewaysTo } from '../../support/gateways.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { gatewaysTo } from '../../support/gateways/gateways.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 import { testOneLockDuringUpgrade } from './released-lock-contest.ts';
 
 for (const release of upgradedInCi) testOneLockDuringUpgrade(release);

@@ -9,9 +9,9 @@ import { commandOf } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
 import type { Release } from '../../released/releases.ts';
 import { type Libraries, versionOf } from '../../released/version.ts';
-import { noEtcd } from '../../support/etcd-process.ts';
-import { Program, temporaryDirectory, until } from '../../support/processes.ts';
-import { startCluster } from '../../support/real-cluster.ts';
+import { noEtcd } from '../../support/etcd/etcd-process.ts';
+import { Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
+import { startCluster } from '../../support/processes/real-cluster.ts';
 
 const kinds = ['new', 'released', 'etcdctl'];
 

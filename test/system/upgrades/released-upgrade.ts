@@ -5,15 +5,15 @@ import { commandOf } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
 import type { Release } from '../../released/releases.ts';
 import { versionOf } from '../../released/version.ts';
-import { startLockstepGateways } from '../../support/gateways.ts';
-import { until } from '../../support/processes.ts';
+import { startLockstepGateways } from '../../support/gateways/gateways.ts';
+import { until } from '../../support/processes/processes.ts';
 import {
   type MemberProcess,
   planMembers,
   RealCluster,
   smallFiles,
   startCluster,
-} from '../../support/real-cluster.ts';
+} from '../../support/processes/real-cluster.ts';
 import { inject, restart } from '../faults/fault.ts';
 import { startLoad } from '../faults/load.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { serveOnBlockedPort } from '../../../../test/support/blocked-port.ts';
+import { serveOnBlockedPort } from '../../../../test/support/network/blocked-port.ts';
 import { callFleetLock } from './fleetlock-call.ts';
 
 const signal = new AbortController().signal;

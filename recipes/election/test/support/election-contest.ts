@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import type { Term } from '@lockstep/election';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import { cuttableClient } from '../../../../test/support/contenders.ts';
-import type { Ends } from '../../../../test/support/contest.ts';
-import { ExclusionMonitor } from '../../../../test/support/exclusion-monitor.ts';
+import { cuttableClient } from '../../../../test/support/contests/contenders.ts';
+import type { Ends } from '../../../../test/support/contests/contest.ts';
+import { ExclusionMonitor } from '../../../../test/support/contests/exclusion-monitor.ts';
 import { Random } from '../../../../test/support/random.ts';
 import { clientOf, present, type Version, versionAt } from '../../../../test/support/versions.ts';
 import { Observer } from './elections.ts';

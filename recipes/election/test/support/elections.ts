@@ -1,6 +1,6 @@
 import type { Client } from '@lockstep/client';
 import type { Election, Leader } from '@lockstep/election';
-import type { Ends } from '../../../../test/support/contest.ts';
+import type { Ends } from '../../../../test/support/contests/contest.ts';
 
 /** Adds a candidate as `etcdctl elect` does: with the lease in hex, and without a record. */
 export async function rawCandidate(

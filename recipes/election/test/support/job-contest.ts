@@ -9,10 +9,10 @@ import {
   type Term,
 } from '@lockstep/election';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import type { Ends } from '../../../../test/support/contest.ts';
-import type { NodeProcess } from '../../../../test/support/node-process.ts';
+import type { Ends } from '../../../../test/support/contests/contest.ts';
+import type { NodeProcess } from '../../../../test/support/contests/node-process.ts';
+import { type Replica, Replicas } from '../../../../test/support/contests/replicas.ts';
 import { Random } from '../../../../test/support/random.ts';
-import { type Replica, Replicas } from '../../../../test/support/replicas.ts';
 import { present, type Version } from '../../../../test/support/versions.ts';
 import { JobMonitor, type JobRules, promptMs } from './job-monitor.ts';
 

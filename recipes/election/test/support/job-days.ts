@@ -10,7 +10,7 @@ import {
 } from '@lockstep/election';
 import { jobProblems } from '@lockstep/election/internal';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import { NodeProcess } from '../../../../test/support/node-process.ts';
+import { NodeProcess } from '../../../../test/support/contests/node-process.ts';
 import { Random } from '../../../../test/support/random.ts';
 import { present, type Version } from '../../../../test/support/versions.ts';
 import { type Host, intervalMs, JobLedger, type TaskCall } from './job-ledger.ts';

@@ -6,7 +6,7 @@ import type {
   RunResult,
   ScheduledRun,
 } from '@lockstep/election';
-import { type Period, touches } from '../../../../test/support/periods.ts';
+import { type Period, touches } from '../../../../test/support/time/periods.ts';
 
 export const intervalMs = 30_000;
 /** The product and this checker may see two events so close together in either order. */

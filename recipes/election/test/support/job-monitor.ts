@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import type { CronRun, JobStatus, MissedRunError, Term } from '@lockstep/election';
-import type { NodeProcess } from '../../../../test/support/node-process.ts';
-import { outsideMs, touches } from '../../../../test/support/periods.ts';
-import { clockDifferenceMs, type Replicas, recoveryMs } from '../../../../test/support/replicas.ts';
+import type { NodeProcess } from '../../../../test/support/contests/node-process.ts';
+import {
+  clockDifferenceMs,
+  type Replicas,
+  recoveryMs,
+} from '../../../../test/support/contests/replicas.ts';
+import { outsideMs, touches } from '../../../../test/support/time/periods.ts';
 import { present } from '../../../../test/support/versions.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { Client } from '@lockstep/client';
 import type { JobRun, JobTask, PeriodicJob } from '@lockstep/election';
 import type { TestCluster } from '@lockstep/server/testing';
-import type { Ends } from '../../../../test/support/contest.ts';
+import type { Ends } from '../../../../test/support/contests/contest.ts';
 import { clientOf, present, type Version } from '../../../../test/support/versions.ts';
 
 export interface Start {

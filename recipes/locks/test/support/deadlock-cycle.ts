@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { pause } from '@lockstep/client';
 import { DeadlockError } from '@lockstep/locks';
-import { startCluster } from '../../../../test/support/contenders.ts';
+import { startCluster } from '../../../../test/support/contests/contenders.ts';
 import { clientOf, present, type Version } from '../../../../test/support/versions.ts';
 import { warningsOf } from '../../../../test/support/warnings.ts';
 

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import type { Client } from '@lockstep/client';
 import type { Lock } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
-import { iterate } from '../../../../test/support/clients.ts';
 import {
   Contest,
   type ContestSize,
   type Ends,
   ttlSeconds,
-} from '../../../../test/support/contest.ts';
-import { ExclusionMonitor } from '../../../../test/support/exclusion-monitor.ts';
+} from '../../../../test/support/contests/contest.ts';
+import { ExclusionMonitor } from '../../../../test/support/contests/exclusion-monitor.ts';
+import { iterate } from '../../../../test/support/members/clients.ts';
 import { clientOf } from '../../../../test/support/versions.ts';
 
 export interface Visits {

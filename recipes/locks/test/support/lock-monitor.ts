@@ -1,7 +1,11 @@
 import type { Lock } from '@lockstep/locks';
-import { ExclusionMonitor } from '../../../../test/support/exclusion-monitor.ts';
-import { touches } from '../../../../test/support/periods.ts';
-import { drainMs, type Replica, type Replicas } from '../../../../test/support/replicas.ts';
+import { ExclusionMonitor } from '../../../../test/support/contests/exclusion-monitor.ts';
+import {
+  drainMs,
+  type Replica,
+  type Replicas,
+} from '../../../../test/support/contests/replicas.ts';
+import { touches } from '../../../../test/support/time/periods.ts';
 
 /**
  * Steps of a program that follow each other. What they start without awaiting it is another flow,

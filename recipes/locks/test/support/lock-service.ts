@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import type { Client, Session } from '@lockstep/client';
 import type { Lock, Lockable } from '@lockstep/locks';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import type { Ends } from '../../../../test/support/contest.ts';
+import type { Ends } from '../../../../test/support/contests/contest.ts';
+import { drainMs, type Replica, Replicas } from '../../../../test/support/contests/replicas.ts';
 import { Random } from '../../../../test/support/random.ts';
-import { drainMs, type Replica, Replicas } from '../../../../test/support/replicas.ts';
 import { present, type Version } from '../../../../test/support/versions.ts';
 import { type Flow, LockMonitor } from './lock-monitor.ts';
 

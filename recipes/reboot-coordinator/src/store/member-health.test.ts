@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
-import { FakeMember } from '../../../../test/support/fake-member.ts';
+import { FakeMember } from '../../../../test/support/members/fake-member.ts';
 import { memberFaultOf } from './member-health.ts';
 
 test('memberFaultOf does not take one member for all that advertise its address', async (t) => {

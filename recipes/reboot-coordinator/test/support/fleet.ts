@@ -19,8 +19,8 @@ import {
 } from '@lockstep/reboot-coordinator';
 import { Messenger, type Notification } from '@lockstep/reboot-coordinator/node';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
-import { cuttableClient, type OwnProcess } from '../../../../test/support/contenders.ts';
-import { HostClock } from '../../../../test/support/host-clock.ts';
+import { cuttableClient, type OwnProcess } from '../../../../test/support/contests/contenders.ts';
+import { HostClock } from '../../../../test/support/time/host-clock.ts';
 import { noUnhandledRejections } from '../../../../test/support/unhandled.ts';
 import { present, type Version, versionAt } from '../../../../test/support/versions.ts';
 import { uptimeMsIn } from '../../src/node/system/machine-id.ts';

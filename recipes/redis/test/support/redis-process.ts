@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis, type RedisOptions } from 'ioredis';
-import { temporaryDirectory } from '../../../../test/support/processes.ts';
-import { isListening, Server } from '../../../../test/support/server.ts';
+import { temporaryDirectory } from '../../../../test/support/processes/processes.ts';
+import { isListening, Server } from '../../../../test/support/processes/server.ts';
 
 const executable = '/usr/bin/redis-server';
 

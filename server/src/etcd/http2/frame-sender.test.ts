@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
-import { turn } from '../../../../test/support/turn.ts';
+import { turn } from '../../../../test/support/time/turn.ts';
 import { FrameSender, type WaitingStream } from './frame-sender.ts';
 
 /** With each push, uses up the connection's window and waits again. */

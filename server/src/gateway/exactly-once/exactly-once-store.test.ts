@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ByteString, type Once, RequestError } from '@lockstep/client/protocol';
-import { storeWith } from '../../../../test/support/store-with.ts';
-import { TestStore } from '../../../../test/support/test-store.ts';
+import { storeWith } from '../../../../test/support/members/store-with.ts';
+import { TestStore } from '../../../../test/support/members/test-store.ts';
 import type { PutRequest, RangeRequest, Store, TxnOperation, TxnRequest } from '../../store.ts';
 import { clientTtl } from './client-records.ts';
 import { ClientRecords, ExactlyOnceStore, receiptPrefix } from './exactly-once-store.ts';

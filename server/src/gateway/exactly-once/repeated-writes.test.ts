@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ByteString, type Once, RequestError } from '@lockstep/client/protocol';
 import fc from 'fast-check';
-import { TestStore } from '../../../../test/support/test-store.ts';
+import { TestStore } from '../../../../test/support/members/test-store.ts';
 import { checkTxn } from '../../service/request-validation.ts';
 import type {
   DeleteRangeRequest,

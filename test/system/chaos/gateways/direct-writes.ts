@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdClient } from '../../../../server/src/etcd/client/etcd-client.ts';
 import { KV } from '../../../../server/src/etcd/gen/rpc_pb.ts';
-import { monotonicMs } from '../../../support/processes.ts';
+import { monotonicMs } from '../../../support/processes/processes.ts';
 import { type GatewayServers, prefix, root } from './servers.ts';
 import type { Timeline } from './timeline.ts';
 

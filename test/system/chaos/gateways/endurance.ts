@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../../../server/src/core/base/random.ts';
-import { monotonicMs, until } from '../../../support/processes.ts';
+import { monotonicMs, until } from '../../../support/processes/processes.ts';
 import { type Fault, inject, kill, pause } from '../../faults/fault.ts';
 import type { ContestReport } from '../../locks/contest-process.ts';
 import { EtcdReader } from '../../support/etcd-reader.ts';

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, LiveCache, LockstepError, type WatchEvent } from '@lockstep/client';
 import { Random } from '../../../../server/src/core/base/random.ts';
-import { monotonicMs, until } from '../../../support/processes.ts';
+import { monotonicMs, until } from '../../../support/processes/processes.ts';
 import { startingAt } from '../../faults/calls.ts';
 import { Contenders } from '../../locks/contest.ts';
 import type { ContestReport } from '../../locks/contest-process.ts';

@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Auth, Client } from '@lockstep/client';
 import { EtcdClient } from '../../../../server/src/etcd/client/etcd-client.ts';
 import { KV } from '../../../../server/src/etcd/gen/rpc_pb.ts';
-import { Deployment } from '../../../support/deployment.ts';
-import { type EtcdProcess, progressIntervalFlag } from '../../../support/etcd-process.ts';
-import { planGateways } from '../../../support/gateways.ts';
-import { temporaryDirectory } from '../../../support/processes.ts';
+import { type EtcdProcess, progressIntervalFlag } from '../../../support/etcd/etcd-process.ts';
+import { planGateways } from '../../../support/gateways/gateways.ts';
+import { Deployment } from '../../../support/processes/deployment.ts';
+import { temporaryDirectory } from '../../../support/processes/processes.ts';
 
 /** All keys of the clients begin with this prefix, which their user may read and write. */
 export const prefix = 'chaos/';

@@ -1,4 +1,4 @@
-import { monotonicMs } from '../../../support/processes.ts';
+import { monotonicMs } from '../../../support/processes/processes.ts';
 
 interface Span {
   readonly what: string;

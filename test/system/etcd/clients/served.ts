@@ -1,8 +1,9 @@
 /** The store under test: Lockstep, or etcd to check the test itself. */
-import { Deployment } from '../../../support/deployment.ts';
-import { planEtcd } from '../../../support/etcd-process.ts';
-import { temporaryDirectory } from '../../../support/processes.ts';
-import { planMembers, RealCluster } from '../../../support/real-cluster.ts';
+
+import { planEtcd } from '../../../support/etcd/etcd-process.ts';
+import { Deployment } from '../../../support/processes/deployment.ts';
+import { temporaryDirectory } from '../../../support/processes/processes.ts';
+import { planMembers, RealCluster } from '../../../support/processes/real-cluster.ts';
 
 export async function serveLockstep(count: number): Promise<Deployment> {
   return started(new RealCluster(await planMembers(count, [])));

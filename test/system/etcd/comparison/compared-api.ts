@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Watch } from '../../../../server/src/etcd/gen/rpc_pb.ts';
 import type { RpcCall } from '../../../../server/test/support/store-requests/messages.ts';
-import { GrpcClient } from '../../../support/grpc-client.ts';
+import { GrpcClient } from '../../../support/etcd/grpc-client.ts';
 import { type Json, jsonOf, normalized } from './json.ts';
 import { WatchStream } from './watch-stream.ts';
 

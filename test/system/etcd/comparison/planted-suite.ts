@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { noEtcd as skip } from '../../../support/etcd-process.ts';
+import { noEtcd as skip } from '../../../support/etcd/etcd-process.ts';
 import { AllowList } from './allowed.ts';
 import { plant } from './plant.ts';
 import { plantedFaults } from './planted-faults.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { EtcdProcess } from '../../../support/etcd-process.ts';
-import { temporaryDirectory } from '../../../support/processes.ts';
-import { MemberProcess, planMembers } from '../../../support/real-cluster.ts';
+import { EtcdProcess } from '../../../support/etcd/etcd-process.ts';
+import { temporaryDirectory } from '../../../support/processes/processes.ts';
+import { MemberProcess, planMembers } from '../../../support/processes/real-cluster.ts';
 import { GrpcApi } from './compared-api.ts';
 
 export interface RunningServer {

@@ -1,6 +1,6 @@
 import type { MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { type Watch, WatchResponseSchema } from '../../../../server/src/etcd/gen/rpc_pb.ts';
-import type { GrpcStream } from '../../../support/grpc-client.ts';
+import type { GrpcStream } from '../../../support/etcd/grpc-client.ts';
 import { field, type Json, jsonOf, normalized, numberAt, revisionOf } from './json.ts';
 
 type WatchMethod = typeof Watch.method.watch;

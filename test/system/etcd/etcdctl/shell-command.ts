@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Deadline } from '../../../runner/deadline.ts';
-import { atExit } from '../../../support/processes.ts';
+import { atExit } from '../../../support/processes/processes.ts';
 
 export interface ShellCommand {
   /**

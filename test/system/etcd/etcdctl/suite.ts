@@ -3,8 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import type { Deployment } from '../../../support/deployment.ts';
-import { temporaryDirectory } from '../../../support/processes.ts';
+import type { Deployment } from '../../../support/processes/deployment.ts';
+import { temporaryDirectory } from '../../../support/processes/processes.ts';
 import { script } from './script.ts';
 import { runShell, type ShellCommand } from './shell-command.ts';
 

@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { atExit, temporaryDirectory } from '../../../support/processes.ts';
+import { atExit, temporaryDirectory } from '../../../support/processes/processes.ts';
 import { Guest, guestName, restartMessage } from '../guest.ts';
 import { addNamespace } from '../network.ts';
 import { quoted } from '../shell.ts';

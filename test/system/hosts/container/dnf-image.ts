@@ -1,7 +1,7 @@
 /** Debian with its own builds of dnf and rpm, set up to pass for a member of the RHEL family. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { write } from '../../../support/installed-package.ts';
+import { write } from '../../../support/processes/installed-package.ts';
 import { bootstrap, cachedRoot, type Debian } from '../debian.ts';
 import { shellInRoot } from '../shell.ts';
 

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { isInstalled } from '../../../support/programs.ts';
+import { isInstalled } from '../../../support/processes/programs.ts';
 import { unshareOptions } from '../../chaos/namespaces.ts';
 import { mountCgroups } from './container.ts';
 

@@ -1,6 +1,6 @@
 /** The manual's recipe for a balancer that asks by HTTP. */
 import assert from 'node:assert/strict';
-import { isInstalled } from '../../../support/programs.ts';
+import { isInstalled } from '../../../support/processes/programs.ts';
 import { Requests } from '../balancer.ts';
 import { setUpWithOutsideStore } from '../init-and-join.ts';
 import { healthPortOptions } from '../manual.ts';

@@ -1,7 +1,7 @@
 /** The SSH and Ansible examples, extracted from the deploy guide. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { write } from '../../../support/installed-package.ts';
+import { write } from '../../../support/processes/installed-package.ts';
 import { codeOf } from '../../manual/blocks.ts';
 import { deployFleet, releasesOf, startLoad } from '../deploy-fleet.ts';
 import type { Fleet } from '../fleet.ts';

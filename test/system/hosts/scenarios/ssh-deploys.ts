@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { Program } from '../../../support/processes.ts';
+import { Program } from '../../../support/processes/processes.ts';
 import { deployFleet, releasesOf, startLoad } from '../deploy-fleet.ts';
 import type { Fleet } from '../fleet.ts';
 import { assertNoFailedRequest, type Scenario } from '../scenario.ts';

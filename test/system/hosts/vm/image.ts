@@ -2,7 +2,7 @@
  * The disk from which virtual machines boot: a guest's system and GRUB. It takes seconds to build.
  */
 import { dirname, join } from 'node:path';
-import { write } from '../../../support/installed-package.ts';
+import { write } from '../../../support/processes/installed-package.ts';
 import type { Debian } from '../debian.ts';
 import { buildGuestSystem, type ImagePackages } from '../guest-system.ts';
 import { shell, shellInRoot } from '../shell.ts';

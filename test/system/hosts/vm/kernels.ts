@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { write } from '../../../support/installed-package.ts';
+import { write } from '../../../support/processes/installed-package.ts';
 import {
   bootstrap,
   cachedRoot,

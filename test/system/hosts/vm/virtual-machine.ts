@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { run } from '../../../support/installed-package.ts';
-import { temporaryDirectory } from '../../../support/processes.ts';
+import { run } from '../../../support/processes/installed-package.ts';
+import { temporaryDirectory } from '../../../support/processes/processes.ts';
 import { Guest, guestName } from '../guest.ts';
 import { addTap, guestMac } from '../network.ts';
 

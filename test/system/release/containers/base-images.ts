@@ -3,7 +3,7 @@
  * pulled.
  */
 import { readFileSync } from 'node:fs';
-import { diskDirectory } from '../../../support/processes.ts';
+import { diskDirectory } from '../../../support/processes/processes.ts';
 import { npmCacheMount, type Podman } from './podman.ts';
 
 const dockerfile = readFileSync(new URL('../../../../Dockerfile', import.meta.url), 'utf8');

@@ -1,6 +1,6 @@
 /** Docker's own Compose, connected to the Docker API of a private Podman. */
-import { write } from '../../../support/installed-package.ts';
-import { until } from '../../../support/processes.ts';
+import { write } from '../../../support/processes/installed-package.ts';
+import { until } from '../../../support/processes/processes.ts';
 import { installFromCondaForge } from '../../support/conda-forge.ts';
 import type { Podman } from './podman.ts';
 

@@ -6,8 +6,8 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
-import { run, write } from '../../../support/installed-package.ts';
-import { diskDirectory, Program } from '../../../support/processes.ts';
+import { run, write } from '../../../support/processes/installed-package.ts';
+import { diskDirectory, Program } from '../../../support/processes/processes.ts';
 
 export const noPodman: string | false =
   (process.getuid?.() !== 0 || spawnSync('podman', ['--version']).status !== 0) &&

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
-import { onLinux } from '../../../../../test/support/on-linux.ts';
+import { onLinux } from '../../../../../test/support/processes/on-linux.ts';
 import { otherBalancers, resolveName, whyOnlyBalancer } from './local-balancer.ts';
 import { isListening } from './tcp-connections.ts';
 

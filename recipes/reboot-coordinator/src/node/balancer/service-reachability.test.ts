@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
-import { onLinux } from '../../../../../test/support/on-linux.ts';
-import { freePorts } from '../../../../../test/support/ports.ts';
+import { freePorts } from '../../../../../test/support/network/ports.ts';
+import { onLinux } from '../../../../../test/support/processes/on-linux.ts';
 import { virtualTime } from '../../../test/support/virtual-time.ts';
 import { BalancedService } from './balanced-service.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { withLinuxPrograms, withPrograms } from '../../../../../test/support/programs.ts';
+import { withLinuxPrograms, withPrograms } from '../../../../../test/support/processes/programs.ts';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { LinuxHost } from '../host/linux-host.ts';
 import { installCommand } from './install-command.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, utimesSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { withLinuxPrograms } from '../../../../../test/support/programs.ts';
+import { withLinuxPrograms } from '../../../../../test/support/processes/programs.ts';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { LinuxHost } from '../host/linux-host.ts';
 import { needrestartSource } from './needrestart.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { onLinux } from '../../../../../test/support/on-linux.ts';
+import { onLinux } from '../../../../../test/support/processes/on-linux.ts';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { failureOf, firstLine, runProgram, runShell } from './shell-command.ts';
 

@@ -1,5 +1,5 @@
 import type { Operator } from '@lockstep/reboot-coordinator';
-import { skipTime } from '../../../../../test/support/skip-time.ts';
+import { skipTime } from '../../../../../test/support/time/skip-time.ts';
 import { clientOf, present, type Version } from '../../../../../test/support/versions.ts';
 import { brief, openFleet, type TestFleet } from '../fleet.ts';
 import { slowly } from '../operator-events.ts';

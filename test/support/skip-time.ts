@@ -1,1 +1,0 @@
-export { skipTime } from '../../server/testing/skip-wall-clock.ts';

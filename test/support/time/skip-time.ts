@@ -1,0 +1,1 @@
+export { skipTime } from '../../../server/testing/skip-wall-clock.ts';
