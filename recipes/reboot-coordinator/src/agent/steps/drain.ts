@@ -1,43 +1,27 @@
 /** The agent's steps from getting a slot until it is cleared to install or reboot. */
 
-import { compare } from '@lockstep/client';
 import { LinkedController } from '@lockstep/client/internal';
 import { durationText } from '../../policy/duration-text.ts';
 import {
   isOutOfServiceRun,
-  isRun,
   type RegisteredHost,
   type SlotHolder,
   slotOf,
 } from '../../policy/records/host-phases.ts';
 import type { Order, Verdict } from '../../policy/records/record-types.ts';
 import { manualReason } from '../../policy/records/stored-host.ts';
-import { withdrawRun, yieldToRun } from '../../policy/steps/runs.ts';
 import { expireUnusedSlot } from '../../policy/steps/slot-deadlines.ts';
-import {
-  markDrained,
-  markDraining,
-  markInstalling,
-  markRebooting,
-  withWait,
-} from '../../policy/steps/slot-transitions.ts';
+import { markDrained, markDraining, withWait } from '../../policy/steps/slot-transitions.ts';
 import { memberFaultOf } from '../../store/member-health.ts';
 import { type AgentContext, checksOf, hookFactsOf, syncPolicy } from '../context.ts';
 import type { HookResult, OnWait } from '../host.ts';
-import { asSubmitted } from '../runs/local-runs.ts';
-import { startRun, whyRunCanceled } from '../runs/run-command.ts';
-import {
-  ifVersionAllowed,
-  syncBlockedUpdates,
-  wouldBootBlocked,
-} from '../updates/blocked-updates.ts';
-import { manualRebootOf, whyRequestCanceled } from '../updates/manual-reboot.ts';
-import { obstacleFor, recordPatchIssue } from '../updates/update-poller.ts';
+import { syncBlockedUpdates, wouldBootBlocked } from '../updates/blocked-updates.ts';
+import { manualRebootOf } from '../updates/manual-reboot.ts';
 import { advance, isAtSameStep } from './advance-phase.ts';
 import { checkBeforeDrain, checkLastServer, watchLastServer } from './backend-capacity.ts';
 import { Cancellation, notPermitted } from './cancellation.ts';
 import { type GiveUpReason, giveUp, yieldSlot } from './give-up-slot.ts';
-import { pendingUpdates } from './install-updates.ts';
+import { workOf } from './slot-work.ts';
 
 /**
  * How long a drained host waits for the recheck: long enough to elect a coordinator, check its
@@ -60,10 +44,7 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
     await advance(own, context, expireUnusedSlot);
     return;
   }
-  if (isRun(own.phase)) {
-    if ((await whyRunCanceled(own, context)) !== undefined)
-      return void (await advance(own, context, withdrawRun));
-  } else if ((await deferToRuns(own, context)) || (await waitForObstacle(own, context))) return;
+  if (await workOf(own).postpone(own, context)) return;
   const services = await settings.host.services(until);
   const { report, fault, shortage } = await checkBeforeDrain(own, context);
   if (until.aborted) return;
@@ -94,32 +75,6 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
   );
 }
 
-/** Returns true if a run goes first, or has yet to report its outcome to its caller. */
-async function deferToRuns(own: SlotHolder, context: AgentContext): Promise<boolean> {
-  const { settings, record } = context;
-  const [run] = await settings.host.runs.list();
-  if (run === undefined) return false;
-  if (run.stage !== 'waiting') await record.nextChange(settings.checkEveryMs);
-  else
-    await advance(own, context, (host, at) =>
-      yieldToRun(host, own.phase.slot.id, asSubmitted(run, at), at),
-    );
-  return true;
-}
-
-/**
- * Waits briefly and returns true if the host can't reboot yet. An installation may have begun since
- * the last poll, and most of them end before the slot expires.
- */
-async function waitForObstacle(own: SlotHolder, context: AgentContext): Promise<boolean> {
-  const obstacle = await obstacleFor(own, context);
-  if (context.until.aborted) return true;
-  if (obstacle !== undefined || own.unknownNeed !== undefined)
-    await recordPatchIssue(obstacle, context);
-  if (obstacle !== undefined) await context.record.nextChange(context.settings.checkEveryMs);
-  return obstacle !== undefined;
-}
-
 /** Turns a request to install packages into a manual reboot request, which installs nothing. */
 function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
   const { phase } = host;
@@ -141,7 +96,7 @@ export async function drain(own: SlotHolder, context: AgentContext): Promise<voi
   if (until.aborted) return;
   if (giveUpReason === undefined) cancellation.disarm();
   else cancellation.abort();
-  if (giveUpReason === undefined && (await startIfAllowed(own, context))) return;
+  if (giveUpReason === undefined && (await workOf(own).start(own, context))) return;
   if (!isAtSameStep(own, await record.read(), context)) return;
   const causes =
     'it was paused or blocked, its request was canceled, the window closed, or the approval expired';
@@ -156,7 +111,8 @@ async function drainAndRecheck(
   context: AgentContext,
 ): Promise<GiveUpReason | undefined> {
   const { until } = context;
-  const before = (await localObjection(own, context)) ?? (await whyBackendNeedsHost(own, context));
+  const before =
+    (await workOf(own).objection(own, context)) ?? (await whyBackendNeedsHost(own, context));
   if (before !== undefined) return { cause: 'objection', reason: before };
   const result = await cancellation.during(drainWatchingBackends(own, cancellation, context));
   if (until.aborted) return undefined;
@@ -237,25 +193,10 @@ async function hasFailingCheck(own: SlotHolder, context: AgentContext): Promise<
   return !(await settings.host.check(checksOf(policy, own.id), until)).isGreen;
 }
 
-/**
- * Records that the host is about to install or reboot. Returns false if a pause, a halted rollout
- * or a blocked version has ruled that out since the recheck. Rejects if the store is unreachable.
- */
-async function startIfAllowed(own: SlotHolder, context: AgentContext): Promise<boolean> {
-  if (isRun(own.phase)) return startRun(own, context);
-  const { keys } = context.store;
-  const { request, slot } = own.phase;
-  const notPaused = keys.stops(own.group, own.id).map((key) => compare.missing(key));
-  if (request.target !== undefined) notPaused.push(await ifVersionAllowed(request.target, context));
-  const order = request.origin === 'operator' ? [compare.exists(keys.now(own.id))] : [];
-  const next = request.packages === undefined ? markRebooting : markInstalling;
-  return advance(own, context, (host, at) => next(host, slot.id, at), [...notPaused, ...order]);
-}
-
 /** Checks that the reboot is still allowed, because the drain may have taken a long time. */
 async function recheck(own: SlotHolder, context: AgentContext): Promise<Objection> {
   const { store, until, record } = context;
-  let whyNot = await localObjection(own, context);
+  let whyNot = await workOf(own).objection(own, context);
   if (own.member !== undefined)
     whyNot ??= await memberFaultOf(store.client, { signal: until }, own.member);
   if (whyNot !== undefined) return { whyNot };
@@ -274,10 +215,8 @@ async function requestRecheck(own: SlotHolder, context: AgentContext): Promise<O
   const grant = own.phase.slot.id;
   const isRed = await hasFailingCheck(own, context);
   await syncBlockedUpdates(context);
-  const installs = own.phase.request.packages !== undefined;
-  const { packages } = installs ? await pendingUpdates(context, true) : {};
-  if (packages?.length === 0) return { whyNot: 'there are no longer any pending updates' };
-  const next = installs || isRun(own.phase) ? { packages } : await settings.host.nextVersion(until);
+  const next = await workOf(own).refresh(context);
+  if (next.packages?.length === 0) return { whyNot: 'there are no longer any pending updates' };
   const end = { at: store.clock.now(), isRed, ...next };
   await advance(own, context, (host) => markDrained(host, grant, end));
   const timeoutAt = clock.now() + recheckMsMax;
@@ -288,35 +227,4 @@ async function requestRecheck(own: SlotHolder, context: AgentContext): Promise<O
     await record.nextChange(Math.min(settings.checkEveryMs, timeoutAt - clock.now()));
   }
   return { whyNot: `no coordinator made a decision within ${durationText(recheckMsMax)}` };
-}
-
-/** Returns any reason not to reboot that the agent can find without the coordinator. */
-async function localObjection(own: SlotHolder, context: AgentContext): Promise<string | undefined> {
-  if (isRun(own.phase)) return whyRunCanceled(own, context);
-  // A reboot would kill the waiting caller, so the host would miss its deploy.
-  if (
-    own.phase.request.packages === undefined &&
-    (await context.settings.host.runs.list()).length > 0
-  )
-    return 'a run is waiting on this host';
-  return (
-    (await whyRequestCanceled(own, context)) ??
-    (await obstacleFor(own, context))?.why ??
-    whyMustGoLast(own, context)
-  );
-}
-
-/**
- * Returns a reason to wait if, since getting its slot, the host has become the one that must reboot
- * last. Manual reboots are exempt.
- */
-async function whyMustGoLast(
-  { id, phase }: SlotHolder,
-  context: AgentContext,
-): Promise<string | undefined> {
-  const { settings, until } = context;
-  if (phase.request.isLast === true || !(await settings.host.isLast(until))) return undefined;
-  return (await manualRebootOf(id, context)) === undefined
-    ? 'it now has to reboot last'
-    : undefined;
 }
