@@ -10,6 +10,7 @@ import type { Fleet } from '../policy/fleet/fleet.ts';
 import { nameOf } from '../policy/fleet/fleet-host.ts';
 import type { SlotUsage } from '../policy/fleet/slot-usage.ts';
 import { ifValid } from '../policy/policy-error.ts';
+import { supports } from '../policy/records/agent-features.ts';
 import {
   type Calendar,
   type FleetPolicy,
@@ -204,7 +205,7 @@ export class PolicyWriter {
   async #requireOwnCanarySupport(call: CallOptions): Promise<void> {
     const { fleet } = await this.#read(call);
     const agents = [...fleet.hosts.values()].filter(
-      ({ alive }) => alive && alive.knowsTarget === undefined,
+      ({ alive }) => alive && !supports(alive, 'testsOwnGroup'),
     );
     const [name] = [...(await outdatedCandidates(this.#store, call)), ...agents.map(nameOf)];
     if (name === undefined) return;

@@ -1,6 +1,7 @@
 import { type Compare, compare, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet/fleet.ts';
 import type { FleetHost } from '../policy/fleet/fleet-host.ts';
+import { supports } from '../policy/records/agent-features.ts';
 import { isRun, type RegisteredHost, slotOf, stateOf } from '../policy/records/host-phases.ts';
 import { backendNamesOf } from '../policy/rules/backends.ts';
 import type { Granting } from '../policy/rules/decide-grants.ts';
@@ -202,7 +203,7 @@ function drainIdOf({ phase }: FleetHost): string {
 /** Returns whether a 1.0 coordinator granted the slot to an agent that supports rechecks. */
 function drainsWithoutRecheck({ phase, alive }: FleetHost): boolean {
   const isUnmarked = slotOf(phase)?.needsVerdict !== true;
-  return stateOf(phase) === 'draining' && isUnmarked && alive?.tellsFaults === true;
+  return stateOf(phase) === 'draining' && isUnmarked && supports(alive, 'awaitsRecheck');
 }
 
 /** Returns the groups whose conditions must be checked. Conditions don't apply to runs. */

@@ -1,6 +1,8 @@
 /** A host as `status` reports it, and the conversions to and from that form. */
+
 import { removalTimeOf } from '../fleet/departed-hosts.ts';
 import { availabilityOf, type FleetHost, isQuarantined, isUnproven } from '../fleet/fleet-host.ts';
+import { supports } from '../records/agent-features.ts';
 import type { RegisteredHost } from '../records/host-phases.ts';
 import { type GroupPolicy, policyDefaults } from '../records/policy-settings.ts';
 import type { AliveRecord, HostRecord, Order } from '../records/record-types.ts';
@@ -83,7 +85,9 @@ function derivedFields(host: FleetHost, policy: GroupPolicy | undefined): Derive
   return {
     isAlive: record.via !== 'agent' || alive !== undefined,
     ...(isUnproven(host) ? { isUnproven: true } : {}),
-    ...(alive === undefined || alive.tellsFaults === true ? {} : { hidesFaults: true }),
+    ...(alive === undefined || supports(alive, 'reportsFailingSources')
+      ? {}
+      : { hidesFaults: true }),
     ...(alive?.hasChecks === false && !policy?.checks?.length ? { hasNoChecks: true } : {}),
     ...(supervisor === undefined || checksApplication(policy?.checks) ? {} : { supervisor }),
     ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),

@@ -14,6 +14,7 @@ import {
   notBeforeOf,
 } from '../fleet/fleet-host.ts';
 import type { FleetState } from '../fleet/fleet-state.ts';
+import { supports } from '../records/agent-features.ts';
 import { blockedPackagesOf, isOnlyForNewKernel } from '../records/blocks-and-halts.ts';
 import { requestOf } from '../records/host-phases.ts';
 import { packagesText } from '../records/package-lists.ts';
@@ -44,7 +45,7 @@ export function blockedTarget(what: HostOnlyContext): Block[] | undefined {
   if (target === undefined) return undefined;
   const isExempt =
     target === host.record.version &&
-    host.alive?.knowsNewKernel === true &&
+    supports(host.alive, 'exemptsRunningKernel') &&
     !fleet.pausedVersions.has(target) &&
     isOnlyForNewKernel(fleet.versions.stopOf(target, 0));
   return isExempt ? undefined : versionWaitReasons(fleet, target, timeZoneOf(what));
