@@ -83,10 +83,10 @@ test('a second deploy does not fail a service that is slow to start', async (t) 
 });
 
 for (const [failingMs, blocked] of [
-  [90_000, []],
+  [9 * minuteMs, []],
   [Number.POSITIVE_INFINITY, ['v2']],
 ]) {
-  test(`a run after a reboot ${blocked.length > 0 ? 'cuts failing checks short, which blocks the update' : 'lets a slow boot finish'}`, async (t) => {
+  test(`a run after a reboot waits for the normal result, which ${blocked.length > 0 ? 'blocks a bad update' : 'lets a slow boot finish'}`, async (t) => {
     const { fleet, machines, deploy, finish } = await start(t, { canary: 'web' });
     const [first] = machines;
     Object.assign(first.habits, { installed: 'v2', comesUp: () => first.failChecks('broken') });
@@ -94,7 +94,7 @@ for (const [failingMs, blocked] of [
     const fix = deploy(fixes, [first]);
     if (Number.isFinite(failingMs))
       fleet.cluster.clock.after(failingMs, () => first.failChecks(undefined));
-    assert.deepEqual(await finish(fix), ['done']);
+    assert.deepEqual(await finish(fix, 12 * minuteMs), ['done']);
     const { stoppedVersions } = await fleet.status();
     assert.deepEqual(
       stoppedVersions.map(({ version }) => version),
@@ -102,6 +102,32 @@ for (const [failingMs, blocked] of [
     );
   });
 }
+
+const alarmsIn = async (fleet) =>
+  (await fleet.history()).map(({ kind }) => kind).filter((kind) => /fail|still|block/.test(kind));
+
+test('a takeover is an incident only if the newer run fails too', async (t) => {
+  const { fleet, deploy, finish, breakFirst } = await start(t);
+  const first = await breakFirst();
+  const second = deploy(breaks);
+  assert.deepEqual(await finish([first], 90_000), ['failed']);
+  await fleet.pass(9 * minuteMs);
+  assert.deepEqual([await alarmsIn(fleet), (await fleet.status()).incidents], [[], []]);
+  assert.deepEqual(await finish(second), ['failed', 'rejected', 'rejected']);
+  assert.deepEqual(await alarmsIn(fleet), ['failed']);
+  assert.equal((await fleet.status()).incidents[0].kind, 'failed');
+});
+
+test('a takeover does not blame the update of a canary that was failing before', async (t) => {
+  const { fleet, machines, deploy, finish, breakFirst } = await start(t, { canary: 'web' });
+  machines[0].habits.installed = 'v2';
+  await fleet.inState('web-1', 'done');
+  machines[0].failChecks('the database is down');
+  await fleet.pass(minuteMs);
+  await breakFirst();
+  assert.deepEqual(await finish(deploy(fixes, [machines[0]])), ['done']);
+  assert.deepEqual((await fleet.status()).stoppedVersions, []);
+});
 
 test('a host that is out of service gets its hotfix despite an unreachable load balancer', async (t) => {
   const { fleet, machines, deploy, finish } = await start(t);

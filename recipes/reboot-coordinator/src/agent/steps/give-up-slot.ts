@@ -6,7 +6,7 @@ import type { SlotHolder } from '../../policy/records/host-phases.ts';
 import { policyDefaults } from '../../policy/records/policy-settings.ts';
 import type { BackendReport, Order, Verdict } from '../../policy/records/record-types.ts';
 import { requestRerun } from '../../policy/steps/health.ts';
-import { yieldToRun } from '../../policy/steps/runs.ts';
+import { markSuperseded, yieldToRun } from '../../policy/steps/runs.ts';
 import {
   markFailed,
   markVerifying,
@@ -18,6 +18,7 @@ import { asSubmitted } from '../runs/local-runs.ts';
 import { manualRebootOf } from '../updates/manual-reboot.ts';
 import { advance } from './advance-phase.ts';
 import { undrainWhenReady } from './undrain.ts';
+import { isSuperseded } from './verification-deadline.ts';
 
 export interface GiveUpReason {
   /**
@@ -69,6 +70,13 @@ export async function giveUp(
   const skipsPause =
     cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
   const pauseMs = skipsPause || (request.run ?? run) !== undefined ? 0 : retryPause.next(order?.at);
+  const isTakenOver = cause === 'objection' && (await isSuperseded(own, context));
+  if (fault !== undefined && isTakenOver) {
+    await advance(own, context, (host, at) =>
+      markSuperseded(host, grant, `${reason}; then ${fault}`, at),
+    );
+    return;
+  }
   if (fault !== undefined || cause === 'overdue') {
     const why = cause === 'overdue' ? reason : `${reason}; then ${fault}`;
     const isInService = fault === undefined;

@@ -19,6 +19,7 @@ import {
   hasUnverifiedRun,
   markRunDone,
   markRunFailed,
+  markRunSuperseded,
   withRunResult,
 } from '../../policy/steps/runs.ts';
 import {
@@ -45,7 +46,7 @@ import { HealthThrottle } from '../health-write-throttle.ts';
 import { recordRollbacks } from '../updates/rollbacks.ts';
 import { mayFallBack } from './kernel-fallback.ts';
 import { undrainWhenReady } from './undrain.ts';
-import { failingMsMax, hasWaitingFix } from './verification-deadline.ts';
+import { failingMsMax, hasWaitingFix, isSuperseded } from './verification-deadline.ts';
 
 /** The maximum delay between undrain attempts. */
 const retryMsMax = 30_000;
@@ -269,9 +270,14 @@ export class Verification {
 
   async #fail(what: Omit<SlotFailure, 'grant' | 'at'>): Promise<void> {
     if (this.#hasFailed && !what.isInService) return;
+    const isOfRun = this.#isOfRun && !what.isInService;
+    if (isOfRun && (await isSuperseded(this.#own, this.#context))) {
+      this.#context.settings.onEvent(`a newer run takes over: ${what.reason}`);
+      return this.#change((now, at) => markRunSuperseded(now, this.#grant, what.reason, at));
+    }
     this.#context.settings.onEvent(`failed: ${what.reason}`);
     const isPaused = await isUnderRepair(this.#own.id, this.#context);
-    if (this.#isOfRun && !what.isInService)
+    if (isOfRun)
       return this.#change((now, at) =>
         markRunFailed(now, this.#grant, what.reason, { at, isPaused }),
       );

@@ -14,6 +14,7 @@ import { withoutRun } from '../records/stored-host.ts';
 import { refusedMachines, replacementHint } from '../steps/duplicate-ids.ts';
 import { needsOperator } from '../steps/patch-issues.ts';
 import { cloneAdvice, isActiveClone } from '../steps/registration.ts';
+import { isBeingTakenOver } from '../steps/runs.ts';
 import { hostWord, quarantineTexts } from './host-text.ts';
 import type { DescribedHost } from './host-view.ts';
 
@@ -59,7 +60,7 @@ export function hostProblems(host: DescribedHost, now: number): readonly HostPro
   if (departure !== undefined) return [departure];
   const { phase } = host;
   return [
-    failureProblemOf(host, phase),
+    failureProblemOf(host, phase, now),
     quarantineOf(host),
     ...refusalsOf(host, now),
     absenceOf(host, phase),
@@ -90,9 +91,11 @@ function departureOf({ leftAt: since, removalAt }: DescribedHost): HostProblem |
   return { kind: 'left', since, why: 'its agent has stopped', cure, needsPerson: false };
 }
 
-function failureProblemOf(host: DescribedHost, phase: Phase): HostProblem | undefined {
+function failureProblemOf(host: DescribedHost, phase: Phase, now: number): HostProblem | undefined {
   if (!('failure' in phase)) return undefined;
   const kind = phase.kind === 'overdue' ? 'overdue' : 'failed';
+  if (host.isAlive && isBeingTakenOver(host, now))
+    return { kind, since: phase.since, why: phase.failure.reason, needsPerson: false };
   // Only a host that still holds its slot needs a remedy. Any other is back in service, just on an
   // unexpected version.
   const cure = holdsSlot(phase) ? slotRemedyOf(host, phase) : undefined;

@@ -6,6 +6,7 @@ import type { SlotUsage } from '../fleet/slot-usage.ts';
 import { healthFailureOf } from '../records/host-phases.ts';
 import type { WaitReasons } from '../rules/decide-grants.ts';
 import type { Block, BlockKind } from '../rules/wait-reason.ts';
+import { isBeingTakenOver } from '../steps/runs.ts';
 import { routineUntilOf } from './host-view.ts';
 
 /** A group has waiting hosts, and none of them can reboot until an operator intervenes. */
@@ -83,8 +84,9 @@ export function stallCauseOf(
   if (down.length === 0) return { needsPerson: true };
   const isRoutine = (host: FleetHost): boolean =>
     host.alive !== undefined &&
-    !('failure' in host.phase) &&
-    now < (routineUntilOf(host, fleet.group(host.record.group).policy) ?? 0);
+    ('failure' in host.phase
+      ? isBeingTakenOver(host.decoded, now)
+      : now < (routineUntilOf(host, fleet.group(host.record.group).policy) ?? 0));
   const stuck = down.filter((host) => !isRoutine(host) && !isTransient(host));
   const [first] = [...stuck.filter(({ phase }) => 'failure' in phase), ...stuck];
   if (first !== undefined) return { needsPerson: true, blockedBy: first.record.id };

@@ -208,6 +208,8 @@ export interface Failure {
    * Set if an installation failed on a full disk, which says little about the update. Added in 1.6.
    */
   readonly isLocal?: boolean | undefined;
+  /** Set if a waiting run cut the checks short, so that it could take over. Added in 1.7. */
+  readonly isSuperseded?: boolean | undefined;
   /** The version that failed. Too many failures block the version. */
   readonly version?: string | undefined;
 }

@@ -62,6 +62,7 @@ const failure: FieldsOf<Failure> = {
   at: time,
   reason: anyText,
   isLocal: optional(flag),
+  isSuperseded: optional(flag),
   version: optional(text),
 };
 

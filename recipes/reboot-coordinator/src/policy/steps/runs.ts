@@ -13,6 +13,7 @@ import {
   requestOf,
   slotOf,
 } from '../records/host-phases.ts';
+import { policyDefaults } from '../records/policy-settings.ts';
 import type { BackendReport, LastRun, RunRequest } from '../records/record-types.ts';
 import { encodeRequest, runReasonPrefix, withoutRun } from '../records/stored-host.ts';
 import { reportToStore } from './reboot-requests.ts';
@@ -214,6 +215,47 @@ export function markRunFailed(
   );
   const trying = failure === undefined ? host.trying : undefined;
   return { host: { ...next, phase, trying }, kind: 'failed', reason, failure };
+}
+
+/**
+ * Ends a run whose checks were cut short by a newer one. Its caller and the rest of its deploy see a
+ * failure, but the service may only be slow to start, so nobody is alerted and no update is blamed.
+ */
+export function markRunSuperseded(
+  host: RegisteredHost,
+  grant: string,
+  why: string,
+  at: number,
+): Step {
+  const reason = `a newer run took over before its checks passed: ${why}`;
+  const next = withRunFailure(host, { isHealthy: false }, at);
+  // A host that has failed a reboot keeps that failure on record.
+  if (!isRun(host.phase)) return { host: next, kind: 'verifying', reason };
+  return markSuperseded(next, grant, reason, at);
+}
+
+/** Opens the slot of a host that isn't back in service to the run that is waiting for it. */
+export function markSuperseded(
+  host: RegisteredHost,
+  grant: string,
+  reason: string,
+  at: number,
+): Step {
+  const failure = { at, reason, isSuperseded: true };
+  const phase = nextPhase(requireSlot(host, grant), { kind: 'broken', failure }, at);
+  return { host: { ...host, phase }, kind: 'verifying', reason };
+}
+
+/**
+ * Returns whether a host counts as failed only because a newer run has taken over, and that run has
+ * no result yet.
+ */
+export function isBeingTakenOver(host: RegisteredHost, now: number): boolean {
+  const { phase } = host;
+  if (phase.kind !== 'broken' || phase.failure.isSuperseded !== true) return false;
+  // The run may be canceled before it starts, or hang.
+  const limitMs = hasUnverifiedRun(host) ? policyDefaults.overdueAfterMs : deploySpreadMs;
+  return now < phase.failure.at + limitMs;
 }
 
 /** Releases the slot of a run whose host is back in service. */
