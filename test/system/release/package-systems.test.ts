@@ -51,6 +51,16 @@ const rpms: readonly RpmPackage[] = [
   { name: 'shop', version: '7.0-1', scripts: '%pre\nexit 1' },
   { name: 'shop', version: '8.0-1', postinst: 'exit 1' },
   { name: 'kernel', version: '1:6.3-1', scripts: '%posttrans\nexit 1' },
+  {
+    name: 'kernel',
+    version: '1:6.4-1',
+    files: {
+      'boot/vmlinuz-6.4': '',
+      'boot/grub2/grub.cfg': 'blscfg\n',
+      'boot/loader/entries/id-6.4.conf': 'linux /vmlinuz-6.4\ninitrd /initramfs-6.4.img\n',
+    },
+    scripts: '%posttrans\ntest -e /etc/repaired && echo image >/boot/initramfs-6.4.img',
+  },
   { name: 'lib', version: '3.0-1', files: { 'usr/share/clash': 'lib' } },
   { name: 'local', version: '1-1', files: { 'usr/share/clash': 'local' } },
   { name: 'old', version: '1-1', scripts: '%preun\nexit 1' },

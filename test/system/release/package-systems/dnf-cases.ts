@@ -102,14 +102,31 @@ export const dnfCases: Cases<DnfHost> = {
     assert.deepEqual({ ...result, why: '' }, { isDone: false, hasBegun: true, why: '' });
   },
 
-  async 'a script that fails after its package is unpacked counts against the update'(host) {
+  async 'after a script has failed, the exit code of dnf decides'(host) {
     host.add('kernel=1:6.1-1');
+    const isDnf5 = host.run('dnf --version').startsWith('dnf5');
     for (const update of ['shop=8.0-1', 'kernel=1:6.3-1']) {
       host.publish('security', update);
       const result = await host.install((await host.pending()).packages);
-      assert.deepEqual({ ...result, why: '' }, { isDone: false, hasBegun: true, why: '' });
-      assert.match(result.why, /%post\S+ scriptlet failed/);
+      assert.equal(
+        result.isDone || (isDnf5 && /exit code [1-9]/.test(result.why)),
+        true,
+        result.why,
+      );
     }
+  },
+
+  async 'a kernel without its initramfs fails the installation, and a retry reruns its scripts'(
+    host,
+  ) {
+    host.add('kernel=1:6.1-1');
+    host.run('echo BOOT_IMAGE=/vmlinuz >/tmp/cmdline; mount --bind /tmp/cmdline /proc/cmdline');
+    host.publish('security', 'kernel=1:6.4-1');
+    const { packages } = await host.pending();
+    const result = await host.install(packages);
+    assert.deepEqual({ ...result, why: '' }, { isDone: false, hasBegun: true, why: '' });
+    host.run('touch /etc/repaired');
+    assert.deepEqual(await host.install(packages), { isDone: true });
   },
 
   async 'a conflict with a local package does not count against the update'(host) {

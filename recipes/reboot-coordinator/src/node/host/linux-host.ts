@@ -140,7 +140,7 @@ export class LinuxHost implements Host {
     const { stateDirectory } = this.#options;
     const { NOTIFY_SOCKET: _, ...env } = withoutCredentials(this.#env);
     const folder = resolve(stateDirectory ?? '', 'installation');
-    const system = parseSystem(text, env, folder);
+    const system = parseSystem(text, env, folder, this.#log);
     if (stateDirectory === undefined) throw new PolicyError('install requires stateDirectory');
     const job = new DetachedJob({
       folder,

@@ -7,6 +7,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { InstallResult, PendingUpdates } from '../../agent/host.ts';
 import { packagesMax } from '../../policy/records/package-lists.ts';
+import { whyKernelUnfinished } from '../boot/missing-initramfs.ts';
 import { namesText } from '../system/format-text.ts';
 import { type CommandResult, failureOf, runProgram } from '../system/shell-command.ts';
 import { readSmallFile } from '../system/small-file.ts';
@@ -38,11 +39,13 @@ const inputs = [
 const plainEnv = { LC_ALL: 'C.UTF-8', LANGUAGE: '', PYTHONUNBUFFERED: '1' };
 const [cache, latestCache] = ['dnf-cache', 'dnf-latest-cache'];
 const listedFile = 'listed';
+/** Names the packages of an installation that has begun, until it has succeeded. */
+const markerFile = 'dnf-running';
 
 /**
  * Installs the packages in `$LOCKSTEP_PACKAGES`. Hiding all other versions from dnf keeps it from
  * choosing any; `includepkgs` appends to the host's own lists, so those are cleared first. If the
- * marker shows that this installation was interrupted, the packages that it got to are reinstalled
+ * marker shows that this installation was left unfinished, the packages that it got to are reinstalled
  * first, which runs their remaining scripts and removes their old versions.
  */
 const installScript = `set -f
@@ -56,20 +59,21 @@ fi
 echo "$LOCKSTEP_PACKAGES" >"$marker"
 sync
 "$@" $only upgrade || exit
-"$@" --quiet clean packages
-rm "$marker"`;
+"$@" --quiet clean packages || true`;
 
 /** The package system for `--install dnf`. */
 export class Dnf implements PackageSystem {
   readonly database = 'rpm';
   readonly #env: NodeJS.ProcessEnv;
   readonly #folder: string;
+  readonly #log: (line: string) => void;
   /** The newest release of Amazon Linux at the last refresh; undefined on other systems. */
   #latestRelease: string | undefined;
   #whyUnfinished: string | undefined;
 
   /** @param folder stores dnf's cache and the last list of updates. */
-  constructor(env: NodeJS.ProcessEnv, folder: string) {
+  constructor(env: NodeJS.ProcessEnv, folder: string, log: (line: string) => void) {
+    this.#log = log;
     this.#env = { ...env, ...plainEnv };
     this.#folder = folder;
   }
@@ -117,7 +121,7 @@ export class Dnf implements PackageSystem {
     // Run a file, because systemd-run would expand the variables in an argument.
     const script = await save(folder, 'dnf-install', installScript);
     return {
-      words: ['sh', script, join(folder, 'dnf-running'), ...this.#cachedCommand],
+      words: ['sh', script, join(folder, markerFile), ...this.#cachedCommand],
       env: { ...plainEnv, LOCKSTEP_PACKAGES: allowed.map(nevraOf).join(' ') },
     };
   }
@@ -125,15 +129,24 @@ export class Dnf implements PackageSystem {
   async resultOf(end: JobResult, outcome: InstallOutcome): Promise<InstallResult> {
     const left = outcome.missing?.filter((one) => !outcome.blockedPackages.includes(one));
     const log = (await readSmallFile(join(this.#folder, 'log'), listBytesMax)) ?? '';
-    // dnf 4 reports success even if a new package's script fails after it is unpacked.
-    const [failedScript] = /%post(?:trans)?\(\S+\) scriptlet failed/.exec(log) ?? [];
-    if (failedScript !== undefined)
-      return { isDone: false, hasBegun: true, why: `dnf: ${failedScript}; ${jobExitText(end)}` };
-    if (end.code === 0 && left?.length === 0) return { isDone: true };
+    if (end.code === 0 && left?.length === 0) return this.#checkSuccess(log);
     // A script that fails before its package is unpacked leaves the database unchanged.
     const hasBegun = (await rpmChangedAt('/')) >= end.startedAt || log.includes('scriptlet failed');
     const what = end.code === 0 && left?.length ? ` did not install ${namesText(left)}` : '';
     return { isDone: false, hasBegun, why: `dnf${what}: ${jobExitText(end)}` };
+  }
+
+  /**
+   * dnf 4 reports success even if a script fails after its package is unpacked. That is often
+   * harmless, so the health checks decide, unless the script has left a kernel unbootable.
+   */
+  async #checkSuccess(log: string): Promise<InstallResult> {
+    const warnings = log.match(/%\w+\(\S+\) scriptlet failed/g) ?? [];
+    if (warnings.length > 0) this.#log(`dnf succeeded with warnings: ${namesText(warnings)}`);
+    const why = await whyKernelUnfinished('/');
+    if (why !== undefined) return { isDone: false, hasBegun: true, why };
+    await rm(join(this.#folder, markerFile), { force: true });
+    return { isDone: true };
   }
 
   async #list(blocked: readonly string[], signal: AbortSignal): Promise<PendingUpdates> {

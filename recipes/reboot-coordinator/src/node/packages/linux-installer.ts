@@ -42,9 +42,14 @@ const retryMs = 5 * 60_000;
 const quietMs = 2 * 60_000;
 
 /** Parses `apt`, `dnf` or `command:LINE`. @throws PolicyError */
-export function parseSystem(text: string, env: NodeJS.ProcessEnv, folder: string): PackageSystem {
+export function parseSystem(
+  text: string,
+  env: NodeJS.ProcessEnv,
+  folder: string,
+  log: (line: string) => void = () => {},
+): PackageSystem {
   if (text === 'apt') return apt(env, folder);
-  if (text === 'dnf') return new Dnf(env, folder);
+  if (text === 'dnf') return new Dnf(env, folder, log);
   const [, line = ''] = /^command:(.*)$/s.exec(text) ?? [];
   if (line.trim() !== '') return installCommand(line, env);
   throw new PolicyError(`"${text}" is not a valid install method; use apt, dnf or command:LINE`);
