@@ -1,4 +1,4 @@
-/** An installation that fails on a full disk is retried on one other host. */
+/** After an installation has failed on a full disk, freeing the space is enough. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startFleet } from './support/fleet.ts';
@@ -31,9 +31,24 @@ test('the update reaches the other hosts, and the first one once it has space', 
   assert.deepEqual([(await site.fleet.status()).incidents, site.violations], [[], []]);
 });
 
-test('a failure on a second host blocks the update', async (t) => {
-  const { outcome } = await rollOut(t, 2);
-  assert.deepEqual(await outcome(), { updated: 0, blocked: ['nginx=2'] });
+test('after two failures, a third full host waits for space, and nothing is blocked', async (t) => {
+  const { site, first, outcome } = await rollOut(t, 1);
+  for (const server of site.servers) server.isDiskFull = server !== first;
+  assert.deepEqual(await outcome(), { updated: 0, blocked: [] });
+  assert.equal((await site.told('failed')).length, 2);
+  const { hosts } = await site.fleet.status();
+  assert.equal(hosts.filter((one) => /already failed on full/.test(one.unknownNeed.why)).length, 1);
+  for (const server of site.servers) server.freeDiskSpace();
+  await site.fleet.pass(10 * minuteMs);
+  assert.deepEqual(await outcome(), { updated: 3, blocked: [] });
+});
+
+test('a host with little space still tries an update that has failed only once', async (t) => {
+  const { site, first } = await rollOut(t, 1);
+  const other = site.servers.find((server) => server !== first);
+  other.machine.installer.whyDiskFull = async () => '/var has only 400 MB free';
+  await site.settle();
+  assert.deepEqual(other.packages, ['nginx=2']);
 });
 
 test('the update is blocked if the host does not stay healthy', async (t) => {

@@ -143,8 +143,8 @@ export type InstallResult =
       readonly why: string;
       readonly hasBegun: boolean;
       /**
-       * Set if the host was out of disk space, so that another host gets to try the update. Added
-       * in 1.6.
+       * Set if the host was out of disk space, which doesn't count against the update. Added in
+       * 1.6.
        */
       readonly isDiskFull?: boolean | undefined;
     };
@@ -194,6 +194,11 @@ export interface Installer {
    */
   install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult>;
   isRunning(): Promise<boolean>;
+  /**
+   * Describes a disk that is probably too full for an installation. After an update has failed twice
+   * on a full disk, such a host waits for space instead of trying it. Added in 1.7.
+   */
+  whyDiskFull?(): Promise<string | undefined>;
   /**
    * Returns which of these packages, as `pending` named them, are installed now; undefined if that
    * is unknown. Without this method, only an operator can unblock the packages of a failed batch.

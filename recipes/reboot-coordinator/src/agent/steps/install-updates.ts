@@ -42,10 +42,11 @@ export async function install(own: SlotHolder, context: AgentContext): Promise<v
   if (result?.isDone !== true) {
     const reason = `the installation failed: ${result?.why || 'the agent no longer installs updates'}`;
     onEvent(reason);
-    const blames = result?.hasBegun !== true ? 'nothing' : result.isDiskFull ? 'disk' : 'update';
+    const blames = result?.hasBegun === true ? 'update' : 'nothing';
+    const isDiskFull = result?.isDiskFull;
     const isPaused = await isUnderRepair(own.id, context);
     await changeInSlot(grant, context, (now, at) =>
-      markFailed(now, { grant, at, reason, blames, isPaused, isInService: false }),
+      markFailed(now, { grant, at, reason, blames, isDiskFull, isPaused, isInService: false }),
     );
     return;
   }

@@ -37,7 +37,7 @@ export async function reboot(own: SlotHolder, context: AgentContext): Promise<vo
   }
   // Check for obstacles one last time, but skip the load balancers: the drain has just checked
   // them, and a slow check could outlast the approval.
-  const obstacle = await obstacleFor(own, context, false);
+  const obstacle = await obstacleFor(own, context, { reboots: false });
   if (until.aborted) return;
   // Keep the slot despite an obstacle if a shutdown is under way. A previous run of the agent may
   // already have issued the reboot command.

@@ -20,6 +20,7 @@ import type { Need, Obstacle, PendingUpdates } from '../host.ts';
 import { readBackends } from '../steps/backend-capacity.ts';
 import { pendingUpdates } from '../steps/install-updates.ts';
 import { syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
+import { diskSpaceObstacle } from './disk-space.ts';
 import { manualRebootOf, parseManualReboot } from './manual-reboot.ts';
 import { recordRetesting } from './retest-blocked-packages.ts';
 import { recordPendingAgain, recordRollbacks } from './rollbacks.ts';
@@ -143,7 +144,7 @@ async function pollHost(own: RegisteredHost, context: AgentContext): Promise<Pol
   // Check for obstacles after the sources, because a package requests a reboot before it has
   // finished installing.
   const reboots = need.needed === 'yes' && pending.packages.length === 0;
-  const obstacle = await obstacleFor(own, context, reboots);
+  const obstacle = await obstacleFor(own, context, { reboots, packages: pending.packages });
   if (obstacle !== undefined) return { needed: 'not now', isOrdered, ...obstacle };
   if (order === undefined || need.needed === 'yes' || pending.packages.length > 0)
     return withUpdates(need, pending);
@@ -176,21 +177,32 @@ function withUpdates(need: Need, pending: PendingUpdates): PollResult {
   return { needed: 'no', origin, outdated: reasons[0]?.outdated, skipped };
 }
 
+interface NextWork {
+  /** False for an installation, which leaves a local load balancer running. */
+  readonly reboots: boolean;
+  readonly packages?: readonly string[] | undefined;
+}
+
+function requestedWork({ phase }: RegisteredHost): NextWork {
+  const packages = requestOf(phase)?.packages;
+  return { reboots: packages === undefined, packages };
+}
+
 /**
  * Returns any local obstacle to the host's next step, unless an operator's request for this
  * specific host overrides it.
- * @param checksBalancers false for an installation, which leaves a local load balancer running.
  */
 export async function obstacleFor(
-  { id, phase }: RegisteredHost,
+  own: RegisteredHost,
   context: AgentContext,
-  checksBalancers = requestOf(phase)?.packages === undefined,
+  { reboots, packages = [] }: NextWork = requestedWork(own),
 ): Promise<Obstacle | undefined> {
   const obstacle =
     (await context.settings.host.obstacle(context.until)) ??
-    (checksBalancers ? await onlyBalancerObstacle(context) : undefined);
+    (reboots ? await onlyBalancerObstacle(context) : undefined) ??
+    (packages.length > 0 ? await diskSpaceObstacle(packages, context) : undefined);
   if (obstacle === undefined || !allowsManualReboot(obstacle)) return obstacle;
-  return (await manualRebootOf(id, context)) === undefined ? obstacle : undefined;
+  return (await manualRebootOf(own.id, context)) === undefined ? obstacle : undefined;
 }
 
 async function onlyBalancerObstacle(context: AgentContext): Promise<Obstacle | undefined> {

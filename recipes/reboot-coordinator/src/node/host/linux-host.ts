@@ -156,7 +156,7 @@ export class LinuxHost implements Host {
       env,
       database: system.database,
     });
-    return new LinuxInstaller({ system, job, versions, root, env, restartsServices });
+    return new LinuxInstaller({ system, job, versions, root, folder, env, restartsServices });
   }
 
   #newService(served: ServiceOptions['served']): BalancedService {

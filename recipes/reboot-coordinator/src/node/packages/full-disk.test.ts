@@ -67,3 +67,38 @@ test('a full disk is only reported after a failed installation, and until there 
   assert.equal(await installer.obstacle(), undefined);
   assert.equal((await install()).isDiskFull, undefined, 'the wording of the error is no evidence');
 });
+
+test('once there is space, even a restarted agent finishes what a full disk left half-installed', async (t) => {
+  const disks = { '/boot': { megabytes: 1 } };
+  const root = await hostWith(t, disks);
+  const setState = (state) =>
+    root.write('var/lib/dpkg/status', `Package: linux\nStatus: install ok ${state}\n`);
+  const start = () =>
+    new LinuxInstaller({
+      system: installCommand('true', process.env),
+      job: {
+        async run() {
+          const isFull = disks['/boot'].megabytes === 1;
+          setState(isFull ? 'half-configured' : 'installed');
+          return { code: Number(isFull), outputTail: '', startedAt: 0 };
+        },
+        isRunning: async () => false,
+      },
+      versions: { note: async () => {}, missingAmong: async () => [] },
+      root: root.path,
+      folder: `${root.path}/state`,
+      env: {},
+    });
+  const packages = ['linux=2'];
+  await start().install({ grant: '1', packages }, t.signal);
+  const installer = start();
+  assert.match((await installer.obstacle()).why, /free up space there to install updates$/);
+  disks['/boot'].megabytes = 100;
+  assert.deepEqual(
+    [await installer.pending(t.signal), await installer.obstacle()],
+    [{ packages }, undefined],
+  );
+
+  installer.holdBack(packages);
+  assert.match((await installer.obstacle()).why, /dpkg --configure -a/);
+});

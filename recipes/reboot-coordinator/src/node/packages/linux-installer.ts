@@ -12,6 +12,7 @@ import { policyDefaults } from '../../policy/records/policy-settings.ts';
 import { restartServices } from '../reboot-sources/needrestart.ts';
 import { apt } from './apt.ts';
 import type { DetachedJob } from './detached-job.ts';
+import { DiskFullRetry } from './disk-full-retry.ts';
 import { Dnf } from './dnf.ts';
 import { findFullDisk } from './full-disk.ts';
 import { installCommand } from './install-command.ts';
@@ -27,6 +28,8 @@ export interface InstallerOptions {
     'note' | 'reportRollbacks' | 'missingAmong' | 'installedAmong'
   >;
   readonly root: string;
+  /** Where the installer keeps its state. Default: only in memory. */
+  readonly folder?: string | undefined;
   readonly env: NodeJS.ProcessEnv;
   /** Returns whether needrestart is to restart the services after an installation. */
   readonly restartsServices?: (() => Promise<boolean>) | undefined;
@@ -74,11 +77,11 @@ export class LinuxInstaller implements Installer {
    * updates.
    */
   #postponedBy: Obstacle | undefined;
-  /** Whether the last installation failed on a disk that has been full ever since. */
-  #lacksSpace = false;
+  readonly #retry: DiskFullRetry;
 
   constructor(options: InstallerOptions) {
     this.#options = options;
+    this.#retry = new DiskFullRetry(options.folder);
   }
 
   /** Leaves out these packages, each as `name=version`, if the system can. */
@@ -89,6 +92,8 @@ export class LinuxInstaller implements Installer {
   async pending(signal: AbortSignal, isDecisive = false): Promise<PendingUpdates> {
     const { system, root, now = () => performance.now() } = this.#options;
     this.#postponedBy = undefined;
+    const unfinished = await this.#packagesToFinish();
+    if (unfinished !== undefined) return { packages: unfinished };
     const busy = await packageObstacle(root);
     if (busy !== undefined && this.#listed !== undefined) return this.#listed.pending;
     const obstacle = busy ?? (await this.#recentActivity());
@@ -130,12 +135,29 @@ export class LinuxInstaller implements Installer {
 
   async install(facts: HookFacts, signal: AbortSignal): Promise<InstallResult> {
     const result = await this.#install(facts, signal);
-    if (result.isDone || signal.aborted) return result;
-    const fullDisk = await findFullDisk(this.#options.root);
-    this.#lacksSpace = fullDisk !== undefined;
-    return this.#lacksSpace
-      ? { ...result, why: `${fullDisk}; ${result.why}`, isDiskFull: true }
-      : result;
+    if (signal.aborted) return result;
+    const fullDisk = result.isDone ? undefined : await this.whyDiskFull();
+    await this.#retry.set(fullDisk === undefined ? [] : (facts.packages ?? []));
+    if (result.isDone || fullDisk === undefined) return result;
+    return { ...result, why: `${fullDisk}; ${result.why}`, isDiskFull: true };
+  }
+
+  whyDiskFull(): Promise<string | undefined> {
+    return findFullDisk(this.#options.root);
+  }
+
+  /**
+   * Returns the packages that a full disk has left half-installed. Installing them again repairs
+   * that, so they count as pending.
+   */
+  async #packagesToFinish(): Promise<readonly string[] | undefined> {
+    const { root, system } = this.#options;
+    const packages = await this.#retry.packages();
+    if (packages.length === 0 || packages.some((one) => this.#blocked.includes(one)))
+      return undefined;
+    const cause = (await packageObstacle(root))?.cause;
+    const isUnfinished = cause === 'half-installed' || system.whyUnfinished?.() !== undefined;
+    return isUnfinished ? packages : undefined;
   }
 
   async #install({ grant, packages = [] }: HookFacts, signal: AbortSignal): Promise<InstallResult> {
@@ -168,9 +190,10 @@ export class LinuxInstaller implements Installer {
       return { cause: 'installing', why: 'an installation from an earlier slot is still running' };
     const ofPackages = (await packageObstacle(this.#options.root)) ?? (await this.#unfinished());
     if (ofPackages?.cause === 'installing') return ofPackages;
+    const unfinished = (await this.#packagesToFinish()) === undefined ? ofPackages : undefined;
     return (
-      (await this.#diskObstacle(ofPackages)) ??
-      ofPackages ??
+      (await this.#diskObstacle(unfinished)) ??
+      unfinished ??
       (await this.#recentActivity()) ??
       postponedBy
     );
@@ -185,10 +208,14 @@ export class LinuxInstaller implements Installer {
 
   /** After a failed installation, neither a retry nor a repair can work until there is space. */
   async #diskObstacle(unfinished: Obstacle | undefined): Promise<Obstacle | undefined> {
-    if (!this.#lacksSpace && unfinished === undefined) return undefined;
-    const fullDisk = await findFullDisk(this.#options.root);
-    this.#lacksSpace &&= fullDisk !== undefined;
-    if (fullDisk === undefined) return undefined;
+    const hasFailed = (await this.#retry.packages()).length > 0;
+    if (!hasFailed && unfinished === undefined) return undefined;
+    const fullDisk = await this.whyDiskFull();
+    if (fullDisk === undefined) {
+      // Unless something is left to finish, the package manager's own list takes over from here.
+      if (hasFailed && (await this.#packagesToFinish()) === undefined) await this.#retry.set([]);
+      return undefined;
+    }
     const why = `${fullDisk}, so free up space there${unfinished ? ` first: ${unfinished.why}` : ' to install updates'}`;
     return { cause: 'half-installed', why };
   }

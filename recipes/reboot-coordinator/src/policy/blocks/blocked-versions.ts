@@ -33,7 +33,8 @@ export class BlockedVersions {
       others?.delete(was);
       if (others?.size === 0) this.#failures.delete(was.version);
     }
-    if (next?.version === undefined) return;
+    // A full disk is no evidence against an update, however many hosts have one.
+    if (next?.version === undefined || next.isLocal === true) return;
     this.#failures.set(next.version, (this.#failures.get(next.version) ?? new Set()).add(next));
   }
 
@@ -43,8 +44,6 @@ export class BlockedVersions {
     for (const [version, failures] of this.#failures) {
       if (stopped.has(version)) continue;
       const all = [...failures];
-      // One host's full disk is no evidence against an update.
-      if (all.every(({ isLocal, host }) => isLocal && host === all[0]?.host)) continue;
       const isDue =
         reachThreshold(all, breakAfter) ||
         all.some(({ isFallback }) => isFallback === true) ||

@@ -332,10 +332,15 @@ export interface SlotFailure extends EventContext {
   readonly isInService: boolean;
   /**
    * `update`: the failure counts toward the group's circuit breaker, and against the version or
-   * packages. `kernel`: a kernel failed its trial boot, which blocks it. `disk`: an installation
-   * ran out of space, which counts only once another host has failed too.
+   * packages. `kernel`: a kernel failed its trial boot, which blocks it. `nothing`: the update
+   * wasn't involved.
    */
-  readonly blames: 'update' | 'kernel' | 'disk' | 'nothing';
+  readonly blames: 'update' | 'kernel' | 'nothing';
+  /**
+   * Set if an installation ran out of space. That is recorded for other hosts to see, but doesn't
+   * count against the update.
+   */
+  readonly isDiskFull?: boolean | undefined;
 }
 
 export function markFailed(host: RegisteredHost, what: SlotFailure): Step {
@@ -343,7 +348,10 @@ export function markFailed(host: RegisteredHost, what: SlotFailure): Step {
   const { at, reason, isInService } = what;
   const counted = countedFailure(host, what);
   const isLocal = counted?.isLocal;
-  const failure = isLocal ? { at, reason, isLocal } : { at, reason, version: counted?.version };
+  // The update is excused only if it has begun to change the host, and the host stays healthy.
+  const failure = isLocal
+    ? { at, reason, isLocal: what.blames === 'update' || undefined }
+    : { at, reason, version: counted?.version };
   // End the canary period once the update is blamed, so that it isn't blamed again after an
   // operator unblocks it.
   const trying = counted === undefined || isLocal ? host.trying : undefined;
@@ -395,12 +403,14 @@ export function markOverdue(
 
 function countedFailure(
   host: RegisteredHost,
-  { reason, blames, ...context }: Pick<SlotFailure, 'at' | 'reason' | 'blames' | 'isPaused'>,
+  { reason, blames, isDiskFull, ...context }: Omit<SlotFailure, 'grant' | 'isInService'>,
 ): Step['failure'] {
-  if (blames === 'nothing') return undefined;
+  if (blames === 'nothing' && isDiskFull !== true) return undefined;
   const kind = blames === 'kernel' ? 'trial-failed' : 'slot-failed';
   const failure = blame(host, { kind, reason }, context);
-  return failure && blames === 'disk' ? { ...failure, isLocal: true } : failure;
+  if (failure === undefined || isDiskFull !== true) return failure;
+  // Older coordinators block a version after two full disks, so name it only if it was involved.
+  return { ...failure, isLocal: true, version: blames === 'nothing' ? undefined : failure.version };
 }
 
 interface ForcedRelease extends EventContext {

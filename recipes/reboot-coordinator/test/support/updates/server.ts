@@ -26,6 +26,8 @@ export interface Witness {
   shows(update: string): void;
   /** Returns whether the installation that is starting will run out of disk space. */
   fillsDisk(server: Server): boolean;
+  /** Set if a failed installation leaves its kernel installed, as dpkg and rpm do. */
+  readonly keepsFailedKernel?: boolean;
   violate(how: string): void;
 }
 
@@ -49,6 +51,7 @@ const quickSetUp: Setup = {
   hasTrials: true,
 };
 
+const fullDisk = '/boot has only 0 MB free';
 const installMs = 40_000;
 const resetAfterMs = 60_000;
 const leakMs = 150_000;
@@ -78,6 +81,8 @@ export class Server {
   isDrained = false;
   /** Whether the service is down for a reason other than an update. */
   isDisturbed = false;
+  /** Whether `/boot` lacks room for an update, before any installation has found that out. */
+  isDiskFull = false;
   /** Whether a hotfix keeps the service working despite a bad update. */
   hasWorkaround = false;
   /** Whether an operator has taken the host out of the load balancer's rotation. */
@@ -178,6 +183,7 @@ export class Server {
   }
 
   freeDiskSpace(): void {
+    this.isDiskFull = false;
     this.machine.habits.obstacle = undefined;
   }
 
@@ -222,6 +228,7 @@ export class Server {
         .filter((one) => !this.#stopped.packages.includes(one)),
     }),
     isRunning: async () => this.isInstalling,
+    whyDiskFull: async () => (this.isDiskFull ? fullDisk : undefined),
     installedAmong: async (packages) => packages.filter((one) => this.packages.includes(one)),
     install: async (facts, signal) => {
       const isDone = this.#job?.grant === facts.grant && this.#job.result !== undefined;
@@ -254,11 +261,11 @@ export class Server {
     const job = { grant, boot: this.machine.boots };
     if (!isRepeated) this.#witness.disrupts(this, packages);
     this.#job = job;
-    const isDiskFull = this.#witness.fillsDisk(this);
+    const isDiskFull = this.isDiskFull || this.#witness.fillsDisk(this);
     this.#fleet.cluster.clock.after(installMs, () => {
       if (this.#job !== job || !this.isInstalling) return;
       if (isDiskFull) {
-        const why = '/boot has only 0 MB free';
+        const why = fullDisk;
         this.machine.habits.obstacle = { cause: 'half-installed', why };
         this.#job = { ...job, result: { isDone: false, why, hasBegun: true, isDiskFull } };
         return;
@@ -266,8 +273,9 @@ export class Server {
       const fails = packages.some(
         (one) => this.#witness.defects.get(one) === 'has a script that fails',
       );
-      for (const [name = '', version = ''] of fails ? [] : packages.map((one) => one.split('=')))
-        this.#unpack(name, version);
+      for (const [name = '', version = ''] of packages.map((one) => one.split('=')))
+        if (!fails || (name === 'linux' && this.#witness.keepsFailedKernel))
+          this.#unpack(name, version);
       for (const one of packages) {
         const isAtFault = this.#witness.defects.get(one) === 'has a script that fails';
         if (isAtFault || !fails) this.#start(one);
