@@ -7,7 +7,11 @@ import { markInstalling, markRebooting } from '../../policy/steps/slot-transitio
 import type { AgentContext } from '../context.ts';
 import { asSubmitted } from '../runs/local-runs.ts';
 import { startRun, whyRunCanceled } from '../runs/run-command.ts';
-import { ifVersionAllowed } from '../updates/blocked-updates.ts';
+import {
+  ifVersionAllowed,
+  syncBlockedUpdates,
+  wouldBootBlocked,
+} from '../updates/blocked-updates.ts';
 import { manualRebootOf, whyRequestCanceled } from '../updates/manual-reboot.ts';
 import { obstacleFor, recordPatchIssue } from '../updates/update-poller.ts';
 import { advance } from './advance-phase.ts';
@@ -57,6 +61,9 @@ const reboot: SlotWork = {
     // A reboot would kill the waiting caller, so the host would miss its deploy.
     if ((await context.settings.host.runs.list()).length > 0)
       return 'a run is waiting on this host';
+    const blocked = await syncBlockedUpdates(context);
+    if (blocked.kernel !== undefined && (await wouldBootBlocked(blocked, context)))
+      return `the package of kernel ${blocked.kernel.version} is blocked`;
     return objectionToUpdate(own, context);
   },
   refresh: ({ settings, until }) => settings.host.nextVersion(until),

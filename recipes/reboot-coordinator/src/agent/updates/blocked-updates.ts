@@ -1,6 +1,7 @@
 /**
  * Tells the host which blocked or paused updates to skip, so that it can still take other updates.
  */
+
 import { type Compare, compare } from '@lockstep/client';
 import { ifValid } from '../../policy/policy-error.ts';
 import {
@@ -11,8 +12,10 @@ import {
 } from '../../policy/records/blocks-and-halts.ts';
 import type { VersionPauseRecord } from '../../policy/records/record-types.ts';
 import { readVersionPause } from '../../policy/records/record-validators.ts';
+import { namesPackages } from '../../policy/records/update.ts';
 import type { AgentContext } from '../context.ts';
 import type { BlockedUpdates } from '../host.ts';
+import { type BlockedKernel, findBlockedKernel } from './blocked-kernel.ts';
 
 export interface BlockedForHost extends BlockedUpdates {
   /**
@@ -20,12 +23,15 @@ export interface BlockedForHost extends BlockedUpdates {
    * staying healthy.
    */
   readonly ownPackages: readonly string[];
+  /** Set if the host has installed a kernel that is blocked only by the name of its package. */
+  readonly kernel: BlockedKernel | undefined;
 }
 
 /** Reads which updates are blocked or paused, and tells the host. */
 export async function syncBlockedUpdates(context: AgentContext): Promise<BlockedForHost> {
   const { store, settings, until } = context;
   const [versions, packages, ownPackages]: [string[], string[], string[]] = [[], [], []];
+  const failedBatches: string[] = [];
   for await (const { what, text } of store.records(store.keys.versionPauses, { signal: until })) {
     if (what.kind !== 'versionPause') continue;
     // Ignoring an unreadable record is safe, because no host gets a slot while one exists.
@@ -33,11 +39,16 @@ export async function syncBlockedUpdates(context: AgentContext): Promise<Blocked
     if (what.version !== context.version || !exemptsRunningKernel(hold))
       versions.push(what.version);
     packages.push(...blockedPackagesOf(hold?.stop));
+    if (namesPackages(what.version)) failedBatches.push(...blockedPackagesOf(hold?.stop));
     const own = hold?.stop?.failures?.filter(({ host }) => host === settings.id) ?? [];
     ownPackages.push(...own.flatMap(retestablePackages));
   }
   settings.host.holdBack({ versions, packages });
-  return { versions, packages, ownPackages };
+  const kernel = await findBlockedKernel(failedBatches, context);
+  if (kernel === undefined) return { versions, packages, ownPackages, kernel };
+  const widened = { versions: [...versions, kernel.version], packages };
+  settings.host.holdBack(widened);
+  return { ...widened, ownPackages, kernel };
 }
 
 function exemptsRunningKernel(hold: VersionPauseRecord | undefined): boolean {

@@ -19,6 +19,7 @@ import { type AgentContext, readStatsPages } from '../context.ts';
 import type { Need, Obstacle, PendingUpdates } from '../host.ts';
 import { readBackends } from '../steps/backend-capacity.ts';
 import { pendingUpdates } from '../steps/install-updates.ts';
+import type { BlockedKernel } from './blocked-kernel.ts';
 import { syncBlockedUpdates, wouldBootBlocked } from './blocked-updates.ts';
 import { diskSpaceObstacle } from './disk-space.ts';
 import { manualRebootOf, parseManualReboot } from './manual-reboot.ts';
@@ -136,7 +137,7 @@ async function pollHost(own: RegisteredHost, context: AgentContext): Promise<Pol
   ]);
   await recordRetesting(blocked.ownPackages, context);
   const isOrdered = order !== undefined;
-  const need = await settings.host.needsReboot(until);
+  const need = withoutKernel(await settings.host.needsReboot(until), blocked.kernel);
   // A manual reboot installs nothing, unless it would boot a blocked version that a newer update
   // may replace.
   const canRunManual = isOrdered && !(await wouldBootBlocked(blocked, context));
@@ -146,12 +147,27 @@ async function pollHost(own: RegisteredHost, context: AgentContext): Promise<Pol
   const reboots = need.needed === 'yes' && pending.packages.length === 0;
   const obstacle = await obstacleFor(own, context, { reboots, packages: pending.packages });
   if (obstacle !== undefined) return { needed: 'not now', isOrdered, ...obstacle };
-  if (order === undefined || need.needed === 'yes' || pending.packages.length > 0)
+  const skipsOrder = order === undefined || (!canRunManual && blocked.kernel !== undefined);
+  if (skipsOrder || need.needed === 'yes' || pending.packages.length > 0)
     return withUpdates(need, pending);
   const reason = manualReason(order);
   // Report the target of a manual reboot too, because it boots the installed version, which may be
   // paused or untested.
   return { needed: 'yes', origin: 'operator', reason, ...(await settings.host.nextVersion(until)) };
+}
+
+/**
+ * Makes the host skip a kernel from a blocked package. The coordinator could not hold back a request
+ * for it, because it doesn't know which version the package has brought.
+ */
+function withoutKernel(need: Need, kernel: BlockedKernel | undefined): Need {
+  if (kernel === undefined || need.needed === 'unknown') return need;
+  const { version, packages } = kernel;
+  // With trial boots, the host skips that version already, and may reboot for something else.
+  if (need.needed === 'yes' ? need.target !== version : !need.skipped?.includes(version))
+    return need;
+  const outdated = `kernel ${version} is installed, but the update to ${packagesText(packages)} is blocked`;
+  return { needed: 'no', outdated, skipped: packages };
 }
 
 /**
