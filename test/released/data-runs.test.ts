@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Agent, Coordinator, Operator } from '@lockstep/reboot-coordinator';
-import { IncidentFilter } from '../../recipes/reboot-coordinator/src/node/webhooks/incident-filter.ts';
+import { WebhookAlerts } from '../../recipes/reboot-coordinator/src/node/webhooks/webhook-alerts.ts';
 import { singleRun } from './data/single-run.ts';
 import { inState, rebooted } from './data/stored-fleet.ts';
 import { compareAnswers, expectedOf, openMember } from './data/stored-member.ts';
@@ -79,10 +79,13 @@ for (const release of releasesSince('1.5.0')) {
 
     test('the webhook filter is on, and knows the open alert', async (t) => {
       const { client, signal } = await openFleet(t, release);
-      const filter = new IncidentFilter(client, 'reboot');
+      const filter = new WebhookAlerts(client, 'reboot', []);
       await filter.readPolicy(signal);
       filter.restore((await client.range({ prefix: 'reboot.notified/' })).kvs[0].value);
-      assert.deepEqual([filter.isEnabled, filter.open.map(({ host }) => host)], [true, ['broken']]);
+      assert.deepEqual(
+        [filter.isEnabled, filter.stored.open.map(({ host }) => host)],
+        [true, ['broken']],
+      );
     });
   });
 }

@@ -9,6 +9,7 @@ import {
   contendForSeveral,
 } from '../../recipes/locks/test/support/lock-contests.ts';
 import { contendInService } from '../../recipes/locks/test/support/lock-service.ts';
+import { incidents } from '../../recipes/reboot-coordinator/test/support/alerts/incidents.ts';
 import { badDays } from '../../recipes/reboot-coordinator/test/support/application/bad-days.ts';
 import { backends } from '../../recipes/reboot-coordinator/test/support/backends/backends.ts';
 import { storm } from '../../recipes/reboot-coordinator/test/support/fleet-storm.ts';
@@ -105,6 +106,11 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
   },
   deploys: async (seed) => {
     const { violations, reached } = await deploys(seed, new Random(seed));
+    if (violations.length > 0) throw new Error(violations.join('\n'));
+    return reached;
+  },
+  incidents: async (seed) => {
+    const { violations, reached } = await incidents(seed, new Random(seed));
     if (violations.length > 0) throw new Error(violations.join('\n'));
     return reached;
   },

@@ -178,6 +178,7 @@ export function hostConcern(host: HostStatus, now: number): Concern | undefined 
 const minorTitles: Partial<Record<HostProblem['kind'], readonly [one: string, several: string]>> = {
   absent: ['is not connected', 'are not connected'],
   red: ['is down', 'are down'],
+  'stuck-canary': ['cannot complete its canary period', 'cannot complete their canary period'],
   'cannot-tell': [
     'cannot tell whether it needs a reboot',
     'cannot tell whether they need a reboot',

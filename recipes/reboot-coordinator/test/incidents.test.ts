@@ -121,6 +121,39 @@ const cases: readonly (readonly [string, Fleet, incidents: string[], messages: s
     ['breaker-open: breaker-open stands-still gave-back'],
     [],
   ],
+  [
+    'a quarantined host',
+    fleetOf([{ ...wants({}), loop: { cause: 'kernel', boots: 3 } }]),
+    ['quarantined: quarantined stands-still'],
+    ['quarantined'],
+  ],
+  [
+    'hosts that wait in an undeclared group',
+    fleetOf([
+      { ...wants({}), group: 'wbe' },
+      { ...wants({}), group: 'wbe' },
+    ]),
+    ['undeclared: undeclared stands-still'],
+    ['unknown group'],
+  ],
+  [
+    'a reboot that was canceled without a retry delay',
+    fleetOf([wants({ gaveBack: 'paused', notBefore: now })]),
+    [],
+    [],
+  ],
+  [
+    'a stuck canary that is down at the moment',
+    fleetOf([{ ...red(now), trying: { version: 'v2', forMs: 1, deadline: { at: now } } }]),
+    ['stands-still: stuck-canary red'],
+    ['stands still'],
+  ],
+  [
+    'a canary that was paused before its deadline',
+    fleetOf([{ trying: { version: 'v2', forMs: 1, deadline: { at: now, pausedAt: now - 1 } } }]),
+    [],
+    [],
+  ],
   ['a host that has not noticed the resume yet', fleetOf([skips('v2')]), [], []],
   [
     'hosts that skip a paused version',
@@ -182,7 +215,7 @@ const cases: readonly (readonly [string, Fleet, incidents: string[], messages: s
     'an unreadable record that holds up two groups',
     fleetOf([wants({}), { ...wants({}), group: 'db' }], { [keys.hostPause('odd')]: {} }),
     ['unreadable: stands-still stands-still stands-still'],
-    ['stands still', 'stands still'],
+    ['stands still'],
   ],
   [
     'a lost host whose source was failing',

@@ -137,7 +137,7 @@ test('a host that stays unhealthy is reported after ten minutes, even if no host
   await fleet.pass(12 * minuteMs);
   assert.deepEqual(
     heard.map(({ text }) => text),
-    ['web-1 (web) may be unpatched: a check is failing: it answers 503; fix the host or the check'],
+    ['web-1 (web) is down: a check is failing: it answers 503; fix the host or the check'],
   );
 });
 

@@ -13,9 +13,9 @@ import { patchLines, patchReport } from '../src/description/patch-report.ts';
 import { StatusChanges } from '../src/description/status-changes.ts';
 import { fleetMetrics } from '../src/node/server/metrics.ts';
 import { notificationOf } from '../src/node/webhooks/notification.ts';
-import { alertsIn } from '../src/policy/alerts/alerts.ts';
+import { conditionsIn } from '../src/policy/alerts/alert-conditions.ts';
+import { noticesIn } from '../src/policy/alerts/notices.ts';
 import { diagnoseGroups, fleetProblems } from '../src/policy/diagnosis/group-and-fleet-problems.ts';
-import { incidentsIn } from '../src/policy/diagnosis/incidents.ts';
 import { statusOf } from '../src/policy/diagnosis/status.ts';
 import { Fleet } from '../src/policy/fleet/fleet.ts';
 import { decide } from '../src/policy/rules/decide-grants.ts';
@@ -103,7 +103,8 @@ test('decisions and descriptions survive any damaged record, and no host reboots
     new StatusChanges().linesOf(status);
     fleetMetrics({ fleet, now });
     const [ofFleet, all] = [fleetProblems(fleet, what), diagnoseGroups(fleet, what)];
-    alertsIn(ofFleet, all, incidentsIn(fleet, ofFleet, all));
+    noticesIn(fleet, ofFleet, all, what);
+    conditionsIn({ ...status, hostOf: (id) => fleet.hosts.get(id)?.record });
     for (const { step } of expiredSlots(fleet, now + 1e9).now) keys.pace(step.host.group);
     const others = ['a', 'b', 'c'].filter((id) => keys.host(id) !== damaged.key);
     assert.deepEqual(

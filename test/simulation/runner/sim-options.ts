@@ -16,6 +16,7 @@ export const worldNames = [
   'liveness',
   'backends',
   'deploys',
+  'incidents',
   'disks',
   'mistakes',
   'gateway',

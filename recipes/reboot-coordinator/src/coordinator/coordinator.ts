@@ -24,6 +24,7 @@ import { FleetStore } from '../store/fleet-store.ts';
 import { isMemberWaiting, MemberHealth, memberCheckMs } from '../store/member-health.ts';
 import { trimHistory } from '../store/reboot-history.ts';
 import { AlertRecorder } from './alert-recorder.ts';
+import { CanaryDeadlineRecorder } from './canary-deadline-recorder.ts';
 import { CanaryPassRecorder } from './canary-pass-recorder.ts';
 import type { ConditionCheck } from './conditions.ts';
 import { removeHost } from './remove-host.ts';
@@ -80,6 +81,7 @@ export class Coordinator {
   readonly #restoreGuard: RestoreGuard;
   readonly #decisions: DecisionWriter;
   readonly #passes: CanaryPassRecorder;
+  readonly #deadlines: CanaryDeadlineRecorder;
   readonly #historyMax: number;
   readonly #onTrouble: (message: string, error?: unknown) => void;
   /** The revision of the last write. The next decision waits until the feed includes it. */
@@ -103,6 +105,7 @@ export class Coordinator {
     this.#restoreGuard = new RestoreGuard(this.#store);
     this.#decisions = new DecisionWriter(this.#store, options.checkConditions);
     this.#passes = new CanaryPassRecorder(this.#store);
+    this.#deadlines = new CanaryDeadlineRecorder(this.#store);
     this.#historyMax = historyMax;
     this.#onTrouble = onTrouble;
   }
@@ -209,6 +212,10 @@ export class Coordinator {
       this.#entriesSinceTrim += decision.grants.length;
       return this.#continueAt(grantedAt);
     }
+    if (this.#clock.fault === undefined) {
+      const trackedAt = await this.#deadlines.write(fleet, now, { signal });
+      if (trackedAt !== undefined) return this.#continueAt(trackedAt);
+    }
     this.#entriesSinceTrim += await this.#alerts.write(fleet, this.circumstances, signal);
     if (this.#entriesSinceTrim >= trimEveryRows || now - this.#trimmedAt >= trimMsMax) {
       this.#entriesSinceTrim = 0;
@@ -220,7 +227,9 @@ export class Coordinator {
       ...[due.next, decision.wakeAt, ...ends].map((at) => at ?? Infinity),
       this.#decisions.dueAt,
       this.#alerts.dueAt,
-      this.#clock.fault === undefined ? this.#passes.dueAt : Infinity,
+      this.#clock.fault === undefined
+        ? Math.min(this.#passes.dueAt, this.#deadlines.dueAt)
+        : Infinity,
       now + checkMs,
     );
     return Math.max(1, next - now);

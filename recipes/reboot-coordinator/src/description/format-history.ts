@@ -64,6 +64,7 @@ export function historySentence(entry: HistoryEntry): string {
   const ofGroup = group === undefined ? 'the fleet' : `group ${group}`;
   if (kind === 'stands still') return `${ofGroup} needs attention${reasonOf(entry)}`;
   const who = name === undefined ? ofGroup : `${name} (${group ?? 'no group'})`;
+  if (entry.isDown === true) return `${who} is down${reasonOf(entry)}`;
   const sentence = Object.hasOwn(sentences, kind) ? sentences[kind]?.(version) : kind;
   return `${who} ${sentence}${reasonOf(entry)}`;
 }

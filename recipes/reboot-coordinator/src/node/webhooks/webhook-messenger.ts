@@ -192,11 +192,11 @@ export class Messenger {
     for (const webhook of this.#webhooks.values()) {
       const outage = this.#reported.get(webhook);
       if (outage === undefined) continue;
-      await webhook.incidents.readPolicy(signal).catch(() => {});
+      await webhook.alerts.readPolicy(signal).catch(() => {});
       const [at, reason] = [this.#client.clock.wall(), 'the store is available again'];
       const entry = { kind: 'resolved', at, by: 'coordinator', reason } as const;
       const message = notificationOf(fleet, `${fleet}.outage/${outage.term}/resolved`, entry);
-      if (!webhook.incidents.isEnabled || (await webhook.tryOnce(message, signal)))
+      if (!webhook.alerts.isEnabled || (await webhook.tryOnce(message, signal)))
         this.#reported.delete(webhook);
     }
   }

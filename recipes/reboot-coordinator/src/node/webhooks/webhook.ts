@@ -9,9 +9,9 @@ import { recordText } from '../../store/fleet-feed.ts';
 import { parseCursor, parseEntry } from '../../store/reboot-history.ts';
 import { webhookUrl } from '../../store/webhook-urls.ts';
 import type { NotificationCounts } from '../server/metrics.ts';
-import { IncidentFilter, resolutionCheckMs } from './incident-filter.ts';
 import { type Notification, notificationOf } from './notification.ts';
 import { Deduplicator } from './notification-deduplicator.ts';
+import { alertCheckMs, WebhookAlerts } from './webhook-alerts.ts';
 import { DeliveryRecord, hashOf } from './webhook-delivery-record.ts';
 import { httpPost, type Post, type PostFailure } from './webhook-post.ts';
 
@@ -60,7 +60,7 @@ export const webhookDefaults = {
 export class Webhook {
   /** The name of the election that chooses this URL's sender. */
   readonly election: string;
-  readonly incidents: IncidentFilter;
+  readonly alerts: WebhookAlerts;
   readonly #url: URL;
   readonly #client: Client;
   readonly #keys: FleetKeys;
@@ -83,7 +83,7 @@ export class Webhook {
     this.#url = webhookUrl(url);
     this.#settings = settings;
     this.#startedAt = client.clock.now();
-    this.incidents = new IncidentFilter(client, settings.fleet);
+    this.alerts = new WebhookAlerts(client, settings.fleet, settings.kinds);
     this.#hash = hashOf(this.#url);
     this.#record = new DeliveryRecord(client, keys, this.#url);
     this.election = `${settings.fleet}.notifier.${this.#hash}`;
@@ -144,7 +144,7 @@ export class Webhook {
       let cursor = await this.#loadCursor(signal);
       for (;;) {
         cursor = await this.#catchUp(cursor, signal);
-        await this.#resolveUntil(update, cursor, signal);
+        await this.#reconcileUntil(update, cursor, signal);
         await update;
         update = updates.next();
         update.catch(() => {});
@@ -156,23 +156,24 @@ export class Webhook {
     }
   }
 
-  /** Reports the resolution of open alerts until the history changes or none is left. */
-  async #resolveUntil(
+  /** Sends the alerts and resolutions that no history row brings, until the history changes. */
+  async #reconcileUntil(
     update: Promise<unknown>,
     cursor: number,
     signal: AbortSignal,
   ): Promise<void> {
+    const { alerts } = this;
     const updated = new AbortController();
     const wake = (): void => updated.abort();
     update.then(wake, wake);
-    while (this.incidents.open.length > 0 && !updated.signal.aborted) {
-      const { open } = this.incidents;
-      for await (const [id, entry] of this.incidents.resolutions(signal)) {
+    while (alerts.isActive && !updated.signal.aborted) {
+      const before = JSON.stringify(alerts.stored);
+      for await (const [id, entry] of alerts.due(signal)) {
         await this.#deliver(notificationOf(this.#settings.fleet, id, entry), signal);
         this.#deduplicator.add(entry);
       }
-      if (this.incidents.open !== open) await this.#saveCursor(cursor, signal);
-      await pause(this.#client.clock, resolutionCheckMs, updated.signal);
+      if (JSON.stringify(alerts.stored) !== before) await this.#saveCursor(cursor, signal);
+      await pause(this.#client.clock, alertCheckMs, updated.signal);
     }
   }
 
@@ -181,7 +182,7 @@ export class Webhook {
     const reply = await this.#client.range(this.#keys.notified(this.#hash), { signal });
     const [kv] = reply.kvs;
     const revision = kv === undefined ? undefined : parseCursor(kv);
-    if (kv !== undefined) this.incidents.restore(recordText(kv));
+    if (kv !== undefined) this.alerts.restore(recordText(kv));
     if (revision !== undefined) return revision;
     const first =
       this.#settings.since ?? (await this.#revisionAtStart(reply.header.revision, signal));
@@ -215,12 +216,7 @@ export class Webhook {
   }
 
   async #saveCursor(revision: number, signal: AbortSignal): Promise<void> {
-    const { open } = this.incidents;
-    const value = JSON.stringify({
-      revision,
-      to: this.#url.origin,
-      ...(open.length > 0 && { open }),
-    });
+    const value = JSON.stringify({ revision, to: this.#url.origin, ...this.alerts.stored });
     await this.#client.put(this.#keys.notified(this.#hash), value, { signal });
   }
 
@@ -239,7 +235,7 @@ export class Webhook {
         },
       );
       await this.#readLost(signal);
-      await this.incidents.readPolicy(signal);
+      await this.alerts.readPolicy(signal);
       const end = kvs.at(-1)?.modRevision;
       if (end === undefined) return cursor;
       for (const [at, kv] of kvs.entries()) {
@@ -265,17 +261,14 @@ export class Webhook {
   async #send(kv: KeyValue, signal: AbortSignal): Promise<void> {
     const entry = parseEntry(kv);
     if (entry === undefined || this.#deduplicator.isRepeated(entry)) return;
-    if (
-      !this.#settings.kinds.includes(entry.kind) ||
-      !(await this.incidents.accepts(entry, signal))
-    ) {
+    if (!this.#settings.kinds.includes(entry.kind) || !(await this.alerts.accepts(entry, signal))) {
       this.#deduplicator.resetAfter(entry);
       return;
     }
     const message = notificationOf(this.#settings.fleet, kv.key, entry);
     if (!(await this.#deliver(message, signal))) return;
     this.#deduplicator.add(entry);
-    this.incidents.sent(kv.key, entry);
+    this.alerts.sent(kv.key, entry);
   }
 
   /**

@@ -39,7 +39,12 @@ export function withCanaryPeriod(
     version === slot.version ? request.origin === 'source' : !isOlder(host, version, slot.version);
   if (canaryForMs === undefined || !isUpdate || slot.wasRed === true) return host;
   const update = updateUnderTest(host.trying && decodeUpdate(host.trying), slot, boot);
-  return { ...withUpdateUnderTest(host, update, canaryForMs), services: slot.services };
+  const { trying } = withUpdateUnderTest(host, update, canaryForMs);
+  return {
+    ...host,
+    trying: trying && { ...trying, requestedAt: request.at },
+    services: slot.services,
+  };
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Diagnoses a host's problems for the CLI, the console, metrics and webhooks. */
 
 import { localTimeText } from '../calendar/format-time.ts';
+import { isCanaryStuck } from '../canary/canary-deadline.ts';
 import {
   type Health,
   holdsSlot,
@@ -40,6 +41,7 @@ export type HostProblem = Problem<
   | 'quarantined'
   | 'clone'
   | 'refused'
+  | 'stuck-canary'
   | 'absent'
   | 'red'
   | 'starting'
@@ -66,6 +68,7 @@ export function hostProblems(host: DescribedHost, now: number): readonly HostPro
     absenceOf(host, phase),
     healthOf(host, phase, now),
     reportingProblemOf(host, phase, now),
+    stuckCanaryOf(host, now),
     patchProblemOf(host, now),
     ...delaysOf(withoutRun(phase), now),
     host.hasNoChecks ? noChecks : supervisorProblemOf(host),
@@ -224,6 +227,19 @@ function reportingProblemOf(
   return { kind: 'silent', since, why, cure, needsPerson: true };
 }
 
+function stuckCanaryOf(host: DescribedHost, now: number): HostProblem | undefined {
+  const { version, deadline } = host.trying ?? {};
+  if (deadline === undefined || !isCanaryStuck(host, now)) return undefined;
+  const { at: since, lastFailure = 'its agent was restarted' } = deadline;
+  return {
+    kind: 'stuck-canary',
+    since,
+    why: `its canary period for ${version} keeps starting over (last failure: ${lastFailure})`,
+    cure: 'fix the host or the check, or roll the update back',
+    needsPerson: true,
+  };
+}
+
 function patchProblemOf(
   { unknownNeed: need }: DescribedHost,
   now: number,
@@ -243,10 +259,11 @@ export const doubtKinds: readonly HostProblem['kind'][] = [
 ];
 
 function delaysOf(phase: Phase, now: number): HostProblem[] {
-  const { at = now, gaveBack } = requestOf(phase) ?? {};
+  const { at = now, gaveBack, notBefore } = requestOf(phase) ?? {};
   const problems: HostProblem[] = [];
-  if (gaveBack !== undefined)
-    problems.push({ kind: 'gave-back', why: gaveBack, needsPerson: !holdsSlot(phase) });
+  // A host that has no retry delay only had its reboot canceled, for example by a pause.
+  const needsPerson = !holdsSlot(phase) && notBefore !== phase.since;
+  if (gaveBack !== undefined) problems.push({ kind: 'gave-back', why: gaveBack, needsPerson });
   if (now - at >= policyDefaults.longWaitMs) {
     const why = 'it has been waiting too long to reboot';
     problems.push({ kind: 'long-wait', since: at, why, needsPerson: true });

@@ -20,7 +20,12 @@ export type Symptom = (
 
 /** Problems with a common cause. An incident ends as soon as none of them needs an operator. */
 export interface Incident {
-  /** The root cause. A host that is down counts as `stands-still` while its group waits for it. */
+  /** Identifies the cause, and stays the same while it lasts. Added in 1.7. */
+  readonly id?: string | undefined;
+  /**
+   * The root cause. A stuck canary counts as `stands-still`, and so does a host that is down while
+   * its group waits for it.
+   */
   readonly kind: Symptom['kind'] | 'unreadable';
   /** The blocked or paused version, if that is the cause. */
   readonly version?: string | undefined;
@@ -44,13 +49,14 @@ type Cause = readonly [
 const ranks: Partial<Record<Symptom['kind'], number>> = {
   failed: 1,
   overdue: 1,
-  absent: 2,
-  red: 2,
-  'breaker-open': 3,
-  undeclared: 3,
-  quarantined: 3,
-  'version-stopped': 4,
-  'stands-still': 5,
+  'stuck-canary': 2,
+  absent: 3,
+  red: 3,
+  'breaker-open': 4,
+  undeclared: 4,
+  quarantined: 4,
+  'version-stopped': 5,
+  'stands-still': 6,
 };
 
 /**
@@ -63,7 +69,17 @@ const reportedWhilePaused: readonly HostProblem['kind'][] = [
   'quarantined',
   'clone',
   'refused',
+  'stuck-canary',
   'long-wait',
+];
+
+/** A stuck canary is among these, because it keeps going down and coming back. */
+const outageKinds: readonly HostProblem['kind'][] = [
+  'failed',
+  'overdue',
+  'absent',
+  'red',
+  'stuck-canary',
 ];
 
 export function incidentsIn(
@@ -75,7 +91,7 @@ export function incidentsIn(
   const found = new Map<string, { readonly cause: Cause; problems: [Symptom, ...Symptom[]] }>();
   const add = (cause: Cause | undefined, symptom: Symptom): void => {
     if (cause === undefined) return;
-    const key = JSON.stringify(cause);
+    const key = cause.join('/');
     if (!found.get(key)?.problems.push(symptom)) found.set(key, { cause, problems: [symptom] });
   };
   for (const problem of ofFleet) {
@@ -97,11 +113,11 @@ export function incidentsIn(
       add(causes.ofHost(host, problem, ofGroup), { ...problem, of: 'host', ...about });
     }
   }
-  return [...found.values()]
-    .filter(({ problems }) => problems.some(({ needsPerson }) => needsPerson))
-    .map(({ cause, problems }) => {
+  return [...found]
+    .filter(([, { problems }]) => problems.some(({ needsPerson }) => needsPerson))
+    .map(([id, { cause, problems }]) => {
       problems.sort((a, b) => (ranks[a.kind] ?? 9) - (ranks[b.kind] ?? 9));
-      return { ...rootOf(fleet, cause, problems), problems };
+      return { id, ...rootOf(fleet, cause, problems), problems };
     });
 }
 
@@ -120,7 +136,8 @@ function rootOf(
   if (cause === 'fleet') return { kind: subject === 'unreadable' ? subject : kind };
   const isWaitedFor = problems.some((one) => one.of === 'group' && one.kind === 'stands-still');
   const isDown = kind === 'absent' || kind === 'red';
-  return { kind: isDown && isWaitedFor ? 'stands-still' : kind, group };
+  const isStall = kind === 'stuck-canary' || (isDown && isWaitedFor);
+  return { kind: isStall ? 'stands-still' : kind, group };
 }
 
 /** Follows a problem back to its root cause. */
@@ -174,8 +191,7 @@ class RootCauses {
     ofGroup: readonly GroupProblem[],
   ): Cause | undefined {
     const { id, group, unknownNeed } = host.record;
-    if (kind === 'failed' || kind === 'overdue' || kind === 'absent' || kind === 'red')
-      return this.#outageCause(id);
+    if (outageKinds.includes(kind)) return this.#outageCause(id);
     if (kind === 'outdated' && unknownNeed?.skipped?.length) {
       const paused = unknownNeed.skipped.filter((one) => this.#fleet.pausedVersions.has(one));
       const [version] = [...blocksSkippedBy(this.#fleet, host), ...paused];

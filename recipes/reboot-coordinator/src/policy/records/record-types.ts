@@ -234,6 +234,15 @@ export type ObstacleCause =
  */
 export type PatchIssueCause = ObstacleCause | 'unanswered' | 'outdated';
 
+/** When a canary period that keeps starting over becomes an incident. */
+export interface CanaryDeadline {
+  readonly at: number;
+  /** Set during a pause or a run, after which `at` moves forward by its length. */
+  readonly pausedAt?: number | undefined;
+  /** Why the period last started over. */
+  readonly lastFailure?: string | undefined;
+}
+
 /** A machine whose agent was rejected because it may be a clone of the host. */
 export interface RefusedMachine {
   /** When the machine was first rejected. */
@@ -369,6 +378,10 @@ export interface HostRecord {
          * Set if the host was rebooted by hand while failing, which may only have hidden the cause.
          */
         readonly isSuspect?: boolean | undefined;
+        /** When the host requested the update. Added in 1.7. */
+        readonly requestedAt?: number | undefined;
+        /** Set by the coordinator while no other host has passed with this update. Added in 1.7. */
+        readonly deadline?: CanaryDeadline | undefined;
       }
     | undefined;
   /**
@@ -605,6 +618,8 @@ export interface HistoryEntry {
   readonly grant?: string | undefined;
   readonly version?: string | undefined;
   readonly reason?: string | undefined;
+  /** Set if a `cannot tell` entry is about a host that is down. Added in 1.7. */
+  readonly isDown?: boolean | undefined;
 }
 
 /** Returns the reason, or a placeholder if user code supplied none, because records require one. */

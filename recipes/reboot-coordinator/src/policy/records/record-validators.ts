@@ -187,6 +187,10 @@ const host: FieldsOf<HostRecord> = {
       forMs: duration,
       redSince: optional(time),
       isSuspect: optional(flag),
+      requestedAt: optional(time),
+      deadline: optional(
+        record({ at: time, pausedAt: optional(time), lastFailure: optional(text) }),
+      ),
     }),
   ),
   newKernels: optional(texts),
@@ -296,5 +300,6 @@ const entry: FieldsOf<HistoryEntry> = {
   grant: optional(anyText),
   version: optional(anyText),
   reason: optional(anyText),
+  isDown: optional(flag),
 };
 export const readEntry: Reader<HistoryEntry> = reader('history entry', entry);

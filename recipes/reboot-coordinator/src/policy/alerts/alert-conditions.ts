@@ -1,0 +1,177 @@
+/** Says for each incident which alert it raises, and after what grace period. */
+import type { GroupProblem } from '../diagnosis/group-and-fleet-problems.ts';
+import { doubtKinds, problemText } from '../diagnosis/host-problems.ts';
+import { routineMsMax } from '../diagnosis/host-view.ts';
+import type { Incident, Symptom } from '../diagnosis/incidents.ts';
+import { type GroupPolicy, policyDefaults } from '../records/policy-settings.ts';
+import type { HistoryKind, HostRecord } from '../records/record-types.ts';
+import type { Alert } from './alert.ts';
+
+/** Something that raises an alert if it lasts, unless an open alert covers its incident. */
+export interface AlertCondition {
+  readonly id: string;
+  /** The ID that all conditions of one incident share. */
+  readonly incident: string;
+  /** The hosts, groups and version that are involved, as {@link subjectOf} names them. */
+  readonly subjects: readonly string[];
+  readonly graceMs: number;
+  /** Without `since`, the alert counts from when the condition was first seen. */
+  readonly alert: Omit<Alert, 'since'> & { readonly since?: number | undefined };
+  /** Set if the event behind the incident has a history row of its own, such as `failed`. */
+  readonly isAnnounced: boolean;
+}
+
+export interface FleetDiagnosis {
+  readonly incidents: readonly Incident[];
+  readonly groups: readonly {
+    readonly name: string;
+    readonly policy?: GroupPolicy | undefined;
+    readonly problems?: readonly GroupProblem[] | undefined;
+  }[];
+  hostOf(id: string): HostRecord | undefined;
+}
+
+/** The kinds of problems that begin with a history row, and that row's kind. */
+const announcements: Partial<Record<Symptom['kind'], HistoryKind>> = {
+  failed: 'failed',
+  overdue: 'overdue',
+  clone: 'id in use twice',
+  refused: 'id in use twice',
+  'gave-back': 'given back',
+  'long-wait': 'long wait',
+  'breaker-open': 'breaker open',
+};
+
+/** How long a rollout may stall beyond the soak period, in which a recovered host counts as down. */
+const stallGraceMs = 30_000;
+
+export function subjectOf({ host, group, version }: Partial<Alert>): string {
+  if (version !== undefined) return `version ${version}`;
+  if (host !== undefined) return `host ${host}`;
+  return group === undefined ? 'fleet' : `group ${group}`;
+}
+
+export function conditionsIn(diagnosis: FleetDiagnosis): AlertCondition[] {
+  const owners = new Map<string, AlertCondition>();
+  const conditions: AlertCondition[] = [];
+  for (const incident of diagnosis.incidents) {
+    // A webhook that doesn't work cannot be told so.
+    if (incident.kind === 'undelivered') continue;
+    const own = incidentCondition(incident, diagnosis);
+    conditions.push(own);
+    for (const one of incident.problems) {
+      if (one.of === 'group') owners.set(stallId(one.group, one), own);
+      if (one.of === 'host' && one.kind === 'stuck-canary')
+        conditions.push(canaryCondition(one, own));
+    }
+  }
+  return [...conditions, ...stallConditions(diagnosis, owners)];
+}
+
+function incidentCondition(incident: Incident, diagnosis: FleetDiagnosis): AlertCondition {
+  const { id = '', version, problems } = incident;
+  const involved = problems.flatMap((one) => [
+    ...(one.of === 'host' ? [subjectOf({ host: one.host })] : []),
+    ...(one.group === undefined ? [] : [subjectOf({ group: one.group })]),
+  ]);
+  const subjects = [...new Set([subjectOf({ version, group: incident.group }), ...involved])];
+  return { id, incident: id, subjects, ...ruleFor(incident, diagnosis) };
+}
+
+function ruleFor(
+  { id, kind: cause, version, problems }: Incident,
+  { hostOf }: FleetDiagnosis,
+): Pick<AlertCondition, 'alert' | 'graceMs' | 'isAnnounced'> {
+  const [first] = problems;
+  const { kind, group, since } = first;
+  const { host, name } = first.of === 'fleet' ? { host: undefined, name: undefined } : first;
+  const reason = problemText(first);
+  const record = host === undefined ? undefined : hostOf(host);
+  const after = (graceMs: number, own: Pick<Alert, 'kind'> & Partial<Alert>) => {
+    return { graceMs, alert: { group, host, name, since, reason, ...own }, isAnnounced: false };
+  };
+
+  if (cause === 'version-stopped') {
+    const block = problems.find((one) => one.kind === cause) ?? first;
+    const alert = {
+      kind: 'version blocked',
+      subject: version,
+      version,
+      reason: problemText(block),
+    } as const;
+    return { graceMs: 0, alert, isAnnounced: true };
+  }
+  const announced = announcements[kind];
+  if (announced !== undefined)
+    return {
+      ...after(kind === 'gave-back' ? routineMsMax : 0, { kind: announced }),
+      isAnnounced: true,
+    };
+  if (kind === 'quarantined') {
+    // The reboot that reaches the limit may still turn out to help.
+    const graceMs = record?.state === 'waiting' ? 0 : policyDefaults.overdueAfterMs;
+    return after(graceMs, { kind: 'quarantined' });
+  }
+  if (kind === 'undeclared')
+    return after(host === undefined ? routineMsMax : 0, {
+      kind: 'unknown group',
+      subject: group,
+      reason: first.cure,
+    });
+  if (kind === 'absent' || kind === 'red') {
+    // A host that is out of rotation only becomes an incident after a grace period.
+    const isOverdue = cause === 'red' && record?.unfitCause !== undefined;
+    return after(isOverdue ? 0 : routineMsMax, { kind: 'cannot tell', isDown: true });
+  }
+  if (doubtKinds.some((one) => one === kind)) {
+    // Whoever has paused a version knows that hosts are skipping it.
+    const graceMs = version === undefined ? 0 : policyDefaults.longWaitMs;
+    return after(graceMs, { kind: 'cannot tell', reason: first.why });
+  }
+  if (kind === 'old-agent' || kind === 'silent')
+    return after(routineMsMax, { kind: 'cannot tell', since: since ?? 0 });
+  // A stall's own condition is normally due sooner.
+  return after(routineMsMax, { kind: 'stands still', subject: id });
+}
+
+function canaryCondition(
+  problem: Symptom & { readonly of: 'host' },
+  incident: AlertCondition,
+): AlertCondition {
+  const { group, host, name, since } = problem;
+  const reason = `${name}: ${problemText(problem)}`;
+  const alert = { kind: 'stands still', group, host, name, since, reason } as const;
+  return { ...incident, id: `canary/${host}`, graceMs: 0, alert };
+}
+
+/**
+ * Returns a condition for each stalled rollout. Even a stall that doesn't need an operator yet, such
+ * as one caused by a restarting agent, is reported if it lasts too long.
+ * @param owners the incident that each stall is part of, if any.
+ */
+function stallConditions(
+  { groups }: FleetDiagnosis,
+  owners: ReadonlyMap<string, AlertCondition>,
+): AlertCondition[] {
+  return groups.flatMap(({ name: group, policy, problems = [] }) =>
+    problems
+      .filter(({ kind, isRoutine }) => kind === 'stands-still' && !isRoutine)
+      .map((problem): AlertCondition => {
+        const id = stallId(group, problem);
+        const { incident = id, isAnnounced = false } = owners.get(id) ?? {};
+        const { host, name, why: reason } = problem;
+        return {
+          id,
+          incident,
+          isAnnounced,
+          subjects: [subjectOf({ group })],
+          graceMs: (policy?.soakMs ?? policyDefaults.soakMs) + stallGraceMs,
+          alert: { kind: 'stands still', subject: id, group, host, name, reason },
+        };
+      }),
+  );
+}
+
+function stallId(group: string | undefined, { block }: GroupProblem): string {
+  return JSON.stringify([group, block]);
+}
