@@ -127,9 +127,13 @@ test('a cluster-wide check lets no host reboot while one database is dead, excep
   await fleet.run(fleet.operator.resume('fleet'));
   await fleet.pass(600_000);
   assert.deepEqual(await reasonsOf(fleet, 'granted'), []);
+  assert.deepEqual(await reasonsOf(fleet, 'stands still'), [
+    'db-2 and db-3 are failing their checks, so db-1 is waiting',
+  ]);
+  const [incident] = (await fleet.status()).incidents;
   assert.match(
-    (await reasonsOf(fleet, 'stands still')).join('\n'),
-    /^db-2 and db-3 are failing their checks, so db-1 is waiting\ndb-2 is waiting because a check is failing .* now db-2$/,
+    incident.problems.map(({ why }) => why).join('\n'),
+    /^db-2 is waiting because a check is failing .* now db-2$/m,
   );
   await fleet.run(fleet.operator.now('db-3', 'it serves nothing'));
   await fleet.inState('db-3', 'verifying');
