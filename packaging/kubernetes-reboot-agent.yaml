@@ -160,7 +160,7 @@ spec:
           image: lockstep-reboot-agent
           command: [lockstep, reboot, serve]
           # For webhooks, add: --notify, URL
-          args: [--listen, '0.0.0.0:3333', --no-coordinate]
+          args: [--listen, '0.0.0.0:3333', --no-coordinate, --no-fleetlock]
           ports: [{ name: metrics, containerPort: 3333 }]
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           resources:
@@ -196,7 +196,7 @@ spec:
     # Probes and metrics.
     - ports: [{ port: 2381 }]
 ---
-# The metrics port also serves FleetLock, which any pod could otherwise use to take a reboot slot.
+# The metrics name your nodes and their versions, so only Prometheus may read them.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: { name: lockstep-reboot-server, namespace: default }

@@ -221,7 +221,7 @@ describe('the role for the agent of one host', () => {
     await client.close();
     const agent = start();
     await agent.seen('user does not have permission to grant slots');
-    await agent.seen('"lockstep reboot serve"');
+    await agent.seen('"lockstep reboot serve --no-fleetlock"');
     writeFileSync(path('drain'), 'true');
     await stopped(agent);
   });

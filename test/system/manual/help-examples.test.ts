@@ -17,7 +17,7 @@ import { http, Program, temporaryDirectory, until } from '../../support/processe
 const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] = [
   [/^lockstep serve/, /is serving clients on/],
   [/^lockstep dev/, /The cluster is up/],
-  [/^lockstep reboot serve/, /serves FleetLock at http/],
+  [/^lockstep reboot serve/, /serves (FleetLock|metrics) at http/],
   [/^lockstep watch|^lockstep get .*--watch$/, /config\/\w|hello/],
   [/^lockstep files (?!.*--once)/, /reload/],
   [/^lockstep lease keep-alive \d+$/, /keepalived/],

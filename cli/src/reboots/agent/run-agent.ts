@@ -215,4 +215,4 @@ async function run(context: Context, parts: AgentParts, signal: AbortSignal): Pr
   if (failure !== undefined) throw failure.reason;
 }
 
-const cannotCoordinate = `this agent's user does not have permission to grant slots; start the agent with --no-coordinate and run "lockstep reboot serve"`;
+const cannotCoordinate = `this agent's user does not have permission to grant slots; start the agent with --no-coordinate and run "lockstep reboot serve --no-fleetlock"`;

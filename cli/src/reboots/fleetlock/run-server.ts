@@ -23,6 +23,7 @@ import { untilAborted } from '../../framework/until-stopped.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeIfUnreachable } from '../close-if-unreachable.ts';
 import { deduplicateLog } from '../deduplicate-log.ts';
+import { openSlotsWarning } from './open-slots-warning.ts';
 
 const historyRetryMs = 2_000;
 /** The interval at which renewed certificates are read, also without SIGHUP. */
@@ -39,7 +40,7 @@ export async function runServer(
 ): Promise<number> {
   const { io } = context;
   const tls = await readTls();
-  const { basePath, coordinates } = settings;
+  const { basePath = '', coordinates, fleetLock } = settings;
   const stopping = new AbortController();
   const release = io.onStop(() => {
     if (stopping.signal.aborted) process.exit(130);
@@ -76,16 +77,19 @@ export async function runServer(
     };
     const base = `${tls === undefined ? 'http' : 'https'}://${server.address}`;
     const role = coordinates ? 'grants slots while elected and serves' : 'serves';
-    await print(io, `Lockstep ${role} FleetLock at ${base}${basePath ?? ''}\n`);
+    const service = fleetLock ? `FleetLock at ${base}${basePath}` : `metrics at ${base}/metrics`;
+    await print(io, `Lockstep ${role} ${service}\n`);
     systemd.ready();
+    if (fleetLock && tls?.clientCa === undefined)
+      void openSlotsWarning(client, server.address, stopping.signal).then(
+        (warning) => warning && warn(io, printableText(warning)),
+      );
     const log = followHistory(context, client, stopping.signal);
     const late = setTimeout(() => {
       if (server.contactAgeMs !== undefined || hasTrouble) return;
       const where = context.endpoints.join(', ');
-      warn(
-        io,
-        `no response from the cluster at ${where} yet; FleetLock requests will get HTTP 503 until it responds`,
-      );
+      const effect = fleetLock ? '; FleetLock requests will get HTTP 503 until it responds' : '';
+      warn(io, `no response from the cluster at ${where} yet${effect}`);
     }, context.timeoutMs);
     try {
       await Promise.race([untilAborted(stopping.signal), server.failed, log]);

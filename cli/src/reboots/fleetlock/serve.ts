@@ -18,6 +18,7 @@ const serveOptions = {
     default: [],
   },
   '--no-coordinate': 'do not grant slots from this server',
+  '--no-fleetlock': 'do not serve FleetLock, so that nobody can take a slot through this port',
   '--cert-file <file>': 'serve HTTPS with this certificate',
   '--key-file <file>': 'private key for --cert-file',
   '--client-ca <file>': 'require client certificates signed by this CA',
@@ -42,18 +43,18 @@ disconnects keeps its queue position but is not granted a slot. While the store 
 requests get HTTP 503 and no host reboots.`,
   examples: `
 lockstep reboot serve
-# listen on all interfaces, and send events to a webhook
-lockstep reboot serve --listen 0.0.0.0:3333 --notify https://chat.example/hooks/1`,
+# serve metrics on all interfaces, and send events to a webhook
+lockstep reboot serve --no-fleetlock --listen 0.0.0.0:3333 --notify https://chat.example/hooks/1`,
   async run(context, options) {
     context.io.dropUnwritable();
-    const { hold, listen, basePath, coordinate: coordinates } = options;
+    const { hold, listen, basePath, coordinate: coordinates, fleetlock: fleetLock } = options;
     const holdMs = durationMs(hold, '--hold');
     if (holdMs < 1_000 || holdMs > holdMsMax) {
       throw new UsageError(`--hold is "${hold}"; it must be between 1s and 25m`);
     }
     const notify = await Promise.all(options.notify.map(readWebhookUrl));
     const { runServer } = await import('./run-server.ts');
-    return runServer(context, { listen, holdMs, basePath, notify, coordinates }, () =>
+    return runServer(context, { listen, holdMs, basePath, notify, coordinates, fleetLock }, () =>
       tlsOf(options),
     );
   },

@@ -28,6 +28,11 @@ export interface RebootServerOptions {
   readonly listen: string;
   /** The fleet's name in the store. Default `reboot`. */
   readonly fleet?: string | undefined;
+  /**
+   * Whether to serve FleetLock, through which anyone who can reach the port can take a slot unless
+   * its group has a token. Default true.
+   */
+  readonly fleetLock?: boolean | undefined;
   /** The time for which a FleetLock request waits for a slot. Default 10 s. */
   readonly holdMs?: number | undefined;
   /** The path below which FleetLock's `/v1/...` is served. Default: the root. */
@@ -127,13 +132,14 @@ export class RebootServer {
         : new Notifier(client, { fleet, identity, onTrouble, urls: notify });
     this.#messenger = new Messenger(client, { fleet, identity, onTrouble });
     const { basePath, tls } = options;
-    const handle = fleetLockHandler(fleetLock, {
+    const handleFleetLock = fleetLockHandler(fleetLock, {
       onTrouble,
       basePath,
       certificateGroups: tls?.clientCertGroups === true,
       signal: this.#stopping.signal,
       onAnswer: (answer) => this.#counts.count(answer),
     });
+    const handle = options.fleetLock === false ? respondNotFound : handleFleetLock;
     server.on('request', (request: IncomingMessage, response: ServerResponse) => {
       if (!this.#serveMonitoring(request, response)) handle(request, response);
     });
@@ -232,6 +238,12 @@ export class RebootServer {
     }
     return true;
   }
+}
+
+function respondNotFound(_: IncomingMessage, response: ServerResponse): void {
+  const value = 'FleetLock is disabled on this server, which only serves /metrics and /healthz';
+  response.writeHead(404, { 'content-type': 'application/json' });
+  response.end(`${JSON.stringify({ kind: 'not_found', value })}\n`);
 }
 
 function serverOf(tls: RebootServerTls | undefined): Server {

@@ -98,5 +98,5 @@ export function pausedReason(what: string, order: Order, scope: string, timeZone
 export const noCoordinator: Block = {
   kind: 'no_coordinator',
   message:
-    'no coordinator is running; the agents should elect one within a minute. If they do not, check their logs, start an agent without --no-coordinate, or run "lockstep reboot serve"',
+    'no coordinator is running; the agents should elect one within a minute. If they do not, check their logs, start an agent without --no-coordinate, or run "lockstep reboot serve --no-fleetlock"',
 };

@@ -1,0 +1,43 @@
+import { type Client, LockstepError, pause } from '@lockstep/client';
+import { Operator } from '@lockstep/reboot-coordinator';
+import { isUnanswered } from '../../framework/index.ts';
+
+const retryMs = 2_000;
+const groupsShown = 5;
+
+/**
+ * Returns a warning if other machines can take slots through FleetLock without a token. Retries
+ * until the store answers or the signal aborts. Never rejects.
+ * @param address where the server listens, as host:port.
+ */
+export async function openSlotsWarning(
+  client: Client,
+  address: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (/^(127\.|\[::1\]|\[::ffff:127\.)/.test(address)) return undefined;
+  const open = await groupsWithoutToken(client, signal);
+  if (open.length === 0) return undefined;
+  const more = open.length > groupsShown ? ` and ${open.length - groupsShown} more` : '';
+  return (
+    `anyone who can reach ${address} can take the slots of these groups through FleetLock: ` +
+    `${open.slice(0, groupsShown).join(', ')}${more}. If you don't use FleetLock, add ` +
+    '--no-fleetlock. Otherwise, use --client-ca, or run "lockstep reboot groups set GROUP ' +
+    '--token-file FILE"'
+  );
+}
+
+async function groupsWithoutToken(client: Client, signal: AbortSignal): Promise<string[]> {
+  const operator = new Operator(client, { by: 'serve' });
+  while (!signal.aborted) {
+    try {
+      const groups = await operator.groups({ signal, onUnreadable: () => {} });
+      return [...groups].filter(([, one]) => one.tokenSha256 === undefined).map(([name]) => name);
+    } catch (error) {
+      // The server reports other errors itself.
+      if (!(error instanceof LockstepError) || !isUnanswered(error)) break;
+      await pause(client.clock, retryMs, signal);
+    }
+  }
+  return [];
+}

@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { http, lockstep, Program, until } from '../../support/processes/processes.ts';
+import { MemberProcess, planMembers } from '../../support/processes/real-cluster.ts';
+
+describe('the port of "lockstep reboot serve"', () => {
+  let member: MemberProcess;
+
+  async function declare(group, more = {}) {
+    const policy = JSON.stringify({ limit: { count: 1 }, ...more });
+    const words = ['put', `reboot/groups/${group}`, policy, '--endpoints', member.address];
+    assert.equal((await lockstep(words)).code, 0);
+  }
+
+  /** Resolves once the server has read the fleet. */
+  async function serve(t, host, ...words) {
+    const where = ['--listen', `${host}:0`, '--endpoints', member.address];
+    const program = new Program(['reboot', 'serve', ...where, ...words]);
+    t.after(() => program.kill('SIGKILL'));
+    const [, port] = await program.said(/ at http:\/\/[\d.]+:(\d+)/);
+    const address = `127.0.0.1:${port}`;
+    await until('it is healthy', async () => (await http(address, '/healthz')).status === 200);
+    return { program, address };
+  }
+
+  async function requestSlot(address, id) {
+    const response = await fetch(`http://${address}/v1/pre-reboot`, {
+      method: 'POST',
+      headers: { 'fleet-lock-protocol': 'true' },
+      body: JSON.stringify({ client_params: { id, group: 'vault' } }),
+    });
+    return { status: response.status, ...(await response.json()) };
+  }
+
+  async function stderrOf({ program, address }) {
+    await requestSlot(address, 'a-round-trip');
+    program.kill('SIGTERM');
+    await program.ended();
+    return program.stderr;
+  }
+
+  before(async () => {
+    member = new MemberProcess((await planMembers(1))[0]);
+    member.start();
+    await member.ready();
+    await declare('vault', { tokenSha256: 'a'.repeat(64) });
+  });
+  after(() => member.kill());
+
+  test('causes no warning while every group has a token', async (t) => {
+    assert.doesNotMatch(await stderrOf(await serve(t, '0.0.0.0')), /anyone/);
+  });
+
+  test('causes a warning that names the groups without a token, unless it is on loopback', async (t) => {
+    await declare('web');
+    const { program } = await serve(t, '0.0.0.0');
+    await until('it has warned', () => program.stderr.includes('anyone who can reach'));
+    assert.match(program.stderr, /through FleetLock: web\. .*--no-fleetlock/);
+    assert.doesNotMatch(await stderrOf(await serve(t, '127.0.0.1')), /anyone/);
+  });
+
+  test('with --no-fleetlock, serves metrics but no slots', async (t) => {
+    const server = await serve(t, '0.0.0.0', '--no-fleetlock');
+    const { status, value } = await requestSlot(server.address, 'stranger');
+    assert.equal(status, 404);
+    assert.match(value, /FleetLock is disabled/);
+    assert.match((await http(server.address, '/metrics')).body, /group="web"/);
+    assert.match(server.program.stdout, /serves metrics at http:\S+\/metrics/);
+    assert.doesNotMatch(await stderrOf(server), /anyone/);
+  });
+});
