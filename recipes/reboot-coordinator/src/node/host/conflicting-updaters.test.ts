@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { type TestContext, test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { findConflictingUpdaters, idleTimerText } from './conflicting-updaters.ts';
 
+const onLinux = { skip: process.platform !== 'linux' && 'the advice needs GNU install' };
 const apt = 'etc/apt/apt.conf.d';
 const signal = new AbortController().signal;
 
@@ -80,12 +82,65 @@ test('findConflictingUpdaters calls systemctl with the root to find enabled unit
   assert.ok(root.callsOf('systemctl').includes(`--root=${root.path} is-enabled zincati.service`));
 });
 
-test('findConflictingUpdaters finds a unit that the OS image enables, although systemctl reports it as static', async (t) => {
+for (const state of ['static', 'disabled']) {
+  test(`findConflictingUpdaters finds a unit that the OS image enables, although it is reported as ${state}`, async (t) => {
+    const root = new FakeRoot(t);
+    root.program('systemctl', `echo ${state}`);
+    assert.equal(await conflictsOf(root, root.env), '');
+    root.write('usr/lib/systemd/system/multi-user.target.wants/locksmithd.service');
+    assert.match(await conflictsOf(root, root.env), /^locksmithd[^\n]*$/);
+    root.program('systemctl', 'echo masked');
+    assert.equal(await conflictsOf(root, root.env), '');
+  });
+}
+
+test('a timer that the OS image enables has to be masked, because disabling it has no effect', async (t) => {
   const root = new FakeRoot(t);
-  root.program('systemctl', 'echo static');
-  assert.equal(await conflictsOf(root, root.env), '');
-  root.write('usr/lib/systemd/system/multi-user.target.wants/locksmithd.service');
-  assert.match(await conflictsOf(root, root.env), /^locksmithd[^\n]*$/);
+  root.write('usr/lib/systemd/system/timers.target.wants/dnf-automatic-install.timer');
+  const context = { root: root.path, env: root.bareEnv, signal, installs: true };
+  assert.match(String(await findConflictingUpdaters(context)), /systemctl mask --now dnf-auto/);
+});
+
+test('the advice about zincati and rebootmgr leaves both running', async (t) => {
+  const root = new FakeRoot(t);
+  root.program('systemctl', 'case "$*" in *locksmithd*) echo masked;; *) echo enabled;; esac');
+  const advice = await conflictsOf(root, root.env);
+  assert.match(advice, /set-strategy off.*\n.*FleetLock/);
+  assert.doesNotMatch(advice, /systemctl/);
+});
+
+test(
+  "bootc's timer is reported until the advice has made it only stage updates",
+  onLinux,
+  async (t) => {
+    const root = new FakeRoot(t);
+    const unit = 'bootc-fetch-apply-updates';
+    root.write(`usr/lib/systemd/system/default.target.wants/${unit}.timer`);
+    root.write(
+      `usr/lib/systemd/system/${unit}.service`,
+      '[Service]\nExecStart=/usr/bin/bootc upgrade --apply --quiet\n',
+    );
+    assert.equal(await conflictsOf(root), '', 'bootc is merely installed');
+    root.write('run/ostree-booted');
+    const [, advice] = /^bootc-fetch.* run: (.*) && systemctl daemon-reload$/.exec(
+      await conflictsOf(root),
+    );
+    execFileSync('sh', ['-c', advice.replace(' /etc/', ` ${root.path}/etc/`)]);
+    assert.equal(await conflictsOf(root), '');
+    assert.match(
+      root.read(`etc/systemd/system/${unit}.service.d/stage-only.conf`),
+      /^ExecStart=\/usr\/bin\/bootc upgrade --quiet$/m,
+    );
+  },
+);
+
+test("rpm-ostree's timer is reported only if it applies updates", async (t) => {
+  const root = new FakeRoot(t);
+  root.write('etc/systemd/system/timers.target.wants/rpm-ostreed-automatic.timer');
+  root.write('etc/rpm-ostreed.conf', '[Daemon]\nAutomaticUpdatePolicy=stage\n');
+  assert.equal(await conflictsOf(root), '');
+  root.write('etc/rpm-ostreed.conf', '[Daemon]\nAutomaticUpdatePolicy=apply\n');
+  assert.match(await conflictsOf(root), /^rpm-ostree.*AutomaticUpdatePolicy=stage/);
 });
 
 test('findConflictingUpdaters ignores an enabled unit when its configuration disables reboots', async (t) => {

@@ -1,18 +1,17 @@
 import { readAutomaticConfig } from '../packages/dnf-automatic.ts';
-import { listFolder, textOf } from '../system/host-files.ts';
-import { runProgram } from '../system/shell-command.ts';
+import { hasPath, listFolder, textOf } from '../system/host-files.ts';
 import type { SystemContext } from '../system/systemd.ts';
+import { commandToDisable, isEnabled, startCommands } from '../system/unit-files.ts';
 
 export interface UpdaterContext extends SystemContext {
   /** Whether the agent installs the updates itself, inside its slot. */
   readonly installs?: boolean | undefined;
 }
 
-const systemctlMs = 10_000;
-
 /**
  * Returns a warning for each other program that may reboot this host or restart its services,
- * including how to disable it. Only detects common programs. Never rejects.
+ * including how to stop that. The advice must keep the host's updates coming, unless the agent
+ * installs them itself. Only detects common programs. Never rejects.
  */
 export async function findConflictingUpdaters(context: UpdaterContext): Promise<readonly string[]> {
   const found = await Promise.all([
@@ -24,6 +23,8 @@ export async function findConflictingUpdaters(context: UpdaterContext): Promise<
     locksmith(context),
     rebootmgr(context),
     zincati(context),
+    bootcTimer(context),
+    rpmOstreeTimer(context),
     kured(context),
   ]);
   return found.flatMap((sentence) => (sentence === undefined ? [] : [sentence]));
@@ -38,8 +39,9 @@ async function unattendedUpgrades({ root }: UpdaterContext): Promise<string | un
 
 async function aptTimer(context: UpdaterContext): Promise<string | undefined> {
   const { path, value = '0' } = await aptSetting(context.root, 'Unattended-Upgrade');
-  if (value === '0' || !(await isEnabled('apt-daily-upgrade.timer', context))) return undefined;
-  return `a timer installs updates without a slot (/${path}); run "systemctl disable --now apt-daily-upgrade.timer"`;
+  if (value === '0') return undefined;
+  const command = await commandToDisable('apt-daily-upgrade.timer', context);
+  return command && `a timer installs updates without a slot (/${path}); run "${command}"`;
 }
 
 export const updateDaysText =
@@ -64,8 +66,8 @@ async function dnfTimer(context: UpdaterContext): Promise<string | undefined> {
   const { installs } = await readAutomaticConfig(context.root);
   const configured = installs ? ['dnf5-automatic.timer', 'dnf-automatic.timer'] : [];
   for (const unit of ['dnf-automatic-install.timer', ...configured]) {
-    if (await isEnabled(unit, context))
-      return `a timer installs updates without a slot; run "systemctl disable --now ${unit}"`;
+    const command = await commandToDisable(unit, context);
+    if (command !== undefined) return `a timer installs updates without a slot; run "${command}"`;
   }
   return undefined;
 }
@@ -116,10 +118,12 @@ async function dnfAutomatic(context: UpdaterContext): Promise<string | undefined
 }
 
 async function locksmith(context: UpdaterContext): Promise<string | undefined> {
-  const texts = await Promise.all(
-    ['etc/flatcar/update.conf', 'etc/coreos/update.conf'].map((path) => textOf(context.root, path)),
+  const paths = ['usr/share/flatcar', 'etc/coreos', 'etc/flatcar'].map(
+    (one) => `${one}/update.conf`,
   );
-  if (texts.some((text) => /^\s*REBOOT_STRATEGY\s*=\s*["']?off\b/m.test(text))) return undefined;
+  const texts = await Promise.all(paths.map((path) => textOf(context.root, path)));
+  const strategies = texts.join('\n').matchAll(/^\s*REBOOT_STRATEGY *= *["']?([\w-]*)/gm);
+  if ([...strategies].at(-1)?.[1] === 'off') return undefined;
   const isOn = await isEnabled('locksmithd.service', context);
   return isOn
     ? 'locksmithd also reboots this host; run "systemctl mask --now locksmithd.service"'
@@ -138,9 +142,8 @@ async function rebootmgr(context: UpdaterContext): Promise<string | undefined> {
   const strategies = texts.join('\n').matchAll(/^\s*strategy\s*=\s*"?([\w-]+)/gm);
   if ([...strategies].at(-1)?.[1] === 'off') return undefined;
   const isOn = await isEnabled('rebootmgr.service', context);
-  return isOn
-    ? 'rebootmgr also reboots this host; run "systemctl mask --now rebootmgr.service"'
-    : undefined;
+  // It must keep running, or transactional-update would reboot the host immediately instead.
+  return isOn ? 'rebootmgr also reboots this host; run "rebootmgrctl set-strategy off"' : undefined;
 }
 
 async function zincati(context: UpdaterContext): Promise<string | undefined> {
@@ -150,7 +153,28 @@ async function zincati(context: UpdaterContext): Promise<string | undefined> {
     return undefined;
   }
   if (!(await isEnabled('zincati.service', context))) return undefined;
-  return 'zincati also reboots this host; configure it to use FleetLock instead of running an agent, or run "systemctl mask --now zincati.service"';
+  return 'zincati also reboots this host, and an agent cannot apply the updates that it stages. Remove the agent, and configure zincati to get its slots from "lockstep reboot serve" with FleetLock. Disabling zincati would stop all updates';
+}
+
+async function bootcTimer(context: UpdaterContext): Promise<string | undefined> {
+  const { root } = context;
+  const unit = 'bootc-fetch-apply-updates';
+  const commands = await startCommands(`${unit}.service`, root);
+  const reboots = commands.some((command) => /\s--apply\b/.test(command));
+  // The timer has this condition, so it does nothing where bootc is merely installed.
+  const isActive = reboots && (await hasPath(root, '/run/ostree-booted'));
+  if (!isActive || !(await isEnabled(`${unit}.timer`, context))) return undefined;
+  const dropIn = '[Service]\\nExecStart=\\nExecStart=/usr/bin/bootc upgrade --quiet\\n';
+  const file = `/etc/systemd/system/${unit}.service.d/stage-only.conf`;
+  return `${unit}.timer also reboots this host; to make it only stage updates, run: printf '${dropIn}' | install -Dm644 /dev/stdin ${file} && systemctl daemon-reload`;
+}
+
+async function rpmOstreeTimer(context: UpdaterContext): Promise<string | undefined> {
+  const path = '/etc/rpm-ostreed.conf';
+  const reboots = /^\s*AutomaticUpdatePolicy *= *apply\b/m.test(await textOf(context.root, path));
+  return reboots && (await isEnabled('rpm-ostreed-automatic.timer', context))
+    ? `rpm-ostree also reboots this host; set AutomaticUpdatePolicy=stage in ${path}, and run "rpm-ostree reload"`
+    : undefined;
 }
 
 /**
@@ -164,30 +188,6 @@ async function kured({ root }: UpdaterContext): Promise<string | undefined> {
   return isFound
     ? 'kured appears to be running here (its pod logs are present) and may reboot this host; delete its DaemonSet or exclude this node from it'
     : undefined;
-}
-
-/**
- * Returns whether a unit is enabled. Falls back to its links in `*.wants` if systemctl is missing
- * or reports another state.
- */
-async function isEnabled(unit: string, context: UpdaterContext): Promise<boolean> {
-  const { root, env, signal } = context;
-  const where = root === '/' ? [] : [`--root=${root}`];
-  const words = ['systemctl', ...where, 'is-enabled', unit];
-  const end = await runProgram(words, { env, signal, timeoutMs: systemctlMs, graceMs: 1_000 });
-  const state = end.code === undefined ? '' : end.output.trim();
-  if (/^(enabled|masked|disabled|not-found)/.test(state)) return state.startsWith('enabled');
-  // An OS image may enable the unit by a link in /usr/lib, which systemctl reports as static.
-  return isLinked(unit, root);
-}
-
-async function isLinked(unit: string, root: string): Promise<boolean> {
-  for (const folder of ['etc/systemd/system', 'usr/lib/systemd/system']) {
-    const wants = (await listFolder(root, folder)).filter((name) => name.endsWith('.wants'));
-    const names = await Promise.all(wants.map((name) => listFolder(root, `${folder}/${name}`)));
-    if (names.flat().includes(unit)) return true;
-  }
-  return false;
 }
 
 /** Returns the texts of the files with this extension, sorted by their names. */

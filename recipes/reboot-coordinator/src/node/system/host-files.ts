@@ -3,12 +3,20 @@
  * read counts as missing.
  */
 import { existsSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { resolveInRoot } from './resolve-in-root.ts';
 import { readSmallFile } from './small-file.ts';
 
 export function hasPath(root: string, path: string): Promise<boolean> {
   return resolveInRoot(root, path).then(existsSync, () => false);
+}
+
+/** Returns when a file was last modified, in milliseconds since 1970. */
+export async function modifiedAt(root: string, path: string): Promise<number | undefined> {
+  const read = async (found: string): Promise<number> => (await stat(found)).mtimeMs;
+  return resolveInRoot(root, path)
+    .then(read)
+    .catch(() => undefined);
 }
 
 /** Returns the sorted names in a folder. */
