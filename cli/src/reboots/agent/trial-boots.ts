@@ -7,13 +7,14 @@ import {
   areTrialsOn,
   idleTimerText,
   trialsEndedText,
+  whyInitrdIsSkipped,
 } from '@lockstep/reboot-coordinator/internal/node';
 import { LinuxHost, switchTrialsOff, switchTrialsOn } from '@lockstep/reboot-coordinator/node';
 import type { Io } from '../../framework/index.ts';
 
 /**
  * Enables or disables trial boots in GRUB to match the option.
- * @returns a log message if the settings were changed.
+ * @returns a log message if the settings were changed, or are unsafe.
  * @throws Error
  */
 export async function syncTrialBoot(
@@ -35,9 +36,10 @@ export async function syncTrialBoot(
   if (isWanted) {
     await writeFile(markerFile, '');
     const isNew = await switchTrialsOn(system);
-    return isNew
-      ? 'trial boots enabled; GRUB will boot the running kernel until a newer one is verified'
-      : undefined;
+    if (isNew)
+      return 'trial boots enabled; GRUB will boot the running kernel until a newer one is verified';
+    const why = await whyInitrdIsSkipped('/');
+    return why && `warning: the next boot may fail, because ${why}`;
   }
   const wasOn = await switchTrialsOff(system);
   await rm(markerFile);

@@ -40,6 +40,8 @@ export async function whyNoTrials(context: SystemContext): Promise<string | unde
   const isByGrub = (await textOf(root, '/proc/cmdline')).includes('BOOT_IMAGE=');
   if (!isByGrub || !(await hasPath(root, configPath)))
     return `it does not boot through GRUB with ${configPath}, as Debian and Ubuntu do`;
+  const noInitrd = await whyInitrdIsSkipped(root);
+  if (noInitrd !== undefined) return noInitrd;
   try {
     const path = join(root, environmentPath);
     const { lockstep_newest: mark } = await readEnvironment(path);
@@ -57,6 +59,18 @@ export async function whyNoTrials(context: SystemContext): Promise<string | unde
   } catch (error) {
     return (error as Error).message;
   }
+}
+
+/**
+ * Ubuntu's cloud images first try to boot without an initrd, and load it only after a panic. That
+ * fallback doesn't work in the submenu that trial boots use, which matters if this boot needed it.
+ */
+export async function whyInitrdIsSkipped(root: string): Promise<string | undefined> {
+  const isSkipped = /^\s*set partuuid=\S/m.test(await textOf(root, configPath, configBytesMax));
+  const hasBootedWithout = /\spanic=-1\s/.test(await textOf(root, '/proc/cmdline'));
+  return isSkipped && !hasBootedWithout
+    ? 'this host needed its initrd to boot, but GRUB would never load it with trial boots enabled; delete /etc/default/grub.d/40-force-partuuid.cfg and run update-grub'
+    : undefined;
 }
 
 export async function areTrialsOn(root: string): Promise<boolean> {

@@ -207,11 +207,22 @@ const refusals: Record<string, [(root: FakeRoot) => void, RegExp]> = {
   LVM: [(root) => root.program('grub-probe', 'echo lvm'), /cannot write .* on lvm/],
   Btrfs: [(root) => root.program('grub-probe', 'case $1 in *=fs) echo btrfs ;; esac'), /on btrfs/],
   'another loader': [(root) => root.write('proc/cmdline', 'ro'), /does not boot through GRUB/],
+  'an Ubuntu cloud image that needed its initrd': [
+    (root) => root.write('boot/grub/grub.cfg', 'set default="0"\nset partuuid=26f22d2b\n'),
+    /needed its initrd.*40-force-partuuid/,
+  ],
   'a chosen kernel': [
     (root) => root.write('boot/grub/grub.cfg', 'set default="1>1"'),
     /GRUB_DEFAULT selects/,
   ],
 };
+
+test('trials work on an Ubuntu cloud image that boots without its initrd', onLinux, async (t) => {
+  const { root, system } = debian(t);
+  root.write('boot/grub/grub.cfg', 'set default="0"\nset partuuid=26f22d2b\n');
+  root.write('proc/cmdline', 'BOOT_IMAGE=/boot/vmlinuz root=PARTUUID=26f22d2b ro panic=-1\n');
+  assert.equal(await whyNoTrials(system), undefined);
+});
 
 for (const [what, [change, reason]] of Object.entries(refusals)) {
   test(`trials are refused with ${what}`, onLinux, async (t) => {
