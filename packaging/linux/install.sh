@@ -4,8 +4,11 @@ set -eu
 
 usage() {
   cat <<'END'
-usage: ./install.sh                 install the CLI in /usr/local/bin, plus the systemd services (requires root)
+usage: ./install.sh                 install the CLI and the systemd services (requires root)
        ./install.sh --prefix DIR    install only the CLI, in DIR/bin
+
+The CLI goes into /usr/local/bin. If that is part of a read-only image, it goes into /opt/bin (Flatcar)
+or /var/usrlocal/bin (bootc).
 END
 }
 
@@ -46,6 +49,30 @@ put_documents() {
   echo "installed the manual in $1"
 }
 
+is_writable() {
+  mkdir -p "$1" 2>/dev/null && [ -w "$1" ]
+}
+
+system_prefix() {
+  # On bootc, /usr and /opt belong to the image, so any changes there would be lost at the next boot.
+  if [ -e /run/ostree-booted ] && [ ! -L /usr/local ]; then
+    echo /var/usrlocal
+  elif is_writable /usr/local/bin; then
+    echo /usr/local
+  elif is_writable /opt/bin; then
+    echo /opt
+  else
+    echo /var/usrlocal
+  fi
+}
+
+# The services look for the CLI in systemd's own PATH, which includes only /usr/local.
+put_service() {
+  path="Environment=PATH=$prefix/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+  if [ "$prefix" = /usr/local ]; then cat "$1"; else sed "/^\[Service\]/a $path" "$1"; fi |
+    put 644 - "/etc/systemd/system/$1"
+}
+
 if [ -n "$prefix" ]; then
   put 755 lockstep "$prefix/bin/lockstep"
   put_documents "$prefix/share/doc/lockstep"
@@ -61,16 +88,23 @@ if [ "$(id -u)" -ne 0 ]; then
   echo 'Installing the services requires root. Use sudo, or install only the CLI: ./install.sh --prefix ~/.local' >&2
   exit 1
 fi
-put 755 lockstep /usr/local/bin/lockstep
-put_documents /usr/local/share/doc/lockstep
+prefix=$(system_prefix)
+put 755 lockstep "$prefix/bin/lockstep"
+put_documents "$prefix/share/doc/lockstep"
 put_settings 644 member.yaml /etc/lockstep/member.yaml
 put_settings 600 reboot-agent.env /etc/lockstep/reboot-agent.env
-sed 's|/usr/bin/|/usr/local/bin/|' lockstep.service | put 644 - /etc/systemd/system/lockstep.service
-put 644 lockstep-reboot-agent.service /etc/systemd/system/lockstep-reboot-agent.service
-put 644 lockstep-nginx.service /etc/systemd/system/lockstep-nginx.service
-put 755 kubernetes-check.sh /usr/local/share/lockstep/kubernetes-check.sh
-put 755 kubernetes-drain.sh /usr/local/share/lockstep/kubernetes-drain.sh
-put 755 kubernetes-undrain.sh /usr/local/share/lockstep/kubernetes-undrain.sh
+sed "s|/usr/bin/|$prefix/bin/|" lockstep.service | put 644 - /etc/systemd/system/lockstep.service
+put_service lockstep-reboot-agent.service
+put_service lockstep-nginx.service
+for script in kubernetes-check.sh kubernetes-drain.sh kubernetes-undrain.sh; do
+  put 755 "$script" "$prefix/share/lockstep/$script"
+done
+if [ "$prefix" != /usr/local ]; then
+  echo "case :\$PATH: in *:$prefix/bin:*) ;; *) PATH=\$PATH:$prefix/bin ;; esac" |
+    put 644 - /etc/profile.d/lockstep.sh
+  # Under SELinux, systemd runs only programs that are labeled as such.
+  if command -v restorecon >/dev/null; then restorecon -R "$prefix/bin" || true; fi
+fi
 if ! getent passwd lockstep >/dev/null; then
   useradd --system --user-group --home-dir /var/lib/lockstep --no-create-home --shell /usr/sbin/nologin lockstep
   echo 'created the user lockstep'
@@ -82,5 +116,9 @@ if [ -d /run/systemd/system ]; then
   systemctl try-restart --no-block lockstep-nginx.service
 fi
 echo
+case "$prefix:$PATH:" in
+  /usr/local:* | *":$prefix/bin:"*) ;;
+  *) echo 'To add the CLI to your PATH, log in again or run: . /etc/profile.d/lockstep.sh' ;;
+esac
 echo 'To set up a secure cluster, run this on one host: lockstep member init'
 echo 'To set up rolling reboots, run this on one host: lockstep reboot init --notify URL'
