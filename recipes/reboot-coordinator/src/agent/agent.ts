@@ -12,7 +12,7 @@ import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
 import { type AgentContext, isUnderRepair, syncPolicy } from './context.ts';
 import { HealthMonitor } from './health-monitor.ts';
-import type { MachineFacts } from './host.ts';
+import { type MachineFacts, unknownVersion } from './host.ts';
 import { claimIdentity, type Identity } from './host-id-claim.ts';
 import { type AgentOptions, type AgentSettings, agentSettings } from './options.ts';
 import { OwnRecord } from './own-host-record.ts';
@@ -209,6 +209,7 @@ export class Agent {
       isPaused: await isUnderRepair(facts.id, access),
       isRequested: (await manualRebootOf(facts.id, access)) !== undefined,
       wasStoppedCleanly: this.#machine.wasStoppedCleanly,
+      versionAliases: facts.version === unknownVersion ? undefined : this.#machine.versionAliases,
       trialBoot: trialBoot && { failedKernel: await trialBoot.failedKernel() },
     };
     try {

@@ -91,6 +91,11 @@ export interface MachineFacts {
   /** Other forms of the same ID, which an older agent may have registered. */
   readonly hardwareAliases?: readonly string[] | undefined;
   /**
+   * Other names for the running version, which an agent with other options may have registered. Set
+   * only by hosts whose version can't change without a reboot.
+   */
+  readonly versionAliases?: readonly string[] | undefined;
+  /**
    * The slot ID and boot ID that were saved to disk just before the last reboot. An earlier copy of
    * the disk lacks them.
    */

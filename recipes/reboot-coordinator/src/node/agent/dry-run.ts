@@ -12,7 +12,13 @@ import { findConflictingUpdaters } from '../host/conflicting-updaters.ts';
 import { systemReboot } from '../host/hooks.ts';
 import { agentCheckOf, type LinuxHostOptions } from '../host/host-options.ts';
 import { LinuxHost } from '../host/linux-host.ts';
-import { askAll, autoSources, type Source } from '../reboot-sources/builtin-reboot-sources.ts';
+import { HostImage } from '../images/host-image.ts';
+import {
+  askAll,
+  autoSources,
+  type Source,
+  type SourceContext,
+} from '../reboot-sources/builtin-reboot-sources.ts';
 import { runProgram } from '../system/shell-command.ts';
 import { StateDirectory } from './state-directory.ts';
 
@@ -47,11 +53,17 @@ export async function* previewAgent(
   options: AgentPreviewOptions,
 ): AsyncGenerator<Finding, void> {
   const { id, group, name, zone, member } = options;
-  const sources = await cachedSources(options.host);
+  const { env = process.env, root = '/', sources: own } = options.host;
+  const context = { root, env, signal: neverAborted, timeoutMs: sourceMsMax };
+  const image = own === undefined ? await HostImage.find(context, true) : undefined;
+  const used = own ?? image?.sources ?? (await autoSources(context));
+  const sources = await cachedSources(used, context);
   const host = new LinuxHost({
     ...options.host,
     install: undefined,
-    sources: sources.map(({ source }) => source),
+    dryRun: true,
+    // With sources of its own, the host would name kernels instead of images.
+    sources: image === undefined ? sources.map(({ source }) => source) : undefined,
   });
   const [bootId, version] = [await host.bootId(), await host.version()];
   const { credential, runningPid } = await StateDirectory.inspect(options.stateDirectory);
@@ -68,8 +80,6 @@ export async function* previewAgent(
       `an agent is already running on this host (PID ${runningPid})`,
     );
   }
-  const { env = process.env, root = '/' } = options.host;
-  const context = { root, env, signal: neverAborted };
   const service = await disabledUnitWarning(context, Number(runningPid) || undefined);
   if (service !== undefined) yield finding('service', service, service);
   yield finding('boot', { bootId, version }, `${bootId}, version ${version}`);
@@ -142,9 +152,7 @@ function finding(name: string, value: unknown, ...lines: readonly string[]): Fin
   return { name, value, lines };
 }
 
-async function cachedSources({ sources, env = process.env, root = '/' }: LinuxHostOptions) {
-  const context = { root, env, signal: neverAborted, timeoutMs: sourceMsMax };
-  const used: readonly Source[] = sources ?? (await autoSources(context));
+async function cachedSources(used: readonly Source[], context: SourceContext) {
   return Promise.all(
     used.map(async (source) => {
       const { name } = source;

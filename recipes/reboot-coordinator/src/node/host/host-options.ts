@@ -15,13 +15,13 @@ export interface LinuxHostOptions {
   /** The timeout for sources and version commands. Default 2 min. */
   readonly sourceTimeoutMs?: number | undefined;
   /**
-   * A command that prints the running version on its first line. By default, the kernel release is
-   * used.
+   * A command that prints the running version on its first line. By default, that is the kernel
+   * release, or the image on Flatcar and bootc hosts without `sources` and `targetCommand`.
    */
   readonly versionCommand?: string | undefined;
   /**
    * A command that prints, on its first line, the version that the host will run after a reboot.
-   * Unless `versionCommand` is set, the default is the kernel that the boot loader will start.
+   * Unless `versionCommand` is set, the default is the kernel or image that will boot next.
    */
   readonly targetCommand?: string | undefined;
   /**

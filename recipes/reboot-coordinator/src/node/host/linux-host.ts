@@ -1,29 +1,27 @@
 import { resolve } from 'node:path';
-import {
-  type Abilities,
-  type Backend,
-  type Backends,
-  type BlockedUpdates,
-  type CheckResult,
-  type HookFacts,
-  type HookResult,
-  type Host,
-  type Installer,
-  type MachineFacts,
-  type Need,
-  type NextVersion,
-  type Obstacle,
-  type OnWait,
-  type Rotation,
-  type Services,
-  unknownVersion,
+import type {
+  Abilities,
+  Backend,
+  Backends,
+  BlockedUpdates,
+  CheckResult,
+  HookFacts,
+  HookResult,
+  Host,
+  Installer,
+  MachineFacts,
+  Need,
+  NextVersion,
+  Obstacle,
+  OnWait,
+  Rotation,
+  Services,
 } from '../../agent/host.ts';
 import { checksApplication } from '../../policy/diagnosis/supervisors.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
 import { BalancedService, type ServiceOptions } from '../balancer/balanced-service.ts';
 import { servedAddress } from '../balancer/served-address.ts';
 import { GrubTrials } from '../boot/grub-trials.ts';
-import { runningKernel } from '../boot/installed-kernels.ts';
 import {
   type Check,
   type CheckContext,
@@ -36,19 +34,20 @@ import {
   enabledSupervisor,
   runningServices,
 } from '../checks/systemd-services-check.ts';
+import { HostImage } from '../images/host-image.ts';
 import { DetachedJob } from '../packages/detached-job.ts';
 import { InstalledVersions } from '../packages/installed-versions.ts';
 import { LinuxInstaller, parseSystem } from '../packages/linux-installer.ts';
 import { packageFiles, packageObstacle } from '../packages/package-state.ts';
 import { hasNeedrestart } from '../reboot-sources/needrestart.ts';
 import { RebootNeedDetector } from '../reboot-sources/reboot-required.ts';
+import type { SourceContext } from '../reboot-sources/reboot-source.ts';
 import { RunInbox } from '../runs/run-inbox.ts';
 import { oneLine } from '../system/format-text.ts';
 import { hasPath } from '../system/host-files.ts';
 import { readBootId, readHardwareIds, readUptimeMs } from '../system/machine-id.ts';
 import {
   failureOf,
-  firstLine,
   ranToCompletion,
   runShell,
   withoutCredentials,
@@ -66,6 +65,7 @@ import {
   type Durations,
   type LinuxHostOptions,
 } from './host-options.ts';
+import { HostVersions } from './host-versions.ts';
 import { drainedFile, StateFiles, stoppedFile } from './state-files.ts';
 
 const never = new AbortController().signal;
@@ -83,6 +83,7 @@ export class LinuxHost implements Host {
   readonly #log: (line: string) => void;
   readonly #installer: LinuxInstaller | undefined;
   readonly #need: RebootNeedDetector;
+  readonly #versions: HostVersions;
   readonly #service: BalancedService;
   readonly #files: StateFiles;
   readonly #hooks: Hooks;
@@ -90,6 +91,8 @@ export class LinuxHost implements Host {
   #onNeedChange = (): void => {};
   #bootId: string | undefined;
   #hasBooted = false;
+  #image: HostImage | undefined;
+  #blockedVersions: readonly string[] = [];
 
   /** @throws {PolicyError} if a check, command or duration is invalid. */
   constructor(options: LinuxHostOptions = {}) {
@@ -129,6 +132,11 @@ export class LinuxHost implements Host {
       sources: options.sources,
       trials: this.trialBoot,
       isSimulatedBoot: this.#isSimulatedBoot,
+      imageSources: async () => (await this.#watchedImage(never))?.sources,
+    });
+    this.#versions = new HostVersions(options, {
+      image: ({ signal }) => this.#findImage(signal),
+      nextKernel: async () => (await this.#need.kernels())?.next,
     });
   }
 
@@ -247,11 +255,13 @@ export class LinuxHost implements Host {
     const uptimeMs = bootIdFile === undefined ? await readUptimeMs(this.#root) : undefined;
     const isDrained = this.#files.has(drainedFile);
     const wasStoppedCleanly = this.#files.has(stoppedFile);
+    const versionAliases = await this.#versions.aliases(this.#sourceContext(never));
     return {
       hardware,
       hardwareAliases,
       lastReboot,
       uptimeMs,
+      ...(versionAliases && { versionAliases }),
       ...(isDrained && { isDrained }),
       ...(wasStoppedCleanly && { wasStoppedCleanly }),
     };
@@ -262,22 +272,37 @@ export class LinuxHost implements Host {
   }
 
   /** Returns the running version, or `unknownVersion` if the version command fails. */
-  async version(): Promise<string> {
-    const { versionCommand } = this.#options;
-    if (versionCommand === undefined) return runningKernel(this.#root);
-    return (
-      (await this.#runVersionCommand('version', versionCommand, never)).version ?? unknownVersion
-    );
+  version(): Promise<string> {
+    return this.#versions.running(this.#sourceContext(never));
   }
 
   holdBack({ versions, packages }: BlockedUpdates): void {
+    this.#blockedVersions = versions;
     this.trialBoot?.holdBack(versions);
     this.#installer?.holdBack(packages);
   }
 
   async needsReboot(signal: AbortSignal): Promise<Need> {
+    await this.#replaceBlockedImage(signal);
     const need = await this.#need.ask(signal);
     return need.needed === 'yes' ? { ...need, ...(await this.nextVersion(signal)) } : need;
+  }
+
+  async #replaceBlockedImage(signal: AbortSignal): Promise<void> {
+    const image = this.#options.dryRun ? undefined : await this.#watchedImage(signal);
+    await image
+      ?.replaceIfStaged(this.#blockedVersions, this.#sourceContext(signal))
+      .catch((error: Error) => this.#log(`cannot check for a newer image: ${error.message}`));
+  }
+
+  async #findImage(signal: AbortSignal): Promise<HostImage | undefined> {
+    this.#image ??= await HostImage.find(this.#sourceContext(signal), this.#options.dryRun);
+    return this.#image;
+  }
+
+  /** Returns the host's image, unless the agent has sources of its own. */
+  async #watchedImage(signal: AbortSignal): Promise<HostImage | undefined> {
+    return this.#options.sources === undefined ? this.#findImage(signal) : undefined;
   }
 
   async watchNeed(onChange: () => void, signal: AbortSignal): Promise<void> {
@@ -291,7 +316,9 @@ export class LinuxHost implements Host {
     // A running installation takes precedence, because it also delays a fallback reboot.
     const ofService = this.#drain.isAnswering ? await this.#service.obstacle(signal) : undefined;
     const ofPackages = await (this.#installer?.obstacle() ?? packageObstacle(this.#root));
+    const ofImage = await (await this.#watchedImage(signal))?.obstacle(this.#sourceContext(signal));
     const found =
+      ofImage ??
       (ofPackages?.cause === 'installing' ? ofPackages : (ofService ?? ofPackages)) ??
       (await this.trialBoot?.obstacle());
     if (found !== undefined) return found;
@@ -307,19 +334,13 @@ export class LinuxHost implements Host {
     return why;
   }
 
-  async #nextKernel(): Promise<string | undefined> {
-    return this.#options.versionCommand === undefined
-      ? (await this.#need.kernels())?.next
-      : undefined;
-  }
-
   async abilities(): Promise<Abilities> {
     const hasOwnChecks = this.#checks.length > 0;
     const system = this.#system(never);
     const hasUnits = await reachesSystemd(system);
     const isChecked = checksApplication(this.#checks.map(({ text }) => text));
     return {
-      knowsTarget: (this.#options.targetCommand ?? (await this.#nextKernel())) !== undefined,
+      knowsTarget: await this.#versions.knowsNext(this.#sourceContext(never)),
       hasChecks: hasOwnChecks || hasUnits,
       supervisor: hasUnits && !isChecked ? await enabledSupervisor(system) : undefined,
       refusesCommands: this.#options.runsStoreCommands === false || undefined,
@@ -336,14 +357,8 @@ export class LinuxHost implements Host {
     return checkServices(names, this.#system(signal));
   }
 
-  async nextVersion(signal: AbortSignal): Promise<NextVersion> {
-    const { targetCommand } = this.#options;
-    if (targetCommand === undefined) {
-      const target = await this.#nextKernel();
-      return target === undefined ? {} : { target };
-    }
-    const { version, fault } = await this.#runVersionCommand('target', targetCommand, signal);
-    return version === undefined ? { targetFault: fault } : { target: version };
+  nextVersion(signal: AbortSignal): Promise<NextVersion> {
+    return this.#versions.next(this.#sourceContext(signal));
   }
 
   async target(signal: AbortSignal): Promise<string | undefined> {
@@ -455,17 +470,7 @@ export class LinuxHost implements Host {
     return { root: this.#root, env: this.#env, signal };
   }
 
-  async #runVersionCommand(
-    what: string,
-    line: string,
-    signal: AbortSignal,
-  ): Promise<{ readonly version?: string; readonly fault?: string }> {
-    const timeoutMs = this.#times.sourceTimeoutMs;
-    const end = await runShell(line, { env: this.#env, timeoutMs, signal });
-    const version = end.code === 0 ? firstLine(end) : undefined;
-    if (version !== undefined) return { version };
-    const fault = end.code === 0 ? 'it printed nothing' : failureOf(end);
-    this.#log(`the ${what} command "${oneLine(line, 100)}" printed no version: ${fault}`);
-    return { fault };
+  #sourceContext(signal: AbortSignal): SourceContext {
+    return { ...this.#system(signal), timeoutMs: this.#times.sourceTimeoutMs };
   }
 }

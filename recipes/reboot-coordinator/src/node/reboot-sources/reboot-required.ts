@@ -23,6 +23,8 @@ export interface NeedOptions extends Omit<SourceContext, 'signal'> {
   readonly trials: GrubTrials | undefined;
   /** Whether the boot ID changes without a reboot of this machine. */
   readonly isSimulatedBoot: boolean;
+  /** Returns the sources of an image-based host, whose kernel is only a part of its image. */
+  imageSources(): Promise<readonly Source[] | undefined>;
 }
 
 const mutedSource: Source = { name: debianSource.name, ask: async () => ({ needed: 'no' }) };
@@ -38,7 +40,7 @@ export class RebootNeedDetector {
 
   async sources(): Promise<readonly Source[]> {
     if (this.#options.sources !== undefined) return this.#options.sources;
-    const found = await autoSources(this.#options);
+    const found = (await this.#options.imageSources()) ?? (await autoSources(this.#options));
     for (const source of found)
       if (!this.#defaults.has(source.name)) this.#defaults.set(source.name, source);
     return found.flatMap(({ name }) => this.#defaults.get(name) ?? []);
@@ -94,8 +96,9 @@ export class RebootNeedDetector {
   }
 
   async kernels(): Promise<Kernels | undefined> {
-    const { root, trials, isSimulatedBoot } = this.#options;
-    const kernels = isSimulatedBoot ? undefined : await readKernels(root);
+    const { root, trials, isSimulatedBoot, imageSources } = this.#options;
+    if (isSimulatedBoot || (await imageSources()) !== undefined) return undefined;
+    const kernels = await readKernels(root);
     return kernels && { ...kernels, next: (await trials?.untried()) ?? kernels.next };
   }
 }

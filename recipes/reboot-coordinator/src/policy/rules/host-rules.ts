@@ -94,7 +94,7 @@ export function unknownTarget({ fleet, host }: HostOnlyContext): Block | undefin
   if (fault === undefined) return undefined;
   const [version] = [...fleet.pausedVersions.keys(), ...fleet.blockedVersions];
   if (version === undefined) return undefined;
-  const message = `its next version could be ${version}, which is paused or blocked, and its target command is failing: ${fault}`;
+  const message = `its next version could be ${version}, which is paused or blocked, and it cannot determine that version: ${fault}`;
   // Avoid the kind `version_blocked`, which wouldn't raise an alert of its own.
   return lastingReason('condition', message);
 }

@@ -13,6 +13,7 @@ import { holdsSlot, type RegisteredHost, slotOf } from '../records/host-phases.t
 import type { Labels } from '../records/labels.ts';
 import type { HostRecord, RefusedMachine } from '../records/record-types.ts';
 import type { Step } from './step.ts';
+import { withCurrentName } from './version-names.ts';
 
 /** The properties that a host reports when it registers. */
 export interface HostFacts {
@@ -39,6 +40,8 @@ export interface StartContext
   readonly isRequested?: boolean | undefined;
   /** See `MachineFacts`. */
   readonly wasStoppedCleanly?: boolean | undefined;
+  /** See `MachineFacts`. */
+  readonly versionAliases?: readonly string[] | undefined;
 }
 
 /**
@@ -66,15 +69,16 @@ const clockErrorMs = 5_000;
  * until the release, so that the slot keeps counting against the limits under which it was granted.
  */
 export function registerHost(
-  host: RegisteredHost | undefined,
+  registered: RegisteredHost | undefined,
   { bootedAt, ...facts }: HostFacts,
   at: number,
-  { isPaused, isRequested, wasStoppedCleanly, trialBoot }: StartContext = {},
+  { isPaused, isRequested, wasStoppedCleanly, versionAliases, trialBoot }: StartContext = {},
 ): Step {
-  if (host === undefined) {
+  if (registered === undefined) {
     const phase = { kind: 'idle', since: at, lastFailure: undefined } as const;
     return { host: withClockRestarted({ ...facts, phase, health: { kind: 'unproven' } }, at) };
   }
+  const host = withCurrentName(registered, { ...facts, aliases: versionAliases });
   const why = whyOtherMachine(host, facts, bootedAt);
   if (why !== undefined) {
     throw new PolicyError(
