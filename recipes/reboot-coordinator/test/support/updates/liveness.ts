@@ -12,12 +12,22 @@ const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
 
 /** The webhook messages that ask for an operator. */
-const alarms = ['version blocked', 'breaker open', 'stands still', 'quarantined', 'failed'];
+const alarms = [
+  'version blocked',
+  'breaker open',
+  'stands still',
+  'quarantined',
+  'failed',
+  'cannot tell',
+  'overdue',
+];
 
 export interface LivenessOptions {
   /** Of the agents, the coordinators and the operator's CLI. */
   readonly version?: Version;
   readonly weeks?: number;
+  /** If false, every update is good and no host stays out of rotation, so nothing may alert. */
+  readonly hasIncidents?: boolean;
   /** Adds load balancers, a worker and a database to the web servers. */
   readonly isWholeFleet?: boolean;
 }
@@ -29,7 +39,12 @@ export interface LivenessOptions {
 export async function liveness(
   seed: number,
   chance: Chance,
-  { version = present, isWholeFleet = false, weeks = isWholeFleet ? 1 : 2 }: LivenessOptions = {},
+  {
+    version = present,
+    isWholeFleet = false,
+    weeks = isWholeFleet ? 1 : 2,
+    hasIncidents = true,
+  }: LivenessOptions = {},
 ): Promise<{ violations: readonly string[]; reached: Record<string, number> }> {
   const flags = ['--install=apt', '--trial-boot'].filter(() => chance.oneIn(2));
   const setUp = await joined(flags);
@@ -41,7 +56,7 @@ export async function liveness(
     const story = new Routine(new LivenessChecker(fleet), chance, operator, setUp);
     for (const flag of flags) story.reach(flag);
     story.checker.isWholeFleet = isWholeFleet;
-    await story.run(weeks);
+    await story.run(weeks, hasIncidents);
     return { violations: story.checker.violations, reached: story.reached };
   } finally {
     await fleet.close();
@@ -77,13 +92,14 @@ class Routine {
     this.reached[what] = (this.reached[what] ?? 0) + 1;
   }
 
-  async run(weeks: number): Promise<void> {
+  async run(weeks: number, hasIncidents: boolean): Promise<void> {
     const { checker } = this;
+    if (!hasIncidents) delete this.#chores['a long maintenance'];
     await this.#createFleet();
     for (let week = 0; week < weeks && checker.violations.length === 0; week++) {
       const startedAt = checker.now;
       this.#choresLeft = 2;
-      const isGood = !this.#chance.oneIn(4);
+      const isGood = !(hasIncidents && this.#chance.oneIn(4));
       await this.#oneOf(isGood ? this.#goodWeeks : this.#badWeeks);
       await this.#rollOut();
       await this.#checkAlerts(startedAt, isGood);
@@ -301,7 +317,7 @@ class Routine {
     const hadMaintenance = this.#excused.some((at) => at >= since);
     for (const { kind, reason } of raised) {
       this.reach(`the alarm "${kind}"`);
-      if (isGood && !(hadMaintenance && kind === 'stands still'))
+      if (isGood && !(hadMaintenance && ['stands still', 'cannot tell'].includes(kind)))
         checker.breaks('noFalseAlarm', `${kind}: ${reason}`);
     }
   }
