@@ -37,7 +37,7 @@ export interface FleetSetUp {
   /** Runs before the agents start. */
   prepare?(fleet: Fleet): Promise<void>;
   /** Sets up the store and the agents. By default, the store runs outside of the guests. */
-  setUp?(fleet: Fleet): Promise<void>;
+  setUp?(fleet: Fleet): Promise<unknown>;
 }
 
 /** A host in the output of `lockstep reboot status --output json`. */

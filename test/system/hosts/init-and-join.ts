@@ -15,18 +15,23 @@ import { outside } from './network.ts';
 const [initLine = ''] = codeOf('docs/reboots/rolling-reboots.md: Set up a fleet');
 
 /** What the webhook has received. */
-export const messages: { kind: string; name?: string; id: string }[] = [];
+export const messages: { kind: string; name?: string; id: string; text: string }[] = [];
 
 export const webhook = `http://${outside}:9000/hook`;
+/** Sets the PATH, as a login shell would. */
+const logIn = '. /etc/profile';
 const joinLinePattern = /echo (\S+) \| lockstep reboot join .*/;
 
-/** Runs `init` on the first guest, and `join` on all. */
-export async function setUpInGuests(fleet: Fleet): Promise<void> {
+/**
+ * Runs `init` on the first guest, and `join` on all. Returns what `join` has printed on each.
+ * @param options follow the line that `init` prints.
+ */
+export async function setUpInGuests(fleet: Fleet, options = ''): Promise<string[]> {
   await startWebhook(fleet);
   const first = fleet.guest(1);
-  const printed = await first.run(initLine.replace(/https:\S+/, webhook));
+  const printed = await first.run(`${logIn}\n${initLine.replace(/https:\S+/, webhook)}`);
   await useStoreOf(fleet, first);
-  await joinAll(fleet, await joinLineOf(fleet, printed));
+  return joinAll(fleet, `${await joinLineOf(fleet, printed)} ${options}`);
 }
 
 /** Points the operator's commands at the store that this guest has created. */
@@ -82,7 +87,9 @@ export async function joinAll(
   guests = fleet.guests,
 ): Promise<string[]> {
   // `join` gives an agent 90 seconds to start, which a guest on a busy machine may miss.
-  const outputs = await Promise.all(guests.map((guest) => guest.run(`${line} || ${line}`)));
+  const outputs = await Promise.all(
+    guests.map((guest) => guest.run(`${logIn}\n${line} || ${line}`)),
+  );
   for (const output of outputs) fleet.print(output);
   return outputs;
 }

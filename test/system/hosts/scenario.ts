@@ -83,6 +83,15 @@ export function untilPatched(fleet: Fleet): Promise<void> {
   return fleet.until('"patched" exits with 0', async () => (await fleet.ask('patched')).code === 0);
 }
 
+/** Waits for the end of a rollout, and fails as soon as anything is blocked. */
+export function assertPatchedWithoutBlock(fleet: Fleet): Promise<void> {
+  const isPatched = async (): Promise<boolean> => {
+    assert.doesNotMatch(await fleet.order('history', '--output', 'json'), /"version blocked"/);
+    return (await fleet.ask('patched')).code === 0;
+  };
+  return fleet.until('all hosts are patched, and nothing was blocked', isPatched, longMs);
+}
+
 /**
  * Waits until the kernel is stopped, and each host serves on the old kernel and asks for nothing.
  */

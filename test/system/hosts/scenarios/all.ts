@@ -1,13 +1,16 @@
+import { bootc, flatcar } from '../image-hosts.ts';
 import type { PlatformName } from '../platforms.ts';
 import type { Scenario } from '../scenario.ts';
 import { deadService, endlessBootJob, pinnedKernel } from './bad-boots.ts';
 import { brokenSshd, correctedKernel, missingModule, replacedLibrary } from './bad-updates.ts';
 import { behindCaddy } from './behind-caddy.ts';
 import { nginxUpdates } from './behind-nginx.ts';
+import { crashingCanary, deployDuringReboot, fullBootEverywhere } from './blame.ts';
 import { crashLoop } from './crash-loops.ts';
 import { deployGuide } from './deploy-guide.ts';
 import { badDeploy, rollingDeploys } from './deploys.ts';
-import { dnfLibrary, dnfMonth } from './dnf-updates.ts';
+import { dnfLibrary, dnfMonth, dnfWarning } from './dnf-updates.ts';
+import { imageFallback, imageMonth } from './images.ts';
 import { failedUpdates, fullDisk, updateInSlot } from './installations.ts';
 import { interruptedRuns } from './interrupted-runs.ts';
 import { flappingServer, replacedNginx } from './nginx-faults.ts';
@@ -29,6 +32,8 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
   containers: [
     routineMonth,
     dnfMonth,
+    imageMonth(flatcar),
+    imageMonth(bootc),
     wholeFleet,
     nginxUpdates,
     deployGuide,
@@ -45,7 +50,10 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     storeRenumber,
     behindCaddy,
     failedUpdates,
+    fullBootEverywhere,
     fullDisk,
+    crashingCanary,
+    deployDuringReboot,
     soleHost,
     sshDeploys,
     crashLoop('PM2'),
@@ -55,6 +63,8 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     flappingServer,
     updateInSlot,
     dnfLibrary,
+    dnfWarning,
+    imageFallback(flatcar),
     brokenSshd,
     replacedLibrary,
     restartingWorkers,

@@ -4,9 +4,16 @@
 import assert from 'node:assert/strict';
 import type { Fleet } from '../fleet.ts';
 import type { Guest } from '../guest.ts';
+import { messages, startWebhook, webhook } from '../init-and-join.ts';
 import type { RpmPackage } from '../rpm-package.ts';
 import { RpmRepository } from '../rpm-repository.ts';
-import { assertNoFailedRequest, type Scenario, untilNamed, untilPatched } from '../scenario.ts';
+import {
+  assertNoFailedRequest,
+  assertPatchedWithoutBlock,
+  type Scenario,
+  untilNamed,
+  untilPatched,
+} from '../scenario.ts';
 
 const repository = new RpmRepository();
 const agentOptions =
@@ -98,6 +105,30 @@ export const dnfLibrary: Scenario = {
   agentOptions,
   prepare,
   play: rollOutLibrary,
+};
+
+export const dnfWarning: Scenario = {
+  name: 'dnf-warning',
+  title: 'a warning from a package script neither fails a host nor blocks the kernel beside it',
+  usesDnf: true,
+  guests: 2,
+  agentOptions,
+  prepare,
+  async play(fleet) {
+    await fleet.order('groups', 'set', 'web', '--canary', 'web', '--canary-for', '10s');
+    await untilPatched(fleet);
+    await startWebhook(fleet);
+    await fleet.order('fleet', 'set', '--notify', webhook, '--notify-on', 'incidents');
+    messages.length = 0;
+    const scripts = '%posttrans\n[ -d /nonexistent ] && echo x';
+    await repository.offer(fleet, kernel('6.12.10-1'), { name: 'tool', version: '2-1', scripts });
+    await untilAllHave(fleet, 'tool', '2');
+    await assertPatchedWithoutBlock(fleet);
+    for (const guest of fleet.guests)
+      assert.equal(await guest.run('cat /run/kernel'), kernelName('6.12.10-1'));
+    assert.deepEqual(messages, []);
+    assertNoFailedRequest(fleet);
+  },
 };
 
 /** Needs one command on the broken host. */
