@@ -8,6 +8,7 @@ import type {
   WatchSpec,
 } from '../model.ts';
 import type { BatchMaker } from './batch-maker.ts';
+import type { Delivery } from './deliveries.ts';
 import { type EventPart, EventReader, isBefore, type WatchPosition } from './event-reader.ts';
 import { routeEvents } from './route-events.ts';
 import { type WatchGroup, WatchGroups } from './watch-group.ts';
@@ -236,9 +237,16 @@ export class ConnectionWatches {
     if (ids.length > 0) this.sink.progress(ids, this.#dispatcher.source.revision);
   }
 
-  deliver(ids: readonly number[], watches: readonly Iterable<Watch>[], batch: WatchBatch): void {
-    this.sink.events(ids, batch);
-    for (const each of watches) for (const watch of each) this.#spendCredit(watch, batch);
+  /**
+   * Sends a revision, or a part of it, to live watches. If the sink is not ready, they catch up
+   * from the event log later.
+   */
+  deliver(position: WatchPosition, deliveries: readonly Delivery<Watch>[]): void {
+    if (!this.sink.ready()) return this.fallBehind(position);
+    for (const { batch, ids, watches } of deliveries) {
+      this.sink.events(ids, batch);
+      for (const watch of watches) this.#spendCredit(watch, batch);
+    }
   }
 
   #spendCredit(watch: Watch, { revision, more }: WatchBatch): void {
@@ -247,16 +255,6 @@ export class ConnectionWatches {
     if (watch.progressNotify) watch.servedInRound = this.#dispatcher.round;
     if (watch.credits === undefined) return;
     if (--watch.credits === 0) this.#continueAt(watch, revision + 1);
-  }
-
-  /**
-   * Returns false if the sink is not ready. The stream's watches then catch up from `position`
-   * later, by reading the event log.
-   */
-  accepts(position: WatchPosition): boolean {
-    if (this.sink.ready()) return true;
-    this.fallBehind(position);
-    return false;
   }
 
   fallBehind({ revision, part }: WatchPosition): void {

@@ -1,10 +1,11 @@
 import type { WatchEndReason } from '@lockstep/client/protocol';
-import type { KeyValue, WatchBatch, WatchSink } from '../model.ts';
+import type { KeyValue, WatchSink } from '../model.ts';
 import { BatchMaker } from './batch-maker.ts';
 import { ConnectionWatches, type DispatcherContext, type Watch } from './connection-watches.ts';
+import { deliveriesToGroups, deliveriesToWatches } from './deliveries.ts';
 import { type EventPart, EventReader, type WatchPosition } from './event-reader.ts';
 import { routeEvents } from './route-events.ts';
-import { type WatchGroup, WatchGroups } from './watch-group.ts';
+import { WatchGroups } from './watch-group.ts';
 import type { WatchSource } from './watch-spec.ts';
 
 export type { ConnectionWatches } from './connection-watches.ts';
@@ -15,12 +16,6 @@ const streamsPerSlice = 8;
  * the same part of the event log.
  */
 const batchesKept = 64;
-
-/** The watches of one stream that receive the same batch, one item per group. */
-interface Delivery {
-  readonly ids: (readonly number[])[];
-  readonly watches: Iterable<Watch>[];
-}
 
 /**
  * Delivers events to watches. Every watch is a cursor into the store's event log and has no queue.
@@ -116,45 +111,9 @@ export class WatchDispatcher {
     const matching = this.#groups.matching(events);
     if (matching === undefined) return;
     const batches = new BatchMaker(this.#source, revision, events);
-    const [first] = matching;
-    if (matching.size === 1 && first !== undefined) {
-      const [group, positions] = first;
-      const batch = batches.for(group.spec, positions);
-      if (batch !== undefined) this.#deliver(group, batch);
-      return;
-    }
-    const deliveries = new Map<ConnectionWatches, Map<WatchBatch, Delivery>>();
-    for (const [group, positions] of matching) {
-      const batch = batches.for(group.spec, positions);
-      if (batch === undefined) continue;
-      group.forEach((stream, ids, watches) => {
-        const byBatch = deliveries.get(stream) ?? new Map<WatchBatch, Delivery>();
-        deliveries.set(stream, byBatch);
-        const delivery = byBatch.get(batch);
-        if (delivery === undefined) byBatch.set(batch, { ids: [ids], watches: [watches] });
-        else {
-          delivery.ids.push(ids);
-          delivery.watches.push(watches);
-        }
-      });
-    }
-    for (const [stream, byBatch] of deliveries) {
-      if (!stream.accepts({ revision, part: 0 })) continue;
-      for (const [batch, { ids, watches }] of byBatch)
-        stream.deliver(concatIds(ids), watches, batch);
-    }
-  }
-
-  /** A fast path for the most frequent case: only one group matches. */
-  #deliver(group: WatchGroup<ConnectionWatches, Watch>, batch: WatchBatch): void {
-    const targets: [ConnectionWatches, readonly number[], Iterable<Watch>][] = [];
-    group.forEach((...target) => {
-      targets.push(target);
-    });
-    for (const [stream, ids, watches] of targets) {
-      if (stream.accepts({ revision: batch.revision, part: 0 }))
-        stream.deliver(ids, [watches], batch);
-    }
+    const targets = deliveriesToGroups(matching, batches);
+    const at = { revision, part: 0 };
+    for (const [stream, deliveries] of targets) stream.deliver(at, deliveries);
   }
 
   /** Delivers the next events to the live watches. */
@@ -187,25 +146,10 @@ export class WatchDispatcher {
       awaits: (watch) => watch.state === 'live' && watch.next <= at.revision,
       batches: () => new BatchMaker(this.#source, at.revision, events, more),
     });
-    const deliveries = new Map<ConnectionWatches, Map<WatchBatch, Watch[]>>();
-    for (const [batch, watches] of receivers) {
-      for (const watch of watches) {
-        if (more) this.#midRevision.add(watch);
-        const byBatch = deliveries.get(watch.stream) ?? new Map<WatchBatch, Watch[]>();
-        deliveries.set(watch.stream, byBatch);
-        const others = byBatch.get(batch);
-        if (others === undefined) byBatch.set(batch, [watch]);
-        else others.push(watch);
-      }
-    }
     if (!more) this.#midRevision.clear();
-    for (const [stream, byBatch] of deliveries) {
-      if (!stream.accepts(at)) continue;
-      for (const [batch, watches] of byBatch) {
-        const ids = watches.map(({ id }) => id);
-        stream.deliver(ids, [watches], batch);
-      }
-    }
+    else for (const watch of [...receivers.values()].flat()) this.#midRevision.add(watch);
+    for (const [stream, deliveries] of deliveriesToWatches<ConnectionWatches, Watch>(receivers))
+      stream.deliver(at, deliveries);
   }
 
   #allFallBehind(position: WatchPosition): void {
@@ -351,12 +295,4 @@ export class WatchDispatcher {
     if (this.#batches.size > batchesKept && oldest !== undefined) this.#batches.delete(oldest);
     return batches;
   }
-}
-
-/**
- * Concatenates lists of watch IDs without modifying them, because sinks may still be using them.
- */
-function concatIds(lists: readonly (readonly number[])[]): readonly number[] {
-  const [first] = lists;
-  return lists.length === 1 && first !== undefined ? first : lists.flat();
 }

@@ -9,15 +9,22 @@ export interface GroupMember<Stream> {
 
 class StreamWatches<Watch extends GroupMember<unknown>> {
   readonly watches = new Set<Watch>();
+  // These arrays are replaced instead of modified, because a delivery may still be using them.
+  #list: readonly Watch[] | undefined;
   #ids: readonly number[] | undefined;
 
-  /** The watch IDs. A returned array is never modified, because a sink may still be using it. */
+  get list(): readonly Watch[] {
+    this.#list ??= [...this.watches];
+    return this.#list;
+  }
+
   get ids(): readonly number[] {
-    this.#ids ??= Array.from(this.watches, ({ id }) => id);
+    this.#ids ??= this.list.map(({ id }) => id);
     return this.#ids;
   }
 
   changed(): void {
+    this.#list = undefined;
     this.#ids = undefined;
   }
 }
@@ -72,10 +79,12 @@ export class WatchGroup<Stream, Watch extends GroupMember<Stream>> {
     if (this.#byStream?.size === 0) this.#byStream = undefined;
   }
 
-  forEach(visit: (stream: Stream, ids: readonly number[], watches: Iterable<Watch>) => void): void {
+  forEach(
+    visit: (stream: Stream, ids: readonly number[], watches: readonly Watch[]) => void,
+  ): void {
     const only = this.#onlyWatch;
     if (only !== undefined) visit(only.stream, [only.id], [only]);
-    for (const [stream, entry] of this.#byStream ?? []) visit(stream, entry.ids, entry.watches);
+    for (const [stream, entry] of this.#byStream ?? []) visit(stream, entry.ids, entry.list);
   }
 }
 
