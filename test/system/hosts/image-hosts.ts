@@ -126,6 +126,13 @@ ExecStart=/usr/bin/boot-image
 [Install]
 WantedBy=sysinit.target
 `,
+    // Like Flatcar's containerd, this service is enabled only under /usr.
+    [`${units}/runtime.service`]: `[Service]
+ExecStart=/bin/sh -c '! grep -q no-runtime ${booted} && sleep infinity'
+[Install]
+WantedBy=multi-user.target
+`,
+    [`${units}/multi-user.target.d/runtime.conf`]: '[Unit]\nUpholds=runtime.service\n',
     '/etc/systemd/system/web.service.d/image.conf': `[Service]
 ExecStartPre=/bin/sh -c '! grep -q broken ${booted}'
 `,
@@ -146,7 +153,7 @@ export async function imitate(system: ImageSystem, guest: Guest, version: string
     rm /etc/os-release
     ${links.join('\n')}
     systemctl daemon-reload; systemctl enable --now boot-image
-    systemctl start ${Object.keys(system.enabled).join(' ')}`);
+    systemctl start runtime ${Object.keys(system.enabled).join(' ')}`);
 }
 
 /** Runs `install.sh` from the archive, with the executable of the package under test. */
@@ -163,7 +170,7 @@ export async function installArchive(guests: readonly Guest[]): Promise<string[]
   return Promise.all(guests.map((guest) => guest.run(script)));
 }
 
-/** @param image a version, optionally followed by `broken` or `unbootable`. */
+/** @param image a version, optionally followed by `broken`, `no-runtime` or `unbootable`. */
 export async function offerImage(guests: readonly Guest[], image: string): Promise<void> {
   await Promise.all(guests.map((guest) => guest.run(`echo ${image} >${offered}`)));
 }

@@ -10,7 +10,7 @@ import { crashLoop } from './crash-loops.ts';
 import { deployGuide } from './deploy-guide.ts';
 import { badDeploy, rollingDeploys } from './deploys.ts';
 import { dnfLibrary, dnfMonth, dnfWarning } from './dnf-updates.ts';
-import { imageFallback, imageMonth } from './images.ts';
+import { imageFallback, imageMonth, imageWithoutRuntime } from './images.ts';
 import { failedUpdates, fullDisk, updateInSlot } from './installations.ts';
 import { interruptedRuns } from './interrupted-runs.ts';
 import { flappingServer, replacedNginx } from './nginx-faults.ts';
@@ -65,6 +65,7 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     dnfLibrary,
     dnfWarning,
     imageFallback(flatcar),
+    imageWithoutRuntime(flatcar),
     brokenSshd,
     replacedLibrary,
     restartingWorkers,

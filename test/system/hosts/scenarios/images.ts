@@ -70,6 +70,20 @@ export function imageFallback(system: ImageSystem): Scenario {
   };
 }
 
+export function imageWithoutRuntime(system: ImageSystem): Scenario {
+  return {
+    name: `${system.name}-runtime`,
+    title: 'an image that breaks a service of its own is blocked',
+    guests: 2,
+    ...imageFleet(system),
+    async play(fleet) {
+      await untilBlocked(fleet, '2.0.0', 'no-runtime');
+      await untilNamed(fleet, ['status'], 'runtime.service');
+      assertNoFailedRequest(fleet);
+    },
+  };
+}
+
 export function imageMonth(system: ImageSystem): Scenario {
   return {
     name: `${system.name}-month`,

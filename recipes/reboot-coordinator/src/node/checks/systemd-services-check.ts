@@ -18,6 +18,7 @@ const properties = [
   'UnitFileState',
   'WantedBy',
   'RequiredBy',
+  'UpheldBy',
   'Type',
   'TriggeredBy',
   'BusName',
@@ -60,7 +61,7 @@ export async function checkServices(
     if (fault !== undefined && !(await isPlannedRestart(unit, context))) faults.push(fault);
   }
   if (faults.length === 0) return { isGreen: true };
-  const advice = 'start them, or disable any that are not needed';
+  const advice = 'start them, or disable or mask any that are not needed';
   return {
     isGreen: false,
     why: `services that ran before are no longer running: ${namesText(faults)}; ${advice}`,
@@ -71,12 +72,19 @@ export async function checkServices(
  * Returns whether a unit is enabled. That includes units that a generator enables at every boot,
  * such as init scripts, containers and PostgreSQL clusters.
  */
-function isEnabled({ LoadState: load, UnitFileState: state = '' }: Unit): boolean {
+function isEnabled(unit: Unit): boolean {
+  const { LoadState: load, UnitFileState: state = '' } = unit;
+  // systemd reports a unit as disabled if only a file in /usr enables it, as OS images do.
+  if (state === 'disabled') return startersOf(unit).includes('multi-user.target');
   return load !== 'not-found' && ['enabled', 'enabled-runtime', 'generated'].includes(state);
 }
 
+function startersOf({ WantedBy, RequiredBy, UpheldBy }: Unit): string[] {
+  return [WantedBy, RequiredBy, UpheldBy].flatMap((names) => (names ? names.split(' ') : []));
+}
+
 function startsAtBoot(unit: Unit): boolean {
-  return isEnabled(unit) && Boolean(unit.WantedBy || unit.RequiredBy);
+  return isEnabled(unit) && startersOf(unit).length > 0;
 }
 
 function isRunning(unit: Unit): boolean {

@@ -45,7 +45,15 @@ test('a host notes the services that run and start at boot, however many there a
     })),
     {},
     { Id: 'postgresql@15-main.service', UnitFileState: 'enabled-runtime' },
-    { Id: 'by-hand.service', UnitFileState: 'disabled' },
+    { Id: 'by-hand.service', UnitFileState: 'disabled', WantedBy: '' },
+    { Id: 'helper.service', UnitFileState: 'disabled', WantedBy: 'web.service' },
+    { Id: 'in-image.service', UnitFileState: 'disabled' },
+    {
+      Id: 'sysext.service',
+      UnitFileState: 'disabled',
+      WantedBy: '',
+      UpheldBy: 'multi-user.target',
+    },
     { Id: 'on-demand.service', WantedBy: '' },
     { Id: 'once.service', SubState: 'exited' },
     { Id: 'firewall.service', Type: 'oneshot', SubState: 'exited' },
@@ -55,7 +63,13 @@ test('a host notes the services that run and start at boot, however many there a
     { Id: 'broken.service', ActiveState: 'failed', SubState: 'failed' },
   );
   assert.deepEqual(await host.services(signal), {
-    names: ['firewall.service', 'postgresql@15-main.service', 'web.service'],
+    names: [
+      'firewall.service',
+      'in-image.service',
+      'postgresql@15-main.service',
+      'sysext.service',
+      'web.service',
+    ],
   });
 });
 
@@ -92,7 +106,8 @@ for (const [what, unit, isGreen] of [
   ],
   ['was removed', { ...dead, LoadState: 'not-found', UnitFileState: '' }, true],
   ['was masked by its removal', { ...dead, LoadState: 'masked', UnitFileState: 'masked' }, true],
-  ['was disabled', { ...dead, UnitFileState: 'disabled' }, true],
+  ['was disabled', { ...dead, UnitFileState: 'disabled', WantedBy: '' }, true],
+  ['is enabled by the image, and dead', { ...dead, UnitFileState: 'disabled' }, false],
   ['was renamed', { Id: 'www.service' }, true],
   ['was restarted long ago', { NRestarts: '2', ActiveEnterTimestampMonotonic: '-20000000' }, true],
   ['has just been restarted', { NRestarts: '2', ActiveEnterTimestampMonotonic: '9e15' }, false],
@@ -198,7 +213,7 @@ test('a systemctl that ignores its commands, as in a container, leaves it to the
 for (const [checks, unit, expected] of [
   [[], {}, 'pm2-deploy.service'],
   [['unit:pm2-deploy.service', 'unit:docker', 'unit:containerd'], {}, 'pm2-deploy.service'],
-  [[], { UnitFileState: 'disabled' }, undefined],
+  [[], { UnitFileState: 'disabled', WantedBy: '' }, undefined],
   [['unit:worker.service'], {}, undefined],
   [['unit:pm2-deploy.service', 'command:true'], {}, undefined],
 ]) {
