@@ -35,18 +35,26 @@ export class Flatcar implements ImageSystem {
   async next(context: SourceContext): Promise<NextImage> {
     const { root } = context;
     const isCompleted = await hasPath(root, completedFile);
-    if (!isCompleted && !(await hasPath(root, rebootFlag))) return { kind: 'same' };
+    if (!isCompleted && !(await hasPath(root, rebootFlag))) {
+      await this.#staged.write('');
+      return { kind: 'same' };
+    }
     const { operation, version } = await readStatus(context);
     if (operation === 'UPDATED_NEED_REBOOT' || (operation === undefined && isCompleted)) {
       // A restarted update_engine no longer knows which version it has staged.
       const staged = version ?? (await offeredVersion(root));
       if (staged !== undefined) await this.#staged.write(staged);
-      return (await this.#lastStaged()) ?? { kind: 'unnamed', why: forgottenText };
+      const last = await this.#staged.read();
+      return last === ''
+        ? { kind: 'unnamed', why: forgottenText }
+        : { kind: 'staged', version: last };
     }
     if (operation !== undefined && operation !== 'IDLE')
       return { kind: 'staging', why: 'update_engine is fetching an image' };
-    // After `-reset_status`, the staged partition is still the next one to boot.
-    return (await this.#lastStaged()) ?? { kind: 'same' };
+    // After `-reset_status`, the spare partition still boots next, but a failed download may have
+    // overwritten it.
+    const wasReset = (await this.#staged.read()) !== '';
+    return wasReset ? { kind: 'staging', why: resetText } : { kind: 'same' };
   }
 
   /** The file is empty, whether update_engine or a sysext update has created it. */
@@ -63,14 +71,10 @@ export class Flatcar implements ImageSystem {
       if (end.code !== 0) throw new Error(`${client} ${command}: ${failureOf(end)}`);
     }
   }
-
-  async #lastStaged(): Promise<NextImage | undefined> {
-    const version = await this.#staged.read();
-    return version === '' ? undefined : { kind: 'staged', version };
-  }
 }
 
 const forgottenText = `update_engine doesn't say which version it has staged; run "${client} -reset_status && ${client} -update"`;
+const resetText = `update_engine was reset and has not staged an image since; run "${client} -update"`;
 
 interface Status {
   /** Undefined if update_engine didn't answer. The client may exit with 0 all the same. */

@@ -62,15 +62,31 @@ describe('on Flatcar', { skip }, () => {
     assert.deepEqual(await start().needsReboot(signal), staged('4081.2.1'));
   });
 
-  test('an image stays staged after a reset, even for a new agent, and no reboot interrupts its replacement', async (t) => {
+  test('after a reset, even a new agent waits with the reboot until an image is staged again', async (t) => {
     const { start, report, stage, remove } = flatcar(t);
     stage('4081.2.1');
     await start().needsReboot(signal);
     remove(completed);
     report('UPDATE_STATUS_IDLE');
-    assert.deepEqual(await start().needsReboot(signal), staged('4081.2.1'));
+    assert.equal((await start().needsReboot(signal)).needed, 'unknown');
+    assert.match((await start().obstacle(signal)).why, /was reset/);
     report('UPDATE_STATUS_DOWNLOADING', '4081.2.2');
     assert.equal((await start().obstacle(signal)).cause, 'installing');
+    stage('4081.2.2');
+    assert.deepEqual(await start().needsReboot(signal), staged('4081.2.2'));
+  });
+
+  test('a discarded image does not delay later reboots', async (t) => {
+    const { root, start, report, stage, remove } = flatcar(t);
+    stage('4081.2.1');
+    const host = start();
+    await host.needsReboot(signal);
+    remove(completed);
+    remove('run/reboot-required');
+    report('UPDATE_STATUS_IDLE');
+    assert.equal((await host.needsReboot(signal)).needed, 'no');
+    root.write('run/reboot-required');
+    assert.equal((await host.needsReboot(signal)).needed, 'yes');
   });
 
   test('a sysext update still gets its reboot', async (t) => {
