@@ -1,6 +1,8 @@
 #!/bin/sh
 # Installs Lockstep from this directory. To upgrade, run the new version's install script.
 set -eu
+# The member runs as its own user, which must be able to read the new directories.
+umask 022
 
 usage() {
   cat <<'END'
