@@ -11,6 +11,8 @@ export const usage = `npm run bench -- [options]
                            large          puts and gets of 16 KiB, by 100 clients
                            tls            puts and gets over TLS, by 100 clients
                            watch          one writer and 1,000 watches
+                           fan-out        one change for 1,000 and 10,000 WebSocket watchers of one
+                                          member, also beside a bare ws broadcast
                            locks          acquire and release uncontended locks
                            contended      one lock with 20 contenders in four processes, with empty
                                           tasks and with 20 ms tasks
@@ -30,7 +32,8 @@ export const usage = `npm run bench -- [options]
                            idle           members, a client and an agent that have nothing to do
                            command        from the start of a command to its end, beside etcdctl
   --clients N,...        numbers of clients (default: 1,100,500), or of workers for locks
-                         (default: 1,100); large and tls use the last one
+                         (default: 1,100); large and tls use the last one; for fan-out, of
+                         connections
   --disk-ms N            for contended and hand-over: add N ms to each disk sync; needs strace
   --round-trip-ms N      for contended and hand-over: the round trip between processes; needs Go
   --rates N,...          for open-*: offered requests per second (default: 100,150,200,300,500,800)
@@ -64,6 +67,7 @@ const parts = [
   'large',
   'tls',
   'watch',
+  'fan-out',
   'locks',
   'contended',
   'network',

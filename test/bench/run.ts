@@ -10,6 +10,7 @@ import { comparedCommand } from './compared-release.ts';
 import { delayProgram } from './delay-proxy.ts';
 import { etcd } from './etcd.ts';
 import { benchFailover, benchFrozen } from './failover.ts';
+import { benchFanOut } from './fan-out/bench.ts';
 import { asOneCluster, startWithGateway } from './gateway.ts';
 import { goLocks } from './go-locks.ts';
 import { benchIdle } from './idle.ts';
@@ -28,6 +29,7 @@ import { formatTable, summarize } from './table.ts';
 
 /** The parts that print a table of their own. */
 const tableParts: Partial<Record<Part, (options: Options) => Promise<string>>> = {
+  'fan-out': benchFanOut,
   failover: benchFailover,
   frozen: benchFrozen,
   idle: benchIdle,

@@ -73,6 +73,7 @@ function partScenarios(part: Part, clients: Options['clients']): PartScenario[] 
     case 'long-queues':
     case 'open-mutex':
     case 'open-semaphore':
+    case 'fan-out':
     case 'failover':
     case 'frozen':
     case 'idle':
