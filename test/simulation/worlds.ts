@@ -19,6 +19,7 @@ import { liveness } from '../../recipes/reboot-coordinator/test/support/updates/
 import { rollouts } from '../../recipes/reboot-coordinator/test/support/updates/rollouts.ts';
 import { updates } from '../../recipes/reboot-coordinator/test/support/updates/updates.ts';
 import { Random } from '../../server/src/core/base/random.ts';
+import { runWatchConnections } from '../../server/test/support/watch-connections.ts';
 import { latestRelease, type Release, releasesSince } from '../released/releases.ts';
 import { versionOf } from '../released/version.ts';
 import type { Ends } from '../support/contests/contest.ts';
@@ -78,6 +79,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
   jobs: async (seed) =>
     jobDays(seed, seed % 4 === 0 ? await versionOf(recentRelease(seed / 4)) : present),
   restarts: (seed) => compareRestarts(seed),
+  watches: async (seed) => runWatchConnections(seed, true),
   disks: rollBackDisk,
   mistakes: makeMistakes,
   gateway: (seed) => stormGateways(seed),

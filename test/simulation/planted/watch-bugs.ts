@@ -64,6 +64,32 @@ export const watchBugs: readonly PlantedBug[] = [
     seeds: 20,
   },
   {
+    name: 'queued-revisions-skipped',
+    edits: [
+      {
+        file: `${watch}/connection-watches.ts`,
+        find: 'const { revision, part } = this.#queue[0]?.position ?? position;',
+        replace: 'const { revision, part } = position;',
+      },
+    ],
+    effect: 'A watch misses its queued revisions when the member installs a snapshot.',
+    world: 'watches',
+    seeds: 50,
+  },
+  {
+    name: 'queued-revision-ignores-credits',
+    edits: [
+      {
+        file: `${watch}/connection-watches.ts`,
+        find: 'return watch.group !== undefined;',
+        replace: "return watch.group !== undefined || watch.state === 'paused';",
+      },
+    ],
+    effect: 'A watch gets queued revisions after its credits have run out.',
+    world: 'watches',
+    seeds: 50,
+  },
+  {
     name: 'compacted-watch-goes-on-in-silence',
     edits: [
       {

@@ -17,6 +17,7 @@ export const worldNames = [
   'backends',
   'deploys',
   'incidents',
+  'watches',
   'disks',
   'mistakes',
   'gateway',

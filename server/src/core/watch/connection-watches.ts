@@ -8,7 +8,7 @@ import type {
   WatchSpec,
 } from '../model.ts';
 import type { BatchMaker } from './batch-maker.ts';
-import type { Delivery } from './deliveries.ts';
+import { type Delivery, estimatedBytes } from './deliveries.ts';
 import { type EventPart, EventReader, isBefore, type WatchPosition } from './event-reader.ts';
 import { routeEvents } from './route-events.ts';
 import { type WatchGroup, WatchGroups } from './watch-group.ts';
@@ -17,7 +17,7 @@ import type { WatchSource } from './watch-spec.ts';
 /**
  * The state of a watch.
  *
- *   live      up to date, in a group: receives each revision when it is applied
+ *   live      up to date, in a group: receives each revision as it is published
  *   behind    reads the event log in slices, starting at `next`
  *   future    starts at a revision that does not exist yet
  *   paused    has no credits left: stays at `next`
@@ -86,6 +86,9 @@ export interface DispatcherContext {
   forget(stream: ConnectionWatches): void;
 }
 
+/** Beyond this, a connection gets its revisions without waiting for its turn, or falls behind. */
+const queuedRevisionsMax = 16;
+
 /** The watches of one connection. */
 export class ConnectionWatches {
   readonly sink: WatchSink;
@@ -94,6 +97,8 @@ export class ConnectionWatches {
   readonly #behind = new Set<Watch>();
   readonly #paused = new Set<Watch>();
   readonly #wantProgress = new Set<Watch>();
+  /** Revisions for live watches that wait for this connection's turn. Batches are shared. */
+  readonly #queue: { position: WatchPosition; deliveries: readonly Delivery<Watch>[] }[] = [];
   readonly #syncCallbacks: ((revision: number) => void)[] = [];
 
   constructor(host: DispatcherContext, sink: WatchSink) {
@@ -188,6 +193,7 @@ export class ConnectionWatches {
 
   close(): void {
     this.#syncCallbacks.length = 0;
+    this.#queue.length = 0;
     for (const watchId of [...this.#watches.keys()]) this.cancel(watchId);
     this.#dispatcher.forget(this);
   }
@@ -217,6 +223,7 @@ export class ConnectionWatches {
   /** Reports to the callers of {@link whenSynced} if all watches are synced. */
   settleSynced(): void {
     if (this.#syncCallbacks.length === 0 || this.#behind.size > 0) return;
+    if (this.#queue.length > 0) return;
     const { revision } = this.#dispatcher.source;
     if (this.#dispatcher.livePosition.revision <= revision) return;
     for (const watch of this.#paused) if (watch.next <= revision) return;
@@ -228,6 +235,7 @@ export class ConnectionWatches {
    * interval.
    */
   progress(): void {
+    this.flush();
     if (!this.sink.ready()) return;
     const { round } = this.#dispatcher;
     const ids: number[] = [];
@@ -237,16 +245,47 @@ export class ConnectionWatches {
     if (ids.length > 0) this.sink.progress(ids, this.#dispatcher.source.revision);
   }
 
-  /**
-   * Sends a revision, or a part of it, to live watches. If the sink is not ready, they catch up
-   * from the event log later.
-   */
+  get canQueue(): boolean {
+    return this.#queue.length < queuedRevisionsMax;
+  }
+
+  get queuedBytes(): number {
+    let bytes = 0;
+    for (const { deliveries } of this.#queue)
+      for (const { batch } of deliveries) bytes += estimatedBytes(batch);
+    return bytes;
+  }
+
+  /** Holds a revision for live watches until the next {@link flush}. */
+  enqueue(position: WatchPosition, deliveries: readonly Delivery<Watch>[]): void {
+    this.#queue.push({ position, deliveries });
+  }
+
+  /** Sends a revision, or a part of it, to live watches, after any queued ones. */
   deliver(position: WatchPosition, deliveries: readonly Delivery<Watch>[]): void {
-    if (!this.sink.ready()) return this.fallBehind(position);
-    for (const { batch, ids, watches } of deliveries) {
-      this.sink.events(ids, batch);
-      for (const watch of watches) this.#spendCredit(watch, batch);
+    this.enqueue(position, deliveries);
+    this.flush();
+  }
+
+  /**
+   * Empties the queue. If the sink is not ready, the watches catch up from the event log later.
+   */
+  flush(): void {
+    // A revision stays queued while it is being sent, so that the stream doesn't count as synced.
+    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
+      const { position, deliveries } = next;
+      if (!this.sink.ready()) this.fallBehind(position);
+      else for (const delivery of deliveries) this.#send(delivery);
+      this.#queue.shift();
     }
+  }
+
+  #send({ batch, ids, watches }: Delivery<Watch>): void {
+    // Skip watches that have ended or run out of credits since the revision was queued.
+    const receivers = watches.every(isInGroup) ? watches : watches.filter(isInGroup);
+    if (receivers.length === 0) return;
+    this.sink.events(receivers === watches ? ids : receivers.map(({ id }) => id), batch);
+    for (const watch of receivers) this.#spendCredit(watch, batch);
   }
 
   #spendCredit(watch: Watch, { revision, more }: WatchBatch): void {
@@ -257,7 +296,10 @@ export class ConnectionWatches {
     if (--watch.credits === 0) this.#continueAt(watch, revision + 1);
   }
 
-  fallBehind({ revision, part }: WatchPosition): void {
+  /** Makes the live watches read the event log from `position`, or from their queued revisions. */
+  fallBehind(position: WatchPosition): void {
+    const { revision, part } = this.#queue[0]?.position ?? position;
+    this.#queue.length = 0;
     for (const watch of this.#watches.values()) {
       if (watch.state !== 'live') continue;
       this.#leaveState(watch);
@@ -358,7 +400,7 @@ export class ConnectionWatches {
 
   endAll(reason: WatchEndReason): void {
     for (const watch of [...this.#watches.values()]) {
-      const { revision: live } = this.#dispatcher.livePosition;
+      const { revision: live } = this.#queue[0]?.position ?? this.#dispatcher.livePosition;
       const next = watch.state === 'live' ? Math.max(watch.next, live) : watch.next;
       this.#end(watch, { reason, resumeRevision: next, compactRevision: undefined });
     }
@@ -370,4 +412,8 @@ export class ConnectionWatches {
     this.sink.ended(watch.id, end);
     this.settleSynced();
   }
+}
+
+function isInGroup(watch: Watch): boolean {
+  return watch.group !== undefined;
 }

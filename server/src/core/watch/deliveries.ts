@@ -58,3 +58,19 @@ export function deliveriesToWatches<Stream, Watch extends GroupMember<Stream>>(
   }
   return [...byStream];
 }
+
+/** Roughly what an event's revisions and field names add to its key and value. */
+const eventOverheadBytes = 128;
+const sizes = new WeakMap<WatchBatch, number>();
+
+/** Estimates the size of a batch when it is sent. */
+export function estimatedBytes(batch: WatchBatch): number {
+  let bytes = sizes.get(batch);
+  if (bytes === undefined) {
+    bytes = 0;
+    for (const { kv, prevKv } of batch.events)
+      bytes += eventOverheadBytes + kv.key.length + kv.value.length + (prevKv?.value.length ?? 0);
+    sizes.set(batch, bytes);
+  }
+  return bytes;
+}

@@ -10,7 +10,12 @@ import type { WatchSource } from './watch-spec.ts';
 
 export type { ConnectionWatches } from './connection-watches.ts';
 
-const streamsPerSlice = 8;
+const catchUpsPerSlice = 8;
+/**
+ * A slice of queued deliveries ends at this size. That is well below what the APIs send per event
+ * loop iteration, so the slice doesn't make healthy connections look congested.
+ */
+const sliceBytesMax = 256 * 1024;
 /**
  * The number of revisions, or parts of them, whose batches are kept for other connections that read
  * the same part of the event log.
@@ -18,9 +23,9 @@ const streamsPerSlice = 8;
 const batchesKept = 64;
 
 /**
- * Delivers events to watches. Every watch is a cursor into the store's event log and has no queue.
- * Up-to-date (live) watches receive new events immediately, or in slices after a command with many
- * events; the others catch up from the event log.
+ * Delivers events to watches. Every watch is a cursor into the store's event log. Up-to-date (live)
+ * watches receive new events immediately, or in slices if there are many events or many
+ * connections; the others catch up from the event log.
  *
  * A watch whose next revision is compacted is canceled with the reason `compacted`. A watch's
  * revisions only increase, and no matching event is skipped (etcd: ordered, unique, reliable,
@@ -29,10 +34,13 @@ const batchesKept = 64;
 export class WatchDispatcher {
   #source: WatchSource;
   readonly #eventsPerPart: number;
+  readonly #streamsPerSlice: number;
   readonly #groups = new WatchGroups<ConnectionWatches, Watch>();
   readonly #streams = new Set<ConnectionWatches>();
   /** Connections with watches that must catch up from the event log, longest waiting first. */
   readonly #catchingUp = new Set<ConnectionWatches>();
+  /** Connections whose live watches have queued deliveries, longest waiting first. */
+  readonly #queued = new Set<ConnectionWatches>();
   readonly #wantProgress = new Set<ConnectionWatches>();
   /** Watches that start in the future, by start revision. */
   readonly #futureWatches = new Map<number, Set<Watch>>();
@@ -51,9 +59,13 @@ export class WatchDispatcher {
   #watchCount = 0;
   #progressRound = 1;
 
-  /** @param eventsPerPart a revision with more events is delivered in parts of this size. */
-  constructor(source: WatchSource, eventsPerPart = 1_000) {
+  /**
+   * @param eventsPerPart a revision with more events is delivered in parts of this size.
+   * @param streamsPerSlice a revision for more connections is delivered to this many at a time.
+   */
+  constructor(source: WatchSource, eventsPerPart = 1_000, streamsPerSlice = 64) {
     this.#source = source;
+    this.#streamsPerSlice = streamsPerSlice;
     this.#eventsPerPart = eventsPerPart;
     this.#context = this.#createContext();
   }
@@ -113,22 +125,39 @@ export class WatchDispatcher {
     const batches = new BatchMaker(this.#source, revision, events);
     const targets = deliveriesToGroups(matching, batches);
     const at = { revision, part: 0 };
-    for (const [stream, deliveries] of targets) stream.deliver(at, deliveries);
+    const isPaced = targets.length > this.#streamsPerSlice;
+    for (const [stream, deliveries] of targets) {
+      if (isPaced && stream.canQueue) {
+        stream.enqueue(at, deliveries);
+        this.#queued.add(stream);
+      } else stream.deliver(at, deliveries);
+    }
+  }
+
+  #flushSlice(): void {
+    let [streams, bytes] = [0, 0];
+    for (const stream of this.#queued) {
+      this.#queued.delete(stream);
+      bytes += stream.queuedBytes;
+      stream.flush();
+      stream.settleSynced();
+      if (++streams >= this.#streamsPerSlice || bytes >= sliceBytesMax) return;
+    }
   }
 
   /** Delivers the next events to the live watches. */
   #publishSlice(backlogAt: WatchPosition): void {
     if (backlogAt.revision < this.#source.compactRevision) {
       this.#allFallBehind(backlogAt);
-      return this.#startOverdueWatches();
+      this.#startOverdueWatches();
+      return this.#settleSynced();
     }
     const reader = new EventReader(this.#source.events, backlogAt, this.#eventsPerPart);
     for (let left = this.#eventsPerPart; left > 0; ) {
       const part = reader.read();
       if (part === undefined) {
         this.#backlogAt = undefined;
-        for (const stream of this.#streams) stream.settleSynced();
-        return;
+        return this.#settleSynced();
       }
       this.#publishPart(part);
       this.#backlogAt = part.next;
@@ -158,6 +187,11 @@ export class WatchDispatcher {
     this.#midRevision.clear();
   }
 
+  /** Call when a backlog ends, because connections may have been waiting for nothing else. */
+  #settleSynced(): void {
+    for (const stream of this.#streams) stream.settleSynced();
+  }
+
   get #livePosition(): WatchPosition {
     return this.#backlogAt ?? { revision: this.#source.revision + 1, part: 0 };
   }
@@ -171,12 +205,13 @@ export class WatchDispatcher {
 
   /** True if {@link work} should be called soon. */
   get hasWork(): boolean {
-    return this.#catchingUp.size > 0 || this.#backlogAt !== undefined;
+    return this.#queued.size > 0 || this.#catchingUp.size > 0 || this.#backlogAt !== undefined;
   }
 
   work(): void {
+    this.#flushSlice();
     if (this.#backlogAt !== undefined) this.#publishSlice(this.#backlogAt);
-    let left = Math.min(streamsPerSlice, this.#catchingUp.size);
+    let left = Math.min(catchUpsPerSlice, this.#catchingUp.size);
     for (const stream of this.#catchingUp) {
       stream.catchUp();
       // Move the stream to the end of the queue.
@@ -213,6 +248,7 @@ export class WatchDispatcher {
     this.#source = source;
     this.#batches.clear();
     this.#startOverdueWatches();
+    this.#settleSynced();
   }
 
   /** Starts future watches whose start revision was reached without an event. */
@@ -272,6 +308,7 @@ export class WatchDispatcher {
       },
       forget: (stream) => {
         this.#streams.delete(stream);
+        this.#queued.delete(stream);
         this.#catchingUp.delete(stream);
         this.#wantProgress.delete(stream);
       },
