@@ -1,5 +1,15 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import type { ByteBudget } from '../../byte-budget.ts';
+import {
+  continuationFrame,
+  finalBit,
+  headerBytes,
+  headerBytesMax,
+  type Message,
+  messageOf,
+  writeHeader,
+  writePayload,
+} from './frames.ts';
 
 export interface ByteSink {
   /** Returns false when the WebSocket is closing or closed. */
@@ -44,26 +54,8 @@ export interface OutboxOptions {
  * Maximum size of a write and of a frame; longer messages are sent in fragments (RFC 6455, 5.4).
  */
 const writeBytesMax = 256 * 1024;
-/**
- * Maximum size of an unmasked frame's header: 2 bytes, and up to 8 bytes of extended length (RFC
- * 6455, 5.2).
- */
-const headerBytesMax = 10;
 /** Sent messages are trimmed from the front of the queue once this many have accumulated. */
 const sentMessagesMax = 1024;
-const textFrame = 0x1;
-const binaryFrame = 0x2;
-const continuationFrame = 0x0;
-const finalBit = 0x80;
-/** A binary message starts with the length of its text [W-15]. */
-const textLengthBytes = 4;
-
-interface Message {
-  readonly opcode: number;
-  readonly text: string;
-  readonly values: readonly ByteString[] | undefined;
-  readonly size: number;
-}
 
 /**
  * The message queue for one WebSocket. Sends all messages from one event loop iteration in one
@@ -226,40 +218,4 @@ export class Outbox {
     this.#writingBytes = part.length;
     return chunk.subarray(0, start + part.length);
   }
-}
-
-function messageOf(text: string, values: readonly ByteString[] | undefined): Message {
-  const textBytes = Buffer.byteLength(text);
-  if (values === undefined) return { opcode: textFrame, text, values, size: textBytes };
-  const size = values.reduce((sum, { length }) => sum + length, textLengthBytes + textBytes);
-  return { opcode: binaryFrame, text, values, size };
-}
-
-/** Returns the offset after the payload. */
-function writePayload(target: Buffer, at: number, { text, values }: Message): number {
-  if (values === undefined) return at + target.write(text, at);
-  const textBytes = target.write(text, at + textLengthBytes);
-  let end = target.writeUInt32BE(textBytes, at) + textBytes;
-  for (const value of values) end += target.write(value, end, 'latin1');
-  return end;
-}
-
-function writeHeader(target: Buffer, at: number, first: number, length: number): number {
-  target[at] = first;
-  if (length < 126) {
-    target[at + 1] = length;
-    return at + 2;
-  }
-  if (length < 65536) {
-    target[at + 1] = 126;
-    return target.writeUInt16BE(length, at + 2);
-  }
-  target[at + 1] = 127;
-  target.writeUInt32BE(0, at + 2);
-  return target.writeUInt32BE(length, at + 6);
-}
-
-function headerBytes(length: number): number {
-  if (length < 126) return 2;
-  return length < 65536 ? 4 : headerBytesMax;
 }
