@@ -8,6 +8,7 @@ import type { ByteString } from '@lockstep/client/protocol';
 export const headerBytesMax = 10;
 const textFrame = 0x1;
 const binaryFrame = 0x2;
+const pingFrame = 0x9;
 export const continuationFrame = 0x0;
 export const finalBit = 0x80;
 /** A binary message starts with the length of its text [W-15]. */
@@ -18,13 +19,31 @@ export interface Message {
   readonly text: string;
   readonly values: readonly ByteString[] | undefined;
   readonly size: number;
+  /** The whole frame, if it was encoded in advance because many connections send it. */
+  readonly frame?: Buffer;
 }
+
+export const ping: Message = { opcode: pingFrame, text: '', values: undefined, size: 0 };
 
 export function messageOf(text: string, values: readonly ByteString[] | undefined): Message {
   const textBytes = Buffer.byteLength(text);
   if (values === undefined) return { opcode: textFrame, text, values, size: textBytes };
   const size = values.reduce((sum, { length }) => sum + length, textLengthBytes + textBytes);
   return { opcode: binaryFrame, text, values, size };
+}
+
+/** Returns the same message with its frame encoded. */
+export function encoded(message: Message): Message {
+  const frame = Buffer.allocUnsafe(headerBytes(message.size) + message.size);
+  writeFrame(frame, 0, message);
+  return { ...message, frame };
+}
+
+/** Writes a whole message as one frame. Returns the offset after it. */
+export function writeFrame(target: Buffer, at: number, message: Message): number {
+  if (message.frame !== undefined) return at + message.frame.copy(target, at);
+  const start = writeHeader(target, at, message.opcode | finalBit, message.size);
+  return writePayload(target, start, message);
 }
 
 /** Returns the offset after the payload. */

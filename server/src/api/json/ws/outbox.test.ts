@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ByteBudget } from '../../byte-budget.ts';
+import { encoded, messageOf } from './frames.ts';
 import { type ByteSink, FlushScheduler, Outbox } from './outbox.ts';
 
 /** Decodes frames to messages with their number of frames. */
@@ -168,4 +169,24 @@ test('sent messages are released even if the outbox is never empty', async () =>
   while (sink.take()) taken++;
   assert.equal(taken, 1500);
   assert.equal(decode(Buffer.concat(sink.writes)).length, 3000);
+});
+
+test('frames that were encoded in advance keep their place, and only small ones are copied', async () => {
+  const { sink, outbox, budget } = bench(1e9, 1e9);
+  const lengths = [10, 20_000, 20_001, 11, 12, 300_000, 13];
+  const texts = lengths.map((length) => 'x'.repeat(length));
+  for (const text of texts) {
+    outbox.sendMessage(encoded(messageOf(text, undefined)));
+    if (text.length === 10) await turnEnd();
+  }
+  while (sink.take()) await turnEnd();
+  assert.deepEqual(
+    decode(Buffer.concat(sink.writes)).map(({ text }) => text),
+    texts,
+  );
+  assert.deepEqual(
+    sink.writes.slice(0, 4).map((write) => decode(write).length),
+    [1, 1, 1, 2],
+  );
+  assert.equal(budget.bytes, 0);
 });

@@ -7,6 +7,7 @@ import {
   headerBytesMax,
   type Message,
   messageOf,
+  writeFrame,
   writeHeader,
   writePayload,
 } from './frames.ts';
@@ -54,13 +55,15 @@ export interface OutboxOptions {
  * Maximum size of a write and of a frame; longer messages are sent in fragments (RFC 6455, 5.4).
  */
 const writeBytesMax = 256 * 1024;
+/** Copying a larger frame costs more than a separate system call. */
+const copiedBytesMax = 8 * 1024;
 /** Sent messages are trimmed from the front of the queue once this many have accumulated. */
 const sentMessagesMax = 1024;
 
 /**
  * The message queue for one WebSocket. Sends all messages from one event loop iteration in one
  * system call. Only one write is in flight at a time, so {@link writesDone} shows whether the
- * client is reading. The `ws` library writes only control frames, which are allowed between
+ * client is reading. The `ws` library itself writes only control frames, which are allowed between
  * fragments.
  */
 export class Outbox {
@@ -94,8 +97,11 @@ export class Outbox {
    * @param values raw values to append after the text, which makes the message binary.
    */
   send(text: string, values?: readonly ByteString[]): void {
+    this.sendMessage(messageOf(text, values));
+  }
+
+  sendMessage(message: Message): void {
     if (this.#closed) return;
-    const message = messageOf(text, values);
     this.#messages.push(message);
     this.#addUnsentBytes(message.size);
     const { budget, unsentBytesMax, turn } = this.#options;
@@ -166,6 +172,11 @@ export class Outbox {
     const messages = this.#messages;
     const first = messages[this.#head];
     if (first === undefined) return undefined;
+    if (first.frame !== undefined && this.#goesAlone(first)) {
+      this.#dequeue(this.#head + 1);
+      this.#writingBytes = first.size;
+      return first.frame;
+    }
     let end = this.#head;
     let bytes = 0;
     let payload = 0;
@@ -178,21 +189,25 @@ export class Outbox {
     if (end === this.#head) return this.#startFragments(first);
     const target = Buffer.allocUnsafe(bytes);
     let at = 0;
-    for (let index = this.#head; index < end; index++) {
-      const message = messages[index] as Message;
-      at = writeHeader(target, at, message.opcode | finalBit, message.size);
-      at = writePayload(target, at, message);
-    }
+    for (let index = this.#head; index < end; index++)
+      at = writeFrame(target, at, messages[index] as Message);
     this.#dequeue(end);
     this.#writingBytes = payload;
     return target;
   }
 
+  /** Returns whether the next message should get a write of its own instead of being copied. */
+  #goesAlone({ size }: Message): boolean {
+    if (size + headerBytesMax > writeBytesMax) return false;
+    return size >= copiedBytesMax || this.#head === this.#messages.length - 1;
+  }
+
   /** Removes the messages before `end`; frees their memory in batches. */
   #dequeue(end: number): void {
     this.#head = end;
-    if (end < this.#messages.length && end < sentMessagesMax) return;
-    this.#messages = this.#messages.slice(end);
+    if (end === this.#messages.length) this.#messages.length = 0;
+    else if (end >= sentMessagesMax) this.#messages = this.#messages.slice(end);
+    else return;
     this.#head = 0;
   }
 

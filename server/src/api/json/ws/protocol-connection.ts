@@ -36,6 +36,8 @@ export interface ProtocolTransport {
    * @param values raw values to append after the text, which makes the message binary.
    */
   send(text: string, values?: readonly ByteString[]): void;
+  /** Queues a `watch.events` notification, if the transport has a faster way than {@link send}. */
+  sendEvents?(watchIds: readonly number[], body: string): void;
   /** Sends the queued messages now. */
   flush?(): void;
   /** False while the connection has too many unsent bytes. */
@@ -139,6 +141,12 @@ export class ProtocolConnection {
   #send(text: string, values?: readonly ByteString[]): void {
     this.#sendEpochs();
     this.#outlet.send(text, values);
+  }
+
+  #sendEvents(watchIds: readonly number[], body: string): void {
+    this.#sendEpochs();
+    if (this.#outlet.sendEvents === undefined) this.#outlet.send(formatWatchEvents(watchIds, body));
+    else this.#outlet.sendEvents(watchIds, body);
   }
 
   /**
@@ -276,7 +284,7 @@ export class ProtocolConnection {
     this.#watches ??= this.#api.openWatches({
       comparesHistory: true,
       ready: () => this.#outlet.isWritable() && this.#api.unread.canSend(this.#resumeWatches),
-      events: (watchIds, _revision, body) => this.#send(formatWatchEvents(watchIds, body)),
+      events: (watchIds, _revision, body) => this.#sendEvents(watchIds, body),
       progress: (watchIds, revision) =>
         this.#send(formatNotification('watch.progress', { watchIds, revision })),
       ended: (watchId, { reason, resumeRevision, compactRevision }) => {

@@ -24,11 +24,12 @@ export class UnhealthyNotifier {
    * heartbeat interval.
    */
   sweep(connections: Iterable<Receiver>): void {
-    const busy = [...connections].filter(({ isBusy }) => isBusy);
-    const heartbeat = busy.length === 0 ? undefined : this.#api.heartbeat();
-    if (heartbeat?.unhealthy === this.#announcedReason) return;
-    this.#announcedReason = heartbeat?.unhealthy;
-    if (heartbeat?.unhealthy === undefined) return;
+    const heartbeat = this.#api.heartbeat();
+    const { unhealthy } = heartbeat;
+    const busy = unhealthy === undefined ? [] : [...connections].filter(({ isBusy }) => isBusy);
+    const wasAnnounced = unhealthy === this.#announcedReason;
+    this.#announcedReason = busy.length === 0 ? undefined : unhealthy;
+    if (wasAnnounced || busy.length === 0) return;
     const frame = formatNotification('heartbeat', heartbeat);
     for (const connection of busy) connection.heartbeat(frame);
   }

@@ -17,8 +17,10 @@ import {
   limitIncompleteMessages,
 } from '../../websocket-message-limits.ts';
 import type { JsonApi } from '../json-api.ts';
+import { ping } from './frames.ts';
 import { FlushScheduler, Outbox } from './outbox.ts';
 import { ProtocolConnection } from './protocol-connection.ts';
+import { SharedEvents } from './shared-events.ts';
 import { UnhealthyNotifier } from './unhealthy-notifier.ts';
 
 export interface WebSocketApiOptions extends IncompleteMessageLimits {
@@ -38,6 +40,7 @@ export class WebSocketApi {
   readonly #server: WebSocketServer;
   readonly #connections = new Set<Connection>();
   readonly #flusher = new FlushScheduler();
+  readonly #events = new SharedEvents();
   readonly #heartbeats: Heartbeats<Connection>;
   readonly #notices: UnhealthyNotifier;
   #isStopping = false;
@@ -92,6 +95,7 @@ export class WebSocketApi {
         ...this.#options,
         caller,
         turn: this.#flusher,
+        events: this.#events,
       });
       this.#connections.add(connection);
       // The first frame identifies the member to the client [W-10].
@@ -113,6 +117,7 @@ export class WebSocketApi {
   sweep(stallSweeps: number): void {
     for (const connection of this.#connections) connection.sweep(stallSweeps);
     this.#notices.sweep(this.#connections);
+    this.#events.clear();
   }
 
   #heartbeat(): string {
@@ -139,23 +144,24 @@ export class WebSocketApi {
 interface ConnectionOptions extends WebSocketApiOptions {
   readonly caller: Caller;
   readonly turn: FlushScheduler;
+  readonly events: SharedEvents;
 }
 
 class Connection {
   readonly #webSocket: WebSocket;
-  readonly #socket: Duplex;
-  readonly #options: ConnectionOptions;
+  readonly #silentSweepsMax: number;
   readonly #outbox: Outbox;
   readonly #protocol: ProtocolConnection;
-  #bytesRead = 0;
+  // Kept here, because asking thousands of sockets in each sweep would block the event loop.
+  #hasReceived = true;
+  #isReading = true;
   #silentSweeps = 0;
   #writesDone = 0;
   #stalledSweeps = 0;
 
   constructor(webSocket: WebSocket, socket: Duplex, options: ConnectionOptions) {
     this.#webSocket = webSocket;
-    this.#socket = socket;
-    this.#options = options;
+    this.#silentSweepsMax = options.silenceSweeps;
     this.#outbox = new Outbox({
       sink: {
         isOpen: () => webSocket.readyState === webSocket.OPEN,
@@ -176,15 +182,21 @@ class Connection {
       outlet: {
         takesBytes: webSocket.protocol === bytesSubprotocol,
         send: (text, values) => this.#outbox.send(text, values),
+        sendEvents: (watchIds, body) =>
+          this.#outbox.sendMessage(options.events.messageOf(watchIds, body)),
         flush: () => this.#outbox.flush(),
         isWritable: () => !this.#outbox.isFull,
         setReading: (reading) => {
+          this.#isReading = reading;
           if (reading) webSocket.resume();
           else webSocket.pause();
         },
         finish: () =>
           this.#outbox.end(() => this.#closeWith('goingAway', 'the member is shutting down')),
       },
+    });
+    socket.on('data', () => {
+      this.#hasReceived = true;
     });
     webSocket.on('message', (data, isBinary) => {
       if (isBinary)
@@ -202,7 +214,7 @@ class Connection {
   sweep(stallSweeps: number): void {
     if (this.#countStall() > stallSweeps) {
       this.terminate();
-    } else if (this.#countSilence() > this.#options.silenceSweeps) {
+    } else if (this.#countSilence() > this.#silentSweepsMax) {
       this.#closeWith('policyViolation', 'idle timeout: the client did not respond to pings');
     }
   }
@@ -215,14 +227,15 @@ class Connection {
     this.#protocol.heartbeat(frame);
   }
 
-  /** Sends a ping and the frame with one system call. */
+  /** Sends the frame and a ping, with one system call if the connection is idle. */
   heartbeat(frame: string): void {
     if (this.#webSocket.readyState !== this.#webSocket.OPEN) return;
-    this.#socket.cork();
-    this.#webSocket.ping();
+    const wasIdle = this.#outbox.unsentBytes === 0;
     this.#protocol.heartbeat(frame);
+    // A ping from `ws` needs a write of its own, but it overtakes any queued messages.
+    if (wasIdle && this.#outbox.unsentBytes > 0) this.#outbox.sendMessage(ping);
+    else this.#webSocket.ping();
     this.#outbox.flush();
-    this.#socket.uncork();
   }
 
   /**
@@ -230,10 +243,8 @@ class Connection {
    * aren't read then.
    */
   #countSilence(): number {
-    const bytesRead = bytesReadOf(this.#socket);
-    if (this.#webSocket.isPaused || bytesRead !== this.#bytesRead) this.#silentSweeps = 0;
-    else this.#silentSweeps++;
-    this.#bytesRead = bytesRead;
+    this.#silentSweeps = this.#hasReceived || !this.#isReading ? 0 : this.#silentSweeps + 1;
+    this.#hasReceived = false;
     return this.#silentSweeps;
   }
 
@@ -262,8 +273,4 @@ class Connection {
   terminate(): void {
     this.#webSocket.terminate();
   }
-}
-
-function bytesReadOf(socket: Duplex): number {
-  return 'bytesRead' in socket && typeof socket.bytesRead === 'number' ? socket.bytesRead : 0;
 }
