@@ -54,6 +54,7 @@ export async function benchFanOut(options: Options): Promise<string> {
   const lines = [...rows].map(([row, runs]) => [
     ...row.split(','),
     ...figures.map((figure) => {
+      if (runs.some((run) => run.cpuMs === undefined)) return 'failed';
       const values = runs.flatMap((run) => run[figure] ?? []);
       return values.length === 0 ? '' : median(values).toFixed(0);
     }),
@@ -72,8 +73,17 @@ async function measure(target: Target, count: number): Promise<Map<string, Figur
     await watchers.connect(server.endpoint, target, count);
     await sleep(1_000);
     const results = new Map([['an idle second', await measureIdle(server)]]);
-    for (const change of changes)
-      results.set(change.name, await measureChange(change, target, server, watchers));
+    for (const change of changes) {
+      try {
+        results.set(change.name, await measureChange(change, target, server, watchers));
+      } catch (error) {
+        // etcd may time out, which is a result too. Its late events would distort the next change.
+        if (target.name !== 'etcd') throw error;
+        console.error(`etcd: ${String(error)}`);
+        results.set(change.name, {});
+        break;
+      }
+    }
     return results;
   } finally {
     watchers.close();
@@ -97,7 +107,11 @@ async function measureChange(
   const bystander = fork(new URL('./bystander.ts', import.meta.url));
   adopt(bystander);
   bystander.send({ endpoint, ...target.bystander });
-  await once(bystander, 'message');
+  const failure = once(bystander, 'exit').then(() => {
+    throw new Error("another client's request failed");
+  });
+  const nextMessage = (): Promise<unknown[]> => Promise.race([once(bystander, 'message'), failure]);
+  await nextMessage();
   const deliveries: { from: number; to: number; cpuMs: number }[] = [];
   let mebibytes = 0;
   for (let repetition = 0; repetition < repetitions; repetition++) {
@@ -110,8 +124,9 @@ async function measureChange(
     deliveries.push({ from, to: Date.now(), cpuMs: activityOf(pids).cpuMs - cpuMs });
     mebibytes = Math.max(mebibytes, residentMebibytes(pids));
   }
-  bystander.send('stop');
-  const [latencies] = (await once(bystander, 'message')) as [[number, number][]];
+  if (bystander.connected) bystander.send('stop');
+  const [latencies] = (await nextMessage()) as [[number, number][]];
+  bystander.kill();
   const meanwhile = latencies
     .filter(([sentAt, ms]) =>
       deliveries.some(({ from, to }) => sentAt <= to && sentAt + ms >= from),

@@ -21,4 +21,6 @@ while (isRunning) {
   latencies.push([sentAt, performance.now() - start]);
   await sleep(pauseMs);
 }
-process.send?.(latencies, () => process.exit());
+process.send?.(latencies);
+// Keep running until killed, because the parent takes an exit for a failure.
+process.on('message', () => {});
