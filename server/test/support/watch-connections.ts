@@ -17,6 +17,7 @@ import {
   type WatchSpec,
 } from '../../src/core/model.ts';
 import { nextVersion, tombstone } from '../../src/core/mvcc/key-value.ts';
+import type { PacingLimits } from '../../src/core/watch/delivery-pacer.ts';
 import { type ConnectionWatches, WatchDispatcher } from '../../src/core/watch/watch-dispatcher.ts';
 import type { WatchSource } from '../../src/core/watch/watch-spec.ts';
 
@@ -268,6 +269,15 @@ function sees({ ranges, noPut, noDelete }: WatchSpec, kv: KeyValue): boolean {
   return ranges.some((range) => inRange(range, kv.key));
 }
 
+function smallLimits(random: Random): PacingLimits {
+  return {
+    fewStreams: 1 + random.below(2),
+    immediateBytes: random.pick([0, 0, 1_000]),
+    sliceStreams: 1 + random.below(2),
+    sliceBytes: 1_000,
+  };
+}
+
 class Rig {
   readonly random: Random;
   readonly connections: Connection[];
@@ -284,8 +294,8 @@ class Rig {
   constructor(seed: number, isPaced: boolean) {
     this.random = new Random(seed);
     this.isPaced = isPaced;
-    const streamsPerSlice = isPaced ? 1 + this.random.below(2) : undefined;
-    this.hub = new WatchDispatcher(this.source, seed % 2 === 0 ? 2 : undefined, streamsPerSlice);
+    const pacing = isPaced ? smallLimits(this.random) : undefined;
+    this.hub = new WatchDispatcher(this.source, seed % 2 === 0 ? 2 : undefined, pacing);
     this.connections = Array.from({ length: isPaced ? 5 : 3 }, () => new Connection(this));
     if (isPaced) for (const connection of this.connections) connection.create();
   }

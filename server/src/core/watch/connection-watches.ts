@@ -89,6 +89,13 @@ export interface DispatcherContext {
 /** Beyond this, a connection gets its revisions without waiting for its turn, or falls behind. */
 const queuedRevisionsMax = 16;
 
+interface QueuedRevision {
+  readonly position: WatchPosition;
+  readonly deliveries: readonly Delivery<Watch>[];
+}
+
+const emptyQueue: readonly QueuedRevision[] = [];
+
 /** The watches of one connection. */
 export class ConnectionWatches {
   readonly sink: WatchSink;
@@ -98,7 +105,7 @@ export class ConnectionWatches {
   readonly #paused = new Set<Watch>();
   readonly #wantProgress = new Set<Watch>();
   /** Revisions for live watches that wait for this connection's turn. Batches are shared. */
-  readonly #queue: { position: WatchPosition; deliveries: readonly Delivery<Watch>[] }[] = [];
+  #queue: readonly QueuedRevision[] = emptyQueue;
   readonly #syncCallbacks: ((revision: number) => void)[] = [];
 
   constructor(host: DispatcherContext, sink: WatchSink) {
@@ -193,7 +200,7 @@ export class ConnectionWatches {
 
   close(): void {
     this.#syncCallbacks.length = 0;
-    this.#queue.length = 0;
+    this.#queue = emptyQueue;
     for (const watchId of [...this.#watches.keys()]) this.cancel(watchId);
     this.#dispatcher.forget(this);
   }
@@ -258,7 +265,8 @@ export class ConnectionWatches {
 
   /** Holds a revision for live watches until the next {@link flush}. */
   enqueue(position: WatchPosition, deliveries: readonly Delivery<Watch>[]): void {
-    this.#queue.push({ position, deliveries });
+    const revision = { position, deliveries };
+    this.#queue = this.#queue.length === 0 ? [revision] : [...this.#queue, revision];
   }
 
   /** Sends a revision, or a part of it, to live watches, after any queued ones. */
@@ -271,13 +279,16 @@ export class ConnectionWatches {
    * Empties the queue. If the sink is not ready, the watches catch up from the event log later.
    */
   flush(): void {
-    // A revision stays queued while it is being sent, so that the stream doesn't count as synced.
-    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
-      const { position, deliveries } = next;
-      if (!this.sink.ready()) this.fallBehind(position);
-      else for (const delivery of deliveries) this.#send(delivery);
-      this.#queue.shift();
+    // The queue is emptied last, so that the stream doesn't count as synced in the meantime.
+    for (const { position, deliveries } of this.#queue) {
+      if (!this.sink.ready()) {
+        this.#queue = emptyQueue;
+        this.fallBehind(position);
+        return;
+      }
+      for (const delivery of deliveries) this.#send(delivery);
     }
+    this.#queue = emptyQueue;
   }
 
   #send({ batch, ids, watches }: Delivery<Watch>): void {
@@ -299,7 +310,7 @@ export class ConnectionWatches {
   /** Makes the live watches read the event log from `position`, or from their queued revisions. */
   fallBehind(position: WatchPosition): void {
     const { revision, part } = this.#queue[0]?.position ?? position;
-    this.#queue.length = 0;
+    this.#queue = emptyQueue;
     for (const watch of this.#watches.values()) {
       if (watch.state !== 'live') continue;
       this.#leaveState(watch);

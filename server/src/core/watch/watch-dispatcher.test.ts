@@ -167,14 +167,14 @@ test('progress is sent to synced watches without an event since the last notific
   assert.deepEqual(received, ['one 1,2 reached 3'], 'also to watches that had an event');
 });
 
-/** Connections that watch one key, with a send budget of 100 batches per iteration. */
+/** Connections that watch one key, with a send budget of 1,000 batches per iteration. */
 function crowd(size) {
   const source = new FirstWrites();
   const hub = new WatchDispatcher(source);
   const received = [];
   let sentBefore = 0;
   const open = (name, spec) => {
-    const sink = recordingSink(received, name, () => received.length - sentBefore < 100);
+    const sink = recordingSink(received, name, () => received.length - sentBefore < 1_000);
     hub.open(sink).create(1, { ...spec, ...unlimited, startRevision: 0 });
   };
   const watching = (key) => ({ ...plain, ranges: [{ key: bytes(key), rangeEnd: emptyBytes }] });
@@ -188,24 +188,34 @@ function crowd(size) {
 }
 
 test('a revision for many connections is sent in slices, and none of them falls behind', () => {
-  const { source, hub, received, iterate } = crowd(1_000);
+  const { source, hub, received, iterate } = crowd(5_000);
   hub.publish(put(source, 'a'));
   while (hub.hasWork) {
     iterate();
     assert.equal(hub.watchesBehind, 0);
   }
-  assert.equal(new Set(received).size, 1_000);
+  assert.equal(new Set(received).size, 5_000);
 });
 
 test('a revision for few connections does not wait for one that has many', () => {
-  const { source, hub, received } = crowd(1_000);
+  const { source, hub, received } = crowd(5_000);
   hub.publish(put(source, 'a'));
   hub.publish(put(source, 'b'));
   assert.deepEqual(received, ['alone 1 at 3']);
 });
 
 test('connections that cannot keep up with the revisions read the event log instead of queueing', () => {
-  const { source, hub } = crowd(1_000);
+  const { source, hub } = crowd(5_000);
   for (let count = 0; count < 50; count++) hub.publish(put(source, 'a'));
-  assert.equal(hub.watchesBehind, 1_000);
+  assert.equal(hub.watchesBehind, 5_000);
+});
+
+test('a revision that fits into one iteration is sent immediately, in every iteration', () => {
+  const { source, hub, received, iterate } = crowd(900);
+  for (let revisions = 1; revisions <= 10; revisions++) {
+    hub.publish(put(source, 'a'));
+    assert.equal(received.length, revisions * 900);
+    iterate();
+    assert.equal(hub.hasWork, false);
+  }
 });

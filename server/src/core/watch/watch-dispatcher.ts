@@ -3,6 +3,7 @@ import type { KeyValue, WatchSink } from '../model.ts';
 import { BatchMaker } from './batch-maker.ts';
 import { ConnectionWatches, type DispatcherContext, type Watch } from './connection-watches.ts';
 import { deliveriesToGroups, deliveriesToWatches } from './deliveries.ts';
+import { DeliveryPacer, type PacingLimits } from './delivery-pacer.ts';
 import { type EventPart, EventReader, type WatchPosition } from './event-reader.ts';
 import { routeEvents } from './route-events.ts';
 import { WatchGroups } from './watch-group.ts';
@@ -11,11 +12,6 @@ import type { WatchSource } from './watch-spec.ts';
 export type { ConnectionWatches } from './connection-watches.ts';
 
 const catchUpsPerSlice = 8;
-/**
- * A slice of queued deliveries ends at this size. That is well below what the APIs send per event
- * loop iteration, so the slice doesn't make healthy connections look congested.
- */
-const sliceBytesMax = 256 * 1024;
 /**
  * The number of revisions, or parts of them, whose batches are kept for other connections that read
  * the same part of the event log.
@@ -34,13 +30,11 @@ const batchesKept = 64;
 export class WatchDispatcher {
   #source: WatchSource;
   readonly #eventsPerPart: number;
-  readonly #streamsPerSlice: number;
+  readonly #pacer: DeliveryPacer;
   readonly #groups = new WatchGroups<ConnectionWatches, Watch>();
   readonly #streams = new Set<ConnectionWatches>();
   /** Connections with watches that must catch up from the event log, longest waiting first. */
   readonly #catchingUp = new Set<ConnectionWatches>();
-  /** Connections whose live watches have queued deliveries, longest waiting first. */
-  readonly #queued = new Set<ConnectionWatches>();
   readonly #wantProgress = new Set<ConnectionWatches>();
   /** Watches that start in the future, by start revision. */
   readonly #futureWatches = new Map<number, Set<Watch>>();
@@ -59,13 +53,10 @@ export class WatchDispatcher {
   #watchCount = 0;
   #progressRound = 1;
 
-  /**
-   * @param eventsPerPart a revision with more events is delivered in parts of this size.
-   * @param streamsPerSlice a revision for more connections is delivered to this many at a time.
-   */
-  constructor(source: WatchSource, eventsPerPart = 1_000, streamsPerSlice = 64) {
+  /** @param eventsPerPart a revision with more events is delivered in parts of this size. */
+  constructor(source: WatchSource, eventsPerPart = 1_000, pacing?: PacingLimits) {
     this.#source = source;
-    this.#streamsPerSlice = streamsPerSlice;
+    this.#pacer = new DeliveryPacer(pacing);
     this.#eventsPerPart = eventsPerPart;
     this.#context = this.#createContext();
   }
@@ -123,26 +114,7 @@ export class WatchDispatcher {
     const matching = this.#groups.matching(events);
     if (matching === undefined) return;
     const batches = new BatchMaker(this.#source, revision, events);
-    const targets = deliveriesToGroups(matching, batches);
-    const at = { revision, part: 0 };
-    const isPaced = targets.length > this.#streamsPerSlice;
-    for (const [stream, deliveries] of targets) {
-      if (isPaced && stream.canQueue) {
-        stream.enqueue(at, deliveries);
-        this.#queued.add(stream);
-      } else stream.deliver(at, deliveries);
-    }
-  }
-
-  #flushSlice(): void {
-    let [streams, bytes] = [0, 0];
-    for (const stream of this.#queued) {
-      this.#queued.delete(stream);
-      bytes += stream.queuedBytes;
-      stream.flush();
-      stream.settleSynced();
-      if (++streams >= this.#streamsPerSlice || bytes >= sliceBytesMax) return;
-    }
+    this.#pacer.send({ revision, part: 0 }, deliveriesToGroups(matching, batches));
   }
 
   /** Delivers the next events to the live watches. */
@@ -205,11 +177,11 @@ export class WatchDispatcher {
 
   /** True if {@link work} should be called soon. */
   get hasWork(): boolean {
-    return this.#queued.size > 0 || this.#catchingUp.size > 0 || this.#backlogAt !== undefined;
+    return this.#pacer.hasWork || this.#catchingUp.size > 0 || this.#backlogAt !== undefined;
   }
 
   work(): void {
-    this.#flushSlice();
+    this.#pacer.work();
     if (this.#backlogAt !== undefined) this.#publishSlice(this.#backlogAt);
     let left = Math.min(catchUpsPerSlice, this.#catchingUp.size);
     for (const stream of this.#catchingUp) {
@@ -308,7 +280,7 @@ export class WatchDispatcher {
       },
       forget: (stream) => {
         this.#streams.delete(stream);
-        this.#queued.delete(stream);
+        this.#pacer.forget(stream);
         this.#catchingUp.delete(stream);
         this.#wantProgress.delete(stream);
       },
