@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
 import { schemaKeyStart } from '@lockstep/client/protocol';
@@ -16,6 +18,7 @@ import {
 import { type CommandOptions, lockstep } from '../../test/support/command.ts';
 import { openApis } from '../../test/support/members/apis.ts';
 import { hazardIn } from '../../test/support/processes/machine-guard.ts';
+import { temporaryDirectory } from '../../test/support/processes/processes.ts';
 import { processIo } from '../src/framework/io.ts';
 import { buildProgram } from '../src/program.ts';
 
@@ -117,6 +120,8 @@ test('every command that a message suggests runs', async (t) => {
   const messages = suggestions.filter(
     ({ kind, line }) => kind === 'message' && !needsMore.test(line),
   );
+  const tokenFile = join(temporaryDirectory(), 'token');
+  writeFileSync(tokenFile, 'secret');
   const lines = new Set(
     messages
       .map(({ line }) =>
@@ -124,7 +129,8 @@ test('every command that a message suggests runs', async (t) => {
           .replace(/(?<= -- ).*/, 'true')
           .replace(/(?<=--change )\S+/, '2')
           .replace(/(?<=--rev )\S+|REVISION|LIMIT|SECONDS/g, '1')
-          .replace(placeholders, 'x'),
+          .replace(placeholders, 'x')
+          .replace(/(?<=--token-file )\S+/, tokenFile),
       )
       .filter((line) => hazardIn(line) === undefined),
   );
