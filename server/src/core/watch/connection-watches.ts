@@ -94,8 +94,6 @@ interface QueuedRevision {
   readonly deliveries: readonly Delivery<Watch>[];
 }
 
-const emptyQueue: readonly QueuedRevision[] = [];
-
 /** The watches of one connection. */
 export class ConnectionWatches {
   readonly sink: WatchSink;
@@ -105,7 +103,7 @@ export class ConnectionWatches {
   readonly #paused = new Set<Watch>();
   readonly #wantProgress = new Set<Watch>();
   /** Revisions for live watches that wait for this connection's turn. Batches are shared. */
-  #queue: readonly QueuedRevision[] = emptyQueue;
+  readonly #queue: QueuedRevision[] = [];
   readonly #syncCallbacks: ((revision: number) => void)[] = [];
 
   constructor(host: DispatcherContext, sink: WatchSink) {
@@ -200,7 +198,7 @@ export class ConnectionWatches {
 
   close(): void {
     this.#syncCallbacks.length = 0;
-    this.#queue = emptyQueue;
+    this.#queue.length = 0;
     for (const watchId of [...this.#watches.keys()]) this.cancel(watchId);
     this.#dispatcher.forget(this);
   }
@@ -265,8 +263,7 @@ export class ConnectionWatches {
 
   /** Holds a revision for live watches until the next {@link flush}. */
   enqueue(position: WatchPosition, deliveries: readonly Delivery<Watch>[]): void {
-    const revision = { position, deliveries };
-    this.#queue = this.#queue.length === 0 ? [revision] : [...this.#queue, revision];
+    this.#queue.push({ position, deliveries });
   }
 
   /** Sends a revision, or a part of it, to live watches, after any queued ones. */
@@ -282,13 +279,13 @@ export class ConnectionWatches {
     // The queue is emptied last, so that the stream doesn't count as synced in the meantime.
     for (const { position, deliveries } of this.#queue) {
       if (!this.sink.ready()) {
-        this.#queue = emptyQueue;
+        this.#queue.length = 0;
         this.fallBehind(position);
         return;
       }
       for (const delivery of deliveries) this.#send(delivery);
     }
-    this.#queue = emptyQueue;
+    this.#queue.length = 0;
   }
 
   #send({ batch, ids, watches }: Delivery<Watch>): void {
@@ -310,7 +307,7 @@ export class ConnectionWatches {
   /** Makes the live watches read the event log from `position`, or from their queued revisions. */
   fallBehind(position: WatchPosition): void {
     const { revision, part } = this.#queue[0]?.position ?? position;
-    this.#queue = emptyQueue;
+    this.#queue.length = 0;
     for (const watch of this.#watches.values()) {
       if (watch.state !== 'live') continue;
       this.#leaveState(watch);

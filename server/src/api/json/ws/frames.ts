@@ -20,16 +20,17 @@ export interface Message {
   readonly values: readonly ByteString[] | undefined;
   readonly size: number;
   /** The whole frame, if it was encoded in advance because many connections send it. */
-  readonly frame?: Buffer;
+  readonly frame: Buffer | undefined;
 }
 
-export const ping: Message = { opcode: pingFrame, text: '', values: undefined, size: 0 };
+export const ping: Message = { ...messageOf('', undefined), opcode: pingFrame };
 
 export function messageOf(text: string, values: readonly ByteString[] | undefined): Message {
   const textBytes = Buffer.byteLength(text);
-  if (values === undefined) return { opcode: textFrame, text, values, size: textBytes };
+  if (values === undefined)
+    return { opcode: textFrame, text, values, size: textBytes, frame: undefined };
   const size = values.reduce((sum, { length }) => sum + length, textLengthBytes + textBytes);
-  return { opcode: binaryFrame, text, values, size };
+  return { opcode: binaryFrame, text, values, size, frame: undefined };
 }
 
 /** Returns the same message with its frame encoded. */

@@ -205,8 +205,9 @@ export class Outbox {
   /** Removes the messages before `end`; frees their memory in batches. */
   #dequeue(end: number): void {
     this.#head = end;
-    if (end < this.#messages.length && end < sentMessagesMax) return;
-    this.#messages = this.#messages.slice(end);
+    if (end === this.#messages.length) this.#messages.length = 0;
+    else if (end >= sentMessagesMax) this.#messages = this.#messages.slice(end);
+    else return;
     this.#head = 0;
   }
 
