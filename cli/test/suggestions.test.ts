@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
@@ -18,7 +19,6 @@ import {
 import { type CommandOptions, lockstep } from '../../test/support/command.ts';
 import { openApis } from '../../test/support/members/apis.ts';
 import { hazardIn } from '../../test/support/processes/machine-guard.ts';
-import { temporaryDirectory } from '../../test/support/processes/processes.ts';
 import { processIo } from '../src/framework/io.ts';
 import { buildProgram } from '../src/program.ts';
 
@@ -120,7 +120,9 @@ test('every command that a message suggests runs', async (t) => {
   const messages = suggestions.filter(
     ({ kind, line }) => kind === 'message' && !needsMore.test(line),
   );
-  const tokenFile = join(temporaryDirectory(), 'token');
+  const directory = mkdtempSync(join(tmpdir(), 'lockstep-token-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const tokenFile = join(directory, 'token');
   writeFileSync(tokenFile, 'secret');
   const lines = new Set(
     messages
