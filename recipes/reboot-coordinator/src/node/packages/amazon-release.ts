@@ -1,5 +1,6 @@
 /** Amazon Linux pins its repositories to a release, and publishes updates only in newer ones. */
 import { textOf } from '../system/host-files.ts';
+import { osRelease } from '../system/os-release.ts';
 import { type CommandResult, failureOf } from '../system/shell-command.ts';
 import { compareLikeRpm } from '../system/version-order.ts';
 
@@ -16,7 +17,7 @@ export async function latestAmazonRelease(
   run: Run,
   dnf: readonly string[],
 ): Promise<string | undefined> {
-  const isAmazon = /^ID="?amzn\b/m.test(await textOf('/', '/etc/os-release'));
+  const isAmazon = (await osRelease('/')).ID === 'amzn';
   if (!isAmazon || (await readPin()) === 'latest') return undefined;
   return releaseFrom(run, [
     ...dnf,

@@ -5,6 +5,7 @@ import { PolicyError } from '../../policy/policy-error.ts';
 import { changedInThisBoot, packagesChangedAt } from '../packages/package-state.ts';
 import { oneLine } from '../system/format-text.ts';
 import { hasPath, textOf } from '../system/host-files.ts';
+import { osRelease } from '../system/os-release.ts';
 import { resolveInRoot } from '../system/resolve-in-root.ts';
 import {
   type CommandResult,
@@ -160,9 +161,8 @@ export async function autoSources({
   if (await hasPath(root, '/run/ostree-booted')) return [...files, rpmOstreeSource];
   // Always use needs-restarting on RHEL-like systems, so that its absence is reported. They write
   // neither marker file, so nothing else would request a reboot.
-  const isLikeRhel = /^ID(?:_LIKE)?=.*\b(?:rhel|fedora)\b/m.test(
-    await textOf(root, '/etc/os-release'),
-  );
+  const { ID = '', ID_LIKE = '' } = await osRelease(root);
+  const isLikeRhel = /\b(?:rhel|fedora)\b/.test(`${ID} ${ID_LIKE}`);
   const isUsed = isLikeRhel || (await isOnPath('needs-restarting', env));
   const ofPackages = isUsed ? [...files, needsRestartingSource] : files;
   if (await hasNeedrestart({ root, env })) return [...ofPackages, needrestartSource()];
