@@ -17,18 +17,22 @@ export function deliveriesToGroups<Stream, Watch extends GroupMember<Stream>>(
   matching: ReadonlyMap<WatchGroup<Stream, Watch>, readonly number[]>,
   batches: BatchMaker,
 ): StreamDeliveries<Stream, Watch>[] {
-  const targets: StreamDeliveries<Stream, Watch>[] = [];
+  const [first] = matching;
+  // Usually just one group matches, and it has already sorted its watches by connection.
+  if (matching.size === 1 && first !== undefined) {
+    const [group, positions] = first;
+    const batch = batches.for(group.spec, positions);
+    if (batch === undefined) return [];
+    const targets: StreamDeliveries<Stream, Watch>[] = [];
+    group.forEach((stream, ids, watches) => {
+      targets.push([stream, [{ batch, ids, watches }]]);
+    });
+    return targets;
+  }
   const receivers = new Map<WatchBatch, Watch[]>();
   for (const [group, positions] of matching) {
     const batch = batches.for(group.spec, positions);
     if (batch === undefined) continue;
-    // Usually just one group matches, and it has already sorted its watches by connection.
-    if (matching.size === 1) {
-      group.forEach((stream, ids, watches) => {
-        targets.push([stream, [{ batch, ids, watches }]]);
-      });
-      return targets;
-    }
     const others = receivers.get(batch) ?? [];
     receivers.set(batch, others);
     group.forEach((_stream, _ids, watches) => {
