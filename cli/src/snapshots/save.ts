@@ -122,6 +122,7 @@ async function saveOnce(
         }
       } catch (cause) {
         if (!(cause instanceof UnavailableError)) throw cause;
+        await warnOfMemberProblems(context, client, signal);
         throw new BrokenTransfer(`${endpoint}: ${cause.message}`, { cause });
       }
       decoder.finish();
@@ -142,6 +143,19 @@ async function saveOnce(
     await handle.close().catch(() => {});
     await rm(temporary, { force: true });
   }
+}
+
+/** An aborted download carries no reason, but the member's status does if it is still running. */
+async function warnOfMemberProblems(
+  { io }: Context,
+  client: Client,
+  signal: AbortSignal,
+): Promise<void> {
+  if (!client.isConnected) return;
+  const status = await new Maintenance(client)
+    .status(undefined, { signal, timeoutMs: 1_000 })
+    .catch(() => undefined);
+  for (const problem of status?.errors ?? []) warn(io, `member ${status?.name}: ${problem}`);
 }
 
 /**

@@ -34,6 +34,7 @@ import { Archive } from './mvcc/archive.ts';
 import { unknownOrigin, type WriteOrigin } from './mvcc/key-value.ts';
 import { MvccStore, type RevisionRefusal } from './mvcc/store.ts';
 import type { StoreTxn } from './mvcc/store-txn.ts';
+import type { ViewReading } from './mvcc/store-view.ts';
 import { runPut, runTxn, singlePutRefusal, txnKeysReadMax } from './mvcc/txn.ts';
 import { YieldBudget } from './mvcc/yield-budget.ts';
 import type { MembershipChange } from './raft/membership.ts';
@@ -103,6 +104,16 @@ export class Machine {
    */
   get stateBytes(): number {
     return this.store.stateBytes + this.archive.bytes + this.leases.bytes;
+  }
+
+  /** The part of {@link stateBytes} that no compaction can free. */
+  get liveBytes(): number {
+    return this.store.liveBytes + this.leases.bytes;
+  }
+
+  /** See {@link MvccStore.retainedBytes}. */
+  get retainedBytes(): number {
+    return this.store.retainedBytes;
   }
 
   get clusterVersion(): number {
@@ -483,16 +494,16 @@ export class Machine {
 
   /** Returns a point-in-time view of the state for serializing. The caller must release it. */
   image(): MachineImage {
-    return new MachineImage(this.tables());
+    return new MachineImage(this.tables('once'));
   }
 
   /**
    * Returns the present state. Later changes do not affect it. The caller must release its store.
    */
-  tables(): MachineTables {
+  tables(reading: ViewReading = 'repeatedly'): MachineTables {
     return {
       clusterVersion: this.#clusterVersion,
-      store: this.store.view(),
+      store: this.store.view(reading),
       archive: this.archive.view(),
       leases: this.leases.view(),
       replies: this.replies.view(),

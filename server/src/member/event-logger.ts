@@ -119,6 +119,10 @@ export class EventLogger {
     this.#report('snapshot_installed', `installed a snapshot at index ${index}`, installed);
   }
 
+  backupCanceled(sentence: string, fields: { revision: number; bytes: number }): void {
+    this.#report('backup_canceled', sentence, fields);
+  }
+
   compacted(revision: number): void {
     this.#report('compacted', `compacted history before revision ${revision}`, { revision });
   }

@@ -61,6 +61,11 @@ export const memberEventKinds = {
     meaning:
       'This member installed a snapshot that it received from the leader. Fields: `index`, `term`, `revision`.',
   },
+  backup_canceled: {
+    level: 'warn',
+    meaning:
+      'This member canceled a slow backup, because writes needed the memory that it was using. `revision` is the revision of the backup, and `bytes` is the overwritten data that it kept in memory.',
+  },
   compacted: {
     level: 'info',
     meaning: 'History before `revision` was compacted.',

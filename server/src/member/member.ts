@@ -48,6 +48,7 @@ import { Links, type LinksEvents, wipedDiskMessage } from './peers/links.ts';
 import { type Outcome, Proposals } from './proposals.ts';
 import { DiskErasure } from './purge-erased-values.ts';
 import { RevisionWaits } from './revision-waits.ts';
+import { Backups } from './snapshots/backups.ts';
 import { type SavePoint, Snapshots, type SnapshotsEvents } from './snapshots/snapshots.ts';
 
 /** An iteration yields to the event loop after this long. */
@@ -82,6 +83,7 @@ export class Member {
   readonly hub: WatchDispatcher;
   readonly links: Links;
   readonly snapshots: Snapshots;
+  readonly backups: Backups;
   readonly background: BackgroundTasks;
   readonly leadership: LeaderTracker;
   readonly health: Health;
@@ -193,6 +195,7 @@ export class Member {
     this.disk = new DiskSpace(this, files, saveSnapshot);
     this.background = new BackgroundTasks(options, this.#backgroundEvents());
     this.snapshots = new Snapshots(saving, this.#snapshotsEvents());
+    this.backups = new Backups(this, reports);
     this.erasure = new DiskErasure(this.wal, files, {
       saveSnapshot,
       stateBytes: () => this.#machine.stateBytes,
@@ -336,6 +339,7 @@ export class Member {
       ...this.health.problems(nameOf),
       ...this.links.problems(),
       ...this.background.problems(nameOf),
+      ...this.backups.problems(),
       ...this.losses.problems(this.#clock.monotonicMs(), nameOf),
       ...this.time.problems(nameOf),
     ];
@@ -391,6 +395,7 @@ export class Member {
     this.#finishIteration();
     const streaming = !this.disk.isRemoving && this.snapshots.step();
     const sweeping = this.background.step();
+    this.backups.step();
     const more = streaming || sweeping || this.reads.canStartRound || this.hub.hasWork;
     if (!caughtUp || more) this.wakeUp();
   }
@@ -429,6 +434,7 @@ export class Member {
     this.#revisionWaits.expire(this.#tick);
     this.reads.tick(this.#tick);
     this.snapshots.tick();
+    this.backups.tick();
     this.#transfer.expire(this.#tick);
     if (this.raft.role === 'leader') {
       for (const { other } of this.links.up()) this.#registration.bind(other);

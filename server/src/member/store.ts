@@ -53,7 +53,6 @@ import {
   readScan,
   readTxn,
 } from './pausable-reads.ts';
-import { Backups } from './snapshots/backups.ts';
 import { hashHistory } from './snapshots/hash-kv.ts';
 import { MemberWatchStream } from './watch-stream.ts';
 
@@ -62,11 +61,9 @@ type TypedReply<Type extends Reply['type']> = Omit<Extract<Reply, { type: Type }
 export class MemberStore implements Store {
   readonly #member: Member;
   readonly #leaseTtlMin: number;
-  readonly #backups: Backups;
 
   constructor(member: Member) {
     this.#member = member;
-    this.#backups = new Backups(member);
     // As in etcd, the minimum TTL is 1.5 election timeouts, so that a lease can't expire before
     // there is a new leader to renew it.
     const { raft, tickMs } = member.options;
@@ -228,8 +225,7 @@ export class MemberStore implements Store {
       return { hash, hashRevision, compactRevision, stamp };
     },
     'maintenance.defragment': async () => {
-      // There is nothing to defragment: memory is freed continuously, except for data that a reader
-      // pins.
+      // There is nothing to defragment: memory is freed continuously.
       this.#member.wakeUp();
       return { stamp: this.stamp() };
     },
@@ -306,7 +302,7 @@ export class MemberStore implements Store {
   async snapshot(options: ReadOptions, format?: 'etcd'): Promise<SnapshotStream> {
     await this.#whenReadable(options);
     await this.#whenConsistent();
-    return this.#backups.begin(this.stamp(), format);
+    return this.#member.backups.begin(this.stamp(), format);
   }
 
   /**
@@ -318,11 +314,8 @@ export class MemberStore implements Store {
     command: Command,
     options: RunOptions,
   ): Promise<Stamped<TypedReply<Type>>> {
-    const { background, quota, machine, isCorrupt } = this.#member;
+    const { background, isCorrupt } = this.#member;
     if (isCorrupt) return Promise.reject(new RequestError('corrupt'));
-    if (quota.refuses(needsSpace(command), machine.stateBytes)) {
-      return Promise.reject(new RequestError('no_space'));
-    }
     return background.admit(needsSpace(command), () => this.#propose(type, command, options));
   }
 
@@ -431,7 +424,7 @@ export class MemberStore implements Store {
       watchers: hub.watches,
       leases: machine.leases.size,
       stateBytes: machine.stateBytes,
-      liveBytes: store.liveBytes + machine.leases.bytes,
+      liveBytes: machine.liveBytes,
       quotaBytes: this.#member.quota.bytes,
       alarms: machine.alarms.list(),
       errors: this.#member.problems(),

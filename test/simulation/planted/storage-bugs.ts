@@ -119,15 +119,15 @@ export const storageBugs: readonly PlantedBug[] = [
     seeds: 20,
   },
   {
-    name: 'snapshot-not-pinned',
+    name: 'swept-versions-missing-in-snapshot',
     edits: [
       {
         file: 'server/src/core/mvcc/store-view.ts',
-        find: 'this.#release = store.pins.pin(store.compactRevision);',
-        replace: 'this.#release = () => {};',
+        find: 'this.#sweptBase.set(kv.key, kv);',
+        replace: '',
       },
     ],
-    effect: 'Versions are swept while a snapshot still needs them.',
+    effect: 'A snapshot lacks the versions that were swept before it read them.',
     seeds: 200,
   },
   {

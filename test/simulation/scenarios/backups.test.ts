@@ -57,17 +57,13 @@ test('a snapshot shows the state at its start, while writes and compactions cont
   await stage.settled(store.run('kv.compact', { revision: last, physical: false }));
   const member = stage.memberOf(stage.leader);
   stage.pass(2_000);
-  const pinned = member.machine.store.sweptRevision;
-  assert.ok(pinned < last, 'versions in use by the snapshot are not swept');
+  assert.ok(member.machine.store.sweptRevision >= last, 'the snapshot does not delay the sweep');
+  assert.ok(member.machine.retainedBytes >= text.length);
   const { machine, decoder } = await stage.read(stream);
   assert.deepEqual([machine.store.revision, machine.store.keys], [revision, 40]);
   assert.equal(decoder.header?.meta.index, appliedIndex);
   assert.deepEqual([decoder.hash, machine.hash()], [hash, hash]);
-  stage.pass(2_000);
-  assert.ok(
-    member.machine.store.sweptRevision >= last,
-    'those versions are swept after the snapshot is closed',
-  );
+  assert.equal(member.machine.retainedBytes, 0);
   stage.check();
 });
 
@@ -102,16 +98,16 @@ test('closing a snapshot or stopping its member releases its revision', async ()
   const stream = await stage.settled(store.snapshot(local));
   const { machine } = stage.memberOf(stage.leader);
   assert.ok((await stage.settled(stream.next())) !== undefined);
-  assert.notEqual(machine.store.pins.lowest, Number.POSITIVE_INFINITY);
+  assert.equal(machine.store.views.size, 1);
   stream.close();
   stream.close();
-  assert.equal(machine.store.pins.lowest, Number.POSITIVE_INFINITY);
+  assert.equal(machine.store.views.size, 0);
   assert.equal(await stage.settled(stream.next()), undefined);
 
   const other = await stage.settled(store.snapshot(local));
   stage.memberOf(stage.leader).close();
   await assert.rejects(stage.settled(other.next()), { code: 'server_stopped' });
-  assert.equal(machine.store.pins.lowest, Number.POSITIVE_INFINITY);
+  assert.equal(machine.store.views.size, 0);
 });
 
 test('a member serves at most eight snapshots at a time', async () => {

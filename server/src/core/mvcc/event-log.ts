@@ -2,6 +2,8 @@ import type { KeyValue } from '../model.ts';
 
 const chunkLength = 1024;
 
+export type EventChunks = (readonly (KeyValue | undefined)[])[];
+
 /**
  * All writes since the compaction point, sorted by revision and order within the request. Watches
  * read past events here. An event is a reference to the version that the write created.
@@ -65,6 +67,24 @@ export class EventLog {
     return low;
   }
 
+  /**
+   * Returns the published events from `position` on. Later appends and drops don't affect them.
+   * This is cheap, because full chunks are shared.
+   */
+  chunksFrom(position: number): EventChunks {
+    const chunks: EventChunks = [];
+    for (
+      let start = position - (position % chunkLength);
+      start < this.#length;
+      start += chunkLength
+    ) {
+      const chunk = this.#chunks[start / chunkLength - this.#droppedChunks] ?? [];
+      const [from, to] = [Math.max(0, position - start), this.#length - start];
+      chunks.push(from === 0 && to >= chunkLength ? chunk : chunk.slice(from, to));
+    }
+    return chunks;
+  }
+
   dropBefore(position: number): void {
     const first = Math.min(position, this.#length);
     if (first <= this.#first) return;
@@ -74,9 +94,10 @@ export class EventLog {
       this.#droppedChunks += whole;
     }
     // Clear the dropped events in the first chunk. The chunk may live on for a long time, and each
-    // event can hold a megabyte or more.
-    const from = whole > 0 ? 0 : this.#first % chunkLength;
-    this.#chunks[0]?.fill(undefined, from, first % chunkLength);
+    // event can hold a megabyte or more. A view may share the chunk, so replace it with a copy.
+    const [oldest] = this.#chunks;
+    if (oldest !== undefined)
+      this.#chunks[0] = oldest.slice().fill(undefined, 0, first % chunkLength);
     this.#first = first;
   }
 }

@@ -21,6 +21,10 @@ export function latestOf(versions: Versions): KeyValue {
   return Array.isArray(versions) ? (versions[versions.length - 1] as KeyValue) : versions;
 }
 
+export function oldestOf(versions: Versions): KeyValue {
+  return Array.isArray(versions) ? (versions[0] as KeyValue) : versions;
+}
+
 export function countOf(versions: Versions): number {
   return Array.isArray(versions) ? versions.length : 1;
 }

@@ -7,13 +7,15 @@ import {
   countOf,
   latestOf,
   liveAt,
+  oldestOf,
   type Versions,
 } from './key-history.ts';
 import { KeyIndex } from './key-index.ts';
 import type { SnapshotScan } from './key-scan-types.ts';
 import { keyBytes, versionBytes, type WriteOrigin } from './key-value.ts';
+import { RevisionPins } from './revision-pins.ts';
 import { StoreTxn } from './store-txn.ts';
-import { RevisionPins, StoreView } from './store-view.ts';
+import { StoreView, type ViewReading } from './store-view.ts';
 import type { YieldBudget } from './yield-budget.ts';
 
 /** The revision of an empty store, as in etcd. */
@@ -44,7 +46,7 @@ const noLeases: LeaseKeys = { has: () => false, attach: () => {}, detach: () => 
  * Compaction has two steps. {@link compact} is logical: requests for older revisions are rejected
  * immediately, and hashes and snapshots no longer include them. {@link sweep} frees the memory
  * later, in slices. The cost depends on the number of writes, not on the size of the store. Long
- * reads delay the sweep with a pin.
+ * reads delay the sweep with a pin. Views, which may stay open for minutes, don't.
  *
  * A log entry may be applied in steps, with reads in between. Its writes have later revisions, so
  * those reads don't see them. {@link publish} makes them visible atomically.
@@ -54,6 +56,8 @@ export class MvccStore {
   readonly #events = new EventLog();
   readonly #leases: LeaseKeys;
   readonly pins = new RevisionPins();
+  /** The views that have not been released. */
+  readonly views = new Set<StoreView>();
   #revision = initialRevision;
   /** The revision of the latest complete request, which may not be visible yet. */
   #writtenRevision = initialRevision;
@@ -102,6 +106,17 @@ export class MvccStore {
   /** Estimated memory of all versions, including compacted ones that are not swept yet. */
   get stateBytes(): number {
     return this.#stateBytes;
+  }
+
+  /**
+   * Estimated memory of the swept versions that views still need, in addition to
+   * {@link stateBytes}. A version counts once for each view.
+   */
+  get retainedBytes(): number {
+    if (this.views.size === 0) return 0;
+    let bytes = 0;
+    for (const view of this.views) bytes += view.retainedBytes;
+    return bytes;
   }
 
   /**
@@ -291,6 +306,7 @@ export class MvccStore {
     const left = compactVersions(versions, revision, (version) => {
       this.#stateBytes -= versionBytes(version);
       this.#repeatedKeyBytes -= key.length;
+      for (const view of this.views) view.swept(version, versions);
     });
     if (left === versions) return;
     if (left !== undefined) {
@@ -302,9 +318,14 @@ export class MvccStore {
     }
   }
 
+  isSwept({ key, modRevision }: KeyValue): boolean {
+    const versions = this.#index.get(key);
+    return versions === undefined || oldestOf(versions).modRevision > modRevision;
+  }
+
   /** The caller must release the view. */
-  view(): StoreView {
-    return new StoreView(this);
+  view(reading: ViewReading = 'once'): StoreView {
+    return new StoreView(this, reading);
   }
 
   /** Sets the revisions once all versions of a snapshot are recorded. */

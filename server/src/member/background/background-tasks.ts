@@ -9,6 +9,7 @@ import { type CompactionEvents, CompactionProposer } from './compaction-proposer
 import { DeferredWrites } from './deferred-writes.ts';
 import { HashChecks, type HashResult } from './hash-checks.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
+import type { QuotaStatus } from './quota.ts';
 
 /** How many compacted events are freed per loop iteration. That takes well under a millisecond. */
 const sweptPerIteration = 100;
@@ -96,7 +97,7 @@ export class BackgroundTasks {
     const reason = this.#events.quota.reasonToStop(stateBytes);
     if (reason !== undefined) return this.#events.fail(new Error(reason));
     this.compactions.tick();
-    if (leads) this.#checkQuota(stateBytes, alarms.list());
+    if (leads) this.#checkQuota(alarms.list());
     if (leads) this.#clearAlarmOfRemoved(alarms.list());
     if (leads) this.#raiseClusterVersion();
     if (leads) this.#beginHistory();
@@ -107,13 +108,13 @@ export class BackgroundTasks {
    * Raises the NOSPACE alarm when the quota is reached or the disk is full. Never clears an alarm
    * raised by an operator.
    */
-  #checkQuota(stateBytes: number, alarms: readonly Alarm[]): void {
+  #checkQuota(alarms: readonly Alarm[]): void {
     const raised = alarms.filter(({ alarm }) => alarm === 'nospace');
     const alarmed = raised.length > 0;
     const { disk, quota } = this.#events;
     const action = disk.isFull
       ? this.#decideForFullDisk(alarmed)
-      : quota.decide({ stateBytes, alarmed });
+      : quota.decide(this.#events.machine(), alarmed);
     const { memberId } = disk.isFull ? this.#options : quota;
     if (action === 'raise') this.#proposeOnce({ type: 'raiseAlarm', memberId, alarm: 'nospace' });
     if (action !== 'clear') return;
@@ -129,8 +130,10 @@ export class BackgroundTasks {
     return !alarmed && this.#events.hasNoSuccessor() ? 'raise' : undefined;
   }
 
-  /** Calls `propose` for a client's write once there is disk space for it. */
+  /** Calls `propose` for a client's write once there is quota and disk space for it. */
   admit<Reply>(needsSpace: boolean, propose: () => Promise<Reply>): Promise<Reply> {
+    if (needsSpace && this.#quotaStatus === 'exhausted')
+      return Promise.reject(new RequestError('no_space'));
     const run = (): Promise<Reply> =>
       needsSpace && this.#isOutOfDisk
         ? Promise.reject(
@@ -145,7 +148,20 @@ export class BackgroundTasks {
     return this.#events.disk.isFull && this.#events.machine().alarms.has('nospace');
   }
 
+  get #quotaStatus(): QuotaStatus {
+    return this.#events.quota.status(this.#events.machine());
+  }
+
   get #awaitsSpace(): boolean {
+    return this.#awaitsQuota || this.#awaitsDisk;
+  }
+
+  /** A leader with other settings or an older version may have raised the alarm instead. */
+  get #awaitsQuota(): boolean {
+    return this.#quotaStatus === 'reclaiming' && !this.#events.machine().alarms.has('nospace');
+  }
+
+  get #awaitsDisk(): boolean {
     const { disk } = this.#events;
     if (!disk.isExceeded || this.#isOutOfDisk) return false;
     // A follower defers writes for only two election timeouts. If the leader hasn't raised an alarm

@@ -21,10 +21,10 @@ function compactsAt({
   const proposedAt: number[] = [];
   const events: unknown = {
     disk: { headroom: diskBytes, isUnknownToLeader, limits: [] },
-    quota: { historyBytes: 100, limits: [] },
+    quota: { historyBytes: 100, limits: [], overflowBytes: () => 0 },
     machine: () => ({
       store,
-      leases: { bytes: leaseBytes },
+      liveBytes: liveBytes + leaseBytes,
       archive: { bytes: 0, exceeds: () => false },
     }),
     leads: () => leads,

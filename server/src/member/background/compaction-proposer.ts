@@ -67,8 +67,9 @@ export class CompactionProposer {
    * history would not help.
    */
   get #quotaHeadroom(): number {
-    const { store, leases } = this.#events.machine();
-    const bytes = this.#events.quota.historyBytes - store.liveBytes - leases.bytes;
+    const { quota } = this.#events;
+    const machine = this.#events.machine();
+    const bytes = quota.historyBytes - machine.liveBytes - quota.overflowBytes(machine);
     return bytes > 0 ? bytes : Infinity;
   }
 

@@ -9,7 +9,7 @@ interface DeferredWrite {
 }
 
 /**
- * Queues writes while a compaction frees disk space. If they were rejected instead, client retries
+ * Queues writes while a compaction frees quota or disk space. If they were rejected instead, client retries
  * would slow the compaction down.
  */
 export class DeferredWrites {
@@ -37,5 +37,5 @@ export class DeferredWrites {
 }
 
 function busyError(): RequestError {
-  return new RequestError('too_many_requests', 'the member is reclaiming disk space; try again');
+  return new RequestError('too_many_requests', 'the member is reclaiming space; try again');
 }

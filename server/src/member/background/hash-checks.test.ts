@@ -61,5 +61,5 @@ test('a requested hash is not reported, and is undefined when a snapshot replace
     undefined,
   ]);
   assert.deepEqual(proposed, []);
-  assert.equal(machine.store.pins.lowest, Number.POSITIVE_INFINITY, 'the pins are released');
+  assert.equal(machine.store.views.size, 0, 'the views are released');
 });

@@ -6,10 +6,19 @@ import { Quota } from './quota.ts';
 const mebibyte = 1024 * 1024;
 
 /** Returns the quota of member a, which has 100 MiB. The others have reported these mebibytes. */
-function quotaWith(voters: Record<string, number>, learners: Record<string, number> = {}) {
+function quotaWith(
+  voters: Record<string, number>,
+  learners: Record<string, number> = {},
+  mode = 'periodic',
+) {
   const all = { ...voters, ...learners };
   const made = new Quota({
-    options: { memberId: 'a', quotaBytes: 100 * mebibyte, stateBytesMax: 150 * mebibyte },
+    options: {
+      memberId: 'a',
+      quotaBytes: 100 * mebibyte,
+      stateBytesMax: 150 * mebibyte,
+      autoCompaction: { mode },
+    },
     raft: { membership: membershipOf(['a', ...Object.keys(voters)], Object.keys(learners)) },
     links: { peer: (id) => (id in all ? { quotaBytes: all[id] * mebibyte } : undefined) },
   });
@@ -18,6 +27,11 @@ function quotaWith(voters: Record<string, number>, learners: Record<string, numb
 }
 
 const quota = quotaWith({});
+const use = (live: number, history = 0, retained = 0) => ({
+  stateBytes: (live + history) * mebibyte,
+  liveBytes: live * mebibyte,
+  retainedBytes: retained * mebibyte,
+});
 const warning = (stateBytes: number) => quota.problems(stateBytes, String)[0];
 
 test('writes stop at the quota that a majority has, and history goes at the one that a majority lacks', () => {
@@ -52,8 +66,7 @@ test('a learner is too small only if the cluster has more space than it does', (
 
 test('the alarm is raised at the quota and cleared at nine tenths of it', () => {
   const decisions = [89, 90, 91, 99, 100, 101].map((part) => {
-    const stateBytes = part * mebibyte;
-    const decide = (alarmed: boolean) => quota.decide({ stateBytes, alarmed });
+    const decide = (alarmed: boolean) => quota.decide(use(part), alarmed);
     return [part, decide(false), decide(true)];
   });
   assert.deepEqual(decisions, [
@@ -73,18 +86,20 @@ test('the warning starts at four fifths of the quota and says which writes are r
   assert.match(warning(100 * mebibyte) ?? '', / 100% .*\. Writes that add data are rejected/);
 });
 
-test('only writes that need space are rejected at the quota', () => {
-  const over = 100 * mebibyte;
-  assert.deepEqual(
-    [
-      [quota.refuses(true, over - 1), quota.refuses(false, over - 1)],
-      [quota.refuses(true, over), quota.refuses(false, over)],
-    ],
-    [
-      [false, false],
-      [true, false],
-    ],
-  );
+test('history fills the quota only if no compaction will discard it', () => {
+  assert.equal(quota.status(use(90, 9.9)), 'available');
+  assert.equal(quota.status(use(90, 10)), 'reclaiming');
+  assert.equal(quota.decide(use(90, 10), false), undefined);
+  assert.equal(quota.decide(use(90, 5), true), 'clear');
+  assert.equal(quota.status(use(91, 9)), 'exhausted');
+  assert.equal(quotaWith({}, {}, 'off').status(use(10, 90)), 'exhausted');
+  assert.equal(quotaWith({ b: 200 }).status(use(10, 90)), 'exhausted');
+});
+
+test('what snapshots retain counts toward the quota only if the memory beyond it is used up', () => {
+  assert.equal(quota.status(use(80, 19, 50)), 'available');
+  assert.equal(quota.status(use(80, 19, 51)), 'reclaiming');
+  assert.equal(quota.status(use(80, 0, 70)), 'exhausted');
 });
 
 test('the leases of one user can take a quarter of the quota', () => {

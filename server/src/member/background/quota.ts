@@ -6,20 +6,34 @@ import type { Links } from '../peers/links.ts';
 import { type Limit, majorityBytes, quorumBytes } from './quorum-capacity.ts';
 
 export interface QuotaContext {
-  readonly options: Pick<MemberOptions, 'memberId' | 'quotaBytes' | 'stateBytesMax'>;
+  readonly options: Pick<
+    MemberOptions,
+    'memberId' | 'quotaBytes' | 'stateBytesMax' | 'autoCompaction'
+  >;
   readonly raft: Pick<Raft, 'membership'>;
   readonly links: Pick<Links, 'peer'>;
 }
 
-export interface QuotaState {
-  /** Estimated memory of the keys, their history and the leases. */
+/** Estimated memory. */
+export interface MemoryUse {
+  /** The keys, their history and the leases. */
   readonly stateBytes: number;
-  readonly alarmed: boolean;
+  /** The part of `stateBytes` that no compaction can free: the existing keys and the leases. */
+  readonly liveBytes: number;
+  /** Compacted versions that backups and snapshots still need, in addition to `stateBytes`. */
+  readonly retainedBytes: number;
 }
 
 /**
- * The fraction of the limit at which the alarm clears. It is below 1 so that the alarm doesn't
- * flap.
+ *   available   writes are accepted
+ *   reclaiming  history fills the quota; writes wait for the compaction that is discarding it
+ *   exhausted   writes that add data are rejected
+ */
+export type QuotaStatus = 'available' | 'reclaiming' | 'exhausted';
+
+/**
+ * Data fits the quota if it takes at most this fraction, at which point the alarm clears. It is
+ * below 1 so that the alarm doesn't flap.
  */
 export const clearThreshold = 0.9;
 const warnThreshold = 0.8;
@@ -85,9 +99,40 @@ export class Quota {
   }
 
   /** Returns the alarm change to propose. The leader repeats the proposal until it is applied. */
-  decide({ stateBytes, alarmed }: QuotaState): 'raise' | 'clear' | undefined {
-    if (!alarmed) return stateBytes >= this.bytes ? 'raise' : undefined;
-    return stateBytes <= clearThreshold * this.bytes ? 'clear' : undefined;
+  decide(use: MemoryUse, alarmed: boolean): 'raise' | 'clear' | undefined {
+    if (!alarmed) return this.status(use) === 'exhausted' ? 'raise' : undefined;
+    return this.#lastingBytes(use) <= clearThreshold * this.bytes ? 'clear' : undefined;
+  }
+
+  /**
+   * Writes check this as well as the alarm, which takes effect only once applied. Until then,
+   * in-flight proposals could exceed the quota.
+   */
+  status(use: MemoryUse): QuotaStatus {
+    if (use.stateBytes + this.overflowBytes(use) < this.bytes) return 'available';
+    return this.#lastingBytes(use) <= clearThreshold * this.bytes ? 'reclaiming' : 'exhausted';
+  }
+
+  /** Returns how much of the quota stays in use without an operator's help. */
+  #lastingBytes(use: MemoryUse): number {
+    const discardsHistory =
+      this.#member.options.autoCompaction.mode !== 'off' && this.historyBytes <= this.bytes;
+    return (discardsHistory ? use.liveBytes : use.stateBytes) + this.overflowBytes(use);
+  }
+
+  /**
+   * Returns the retained bytes that count toward the quota, because they don't fit into the memory
+   * that this member has beyond it.
+   */
+  overflowBytes({ retainedBytes }: MemoryUse): number {
+    const { stateBytesMax = Infinity } = this.#member.options;
+    return Math.max(0, retainedBytes - Math.max(0, stateBytesMax - this.bytes));
+  }
+
+  /** Returns the memory that is left for backups and for the log that a lagging member needs. */
+  spareBytes({ stateBytes, retainedBytes }: MemoryUse): number {
+    const { stateBytesMax = Infinity } = this.#member.options;
+    return stateBytesMax - stateBytes - retainedBytes;
   }
 
   /** Returns true if the state is within the cluster's quota but exceeds the learner's. */
@@ -141,14 +186,6 @@ export class Quota {
     return stateBytes >= this.bytes
       ? `${amount}. Writes that add data are rejected until you raise the quota, or delete keys and compact the history`
       : `${amount}. At 100%, writes that add data will be rejected; delete keys, compact the history or raise the quota`;
-  }
-
-  /**
-   * Returns true if a proposal must be rejected immediately. The alarm takes effect only once
-   * applied, and until then in-flight proposals could exceed the quota.
-   */
-  refuses(needsSpace: boolean, stateBytes: number): boolean {
-    return needsSpace && stateBytes >= this.bytes;
   }
 
   /**

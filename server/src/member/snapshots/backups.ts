@@ -1,23 +1,39 @@
 import { RequestError } from '@lockstep/client/protocol';
-import { MachineImage, type MachineTables } from '../../core/state-snapshot.ts';
+import type { StoreContent } from '../../core/mvcc/store-view.ts';
+import type { SnapshotMeta } from '../../core/raft/types.ts';
+import type { Machine } from '../../core/state-machine.ts';
+import { MachineImage } from '../../core/state-snapshot.ts';
 import { EtcdSnapshotWriter } from '../../etcd/file/snapshot-writer.ts';
 import { SnapshotEncoder } from '../../storage/snapshots/snapshot-encoder.ts';
 import { backupPadding } from '../../storage/snapshots/snapshot-format.ts';
 import type { SnapshotStream, Stamp } from '../../store.ts';
-import type { Member } from '../member.ts';
+import { mebibytes, type Quota } from '../background/quota.ts';
+import type { EventLogger } from '../event-logger.ts';
+import type { MemberOptions } from '../options.ts';
 
-/**
- * The limit on concurrent backups. Each keeps in memory the data overwritten and compacted since it
- * started.
- */
+/** The limit on concurrent backups. Each keeps the state at its start in memory. */
 const openBackupsMax = 8;
+/** How long `status` reports a canceled backup, since an aborted download carries no reason. */
+const reportMs = 10 * 60_000;
+
+export interface BackupContext {
+  readonly options: MemberOptions;
+  readonly machine: Machine;
+  readonly quota: Quota;
+  readonly running: boolean;
+  position(): SnapshotMeta;
+  pause(done: () => void): void;
+}
 
 export class Backups {
-  readonly #member: Member;
+  readonly #member: BackupContext;
+  readonly #reports: EventLogger;
   readonly #open = new Set<Backup>();
+  #cancellation: { readonly message: string; ticksLeft: number } | undefined;
 
-  constructor(member: Member) {
+  constructor(member: BackupContext, reports: EventLogger) {
     this.#member = member;
+    this.#reports = reports;
   }
 
   /**
@@ -29,65 +45,120 @@ export class Backups {
       const message = `this member is already streaming ${openBackupsMax} snapshots; try again when one has finished`;
       throw new RequestError('too_many_requests', message);
     }
-    const backup = new Backup(this.#member, stamp, format, () => this.#open.delete(backup));
+    const backup = new Backup(this.#member, stamp, format, (isComplete) => {
+      this.#open.delete(backup);
+      if (isComplete) this.#cancellation = undefined;
+    });
     this.#open.add(backup);
     return backup;
   }
+
+  /** Cancels the backups that retain the most, until writes have enough memory again. */
+  step(): void {
+    if (this.#open.size === 0) return;
+    const { quota, machine } = this.#member;
+    if (quota.spareBytes(machine) > 0) return;
+    for (const backup of [...this.#open].sort((a, b) => b.retainedBytes - a.retainedBytes)) {
+      if (backup.retainedBytes > 0 && quota.spareBytes(machine) <= 0) this.#cancel(backup);
+    }
+  }
+
+  #cancel(backup: Backup): void {
+    const { retainedBytes: bytes, stamp } = backup;
+    const message =
+      `the backup of revision ${stamp.revision} was canceled because it kept ` +
+      `${mebibytes(bytes)} MiB of overwritten data in memory that new writes need; ` +
+      'download it faster, retry when there are fewer writes, or give the member more memory';
+    backup.fail(new RequestError('too_many_requests', message));
+    this.#cancellation = { message, ticksLeft: reportMs / this.#member.options.tickMs };
+    this.#reports.backupCanceled(message, { revision: stamp.revision, bytes });
+  }
+
+  tick(): void {
+    if (this.#cancellation !== undefined && --this.#cancellation.ticksLeft <= 0)
+      this.#cancellation = undefined;
+  }
+
+  problems(): string[] {
+    return this.#cancellation === undefined ? [] : [this.#cancellation.message];
+  }
+}
+
+interface Source {
+  readonly store: StoreContent;
+  readonly etcdWriter: EtcdSnapshotWriter | undefined;
+  readonly parts: Iterator<Uint8Array | undefined, void, undefined>;
 }
 
 class Backup implements SnapshotStream {
   readonly stamp: Stamp;
-  readonly #member: Member;
-  readonly #tables: MachineTables;
-  readonly #etcdWriter: EtcdSnapshotWriter | undefined;
-  readonly #parts: Iterator<Uint8Array | undefined, void, undefined>;
-  readonly #closed: () => void;
-  #isClosed = false;
+  totalBytes: number | undefined;
+  readonly #member: BackupContext;
+  readonly #closed: (isComplete: boolean) => void;
+  /** Undefined once closed, so that a stalled reader keeps no data in memory. */
+  #source: Source | undefined;
+  #error: RequestError | undefined;
 
-  constructor(member: Member, stamp: Stamp, format: 'etcd' | undefined, closed: () => void) {
+  constructor(
+    member: BackupContext,
+    stamp: Stamp,
+    format: 'etcd' | undefined,
+    closed: (isComplete: boolean) => void,
+  ) {
     this.#member = member;
     this.stamp = stamp;
     this.#closed = closed;
-    const tables = member.machine.tables();
-    this.#tables = tables;
-    const { options } = member;
-    const position = member.position();
-    if (format === 'etcd')
-      this.#etcdWriter = new EtcdSnapshotWriter({ tables, position, ...options });
-    this.#parts =
-      this.#etcdWriter?.parts() ??
-      partsOf(new MachineImage(tables), new SnapshotEncoder(options, position));
+    this.#source = openSource(member, format);
   }
 
-  get totalBytes(): number | undefined {
-    return this.#etcdWriter?.bytes;
+  get retainedBytes(): number {
+    return this.#source?.store.retainedBytes ?? 0;
   }
 
   async next(): Promise<Uint8Array | undefined> {
     for (;;) {
-      if (!this.#isClosed) await new Promise<void>((resolve) => this.#member.pause(resolve));
-      if (this.#isClosed) return undefined;
-      if (!this.#member.running) {
-        this.close();
-        throw new RequestError('server_stopped');
-      }
-      const part = this.#parts.next();
-      if (part.done) {
-        this.close();
-        return undefined;
-      }
-      if (part.value !== undefined) return part.value;
+      if (this.#source !== undefined)
+        await new Promise<void>((resolve) => this.#member.pause(resolve));
+      if (!this.#member.running) this.fail(new RequestError('server_stopped'));
+      if (this.#error !== undefined) throw this.#error;
+      if (this.#source === undefined) return undefined;
+      const part = this.#source.parts.next();
+      this.totalBytes = this.#source.etcdWriter?.bytes;
+      if (part.done) this.#end(true);
+      else if (part.value !== undefined) return part.value;
     }
   }
 
-  close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#tables.store.release();
-    this.#closed();
-    // Wake the member, so that it frees the memory that this backup pinned.
-    this.#member.wakeUp();
+  /** Makes {@link next} reject, unless the backup is already closed. */
+  fail(error: RequestError): void {
+    if (this.#source !== undefined) this.#error = error;
+    this.close();
   }
+
+  close(): void {
+    this.#end(false);
+  }
+
+  #end(isComplete: boolean): void {
+    if (this.#source === undefined) return;
+    this.#source.store.release();
+    this.#source = undefined;
+    this.#closed(isComplete);
+  }
+}
+
+function openSource(member: BackupContext, format: 'etcd' | undefined): Source {
+  const { options, machine } = member;
+  const position = member.position();
+  if (format === 'etcd') {
+    // The writer lays out the whole file before it writes any of it.
+    const tables = machine.tables('repeatedly');
+    const etcdWriter = new EtcdSnapshotWriter({ tables, position, ...options });
+    return { store: tables.store, etcdWriter, parts: etcdWriter.parts() };
+  }
+  const tables = machine.tables('once');
+  const parts = partsOf(new MachineImage(tables), new SnapshotEncoder(options, position));
+  return { store: tables.store, etcdWriter: undefined, parts };
 }
 
 /** Returns the frames of a snapshot, then padding with zeros. */
