@@ -51,3 +51,13 @@ test('only the secret parts of other values are hidden', () => {
     assert.equal(maskedText(text).text, shown.replaceAll('•', dots));
   }
 });
+
+test("an application's key is masked, but keys that identify data are not", () => {
+  for (const key of ['shop/APP_KEY', 'appKey', 'SECURE_AUTH_KEY', 'jwt-key'])
+    assert.equal(maskedText('12345', key).text, dots, key);
+  for (const key of ['sort_key', 'PARTITION_KEY', 'cacheKey', 'app/key', 'APP_KEY_LENGTH'])
+    assert.equal(maskedText('12345', key).text, '12345', key);
+  assert.equal(maskedText('APP_KEY=abc\nSORT_KEY=id').text, `APP_KEY=${dots}\nSORT_KEY=id`);
+  const laravelKey = `base64:${'A'.repeat(43)}=`;
+  assert.equal(maskedText(laravelKey, 'APP_PREVIOUS_KEYS').text, `base64:${dots}`);
+});

@@ -7,7 +7,7 @@ import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/
 /** Shown in place of every secret, regardless of its length. */
 export const dots = '••••••••';
 
-const secretWord = `(?:pass(?:w(?:or)?d|phrase)|(?<!by|com|sur|over|under|multi)pass|(?<![a-z])pwd?|secret|token|credential|(?:api|access|private|secret|signing|encryption|license|master)[-_. ]?key)s?`;
+const secretWord = `(?:pass(?:w(?:or)?d|phrase)|(?<!by|com|sur|over|under|multi)pass|(?<![a-z])pwd?|secret|token|credential|(?:api|app|application|auth|jwt|hmac|access|private|secret|signing|encryption|license|master)[-_. ]?key)s?`;
 /**
  * Matches keys whose values are secret, such as `token` (but not `token-ttl`) and any key in a
  * `secrets` folder.
@@ -65,6 +65,8 @@ const patterns = [
   new RegExp(String.raw`(<[\w.-]{0,80}${secretWord}>)[^<]+(?=</)`, 'gi'),
   // Tokens with a recognizable prefix.
   /()\b(?:eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]+|(?:gh[pousr]_|github_pat_|glpat-|xox[abprs]-|[sr]k_(?:live|test)_|sk-)[\w-]{16,}|AKIA[A-Z\d]{16})/g,
+  // A Laravel encryption key, which also appears under names such as APP_PREVIOUS_KEYS.
+  /(\bbase64:)[A-Za-z\d+/]{43}=(?![A-Za-z\d+/=])/g,
   /(Bearer )[\w.~+/=-]{12,}/g,
 ];
 
