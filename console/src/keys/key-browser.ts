@@ -136,13 +136,11 @@ export class KeyBrowser {
     const before = this.#address;
     this.#address = address;
     this.#frozen = undefined;
-    if (search !== before.search) {
-      this.#search = new Search(search);
-      this.#listings.delete(undefined);
-    }
+    if (search !== before.search) this.#search = new Search(search);
     if (internal !== before.internal) this.#listings.clear();
     if (folder !== before.folder) for (const one of pathTo(folder)) this.expanded.add(one);
     if (folder !== before.folder || search !== before.search) {
+      this.#listings.delete(undefined);
       this.active = -1;
       this.scrollTop = 0;
     }
@@ -174,7 +172,7 @@ export class KeyBrowser {
     const listing =
       this.#listings.get(folder) ??
       (folder === undefined
-        ? this.#search.find(index, internal, this.#showsSecrets)
+        ? this.#search.find(index, this.#address.folder, internal, this.#showsSecrets)
         : contentOf(index, folder, internal));
     this.#listings.set(folder, listing);
     return listing;

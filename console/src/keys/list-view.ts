@@ -35,7 +35,7 @@ export function listPanel(app: ConsoleState): TemplateResult {
         ${writeButton(mayWrite, 'plus', 'New key', create, 'primary')}
       </div>
       <div class="place">
-        ${search.isEmpty ? html`${breadcrumbs(app)}${schemaTag(app)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(app, folder, mayWrite)}` : html`<h2>Results in ${feed.scope === '' ? 'all folders' : keyText(feed.scope)}</h2>`}
+        ${search.isEmpty ? html`${breadcrumbs(app)}${schemaTag(app)}${mayWrite ? nothing : readOnlyTag()}${folder === undefined ? nothing : folderMenu(app, folder, mayWrite)}` : searchScope(app)}
       </div>
       ${feed.fault === undefined ? nothing : html`<p class="fault">${feed.fault}</p>`}
       ${subfolders(app)}
@@ -67,11 +67,20 @@ function searchField(app: ConsoleState): TemplateResult {
   return html`
     <div class="search" role="search">
       ${icon('search')}
-      <input id="search" type="search" placeholder=${isNarrow() ? 'Search' : 'Search keys and values'} aria-label="Search keys and values"
+      <input id="search" type="search" placeholder=${isNarrow() ? 'Search' : keys.address.folder === '' ? 'Search keys and values' : 'Search this folder'} aria-label="Search keys and values"
         maxlength="1000" autocomplete="off" autocapitalize="off" spellcheck="false" aria-describedby="key-count"
         aria-keyshortcuts="/" .value=${live(keys.address.search)} @input=${typed} @keydown=${onKey}>
       ${keys.address.search === '' ? html`<kbd aria-hidden="true">/</kbd>` : nothing}
     </div>`;
+}
+
+/** Says where the search looks, and offers to widen it. */
+function searchScope({ keys: { address, feed } }: ConsoleState): TemplateResult {
+  // In a very large store, only part of the folder may be loaded.
+  const scope = feed.scope.startsWith(address.folder) ? feed.scope : address.folder;
+  if (scope === '') return html`<h2>Results in all folders</h2>`;
+  const everywhere = fragmentOf({ ...address, folder: emptyBytes, prefix: undefined });
+  return html`<h2>Results in ${keyText(scope)}</h2><a class="button" href=${everywhere}>Search all folders</a>`;
 }
 
 function breadcrumbs({ keys }: ConsoleState): TemplateResult {
@@ -151,7 +160,7 @@ function omissionNotes(app: ConsoleState): TemplateResult {
   const narrower = prefix && fragmentOf({ ...address, folder: folderOf(prefix), prefix });
   return html`
     <p class="gaps">
-      ${app.currentUser.isLimitedIn(search.isEmpty ? address.folder : emptyBytes) ? 'Only the keys you have permission to read are listed.' : nothing}
+      ${app.currentUser.isLimitedIn(address.folder) ? 'Only the keys you have permission to read are listed.' : nothing}
       ${more === 0 ? nothing : `${countText(more)} keys are not loaded. Open a folder or type a key prefix to see them.`}
       ${search.isEmpty || withoutValue === 0 ? nothing : `The search skipped ${countOf(withoutValue, 'value')} because there is too much data to load.`}
       ${feed.isPartial && !search.isEmpty && prefix ? html`<a href=${narrower}>Load the keys that start with ${keyText(prefix)}</a>` : nothing}

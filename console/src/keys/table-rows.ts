@@ -113,12 +113,13 @@ export class Search {
     return this.#words.length === 0;
   }
 
-  /** Returns the matching keys, starting with those whose name alone contains all of the words. */
-  find(index: KeyIndex, withInternal: boolean, withSecrets = false): Listing {
+  /** Returns a folder's matching keys, starting with those whose name contains all of the words. */
+  find(index: KeyIndex, folder: ByteString, withInternal: boolean, withSecrets = false): Listing {
     const byName: Entry[] = [];
     const byValue: Entry[] = [];
     let internal = 0;
     for (const entry of index.entries) {
+      if (!entry.key.startsWith(folder)) continue;
       const field = this.#matchedField(entry);
       if (field === undefined) continue;
       if (field === 'value' && !withSecrets && this.#isOnlyInSecret(entry)) continue;

@@ -67,7 +67,7 @@ function emptyState({
     html`<p><strong>${what}</strong></p><p>${advice}</p>`;
   const content = !search.isEmpty
     ? lines(
-        `No key or value contains “${address.search.trim()}”.`,
+        `No key or value ${address.folder === '' ? '' : 'in this folder '}contains “${address.search.trim()}”.`,
         'Each word can appear anywhere in a key or its value.',
       )
     : !currentUser.mayReadSome(address.folder)

@@ -72,6 +72,20 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await page.getByText('No key or value contains “checkin”.').waitFor();
   });
 
+  test('searches the open folder, and all folders after one click', async (t) => {
+    const [production, staging] = ['scope/production/fraud', 'scope/staging/pay/fraud'];
+    await suite.put({ [production]: 'true', [staging]: 'true', 'scope/staging-2/fraud': 'true' });
+    const page = await suite.open(t, 'keys/scope/staging/');
+    await page.getByRole('searchbox').fill('fraud');
+    await shows(names(page), [staging]);
+    await shows(page.locator('.place h2'), ['Results in scope/staging/']);
+    await page.getByRole('link', { name: 'Search all folders' }).click();
+    await shows(names(page), [production, 'scope/staging-2/fraud', staging]);
+    await shows(page.locator('.tree .current'), [/^All keys/]);
+    await page.goBack();
+    await shows(names(page), [staging]);
+  });
+
   test('has an address for a folder, a key and a search, which a reload and Back keep', async (t) => {
     await suite.put({ 'link/a b?#ü': 'odd', 'link/other': '1' });
     const page = await suite.open(t, 'keys/link/');
