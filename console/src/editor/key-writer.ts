@@ -1,6 +1,7 @@
 import { type Client, ConflictError, compare, type KeyValue, op } from '@lockstep/client';
 import { arrayFromBytes, type ByteString, noLease } from '@lockstep/client/protocol';
-import { bytesOf, failureText, keyText } from '../page/format.ts';
+import { bytesOf, failureText } from '../page/format.ts';
+import { keyText } from '../page/key-text.ts';
 import type { Toast } from '../page/toast.ts';
 
 const booleanPairs = [

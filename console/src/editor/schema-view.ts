@@ -1,8 +1,9 @@
 import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
-import { failureText, keyText } from '../page/format.ts';
+import { failureText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
+import { keyText } from '../page/key-text.ts';
 import { valueBox } from '../values/value-view.ts';
 import type { SchemaScope, Validation } from './schema-check.ts';
 

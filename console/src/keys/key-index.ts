@@ -1,7 +1,8 @@
 import { KeyValue } from '@lockstep/client';
 import { isProgramRecord, reservedStart } from '@lockstep/client/internal';
 import { type ByteString, noLease } from '@lockstep/client/protocol';
-import { bytesOf, keyText } from '../page/format.ts';
+import { bytesOf } from '../page/format.ts';
+import { keyText } from '../page/key-text.ts';
 
 export interface Entry {
   readonly key: ByteString;

@@ -9,7 +9,8 @@ import {
 } from '@lockstep/client/protocol';
 import type { KeyChange } from '../history/key-change.ts';
 import type { CurrentUser } from '../login/current-user.ts';
-import { bytesOf, failureText, keyText } from '../page/format.ts';
+import { bytesOf, failureText } from '../page/format.ts';
+import { keyText } from '../page/key-text.ts';
 import { type Entry, type IndexLimits, KeyIndex } from './key-index.ts';
 import { type KeyRange, keyAfter, rangeOf, selectorOf } from './key-range.ts';
 

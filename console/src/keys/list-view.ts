@@ -8,8 +8,9 @@ import {
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { live } from 'lit-html/directives/live.js';
 import type { ConsoleState } from '../console-state.ts';
-import { countOf, countText, keyText } from '../page/format.ts';
+import { countOf, countText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
+import { keyText } from '../page/key-text.ts';
 import { focus, isNarrow } from '../page/rendering.ts';
 import { folderOf, fragmentOf, keyAddress, pathTo, viewAddress } from '../page/url-fragment.ts';
 import { checkbox, inputValueOf, readOnlyTag, toolButton, writeButton } from '../page/widgets.ts';

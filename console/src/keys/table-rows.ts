@@ -1,7 +1,7 @@
 /** Computes the key table's rows for a folder or a search. */
 import type { KeyValue } from '@lockstep/client';
 import type { ByteString } from '@lockstep/client/protocol';
-import { keyText } from '../page/format.ts';
+import { keyText } from '../page/key-text.ts';
 import { parentOf } from '../page/url-fragment.ts';
 import { maskedText } from '../values/mask-secrets.ts';
 import type { Entry, KeyIndex } from './key-index.ts';

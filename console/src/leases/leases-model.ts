@@ -7,7 +7,8 @@ import {
 } from '@lockstep/client/protocol';
 import { queueOfEntry } from '@lockstep/locks/internal/name';
 import { clientText, type LockState, lockStateOf } from '../locks/lock-state.ts';
-import { bytesOf, failureText, keyText, shortId, textPreview } from '../page/format.ts';
+import { bytesOf, failureText, shortId, textPreview } from '../page/format.ts';
+import { keyText } from '../page/key-text.ts';
 
 /** Maximum number of leases to read. Other leases are only counted. */
 export const leasesShown = 100;

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ByteString, bytesFromArray, bytesFromText } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromText } from '@lockstep/client/protocol';
 import {
   agoText,
   bytesText,
   countOf,
   failureText,
-  keyText,
   preview,
   secondsText,
   valuePreview,
@@ -14,20 +13,11 @@ import {
 
 const bytes = (text: string): ByteString => bytesFromText(text) ?? assert.fail();
 
-test('keyText() returns one line with invisible characters escaped', () => {
-  assert.equal(keyText(bytes('grün/😀')), 'grün/😀');
-  assert.equal(keyText(bytes('a\nb\u202ec')), 'a\\u{a}b\\u{202e}c');
-  assert.equal(keyText(bytesFromArray(Uint8Array.of(0xff, 1))), '0xff01');
-});
-
-test('white space that is seldom meant is shown, and words and emoji keep their joiners', () => {
-  assert.equal(keyText(bytes(' a b /c\u00a0d ')), '␣a b␣/c\\u{a0}d␣');
+test('valuePreview() shows whitespace around a one-line value', () => {
   assert.deepEqual(
     ['db-1 ', 'true\n', 'a\nb\n'].map((text) => valuePreview(text)),
     ['db-1␣', 'true↵', 'a b '],
   );
-  for (const text of ['می\u200cخواهم', '👩\u200d👧']) assert.equal(keyText(bytes(text)), text);
-  assert.equal(keyText(bytes('a\u200db')), 'a\\u{200d}b');
 });
 
 test('preview() does not split characters', () => {

@@ -15,17 +15,6 @@ export function bytesOf(wire: WireBytes): ByteString {
   return bytesFromWire(wire) ?? emptyBytes;
 }
 
-/**
- * Returns the key as a single line of text with invisible characters escaped, or in hexadecimal if
- * it is not valid UTF-8.
- */
-export function keyText(key: ByteString): string {
-  const text = textFromBytes(key);
-  return text === undefined
-    ? `0x${hex(key)}`
-    : escapeInvisible(text).replace(outerSpaces, visualizeSpaces);
-}
-
 export function preview(value: ByteString, charactersMax = 120): string {
   // Keep four bytes per character, more than is usually needed, because truncation may split a
   // UTF-8 sequence.
@@ -56,9 +45,6 @@ export function nameText(name: string): string {
   return escapeInvisible(name);
 }
 
-/** Matches spaces at the start or end of any path segment of a key. */
-const outerSpaces = /(?<=^|\/) +|(?<! ) +(?=\/|$)/g;
-
 function visualizeSpaces(spaces: string): string {
   return spaces.replace(/\r?\n/g, '↵').replace(/\s/g, '␣');
 }
@@ -76,10 +62,14 @@ function decodeTruncated(begin: ByteString): string | undefined {
 const invisibleChars = /(?! |(?<=\P{ASCII})[\u200c\u200d]\P{ASCII})[\p{Cc}\p{Cf}\p{Z}]/gu;
 
 function escapeInvisible(text: string): string {
-  return text.replace(invisibleChars, (one) => `\\u{${one.codePointAt(0)?.toString(16) ?? ''}}`);
+  return text.replace(invisibleChars, escapeCharacters);
 }
 
-function hex(bytes: string): string {
+export function escapeCharacters(text: string): string {
+  return Array.from(text, (one) => `\\u{${one.codePointAt(0)?.toString(16) ?? ''}}`).join('');
+}
+
+export function hex(bytes: string): string {
   return Array.from(bytes, (one) => one.charCodeAt(0).toString(16).padStart(2, '0')).join('');
 }
 

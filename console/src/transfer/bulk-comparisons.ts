@@ -21,7 +21,7 @@ import {
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { copyComparison, revertComparison } from '@lockstep/editing/moves';
 import { DocumentFile } from '@lockstep/editing/read';
-import { keyText } from '../page/format.ts';
+import { keyText } from '../page/key-text.ts';
 
 export type BulkOperation =
   | {

@@ -16,8 +16,9 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { live } from 'lit-html/directives/live.js';
 import type { ConsoleState } from '../console-state.ts';
-import { countOf, countText, failureText, formatTime, keyText } from '../page/format.ts';
+import { countOf, countText, failureText, formatTime } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
+import { decodedKeyText, keyText } from '../page/key-text.ts';
 import { parentOf } from '../page/url-fragment.ts';
 import {
   checkbox,
@@ -101,7 +102,7 @@ function actionLabelOf(job: BulkOperation): string {
 function subjectOf(job: BulkOperation): unknown {
   if (job.kind === 'undo') return 'the last change';
   if (job.kind === 'import') return 'a file';
-  const name = job.from === '' ? 'all keys' : html`<code>${job.from}</code>`;
+  const name = job.from === '' ? 'all keys' : html`<code>${decodedKeyText(job.from)}</code>`;
   return job.kind === 'revert' ? html`a change to ${name}` : name;
 }
 
@@ -252,7 +253,7 @@ function planList(
     ${changes.length === 0 ? html`<p class="empty">There is nothing to write.</p>` : nothing}
     <ul>
       ${shown.map((one) => planItem(one, hiddenKey))}
-      ${retyped.map(({ key, how }) => html`<li><span class="tag warn">change</span><span class="name">${key}</span><p class="quiet">${how}</p></li>`)}
+      ${retyped.map(({ key, how }) => html`<li><span class="tag warn">change</span><span class="name">${decodedKeyText(key)}</span><p class="quiet">${how}</p></li>`)}
     </ul>
     ${rest === 0 ? nothing : html`<p class="empty">and ${countOf(rest, 'more key')}; deletions and changes are listed first</p>`}`;
 }
@@ -304,7 +305,7 @@ function exportContent(app: ConsoleState, exported: Export): TemplateResult {
     .flat()
     .map((problem) => failureText(problem));
   return html`
-    <h2 id="dialog-title">Export ${folder === '' ? 'all keys' : html`<code>${folder}</code>`}</h2>
+    <h2 id="dialog-title">Export ${folder === '' ? 'all keys' : html`<code>${decodedKeyText(folder)}</code>`}</h2>
     <div class="bar">
       ${radioGroup(formatField, formatLabels, format, (one) => set({ format: one }))}
       ${format === 'env' ? checkbox('Write db/host as DB_HOST', upcase, (checked) => set({ upcase: checked })) : nothing}

@@ -1,7 +1,8 @@
 import { type Client, KeyHistory } from '@lockstep/client';
 import { jobOfKey } from '@lockstep/client/internal';
 import { isInternal } from '../keys/key-index.ts';
-import { bytesOf, countOf, keyText } from '../page/format.ts';
+import { bytesOf, countOf } from '../page/format.ts';
+import { decodedKeyText, keyText } from '../page/key-text.ts';
 
 const changesRead = 1_000;
 const pointsMax = 4;
@@ -27,10 +28,9 @@ export async function lastRestorePoints(client: Client, prefix: string): Promise
     const moment = event.kv.writtenAt?.toISOString() ?? String(event.revision);
     byMoment.set(moment, [...(byMoment.get(moment) ?? []), event]);
   }
+  const { length } = decodedKeyText(prefix);
   return [...byMoment.values()].slice(0, pointsMax).map((changes) => {
-    const keys = [
-      ...new Set(changes.map(({ kv }) => keyText(bytesOf(kv.wireKey)).slice(prefix.length))),
-    ];
+    const keys = [...new Set(changes.map(({ kv }) => keyText(bytesOf(kv.wireKey)).slice(length)))];
     const authors = [...new Set(changes.flatMap(({ kv }) => kv.author ?? []))];
     const isTruncated = more && changes.at(-1) === events.at(-1);
     const subject =
