@@ -4,9 +4,10 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import type { ConsoleState } from '../console-state.ts';
 import { countOf } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
+import { keyName } from '../page/key-name.ts';
 import { keyText } from '../page/key-text.ts';
 import { fragmentOf, keyAddress } from '../page/url-fragment.ts';
-import { checkbox, truncateStart, writeInfo } from '../page/widgets.ts';
+import { checkbox, writeInfo } from '../page/widgets.ts';
 import { startUndo } from '../transfer/open-dialogs.ts';
 import type { LoggedEvent, Revision } from './event-log.ts';
 
@@ -92,7 +93,7 @@ function keyChange(
   const target = address.view === 'keys' ? { ...address, key } : keyAddress(key, address.internal);
   const value = (text: string) => (text === '' ? 'empty' : text);
   return html`
-    <a class="name" href=${fragmentOf(target)} ?data-row=${tabIndex !== undefined} tabindex=${tabIndex ?? nothing} title=${keyText(key)}>${truncateStart(nameOf(app, event))}</a>
+    <a class="name" href=${fragmentOf(target)} ?data-row=${tabIndex !== undefined} tabindex=${tabIndex ?? nothing} title=${keyText(key)}>${keyName(key, address.folder)}</a>
     <span class="values">
       ${before === undefined ? nothing : html`<del class="cut">${value(before)}</del>`}
       ${before === undefined || after === undefined ? nothing : html`<span class="quiet" aria-hidden="true">→</span>`}

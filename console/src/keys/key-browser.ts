@@ -1,7 +1,9 @@
 import type { ByteString } from '@lockstep/client/protocol';
+import { isNarrow } from '../page/rendering.ts';
 import { type Address, keyAddress, pathTo, viewAddress } from '../page/url-fragment.ts';
 import type { KeyIndex } from './key-index.ts';
 import type { KeyLoader } from './key-loader.ts';
+import { RowLayout } from './row-layout.ts';
 import {
   contentOf,
   flatContentOf,
@@ -24,6 +26,7 @@ export class KeyBrowser {
   #active: { readonly id: string; at: number } | undefined;
   /** How far the table is scrolled, in pixels. */
   scrollTop = 0;
+  readonly layout = new RowLayout(() => (isNarrow() ? 60 : 40));
   #address = viewAddress('keys');
   #search = new Search('');
   #showsSecrets = false;
@@ -143,6 +146,7 @@ export class KeyBrowser {
       this.#listings.delete(undefined);
       this.active = -1;
       this.scrollTop = 0;
+      this.layout.clear();
     }
     this.feed.need(prefix ?? folder);
   }

@@ -6,41 +6,36 @@ import type { ConsoleState } from '../console-state.ts';
 import { emptyPage } from '../page/empty-states.ts';
 import { bytesOf, countOf, preview, textPreview, valuePreview } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
+import { fullName, keyName } from '../page/key-name.ts';
 import { keyText } from '../page/key-text.ts';
-import { drawNow, focus, isNarrow } from '../page/rendering.ts';
-import { folderOf, fragmentOf, parentOf } from '../page/url-fragment.ts';
-import { readOnlyText, truncateStart, writeInfo } from '../page/widgets.ts';
+import { drawNow, focus } from '../page/rendering.ts';
+import { fragmentOf, parentOf } from '../page/url-fragment.ts';
+import { readOnlyText, writeInfo } from '../page/widgets.ts';
 import { maskedText, maskedValue } from '../values/mask-secrets.ts';
 import { booleanToggle, hasToggle, isAmbiguousString, typeTag } from '../values/value-view.ts';
 import type { Entry } from './key-index.ts';
 import { folderName, isFolder, type Row, type Search } from './table-rows.ts';
+import { followScroll, rowsPerPage, selectRow } from './table-scroll.ts';
 
 /** Number of rows to draw above and below the visible ones. */
 const overscanRows = 3;
 /** Characters of a value to show before the word that a search has found. */
 const contextChars = 12;
 
-/** Returns the height of a table row in pixels. */
-function rowHeight(): number {
-  return isNarrow() ? 60 : 40;
-}
-
 /** Draws only the visible rows, so that long lists stay fast. */
 export function table(app: ConsoleState): TemplateResult {
   const { keys } = app;
   const { rows } = keys.listing;
-  const height = rowHeight();
-  const seen = Math.ceil(innerHeight / height);
+  const { layout } = keys;
+  const seen = Math.ceil(innerHeight / layout.minHeight);
   const begin = Math.max(
     0,
-    Math.min(Math.floor(keys.scrollTop / height), rows.length - seen) - overscanRows,
+    Math.min(layout.indexAt(keys.scrollTop), rows.length - seen) - overscanRows,
   );
   const shown = rows.slice(begin, begin + seen + 2 * overscanRows);
   const isDrawn = keys.active >= begin && keys.active < begin + shown.length;
-  const scrolled = (event: Event) => {
-    keys.scrollTop = (event.currentTarget as HTMLElement).scrollTop;
-    drawNow();
-  };
+  const below = layout.topOf(rows.length) - layout.topOf(begin + shown.length);
+  const scrolled = (event: Event) => followScroll(keys, event.currentTarget as HTMLElement);
   return html`
     <div id="key-rows" class="table ${!keys.search.isEmpty ? 'found' : keys.isFlat ? 'flat' : ''}" role="grid" tabindex="0" aria-label="Keys" aria-rowcount=${rows.length + 1}
       aria-activedescendant=${isDrawn ? `row-${keys.active}` : nothing} data-scroll-top=${keys.scrollTop}
@@ -49,7 +44,7 @@ export function table(app: ConsoleState): TemplateResult {
         <span role="columnheader">Key</span><span role="columnheader">Value</span><span role="columnheader">Last change</span>
       </div>
       <div class="canvas" role="rowgroup"
-        .style=${`--row:${height}px;height:${rows.length * height}px;padding-top:${begin * height}px`}>
+        .style=${`--row:${layout.minHeight}px;padding:${layout.topOf(begin)}px 0 ${below}px`}>
         ${repeat(
           shown,
           (_, at) => begin + at,
@@ -96,11 +91,11 @@ function tableRow(app: ConsoleState, row: Row, at: number): TemplateResult {
     keys.active = at;
   };
   return html`
-    <div id="row-${at}" class="row ${kinds}" role="row" aria-rowindex=${at + 2}
+    <div id="row-${at}" class="row ${kinds}" role="row" aria-rowindex=${at + 2} data-index=${at}
       aria-selected=${!isFolder(row) && open?.key === row.key} @mousedown=${keepFocus} @click=${choose}>
       <span class="name" role="gridcell">
         ${icon(isFolder(row) ? 'folder' : 'key')}
-        <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}>${truncateStart(nameOf(row, keys.search, keys.address.folder))}</a>
+        <a href=${fragmentOf(keys.addressOf(row))} tabindex="-1" title=${keyText(row.key)}>${nameOf(row, keys.search, keys.address.folder)}</a>
         ${mayWrite ? nothing : html`<span class="locked" role="img" aria-label="read-only" title=${readOnlyText}>${icon('lock')}</span>`}
       </span>
       <span class="content" role="gridcell">${isFolder(row) ? countOf(row.count, 'key') : valueCell(app, row)}</span>
@@ -117,23 +112,9 @@ function keepFocus(event: Event): void {
   document.getElementById('key-rows')?.focus({ preventScroll: true });
 }
 
-function nameOf(row: Row, search: Search, shown: ByteString): unknown {
-  if (isFolder(row)) return folderName(row.key);
-  const folder = folderOf(row.key);
-  const last = keyText(row.key.slice(folder.length) as ByteString);
-  if (search.isEmpty && folder === shown) return last || row.name;
-  if (search.isEmpty)
-    return html`<span class="quiet">${keyText(folder.slice(shown.length) as ByteString)}</span>${last}`;
-  const end = row.name.lastIndexOf('/') + 1;
-  let at = 0;
-  return search.split(row.name).map((part, index) => {
-    const inFolder = Math.max(0, end - at);
-    at += part.length;
-    if (index % 2 === 1) return html`<mark>${part}</mark>`;
-    return inFolder === 0
-      ? part
-      : html`<span class="quiet">${part.slice(0, inFolder)}</span>${part.slice(inFolder)}`;
-  });
+function nameOf(row: Row, search: Search, folder: ByteString): TemplateResult {
+  if (isFolder(row)) return fullName([folderName(row.key)]);
+  return search.isEmpty ? keyName(row.key, folder) : fullName(search.split(row.name));
 }
 
 function valueCell({ keys, writer, currentUser, types }: ConsoleState, entry: Entry): unknown {
@@ -178,7 +159,7 @@ function onKey(event: KeyboardEvent, app: ConsoleState): void {
   const row = rows[keys.active];
   const { folder } = keys.address;
   const box = event.currentTarget as HTMLElement;
-  const perPage = Math.max(1, Math.floor(box.clientHeight / rowHeight()) - 2);
+  const perPage = rowsPerPage(keys, box);
   const steps: Readonly<Record<string, number>> = {
     ArrowDown: 1,
     ArrowUp: -1,
@@ -188,7 +169,7 @@ function onKey(event: KeyboardEvent, app: ConsoleState): void {
     End: rows.length,
   };
   const step = steps[event.key];
-  if (step !== undefined) selectRow(app, box, keys.active + step);
+  if (step !== undefined) selectRow(keys, box, keys.active + step);
   else if (event.key === 'Enter' || event.key === 'ArrowRight') {
     if (row !== undefined) openRow(app, row);
   } else if (event.key === ' ') {
@@ -198,19 +179,10 @@ function onKey(event: KeyboardEvent, app: ConsoleState): void {
     app.go(keys.folderAddress(parentOf(folder)));
     drawNow();
     selectRow(
-      app,
+      keys,
       box,
       keys.listing.rows.findIndex(({ key }) => key.startsWith(folder)),
     );
   } else return;
   event.preventDefault();
-}
-
-/** Moves the keyboard selection to a row and scrolls it into view. */
-function selectRow({ keys }: ConsoleState, box: HTMLElement, at: number): void {
-  keys.active = Math.max(0, Math.min(keys.listing.rows.length - 1, at));
-  const top = keys.active * rowHeight();
-  const viewHeight = box.clientHeight - (box.firstElementChild?.clientHeight ?? 0) - rowHeight();
-  keys.scrollTop = Math.min(top, Math.max(keys.scrollTop, top - viewHeight));
-  drawNow();
 }

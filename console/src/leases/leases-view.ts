@@ -8,7 +8,7 @@ import { countOf, countText, shortId } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
 import { focus } from '../page/rendering.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
-import { fault, tableHeader, timeLeft, truncateStart } from '../page/widgets.ts';
+import { fault, tableHeader, timeLeft } from '../page/widgets.ts';
 import { leasesShown, nameOfKey, type ShownLease } from './leases-model.ts';
 
 const keysShown = 8;
@@ -50,7 +50,7 @@ function row(app: ConsoleState, lease: ShownLease, at: number): TemplateResult {
   return html`
     <tbody class="lease" ?data-reveal=${isChosen}>
       <tr>
-        <th scope="row"><a class="name" href=${fragmentOf(viewAddress('leases', id))} title="Lease ${id}">${truncateStart(name)}</a></th>
+        <th scope="row"><a class="name" href=${fragmentOf(viewAddress('leases', id))} title="Lease ${id}"><span class="full-name">${name}</span></a></th>
         <td><p class="keys-of">${keysOf(lease)}${isChosen ? html`<span class="quiet mono">id ${id}</span>` : nothing}</p></td>
         <td>${timeLeft(lease)}</td>
         <td class="end"><button data-row tabindex=${at === 0 ? 0 : -1} aria-label="Revoke ${name}" ?disabled=${!mayWrite} @click=${ask}>Revoke…</button></td>

@@ -91,11 +91,6 @@ export function fault(id: string, text: string | undefined): TemplateResult {
   return html`<div id=${id} role="alert">${text === undefined ? '' : html`<p class="fault">${text}</p>`}</div>`;
 }
 
-/** Cuts the start of a text that does not fit, because keys differ at their end. */
-export function truncateStart(text: unknown): TemplateResult {
-  return html`<span class="with-end"><bdi dir="ltr">${text}</bdi></span>`;
-}
-
 export interface WriteInfo {
   readonly writtenAt: Date | undefined;
   readonly author: string | undefined;

@@ -18,7 +18,8 @@ import { live } from 'lit-html/directives/live.js';
 import type { ConsoleState } from '../console-state.ts';
 import { countOf, countText, failureText, formatTime } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
-import { decodedKeyText, keyText } from '../page/key-text.ts';
+import { fullName, keyName } from '../page/key-name.ts';
+import { decodedKeyText } from '../page/key-text.ts';
 import { parentOf } from '../page/url-fragment.ts';
 import {
   checkbox,
@@ -27,7 +28,6 @@ import {
   inputValueOf,
   radioGroup,
   toolButton,
-  truncateStart,
 } from '../page/widgets.ts';
 import { isSecretName } from '../values/mask-secrets.ts';
 import { differenceBox } from '../values/value-view.ts';
@@ -185,7 +185,7 @@ function timeFields(
     return html`
       <label class="check"><input type="radio" name="moment" .checked=${live(time === before.time && revision === before.revision)}
         @change=${() => transfer.choose(before)}>
-        <span class="cut">Before ${changedAt === undefined ? `revision ${first}` : formatTime(changedAt, now)} <span class="quiet">${what}</span></span></label>`;
+        <span>Before ${changedAt === undefined ? `revision ${first}` : formatTime(changedAt, now)} <span class="quiet">${what}</span></span></label>`;
   };
   return html`
     <fieldset class="moments"><legend class="hidden">Latest changes</legend>${restorePoints.map(option)}</fieldset>
@@ -253,7 +253,7 @@ function planList(
     ${changes.length === 0 ? html`<p class="empty">There is nothing to write.</p>` : nothing}
     <ul>
       ${shown.map((one) => planItem(one, hiddenKey))}
-      ${retyped.map(({ key, how }) => html`<li><span class="tag warn">change</span><span class="name">${decodedKeyText(key)}</span><p class="quiet">${how}</p></li>`)}
+      ${retyped.map(({ key, how }) => html`<li><span class="tag warn">change</span><span class="name">${fullName([decodedKeyText(key)])}</span><p class="quiet">${how}</p></li>`)}
     </ul>
     ${rest === 0 ? nothing : html`<p class="empty">and ${countOf(rest, 'more key')}; deletions and changes are listed first</p>`}`;
 }
@@ -261,11 +261,10 @@ function planList(
 function planItem(difference: Difference, hiddenKey: MaskingKeyOf): TemplateResult {
   const { type, current, target } = difference;
   const key = bytesFromArray(keyIn(difference));
-  const name = keyText(key);
   return html`
     <li>
       <span class="tag ${{ add: 'good', change: 'warn', delete: 'bad' }[type]}">${type}</span>
-      <span class="name" title=${name}>${truncateStart(name)}</span>
+      <span class="name">${keyName(key)}</span>
       ${differenceBox(current && bytesFromArray(current.valueBytes), target && bytesFromArray(target.value), { hiddenKey: hiddenKey(key) })}
     </li>`;
 }

@@ -21,7 +21,7 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
   const fragment = (page: Page) => page.evaluate(() => location.hash);
   const focused = (page: Page) => page.evaluate(() => document.activeElement?.id);
 
-  test("shows a small folder's values, a large one's subfolders, a path to click, and the end of a long key", async (t) => {
+  test("shows a small folder's values, a large one's subfolders, and a path to click", async (t) => {
     const long = `${'very-long-'.repeat(20)}pool`;
     await suite.put({ 'tree/a/x': '1', 'tree/a/y/z': '2', 'tree/b': '3', [`tree/a/${long}`]: '4' });
     const page = await suite.open(t, 'keys');
@@ -36,12 +36,6 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     const tree = page.getByRole('navigation', { name: 'Folders' });
     await tree.getByRole('link', { name: 'a 3' }).click();
     await shows(names(page), [long, 'x', 'y/z']);
-    const [isStartSeen, isEndSeen] = await row(page, long).evaluate((link) => {
-      const { left, right } = link.getBoundingClientRect();
-      const text = link.querySelector('bdi')?.getBoundingClientRect();
-      return [(text?.left ?? 0) >= left, (text?.right ?? Number.NaN) <= right + 1];
-    });
-    assert.deepEqual([isStartSeen, isEndSeen], [false, true]);
     await page
       .getByRole('navigation', { name: 'Path' })
       .getByRole('link', { name: 'tree' })
