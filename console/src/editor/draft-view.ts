@@ -6,6 +6,7 @@ import { focus } from '../page/rendering.ts';
 import { fault, writeInfo } from '../page/widgets.ts';
 import { formLabels } from '../values/value-format.ts';
 import { differenceBox, formatPicker } from '../values/value-view.ts';
+import { lineBreakWarning } from './line-break-warning.ts';
 import { type Draft, type OpenKey, valueIn } from './open-key.ts';
 import { schemaBoxes, validationLine } from './schema-view.ts';
 import { valueField } from './value-field.ts';
@@ -33,6 +34,7 @@ export function draftForm(app: ConsoleState, open: OpenKey, draft: Draft): Templ
   const validation = app.schemaCheck.validate({ key: open.key, text, form });
   const type = open.kv && app.types.of(open.kv);
   const isScalar = type === 'boolean' || type === 'number';
+  const edited = (typed: string): void => open.type(typed);
   const label = `New value, as ${formLabels[form]}`;
   return html`
     <form class="value ${isScalar && !text.includes('\n') ? 'scalar' : ''}" @submit=${save} @keydown=${submitOnCtrlEnter}>
@@ -41,7 +43,8 @@ export function draftForm(app: ConsoleState, open: OpenKey, draft: Draft): Templ
         <h3>New value</h3>
         ${type === 'boolean' && form === 'text' ? nothing : formatPicker('draft-form', draft.form, (chosen) => open.chooseDraft(chosen))}
       </div>
-      ${valueField('draft', { text, isJson: form === 'json', label, edited: (typed) => open.type(typed) })}
+      ${valueField('draft', { text, isJson: form === 'json', label, edited })}
+      <div role="alert">${lineBreakWarning({ id: 'draft', text, form, original: draft.model, edited })}</div>
       <div role="status">${typeChangeWarning(app, open, draft)}</div>
       <div class="actions">
         <button class="primary" type="submit" ?disabled=${open.isBusy || open.hasConflict}

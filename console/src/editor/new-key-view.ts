@@ -5,6 +5,7 @@ import { focus } from '../page/rendering.ts';
 import { fault, inputValueOf } from '../page/widgets.ts';
 import { formatPicker } from '../values/value-view.ts';
 import { submitOnCtrlEnter } from './draft-view.ts';
+import { lineBreakWarning } from './line-break-warning.ts';
 import type { NewKey } from './new-key.ts';
 import { schemaBoxes, validationLine } from './schema-view.ts';
 import { valueField } from './value-field.ts';
@@ -25,6 +26,7 @@ export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
   const { text, form } = made;
   const key = bytesFromText(made.key) ?? emptyBytes;
   const validation = app.schemaCheck.validate({ key, text, form });
+  const edited = (typed: string): void => made.type({ text: typed });
   const refusal = made.valueFault ?? made.fault;
   return html`
     <section class="panel side detail" aria-label="New key">
@@ -40,7 +42,8 @@ export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
           <h3>Value</h3>
           ${formatPicker('new-form', form, (chosenForm) => made.type({ chosenForm }))}
         </div>
-        ${valueField('new-value', { text, isJson: form === 'json', label: 'Value', edited: (typed) => made.type({ text: typed }) })}
+        ${valueField('new-value', { text, isJson: form === 'json', label: 'Value', edited })}
+        <div role="alert">${lineBreakWarning({ id: 'new-value', text, form, original: '', edited })}</div>
         <div class="actions">
           <button class="primary" type="submit" ?disabled=${made.isBusy}>${made.isBusy ? 'Creating…' : 'Create'}</button>
           <button type="button" @click=${cancel}>Cancel</button>

@@ -14,6 +14,16 @@ export function normalizeLineBreaks(text: string): string {
 }
 
 /**
+ * Returns true if an edit adds a line break to a one-line value. Without an original to compare
+ * with, text with several lines of content is taken to be intentional.
+ */
+export function addsLineBreak(typed: string, original: string): boolean {
+  const breaksIn = (text: string): number => text.match(lineBreak)?.length ?? 0;
+  const isOneLine = breaksIn((original || typed).trim()) === 0;
+  return isOneLine && breaksIn(typed) > breaksIn(original);
+}
+
+/**
  * Puts back the line breaks that a text field has replaced. A line of the old text keeps its own,
  * also when it was edited; a new line gets the most frequent one.
  */

@@ -36,6 +36,30 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await shows(page.locator('form:has(#draft)'), []);
   }
 
+  test('warns when Enter adds a line break to a one-line value, and removes it on request', async (t) => {
+    await suite.client.put('enter/host', 'db-1');
+    const page = await suite.open(t, 'keys/enter/host');
+    const warning = page.locator('#line-break');
+    await type(page, 'db-2');
+    await page.keyboard.press('Enter');
+    await button(warning, 'Remove line break').click();
+    await warning.waitFor({ state: 'detached' });
+    await save(page);
+    assert.deepEqual(await suite.values('enter/'), { host: 'db-2' });
+
+    await type(page, 'db-2\ndb-3');
+    await warning.waitFor();
+    await save(page);
+    assert.deepEqual(await suite.values('enter/'), { host: 'db-2\ndb-3' });
+
+    await button(page, 'New key').click();
+    await replaceText(page, 'one', 'new-value');
+    await page.keyboard.press('Enter');
+    await warning.waitFor();
+    await page.keyboard.type('two');
+    await warning.waitFor({ state: 'detached' });
+  });
+
   test('keeps the lease, the long numbers and the layout of JSON, and refuses invalid JSON', async (t) => {
     const { id } = await suite.client.leases.grant({ ttl: 600 });
     await suite.client.put('edit/a', '{"n":12345678901234567890}', { lease: id });
