@@ -25,6 +25,9 @@ export class EventLog {
   #buffered: LoggedEvent[] = [];
   #bufferedCount = 0;
   #loadedRevision = 0;
+  #droppedRevision = 0;
+  /** Like `#droppedRevision`, for the buffer. */
+  #droppedFromBuffer = 0;
   /** What is pausing the log: the Pause button, or the pointer hovering over the list. */
   readonly #pausedBy = new Set<'button' | 'pointer'>();
 
@@ -47,9 +50,9 @@ export class EventLog {
     return groups.map((group) => group.sort((a, b) => (a.key < b.key ? -1 : 1)));
   }
 
-  /** True if the oldest revision may have lost some of its events. */
-  get isFull(): boolean {
-    return this.#events.length >= this.#max;
+  /** The newest revision that has lost events to the size limit, or 0. */
+  get droppedRevision(): number {
+    return this.#droppedRevision;
   }
 
   /** True if the button has paused the log. */
@@ -66,6 +69,11 @@ export class EventLog {
     this.#max += by;
   }
 
+  /** Resets {@link droppedRevision}, once the caller has noted where to read the events again. */
+  clearDropped(): void {
+    this.#droppedRevision = 0;
+  }
+
   add(event: LoggedEvent): void {
     const isShown = this.#pausedBy.size === 0;
     const list = isShown ? this.#events : this.#buffered;
@@ -76,7 +84,9 @@ export class EventLog {
     )
       return;
     if (!isShown && list[0]?.modRevision !== event.modRevision) this.#bufferedCount++;
-    if (list.unshift(event) > this.#max) list.pop();
+    list.unshift(event);
+    if (isShown) this.#trim();
+    else if (list.length > this.#max) this.#droppedFromBuffer = list.pop()?.modRevision ?? 0;
   }
 
   /** Merges in events from the store's history, newest first, skipping duplicates. */
@@ -86,9 +96,10 @@ export class EventLog {
       this.#loadedRevision,
       ...events.map(({ modRevision }) => modRevision),
     );
-    this.#events = [...this.#events, ...events.filter((event) => !known.has(idOf(event)))]
-      .sort((a, b) => b.modRevision - a.modRevision)
-      .slice(0, this.#max);
+    this.#events = [...this.#events, ...events.filter((event) => !known.has(idOf(event)))].sort(
+      (a, b) => b.modRevision - a.modRevision,
+    );
+    this.#trim();
   }
 
   pause(by: 'button' | 'pointer'): void {
@@ -98,9 +109,18 @@ export class EventLog {
   resume(by: 'button' | 'pointer'): void {
     this.#pausedBy.delete(by);
     if (this.#pausedBy.size > 0) return;
-    this.#events = [...this.#buffered, ...this.#events].slice(0, this.#max);
+    // If the buffer overflowed, keeping the earlier events would hide a gap in the list.
+    this.#events = [...this.#buffered, ...(this.#droppedFromBuffer > 0 ? [] : this.#events)];
+    this.#droppedRevision = Math.max(this.#droppedRevision, this.#droppedFromBuffer);
+    this.#trim();
+    this.#droppedFromBuffer = 0;
     this.#buffered = [];
     this.#bufferedCount = 0;
+  }
+
+  #trim(): void {
+    const [newest] = this.#events.splice(this.#max);
+    this.#droppedRevision = Math.max(this.#droppedRevision, newest?.modRevision ?? 0);
   }
 }
 

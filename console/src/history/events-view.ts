@@ -63,9 +63,8 @@ function row(app: ConsoleState, events: Revision, at: number): TemplateResult {
     </li>`;
 }
 
-function keyCount({ recent: { log, isOldestPartial } }: ConsoleState, events: Revision): string {
-  const isOldest = log.events.at(-1)?.modRevision === events[0].modRevision;
-  return `${events.length}${isOldest && isOldestPartial ? ' or more' : ''} keys`;
+function keyCount({ recent }: ConsoleState, events: Revision): string {
+  return `${events.length}${recent.isPartial(events[0].modRevision) ? ' or more' : ''} keys`;
 }
 
 function keyList(app: ConsoleState, events: Revision): TemplateResult {

@@ -8,6 +8,7 @@ import { bytesOf, failureText } from '../page/format.ts';
 import { changedParts } from '../values/line-diff.ts';
 import { maskedValue } from '../values/mask-secrets.ts';
 import { EventLog, type LoggedEvent } from './event-log.ts';
+import { cursorAt } from './history-cursor.ts';
 import { changeKindOf, type KeyChange } from './key-change.ts';
 
 const loggedMax = 100;
@@ -17,6 +18,8 @@ const loggedMax = 100;
  */
 const pageSizes = [30, 100, 300, 600];
 const shownMin = 30;
+/** How many more keys of a large revision "Older changes" loads before it skips the rest. */
+const revisionKeysMax = 500;
 /** Reading stops once the loaded values total this many characters. */
 const charactersMax = 1_000_000;
 /** Timeout for reading the history, which is slow with etcd because it has to send all of it. */
@@ -39,6 +42,9 @@ export class RecentChanges {
   #withInternal = false;
   #isWatched = false;
   #isRead = false;
+  #selectors: readonly Selector[] = [];
+  /** The revisions whose remaining changes were skipped. */
+  readonly #skippedRevisions = new Set<number>();
   /** Where to continue in each range that has older changes. */
   #olderCursors: ReadCursor[] = [];
   #fault: string | undefined;
@@ -59,16 +65,20 @@ export class RecentChanges {
   }
 
   get hasOlder(): boolean {
-    return this.#olderCursors.length > 0;
-  }
-
-  /** True if the oldest revision in the log may have more changes than were loaded. */
-  get isOldestPartial(): boolean {
-    return this.#log.isFull || this.#olderCursors.some((cursor) => !cursor.isBetweenRevisions);
+    return this.#olderCursors.length > 0 || this.#log.droppedRevision > 0;
   }
 
   get fault(): string | undefined {
     return this.#fault;
+  }
+
+  /** Returns true if a revision may have more changes than were loaded. */
+  isPartial(revision: number): boolean {
+    return (
+      revision === this.#log.droppedRevision ||
+      this.#skippedRevisions.has(revision) ||
+      this.#olderCursors.some((one) => !one.isBetweenRevisions && one.before?.revision === revision)
+    );
   }
 
   follow(folder: ByteString, withInternal: boolean): void {
@@ -77,6 +87,7 @@ export class RecentChanges {
     this.#withInternal = withInternal;
     this.#log = new EventLog(loggedMax);
     this.#olderCursors = [];
+    this.#skippedRevisions.clear();
     this.#isRead = false;
     if (this.#isWatched) this.read();
   }
@@ -90,12 +101,20 @@ export class RecentChanges {
     this.#stop.abort();
     this.#stop = new AbortController();
     if (this.#folder === undefined) return;
-    const ranges = this.#user.rangesIn(this.#folder);
-    this.#fill(ranges.map((range) => ({ selector: selectorOf(range) }))).catch(() => {});
+    this.#selectors = this.#user.rangesIn(this.#folder).map(selectorOf);
+    this.#fill(this.#selectors.map((selector) => ({ selector }))).catch(() => {});
   }
 
   readOlder(): void {
-    this.#fill(this.#olderCursors).catch(() => {});
+    const dropped = this.#log.droppedRevision;
+    // New changes may have pushed loaded ones out of the log, which then have to be read again.
+    const cursors = this.#selectors.flatMap((selector): ReadCursor | never[] => {
+      const cursor = this.#olderCursors.find((one) => one.selector === selector);
+      const isBehind = dropped > 0 && dropped >= (cursor?.before?.revision ?? 0);
+      return isBehind ? { selector, before: cursorAt(dropped) } : (cursor ?? []);
+    });
+    this.#log.clearDropped();
+    this.#fill(cursors).catch(() => {});
   }
 
   add(change: KeyChange): void {
@@ -122,6 +141,8 @@ export class RecentChanges {
       this.#olderCursors = rest.filter((cursor) => cursor !== undefined);
     } catch (error) {
       if (signal.aborted) return;
+      // Keep the button, so that the user can try again.
+      this.#olderCursors = cursors.filter(({ before }) => before !== undefined);
       const isTimeout = error instanceof DOMException && error.name === 'TimeoutError';
       this.#fault = isTimeout
         ? 'Timed out loading earlier changes.'
@@ -132,10 +153,10 @@ export class RecentChanges {
   }
 
   /** Loads one range's changes into the log. Returns a cursor if there are older ones. */
-  async #fillFrom(
-    { selector, before }: ReadCursor,
-    signal: AbortSignal,
-  ): Promise<ReadCursor | undefined> {
+  async #fillFrom(start: ReadCursor, signal: AbortSignal): Promise<ReadCursor | undefined> {
+    const cursor = await this.#leaveRevision(start, signal);
+    if (cursor === undefined) return undefined;
+    let { selector, before } = cursor;
     let [shown, characters] = [0, 0];
     for (const limit of pageSizes) {
       const { events, more } = await this.#history.changes(selector, { limit, before, signal });
@@ -152,23 +173,32 @@ export class RecentChanges {
       // Stop once enough is loaded, or if the store has no timestamps. Such a store keeps no
       // separate history, and would resend all of its revisions for each page.
       if (characters > charactersMax || !before?.kv.writtenAt) break;
-      if (shown >= shownMin) return this.#finishRevision(selector, before, signal);
+      if (shown >= shownMin) return this.#finishRevision(selector, before, shownMin, signal);
     }
     return { selector, before };
+  }
+
+  /**
+   * Moves a cursor past the revision it is in, so that a large import doesn't take dozens of clicks
+   * to get past.
+   */
+  async #leaveRevision(cursor: ReadCursor, signal: AbortSignal): Promise<ReadCursor | undefined> {
+    const { selector, before, isBetweenRevisions } = cursor;
+    if (before === undefined || isBetweenRevisions) return cursor;
+    const next = await this.#finishRevision(selector, before, revisionKeysMax, signal);
+    if (next === undefined || next.isBetweenRevisions) return next;
+    this.#skippedRevisions.add(before.revision);
+    return { selector, before: cursorAt(before.revision - 1), isBetweenRevisions: true };
   }
 
   /** Loads the rest of the revision in which a page ended, so that its keys can be counted. */
   async #finishRevision(
     selector: Selector,
     before: WatchEvent,
+    limit: number,
     signal: AbortSignal,
   ): Promise<ReadCursor | undefined> {
-    if (this.#log.isFull) return { selector, before };
-    const { events, more } = await this.#history.changes(selector, {
-      limit: shownMin,
-      before,
-      signal,
-    });
+    const { events, more } = await this.#history.changes(selector, { limit, before, signal });
     signal.throwIfAborted();
     const rest = events.filter(({ revision }) => revision === before.revision);
     this.#log.grow(rest.length);

@@ -1,6 +1,7 @@
-import { type Client, KeyHistory, type KeyValue, WatchEvent } from '@lockstep/client';
+import { type Client, KeyHistory, type KeyValue, type WatchEvent } from '@lockstep/client';
 import { describedFolder } from '@lockstep/client/internal';
 import { type ByteString, schemaKeyStart, textFromBytes } from '@lockstep/client/protocol';
+import { cursorAt } from '../history/history-cursor.ts';
 import { isInternal } from '../keys/key-index.ts';
 import { type KeyRange, keyAfter, selectorOf } from '../keys/key-range.ts';
 import { bytesOf } from '../page/format.ts';
@@ -27,10 +28,7 @@ export async function scopeOfChange(
       keys.add(written);
   };
   for (const range of readable) {
-    const kv = { key: '', value: '', createRevision: 0, modRevision, version: 0 };
-    // A synthetic cursor with an empty key, which no real event has, so that reading back from it
-    // includes the whole revision.
-    let before: WatchEvent | undefined = new WatchEvent({ type: 'delete', kv });
+    let before: WatchEvent | undefined = cursorAt(modRevision);
     while (before?.revision === modRevision) {
       const options = { before, keysOnly: true, limit: 1_000 } as const;
       const { events, more } = await new KeyHistory(client).changes(selectorOf(range), options);

@@ -200,6 +200,20 @@ describe('finding keys in the console', { skip: noBrowser }, () => {
     await button(page, 'Older changes').waitFor({ state: 'detached' });
   });
 
+  test('offers older changes after an import has pushed them out of the list', async (t) => {
+    await suite.client.put('pushed/first', '1');
+    const page = await suite.open(t, 'keys/pushed/');
+    const first = page.locator('.log').getByRole('link', { name: 'first' });
+    await first.waitFor();
+    await suite.client.txn({
+      success: Array.from({ length: 120 }, (_, at) => op.put(`pushed/${at}`, '')),
+    });
+    await shows(page.locator('.log strong'), ['100 or more keys']);
+    await button(page, 'Older changes').click();
+    await first.waitFor();
+    await shows(page.locator('.log strong'), ['120 keys']);
+  });
+
   test('hides secrets in the table, the search, the history and the differences until they are asked for', async (t) => {
     for (const secret of ['hunter1', 'hunter2']) {
       await suite.put({
