@@ -1,17 +1,16 @@
 import { emptyBytes } from '@lockstep/client/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
-import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
 import { locksShown } from '../locks/locks-model.ts';
 import { statesOf } from '../members/down-members.ts';
 import { useCaseList } from '../page/empty-states.ts';
-import { countOf, countText, formatTime, nameText, secondsText } from '../page/format.ts';
+import { countOf, countText, nameText } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { fragmentOf, type View, viewAddress } from '../page/url-fragment.ts';
 import { writeInfo } from '../page/widgets.ts';
 import { concernsOf } from './collect-concerns.ts';
-import type { Concern } from './concern.ts';
+import { concernRow } from './concern-view.ts';
 
 const concernsShown = 30;
 
@@ -75,23 +74,6 @@ function uncheckedNotes({
       ? `Only the ${locksShown} locks and ${locksShown} jobs with the most clients are checked.`
       : undefined,
   ].filter((text) => text !== undefined);
-}
-
-function concernRow(app: ConsoleState, concern: Concern): TemplateResult {
-  const { level, title, address, detail, since, actions } = concern;
-  const { now } = app;
-  return html`
-    <li class="concern ${level}">
-      ${icon(level === 'bad' ? 'alert' : 'clock')}
-      <div>
-        <h3><a class="name" href=${fragmentOf(address)}>${nameText(title)}</a>
-          ${since === undefined ? nothing : html`<span class="quiet" title=${formatTime(since, now)}>${secondsText((now - since) / 1000)}</span>`}</h3>
-        <p>${app.shownText(detail)}</p>
-      </div>
-      <div class="actions">
-        ${actions.length === 0 ? html`<a class="button" href=${fragmentOf(address)}>${concern.link ?? 'Show'}</a>` : actionButtons(app, actions)}
-      </div>
-    </li>`;
 }
 
 function tiles({
