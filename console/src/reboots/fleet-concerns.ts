@@ -18,7 +18,7 @@ import type { Concern } from '../overview/concern.ts';
 import { countOf, failureText } from '../page/format.ts';
 import { viewAddress } from '../page/url-fragment.ts';
 import { fleetActions, groupActions, hostActions, versionActions } from './fleet-actions.ts';
-import type { FleetViewModel } from './fleet-view-model.ts';
+import { type FleetViewModel, severeKinds } from './fleet-view-model.ts';
 
 /** Returns a card for each incident, and one for a paused fleet. */
 export function fleetConcerns(model: FleetViewModel): Concern[] {
@@ -137,15 +137,6 @@ function symptomConcern(symptom: Symptom, { status, hosts }: FleetViewModel): Co
 function withMainProblem(first: HostProblem, { problems = [] }: HostStatus): HostProblem[] {
   return [first, ...problems.filter(({ kind }) => !severeKinds.includes(kind))];
 }
-
-/** The host problems that are shown as errors, and never merged into a summary card. */
-const severeKinds: readonly HostProblem['kind'][] = [
-  'failed',
-  'overdue',
-  'quarantined',
-  'clone',
-  'refused',
-];
 
 export function hostConcern(host: HostStatus, now: number): Concern | undefined {
   const { id, since, overdueIn, problems } = host;

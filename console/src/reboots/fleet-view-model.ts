@@ -4,6 +4,7 @@ import {
   hostsByGroup,
   signsOf,
 } from '@lockstep/reboot-coordinator/internal/description';
+import { firstOf, type HostProblem } from '@lockstep/reboot-coordinator/internal/policy';
 import type {
   BlockKind,
   FleetStatus,
@@ -41,23 +42,44 @@ export interface GroupViewModel {
 
 export interface FleetViewModel {
   readonly status: FleetStatus;
+  /** Groups that are halted or have a failed host come first. */
   readonly groups: readonly GroupViewModel[];
+  /** The hosts with a severe problem, the earliest first, since it may have caused the others. */
+  readonly failures: readonly HostStatus[];
   readonly counts: ReadonlyMap<HostSign, number>;
   /** All hosts, by ID. */
   readonly hosts: ReadonlyMap<string, HostStatus>;
 }
 
+/** The host problems that are shown as errors, and never merged into a summary card. */
+export const severeKinds: readonly HostProblem['kind'][] = [
+  'failed',
+  'overdue',
+  'quarantined',
+  'clone',
+  'refused',
+];
+
 export function viewModelOf(status: FleetStatus): FleetViewModel {
   const counts = new Map<HostSign, number>();
   for (const sign of status.hosts.flatMap(signsOf)) counts.set(sign, (counts.get(sign) ?? 0) + 1);
   const byGroup = hostsByGroup(status);
+  const failures = status.hosts
+    .filter(({ problems }) => firstOf(problems, ...severeKinds))
+    .sort((a, b) => a.since - b.since);
+  const failedGroups = new Set(failures.map(({ group }) => group));
+  const rank = ({ name, isBreakerOpen }: GroupStatus): number =>
+    failedGroups.has(name) ? 0 : isBreakerOpen ? 1 : 2;
   return {
     status,
-    groups: status.groups.map((group) => ({
-      status: group,
-      hosts: byName(byGroup.get(group.name) ?? []),
-      slots: slotsText(group, byGroup.get(group.name) ?? []),
-    })),
+    failures,
+    groups: status.groups
+      .toSorted((a, b) => rank(a) - rank(b))
+      .map((group) => ({
+        status: group,
+        hosts: byName(byGroup.get(group.name) ?? []),
+        slots: slotsText(group, byGroup.get(group.name) ?? []),
+      })),
     counts,
     hosts: new Map(status.hosts.map((host) => [host.id, host])),
   };

@@ -17,11 +17,13 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import type { Action } from '../actions/action.ts';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
+import { concernRow } from '../overview/concern-view.ts';
 import { emptyPage } from '../page/empty-states.ts';
 import { countOf, countText, failureText, formatTime, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { fleetActions, groupActions, operatorModule, versionActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
+import { hostConcern } from './fleet-concerns.ts';
 import { type FleetViewModel, type GroupViewModel, limitOf } from './fleet-view-model.ts';
 import { moveInGrid } from './grid-navigation.ts';
 import { hostDetail, signIcon, withHostLinks } from './host-view.ts';
@@ -34,6 +36,10 @@ operatorModule.load().catch(() => {});
 /** Maximum number of fleet-wide reasons to show; others are only counted. */
 const reasonsShown = 5;
 const hostsInOverview = 20;
+const failuresShown = 3;
+
+/** Failures lead, because a phone shows only the start of the legend. */
+const legendOrder = [...new Set<HostSign>(['failed', 'overdue', 'quarantined', ...hostSigns])];
 
 /** Shows the hosts in a grid, by group, and the details of the selected host. */
 export function fleetPanel(app: ConsoleState, fleet: FleetBoard): TemplateResult {
@@ -104,7 +110,10 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
       block.kind === 'paused' ? fleetActions(status) : [],
     );
   const versionNotice = (block: Block) => {
-    const [{ version }, text] = [block, app.shownText(failureText(withoutCure(block)))];
+    const [{ version }, text] = [
+      block,
+      withHostLinks(app.shownText(failureText(withoutCure(block))), picture),
+    ];
     if (version === undefined) return notice(text, []);
     const isIncident = incidents.some((one) => one.version === version);
     return notice(text, versionActions(version, status), isIncident ? 'notice' : 'quiet');
@@ -139,6 +148,7 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
     );
   };
   return html`
+    ${failureCards(app, picture)}
     ${waitReasons.slice(0, reasonsShown).map(fleetNotice)}
     ${waitReasons.length > reasonsShown ? html`<p class="quiet">${countText(waitReasons.length - reasonsShown)} more reasons</p>` : nothing}
     ${versionBlocks.slice(0, reasonsShown).map(versionNotice)}
@@ -152,6 +162,20 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
     </div>`;
 }
 
+function failureCards(
+  app: ConsoleState,
+  { failures, status }: FleetViewModel,
+): TemplateResult | typeof nothing {
+  if (failures.length === 0) return nothing;
+  const cards = failures
+    .slice(0, failuresShown)
+    .flatMap((host) => hostConcern(host, status.at) ?? []);
+  const rest = failures.length - cards.length;
+  return html`
+    <ul class="concerns" aria-label="Failures">${cards.map((one) => concernRow(app, one))}</ul>
+    ${rest > 0 ? html`<p class="quiet">and ${countOf(rest, 'more host')} in the groups below</p>` : nothing}`;
+}
+
 /** Shows the number of hosts with each state or badge, as buttons that filter the grid. */
 function legend(fleet: FleetBoard, { counts }: FleetViewModel): TemplateResult {
   const button = (sign: HostSign) => html`
@@ -161,7 +185,7 @@ function legend(fleet: FleetBoard, { counts }: FleetViewModel): TemplateResult {
         <span class="number">${countText(counts.get(sign) ?? 0)}</span></button>`;
   return html`
     <div class="legend" role="group" aria-label="Show only">
-      ${hostSigns.filter((sign) => counts.has(sign) || fleet.only === sign).map(button)}
+      ${legendOrder.filter((sign) => counts.has(sign) || fleet.only === sign).map(button)}
     </div>`;
 }
 

@@ -4,7 +4,7 @@ import { type Client, op } from '@lockstep/client';
 import { FleetKeys, type HostRecord } from '@lockstep/reboot-coordinator/policy';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../../support/processes/browser.ts';
-import { ConsoleSuite } from '../support/console-page.ts';
+import { ConsoleSuite, shows } from '../support/console-page.ts';
 
 describe('the fleet in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
@@ -109,6 +109,22 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     assert.equal(await warning.count(), 0);
     await writeHost(hostOf('web-1', { state: 'failed', request: wish, grant }));
     await warning.waitFor();
+  });
+
+  test('puts a failed host and its group first, with a link to the host', async (t) => {
+    await client.put(keys.group('api'), '{"limit":{"count":1}}');
+    await register(hostOf('api-1', { group: 'api' }), hostOf('web-1'));
+    const page = await suite.open(t, 'fleet');
+    const failures = page.getByRole('list', { name: 'Failures' });
+    await shows(page.locator('.group h3'), ['api', 'web']);
+    assert.equal(await failures.count(), 0);
+    const grant = { id: 'grant-7', at: Date.now(), startBy: Date.now() + 300_000 };
+    const failure = { at: Date.now(), reason: 'HTTP 500', version: '6.2' };
+    await writeHost(hostOf('web-1', { state: 'failed', request: wish, grant, failure }));
+    await shows(page.locator('.fleet h3'), [/^Host web-1 has failed on 6.2/, 'web', 'api']);
+    await shows(page.locator('.legend button'), ['failed 1', 'idle 1']);
+    await failures.getByRole('link', { name: 'Show web-1' }).click();
+    await details(page).getByRole('heading', { name: 'web-1' }).waitFor();
   });
 
   test('works with the keyboard alone', async (t) => {
