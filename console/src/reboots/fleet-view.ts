@@ -4,6 +4,7 @@ import {
   hostSigns,
   marksOf,
   orderText,
+  runsBlockedVersion,
   runText,
   signsOf,
   signText,
@@ -218,7 +219,7 @@ function groupSection(
         ${groupTags(status)}
         <div class="actions">${actionButtons(app, groupActions(status))}</div>
       </div>
-      ${progress(hosts)}
+      ${progress(hosts, picture.status)}
       ${groupNotices(status).map((text) => html`<p class="notice">${withHostLinks(app.shownText(failureText(text)), picture)}</p>`)}
       <ul class="cells">${repeat(
         drawn,
@@ -263,7 +264,9 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
   const isTabbed = id === tabbed;
   const isChosen = id === chosen;
   const time = secondsText((now - since) / 1000);
+  const isOnBlocked = runsBlockedVersion(host, picture.status);
   const seen = [
+    isOnBlocked,
     state,
     name,
     version,
@@ -281,12 +284,13 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
     seen,
     () => html`
       <li>
-        <button class="cell ${state} ${isAlive ? '' : 'not-there'}" data-host=${id} tabindex=${isTabbed ? 0 : -1}
+        <button class="cell ${state} ${isAlive ? '' : 'not-there'} ${isOnBlocked ? 'on-blocked' : ''}" data-host=${id} tabindex=${isTabbed ? 0 : -1}
           aria-current=${isChosen} ?data-reveal=${isChosen}>
           ${signIcon(state)}
           <span class="name cut">${name}</span>
           <span class="doing cut">${signText(state)} <span class="since">${time}</span></span>
           <span class="version cut">${version ?? '–'}</span>
+          ${isOnBlocked ? html`<span class="blocked-note">blocked version</span>` : nothing}
           ${hostBadges(host)}
         </button>
       </li>`,

@@ -8,6 +8,7 @@ import {
   isDown,
   marksOf,
   orderText,
+  runsBlockedVersion,
   runText,
   signText,
   unknownNeedText,
@@ -82,6 +83,7 @@ export function hostDetail(
     </p>
     ${marksOf(host).map((mark) => html`<p class="standing ${mark}">${signIcon(mark)}${signText(mark)}</p>`)}
     ${problemSection(app, host, at)}
+    ${runsBlockedVersion(host, picture.status) ? html`<p class="notice">This host runs version ${app.shownText(host.version ?? '')}, which is blocked.</p>` : nothing}
     ${host.whyNot === undefined ? nothing : whyNot(app, host, host.whyNot, picture)}
     <div class="actions">${actionButtons(app, hostActions(host))}</div>
     <dl class="pairs">${facts(app, host)}</dl>

@@ -1,6 +1,7 @@
 /** The progress of a group, and the timeline of its reboots. */
+import { runsBlockedVersion } from '@lockstep/reboot-coordinator/internal/description';
 import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
-import type { HostStatus } from '@lockstep/reboot-coordinator/policy';
+import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { clockText, countOf, countText, formatTime, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
@@ -14,25 +15,32 @@ const rebootsShown = 10;
  */
 const segments = [
   ['done', 'up to date'],
+  ['on-blocked', 'on a blocked version'],
   ['rebooting', 'in progress'],
   ['failed', 'failed or overdue'],
   ['waiting', 'waiting'],
   ['absent', 'down or unknown'],
 ] as const;
 
-function segmentOf({ state, problems }: HostStatus): (typeof segments)[number][0] {
-  if (state === 'idle' || state === 'done')
-    return firstOf(problems, 'left', 'absent', 'red', ...doubtKinds) ? 'absent' : 'done';
+function segmentOf(host: HostStatus, status: FleetStatus): (typeof segments)[number][0] {
+  const { state, problems } = host;
+  if (state === 'idle' || state === 'done') {
+    if (firstOf(problems, 'left', 'absent', 'red', ...doubtKinds)) return 'absent';
+    return runsBlockedVersion(host, status) ? 'on-blocked' : 'done';
+  }
   if (firstOf(problems, 'failed', 'overdue')) return 'failed';
   return state === 'waiting' ? 'waiting' : 'rebooting';
 }
 
-export function progress(hosts: readonly HostStatus[]): TemplateResult | typeof nothing {
+export function progress(
+  hosts: readonly HostStatus[],
+  status: FleetStatus,
+): TemplateResult | typeof nothing {
   const counted = segments
     .map(([sign, text]) => ({
       sign,
       text,
-      count: hosts.filter((host) => segmentOf(host) === sign).length,
+      count: hosts.filter((host) => segmentOf(host, status) === sign).length,
     }))
     .filter(({ count, sign }) => count > 0 || sign === 'done');
   const [done, ...others] = counted;

@@ -127,6 +127,20 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await details(page).getByRole('heading', { name: 'web-1' }).waitFor();
   });
 
+  test('does not count a host on a blocked version as up to date', async (t) => {
+    await register(hostOf('web-1', { state: 'done', version: '6.2' }), hostOf('web-2'));
+    const at = Date.now();
+    const failures = [{ at, reason: 'HTTP 500', version: '6.2', host: 'db-1', group: 'db' }];
+    const block = { by: 'coordinator', at, reason: '1', stop: { at, reason: '1', failures } };
+    await client.put(keys.versionPause('6.2'), JSON.stringify(block));
+    const page = await suite.open(t, 'fleet/web-1');
+    await shows(page.locator('.rollout'), ['1 of 2 up to date · 1 on a blocked version']);
+    await shows(page.locator('.cell'), [/^web-1 .* 6.2 blocked version$/, /^web-2 .* 6.1$/]);
+    await details(page).getByText('This host runs version 6.2, which is blocked.').waitFor();
+    await client.delete(keys.versionPause('6.2'));
+    await shows(page.locator('.cell'), [/^web-1 .* 6.2$/, /^web-2 .* 6.1$/]);
+  });
+
   test('works with the keyboard alone', async (t) => {
     await register(...Array.from({ length: 30 }, (_, at) => hostOf(`web-${at + 1}`)));
     await writeHost(hostOf('db-1', { group: 'db' }));

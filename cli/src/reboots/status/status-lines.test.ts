@@ -64,3 +64,23 @@ test('superseded blocks share one short line', () => {
   const lines = linesOf([], { [keys.versionPause('v2')]: block, [keys.versionPause('v3')]: block });
   assert.deepEqual(lines.slice(1, 3), ['  blocked, but no host is waiting for: v2, v3', '']);
 });
+
+test('a host that runs a blocked version is listed as such, even in a large group', () => {
+  const hosts = Array.from({ length: 12 }, (_, at) => {
+    const [id, version] = [`h${at}`, at === 0 ? 'v2' : 'v1'];
+    return [
+      keys.host(id),
+      { id, group: 'web', via: 'fleetlock', state: 'done', since: now, version },
+    ];
+  });
+  const failures = [{ at: now, reason: 'HTTP 500', version: 'v2', host: 'x', group: 'web' }];
+  const stop = { at: now, reason: '1', failures };
+  const lines = linesOf([], {
+    ...Object.fromEntries(hosts),
+    [keys.versionPause('v2')]: { by: 'coordinator', at: now, reason: '1', stop },
+  });
+  assert.deepEqual(
+    lines.filter((line) => line.startsWith('  done')),
+    ['  done  h0  v2  runs a blocked version'],
+  );
+});

@@ -16,6 +16,7 @@ import {
   reasonText,
   refusalTexts,
   roundedDuration,
+  runsBlockedVersion,
   signText,
   stateText,
   unknownNeedText,
@@ -184,6 +185,7 @@ function groupLines(
   return [
     ...lines,
     ...idleLines(
+      status,
       group,
       hosts.filter((host) => !isShownAbove(host) && !isDown(host)),
       view,
@@ -214,13 +216,18 @@ function refusedLines(
  * `shownMax`.
  */
 function idleLines(
+  status: FleetStatus,
   group: GroupStatus,
   hosts: readonly HostStatus[],
   { shownMax, lead }: Page,
 ): string[] {
-  // The hosts that wouldn't reboot when they need to, which are listed even in a large group.
+  // Hosts that wouldn't reboot when they need to, or that run a blocked version, are listed even in
+  // a large group.
   const held = hosts.filter(
-    ({ paused, problems }) => paused ?? firstOf(problems, 'quarantined', ...doubtKinds),
+    (host) =>
+      host.paused ??
+      firstOf(host.problems, 'quarantined', ...doubtKinds) ??
+      runsBlockedVersion(host, status),
   );
   const isShort = hosts.length <= shownMax;
   const shown = isShort ? hosts : held.slice(0, shownMax);
@@ -230,6 +237,7 @@ function idleLines(
     const marks = marksOf(host).map(signText).join(', ');
     const notes = [
       firstOf(host.problems, 'failed')?.why,
+      runsBlockedVersion(host, status) ? 'runs a blocked version' : undefined,
       marks === '' ? undefined : `${marks}: lockstep reboot resume --host ${hostWord(host)}`,
       isStated ? issue?.why : unknownNeedText(host),
       noChecksText(host),

@@ -43,6 +43,14 @@ export function versionText({ version, request }: HostStatus): string {
   return `${version ?? '?'} -> ${target}`;
 }
 
+/** Returns true if a host runs a version that was blocked because hosts failed on it. */
+export function runsBlockedVersion(
+  host: HostStatus,
+  { stoppedVersions = [] }: FleetStatus,
+): boolean {
+  return stoppedVersions.some(({ version }) => version === host.version);
+}
+
 export function causeText(host: HostStatus): string {
   const { phase, refusedAt } = decodeView(host);
   const { failure, request: stored } = host;

@@ -30,6 +30,7 @@ export {
   reasonText,
   redCheckOf,
   refusalTexts,
+  runsBlockedVersion,
   runText,
   stateText,
   unknownNeedText,
