@@ -28,8 +28,8 @@ import { hostConcern } from './fleet-concerns.ts';
 import { type FleetViewModel, type GroupViewModel, limitOf } from './fleet-view-model.ts';
 import { moveInGrid } from './grid-navigation.ts';
 import { hostDetail, signIcon, withHostLinks } from './host-view.ts';
-import { progress, timeline } from './rollout-view.ts';
-import { asFinished } from './timeline.ts';
+import { progress, shownReboots, timeline } from './rollout-view.ts';
+import { asFinished, type Reboot, type TimeAxis, timeAxisOf } from './timeline.ts';
 
 // Preload, so that actions still work if the member that served the page goes down.
 operatorModule.load().catch(() => {});
@@ -140,6 +140,10 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
     active !== undefined && isShown(active)
       ? active.id
       : groups.find(({ hosts }) => hosts.length > 0)?.hosts[0]?.id;
+  const reboots = status.groups.flatMap(({ name }) =>
+    shownReboots(rebootsOf(name, fleet, picture)),
+  );
+  const axis = timeAxisOf(reboots, status.at);
   const choose = (event: Event) => {
     const cell = event.target instanceof Element ? event.target.closest('[data-host]') : null;
     if (!(cell instanceof HTMLElement)) return;
@@ -158,7 +162,7 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
       ${repeat(
         groups,
         ({ group }) => group.status.name,
-        ({ group, hosts }) => groupSection(group, hosts, { app, fleet, picture, tabbed }),
+        ({ group, hosts }) => groupSection(group, hosts, { app, fleet, picture, tabbed, axis }),
       )}
     </div>`;
 }
@@ -195,6 +199,11 @@ interface GridContext {
   readonly fleet: FleetBoard;
   readonly picture: FleetViewModel;
   readonly tabbed: string | undefined;
+  readonly axis: TimeAxis;
+}
+
+function rebootsOf(group: string, fleet: FleetBoard, { hosts }: FleetViewModel): Reboot[] {
+  return fleet.rolloutOf(group).map((one) => (hosts.get(one.host)?.grant ? one : asFinished(one)));
 }
 
 /**
@@ -206,11 +215,8 @@ function groupSection(
   drawn: readonly HostStatus[],
   shown: GridContext,
 ): TemplateResult {
-  const { app, fleet, picture } = shown;
+  const { app, fleet, picture, axis } = shown;
   const { name } = status;
-  const reboots = fleet
-    .rolloutOf(name)
-    .map((one) => (picture.hosts.get(one.host)?.grant ? one : asFinished(one)));
   return html`
     <section class="group" aria-label="Group ${name}">
       <div class="group-head">
@@ -226,7 +232,7 @@ function groupSection(
         ({ id }) => id,
         (host) => cell(host, shown),
       )}</ul>
-      ${timeline(reboots, picture.status.at)}
+      ${timeline(rebootsOf(name, fleet, picture), axis, picture.status.at)}
     </section>`;
 }
 

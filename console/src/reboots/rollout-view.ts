@@ -5,7 +5,7 @@ import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/polic
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { clockText, countOf, countText, formatTime, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
-import type { Reboot, Step } from './timeline.ts';
+import type { Reboot, Step, TimeAxis } from './timeline.ts';
 
 const rebootsShown = 10;
 
@@ -54,21 +54,31 @@ export function progress(
     </div>`;
 }
 
-export function timeline(all: readonly Reboot[], now: number): TemplateResult | typeof nothing {
-  const reboots = all
+/** Returns the reboots that a group's timeline has room for. */
+export function shownReboots(all: readonly Reboot[]): readonly Reboot[] {
+  return all
     .filter(({ end }, at) => end === undefined || at >= all.length - rebootsShown)
     .slice(-3 * rebootsShown);
-  const from = reboots[0]?.from;
-  if (from === undefined) return nothing;
-  const to = Math.max(from + 1_000, ...reboots.map(({ end }) => end?.at ?? now));
-  const percent = (ms: number): string => `${((100 * ms) / (to - from)).toFixed(2)}%`;
+}
+
+export function timeline(
+  all: readonly Reboot[],
+  { from, to }: TimeAxis,
+  now: number,
+): TemplateResult | typeof nothing {
+  const reboots = shownReboots(all);
+  if (reboots.length === 0) return nothing;
+  const percentAt = (time: number): number =>
+    (100 * (Math.min(to, Math.max(from, time)) - from)) / (to - from);
   const bar = ({ kind, from: start, to: end = now }: Step) =>
-    html`<span class=${kind} title="${kind} for ${secondsText((end - start) / 1000)}"
-      .style=${`left:${percent(start - from)};width:${percent(end - start)}`}></span>`;
+    end < from
+      ? nothing
+      : html`<span class=${kind} title="${kind} for ${secondsText((end - start) / 1000)}"
+      .style=${`left:${percentAt(start).toFixed(2)}%;width:${(percentAt(end) - percentAt(start)).toFixed(2)}%`}></span>`;
   const row = ({ host, name, from: start, steps, end }: Reboot) => html`
     <li>
       <a class="name cut" href=${fragmentOf(viewAddress('fleet', host))} tabindex="-1">${name}</a>
-      <span class="lane" aria-hidden="true">${steps.map(bar)}</span>
+      ${end && end.at < from ? html`<span class="quiet cut">earlier: ${formatTime(start, now)}</span>` : html`<span class="lane" aria-hidden="true">${steps.map(bar)}</span>`}
       <span class="result ${!end ? steps.at(-1)?.kind : end.kind === 'done' || end.kind === 'failed' ? end.kind : 'idle'}">${end ? `${end.kind} after` : `${steps.at(-1)?.kind} for`}
         <span class="quiet">${secondsText((end ? end.at - start : now - (steps.at(-1)?.from ?? start)) / 1000)}</span></span>
     </li>`;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HistoryKind } from '@lockstep/reboot-coordinator/policy';
-import { rolloutsIn } from './timeline.ts';
+import { rolloutsIn, timeAxisOf } from './timeline.ts';
 
 const entry = (minute: number, kind: HistoryKind, host: string) => ({
   kind,
@@ -35,4 +35,20 @@ test('rolloutsIn() has the steps of each reboot since the last long pause', () =
     ['a', 'granted 1', 'rebooting 3', 'done'],
     ['b', 'granted 2', 'failed on', undefined],
   ]);
+});
+
+test("timeAxisOf() spans the fleet's latest rollout, across all groups", () => {
+  const axisAt = (now: number, entries: ReturnType<typeof entry>[]): number[] => {
+    const { from, to } = timeAxisOf([...rolloutsIn(entries).values()].flat(), now * 60_000);
+    return [from / 60_000, to / 60_000];
+  };
+  const db = [entry(0, 'granted', 'db'), entry(10, 'done', 'db')].map((one) => ({
+    ...one,
+    group: 'db',
+  }));
+  const granted = entry(10, 'granted', 'a');
+  assert.deepEqual(axisAt(15, [...db, granted]), [0, 15]);
+  assert.deepEqual(axisAt(900, [...db, granted, entry(20, 'done', 'a')]), [0, 20]);
+  assert.deepEqual(axisAt(900, [...db, granted, entry(20, 'failed', 'a')]), [0, 25]);
+  assert.deepEqual(axisAt(905, [...db, entry(900, 'granted', 'a')]), [900, 905]);
 });

@@ -66,3 +66,28 @@ export function rolloutsIn(
   }
   return rollouts;
 }
+
+export interface TimeAxis {
+  readonly from: number;
+  readonly to: number;
+}
+
+/**
+ * Returns the period that the timelines of all groups share: the fleet's latest rollout. Neither an
+ * earlier rollout nor a host that stays failed for days may squeeze it into a sliver.
+ */
+export function timeAxisOf(reboots: readonly Reboot[], now: number): TimeAxis {
+  let [from, to] = [now, Number.NEGATIVE_INFINITY];
+  for (const reboot of reboots.toSorted((a, b) => a.from - b.from)) {
+    if (reboot.from - to > rolloutGapMs) from = reboot.from;
+    to = Math.max(to, lastProgressOf(reboot, now));
+  }
+  // Leave room for the bar of a host that is stuck.
+  if (reboots.some(({ end }) => end === undefined)) to = Math.min(now, to + (to - from) / 4);
+  return { from, to: Math.max(to, from + 1_000) };
+}
+
+function lastProgressOf({ steps, end }: Reboot, now: number): number {
+  const last = steps.at(-1);
+  return end?.at ?? (last?.kind === 'failed' || last?.kind === 'overdue' ? last.from : now);
+}

@@ -235,6 +235,8 @@ describe('the actions of the console', { skip: noBrowser }, () => {
       '5 of 9 up to date · 2 in progress · 2 waiting',
     ]);
     await shows(group(page, 'db').locator('.timeline li'), ['db-1 failed for 38 min']);
+    const [dbAxis, webAxis] = await page.locator('.timeline .times').allInnerTexts();
+    assert.equal(webAxis, dbAxis ?? assert.fail(), 'the groups share a time axis');
     await details(page).getByRole('link', { name: 'db-1' }).click();
     await shows(details(page), [
       /^db-1 .*failed for 38 min The check "postgres" stayed red.* Reboot reason /,
