@@ -6,15 +6,18 @@ import { icon } from '../page/icons.ts';
 import { fragmentOf } from '../page/url-fragment.ts';
 import type { Concern } from './concern.ts';
 
-export function concernRow(app: ConsoleState, concern: Concern): TemplateResult {
+export function concernRow(
+  app: ConsoleState,
+  concern: Concern,
+  now: number = app.now,
+): TemplateResult {
   const { level, title, address, detail, since, actions } = concern;
-  const { now } = app;
   return html`
     <li class="concern ${level}">
       ${icon(level === 'bad' ? 'alert' : 'clock')}
       <div>
         <h3><a class="name" href=${fragmentOf(address)}>${nameText(title)}</a>
-          ${since === undefined ? nothing : html`<span class="quiet" title=${formatTime(since, now)}>${secondsText((now - since) / 1000)}</span>`}</h3>
+          ${since === undefined ? nothing : html`<span class="quiet" title=${formatTime(since, now)}>${secondsText((now - since) / 1000)} ago</span>`}</h3>
         <p>${app.shownText(detail)}</p>
       </div>
       <div class="actions">

@@ -11,7 +11,7 @@ import type {
   GroupStatus,
   HostStatus,
 } from '@lockstep/reboot-coordinator/policy';
-import { countOf, countText } from '../page/format.ts';
+import { countOf, countText, secondsText } from '../page/format.ts';
 
 /**
  * The SVG icon path for each host state and badge, on a 16 by 16 grid. Colors alone are not
@@ -110,6 +110,17 @@ function slotsText({ taken, slots }: GroupStatus, hosts: readonly HostStatus[]):
       : [],
   );
   return parts.join(', ') + (wider === undefined ? '' : `; waiting because ${wider.message}`);
+}
+
+/**
+ * Says how long a host has been in its state: an age such as "28 s ago" after an event, or a
+ * duration such as "for 28 s" while something continues.
+ */
+export function stateTimeText(state: HostSign, ms: number): string {
+  const time = secondsText(ms / 1000);
+  return state === 'done' || state === 'failed' || state === 'granted'
+    ? `${time} ago`
+    : `for ${time}`;
 }
 
 const limitNames: Partial<Record<BlockKind, string>> = {

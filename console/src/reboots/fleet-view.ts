@@ -25,7 +25,12 @@ import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { fleetActions, groupActions, operatorModule, versionActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import { hostConcern } from './fleet-concerns.ts';
-import { type FleetViewModel, type GroupViewModel, limitOf } from './fleet-view-model.ts';
+import {
+  type FleetViewModel,
+  type GroupViewModel,
+  limitOf,
+  stateTimeText,
+} from './fleet-view-model.ts';
 import { moveInGrid } from './grid-navigation.ts';
 import { hostDetail, signIcon, withHostLinks } from './host-view.ts';
 import { progress, shownReboots, timeline } from './rollout-view.ts';
@@ -85,7 +90,9 @@ function overview({ status: { hosts, at } }: FleetViewModel): TemplateResult {
   const inOrder = busy.toSorted((a, b) => rank(a) - rank(b));
   const doing = (host: HostStatus): string => {
     const [time, limit] = [secondsText((at - host.since) / 1000), limitOf(host)];
-    return limit ? `waiting ${time} for ${limit}` : `${signText(host.state)} for ${time}`;
+    return limit
+      ? `waiting ${time} for ${limit}`
+      : `${signText(host.state)} ${stateTimeText(host.state, at - host.since)}`;
   };
   const line = (host: HostStatus) => html`
     <li class="standing ${host.state}">
@@ -177,7 +184,7 @@ function failureCards(
     .flatMap((host) => hostConcern(host, status.at) ?? []);
   const rest = failures.length - cards.length;
   return html`
-    <ul class="concerns" aria-label="Failures">${cards.map((one) => concernRow(app, one))}</ul>
+    <ul class="concerns" aria-label="Failures">${cards.map((one) => concernRow(app, one, status.at))}</ul>
     ${rest > 0 ? html`<p class="quiet">and ${countOf(rest, 'more host')} in the groups below</p>` : nothing}`;
 }
 
@@ -269,7 +276,7 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
   const name = hostName(host);
   const isTabbed = id === tabbed;
   const isChosen = id === chosen;
-  const time = secondsText((now - since) / 1000);
+  const time = stateTimeText(state, now - since);
   const isOnBlocked = runsBlockedVersion(host, picture.status);
   const seen = [
     isOnBlocked,
@@ -294,7 +301,7 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
           aria-current=${isChosen} ?data-reveal=${isChosen}>
           ${signIcon(state)}
           <span class="name cut">${name}</span>
-          <span class="doing cut">${signText(state)} <span class="since">${time}</span></span>
+          <span class="doing">${signText(state)} <span class="since">${time}</span></span>
           <span class="version cut">${version ?? '–'}</span>
           ${isOnBlocked ? html`<span class="blocked-note">blocked version</span>` : nothing}
           ${hostBadges(host)}

@@ -19,14 +19,14 @@ import type { Block, HistoryEntry, HostStatus } from '@lockstep/reboot-coordinat
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
-import { countText, failureText, formatTime, secondsText } from '../page/format.ts';
+import { countText, failureText, formatTime } from '../page/format.ts';
 import { outline } from '../page/icons.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { toolButton } from '../page/widgets.ts';
 import { hostActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import { hostConcern } from './fleet-concerns.ts';
-import { type FleetViewModel, hostIconPaths } from './fleet-view-model.ts';
+import { type FleetViewModel, hostIconPaths, stateTimeText } from './fleet-view-model.ts';
 
 const entriesShown = 12;
 const holdersShown = 10;
@@ -79,7 +79,7 @@ export function hostDetail(
   return html`
     <div class="title"><h2>${hostName(host)}</h2>${close}</div>
     <p class="standing ${host.state}" title=${formatTime(host.since)}>
-      ${signIcon(host.state)}<strong>${signText(host.state)}</strong> for ${secondsText((at - host.since) / 1000)}
+      ${signIcon(host.state)}<strong>${signText(host.state)}</strong> ${stateTimeText(host.state, at - host.since)}
     </p>
     ${marksOf(host).map((mark) => html`<p class="standing ${mark}">${signIcon(mark)}${signText(mark)}</p>`)}
     ${problemSection(app, host, at)}

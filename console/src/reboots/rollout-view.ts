@@ -5,6 +5,7 @@ import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/polic
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { clockText, countOf, countText, formatTime, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
+import { stateTimeText } from './fleet-view-model.ts';
 import type { Reboot, Step, TimeAxis } from './timeline.ts';
 
 const rebootsShown = 10;
@@ -75,12 +76,22 @@ export function timeline(
       ? nothing
       : html`<span class=${kind} title="${kind} for ${secondsText((end - start) / 1000)}"
       .style=${`left:${percentAt(start).toFixed(2)}%;width:${(percentAt(end) - percentAt(start)).toFixed(2)}%`}></span>`;
-  const row = ({ host, name, from: start, steps, end }: Reboot) => html`
+  const lane = ({ from: start, steps, end }: Reboot): TemplateResult =>
+    end !== undefined && end.at < from
+      ? html`<span class="quiet cut">earlier: ${formatTime(start, now)}</span>`
+      : html`<span class="lane" aria-hidden="true">${steps.map(bar)}</span>`;
+  const outcome = ({ from: start, steps, end }: Reboot): TemplateResult => {
+    const { kind = 'granted', from: since = start } = steps.at(-1) ?? {};
+    if (end === undefined)
+      return html`<span class="result ${kind}">${kind} <span class="quiet">${stateTimeText(kind, now - since)}</span></span>`;
+    const style = end.kind === 'done' || end.kind === 'failed' ? end.kind : 'idle';
+    return html`<span class="result ${style}">${end.kind === 'done' ? 'took' : `${end.kind} after`} <span class="quiet">${secondsText((end.at - start) / 1000)}</span></span>`;
+  };
+  const row = (reboot: Reboot) => html`
     <li>
-      <a class="name cut" href=${fragmentOf(viewAddress('fleet', host))} tabindex="-1">${name}</a>
-      ${end && end.at < from ? html`<span class="quiet cut">earlier: ${formatTime(start, now)}</span>` : html`<span class="lane" aria-hidden="true">${steps.map(bar)}</span>`}
-      <span class="result ${!end ? steps.at(-1)?.kind : end.kind === 'done' || end.kind === 'failed' ? end.kind : 'idle'}">${end ? `${end.kind} after` : `${steps.at(-1)?.kind} for`}
-        <span class="quiet">${secondsText((end ? end.at - start : now - (steps.at(-1)?.from ?? start)) / 1000)}</span></span>
+      <a class="name cut" href=${fragmentOf(viewAddress('fleet', reboot.host))} tabindex="-1">${reboot.name}</a>
+      ${lane(reboot)}
+      ${outcome(reboot)}
     </li>`;
   const timeText = (time: number): string =>
     now - from > 86_400_000

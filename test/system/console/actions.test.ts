@@ -234,12 +234,17 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await shows(group(page, 'web').locator('.rollout'), [
       '5 of 9 up to date · 2 in progress · 2 waiting',
     ]);
-    await shows(group(page, 'db').locator('.timeline li'), ['db-1 failed for 38 min']);
+    await shows(group(page, 'db').locator('.timeline li'), ['db-1 failed 38 min ago']);
+    await shows(page.locator('[data-host=web-1] .doing, [data-host=web-8] .doing'), [
+      'done 22 min ago',
+      'waiting for 55 min',
+    ]);
+    await shows(group(page, 'web').locator('.timeline li').first(), ['web-1 took 8 min']);
     const [dbAxis, webAxis] = await page.locator('.timeline .times').allInnerTexts();
     assert.equal(webAxis, dbAxis ?? assert.fail(), 'the groups share a time axis');
     await details(page).getByRole('link', { name: 'db-1' }).click();
     await shows(details(page), [
-      /^db-1 .*failed for 38 min The check "postgres" stayed red.* Reboot reason /,
+      /^db-1 .*failed 38 min ago The check "postgres" stayed red.* Reboot reason /,
     ]);
   });
 

@@ -66,7 +66,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await cell(page, 'web-1').click();
     await details(page).getByText('grant-7').waitFor();
     await writeHost(hostOf('web-1', { state: 'done', version: '6.2' }));
-    await cell(page, 'web-1 done 0 s 6.2').waitFor();
+    await cell(page, 'web-1 done 0 s ago 6.2').waitFor();
     await details(page).getByText('grant-7').waitFor({ state: 'detached' });
     await client.delete(keys.host('web-1'));
     await cell(page, 'web-1').waitFor({ state: 'detached' });
