@@ -10,6 +10,21 @@ const reportMs = 1_500;
 /** How long a replica holds the lock: long enough for someone to take it away in the console. */
 const invoiceMs = 60_000;
 
+/** Members reject any write to the folder that violates this JSON Schema. */
+const schema = {
+  properties: {
+    banner: { type: 'string' },
+    checkout: {
+      properties: {
+        enabled: { type: 'boolean' },
+        pool: { type: 'integer', minimum: 1, maximum: 100 },
+      },
+      additionalProperties: false,
+    },
+  },
+  additionalProperties: false,
+};
+
 /**
  * The settings to write at startup. Some are overwritten, so that the console has a history to show
  * and undo.
@@ -41,6 +56,8 @@ export class Shop {
    */
   async start(): Promise<void> {
     const [first] = this.#clients as [Client];
+    // This is the key that `lockstep schema set` writes.
+    await first.put(`.lockstep-schema/${folder}`, JSON.stringify(schema));
     for (const [name, value] of changes) await first.put(folder + name, value);
     const settings = await LiveDocument.open(first, folder);
     let shown = settings.value;

@@ -76,7 +76,8 @@ Open the console: http://${endpoints[0]}/#fleet
   Fleet    nine hosts reboot into a new version; try pausing and resuming a group
   Jobs     three replicas share one job, and each run happens once
   Locks    one replica holds the "invoices" lock while two wait
-  Keys     change or undo a setting in shop/ and watch it appear here
+  Keys     change or undo a setting in shop/ and watch it appear here;
+           set checkout/pool to 8o to see the schema reject a typo
 
 In another shell: export LOCKSTEP_ENDPOINTS=${endpoints.join(',')}
 Type k and press Enter to kill the cluster's leader. Press Ctrl-C to stop the demo.

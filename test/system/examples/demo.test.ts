@@ -41,6 +41,10 @@ test('the demo has all uses alive, lets the visitor act, and leaves nothing behi
     witness,
   );
   assert.equal((await new KeyHistory(client).changes('shop/banner')).events.length, 2);
+  await assert.rejects(client.put('shop/checkout/pool', '8o'), /pool must be integer/);
+  await assert.rejects(client.put('shop/checkout/pol', '8'), /did you mean pool/);
+  await client.put('shop/checkout/pool', '80');
+  await said(/The shop now uses .*"pool":80/);
   await said(/Nine hosts are serving/);
 
   demo.stdin.write('k\n');
