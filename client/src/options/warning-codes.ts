@@ -8,11 +8,11 @@ export const warningCodes = {
     cause:
       'A cron expression restricts both the day of the month and the day of the week, and would run on different days in a crontab.',
     remedy:
-      'Use the [expression](cron.md#cron-expressions) that the warning suggests, or write the days as a list.',
+      'Use the [expression](../guide/scheduled-jobs.md#cron-expressions) that the warning suggests, or write the days as a list.',
   },
   LOCKSTEP_CACHE_FILE: {
     cause:
-      "A `LiveDocument`'s [cache file](stale-configuration.md#the-cache-file) is damaged, unwritable, rejected by the schema, or belongs to something else.",
+      "A `LiveDocument`'s [cache file](../guide/watch-config.md#the-cache-file) is damaged, unwritable, rejected by the schema, or belongs to something else.",
     remedy:
       'Make its directory writable, and give each document its own path. The next valid document replaces a damaged or outdated file.',
   },
@@ -25,7 +25,7 @@ export const warningCodes = {
     cause:
       'The store lost its data, or was restored or replaced, and lacks keys that a cache or document had read.',
     remedy:
-      'Import the folder again, or [restore a backup](../operate/backup.md). If the keys are obsolete, [delete the cache file](stale-configuration.md#data-loss-and-new-clusters) and restart the program.',
+      'Import the folder again, or [restore a backup](../operate/backup.md). If the keys are obsolete, [delete the cache file](../guide/watch-config.md#data-loss-and-new-clusters) and restart the program.',
   },
   LOCKSTEP_DEPRECATED_IS_HELD: {
     cause: 'The program read `lock.isHeld`, which is an array and therefore always truthy.',
@@ -39,7 +39,7 @@ export const warningCodes = {
   LOCKSTEP_DUPLICATE_JOB: {
     cause: 'A client started two jobs with the same name, so the second waits for the first.',
     remedy:
-      'Stop the old job before a [hot reload](../guide/bundling.md#hot-reloading), or rename one.',
+      'Stop the old job before a [hot reload](../guide/connect.md#hot-reloading), or rename one.',
   },
   LOCKSTEP_ELECTION_ERROR: {
     cause: "An election's task or campaign failed, and `run` has no `onError` callback.",
@@ -49,7 +49,7 @@ export const warningCodes = {
   LOCKSTEP_FIELDS_DROPPED: {
     cause: '`Space.modify` could not keep stored fields that the codec hides.',
     remedy:
-      'Use a schema that [passes unknown fields through](invalid-values.md#fields-that-a-schema-hides).',
+      'Use a schema that [passes unknown fields through](../guide/schemas.md#fields-that-a-schema-hides).',
   },
   LOCKSTEP_FOLDER_AS_KEY: {
     cause: 'A cache or watch was given a single key that ends in `/`, which looks like a folder.',
@@ -72,11 +72,11 @@ export const warningCodes = {
   },
   LOCKSTEP_INEXACT_NUMBER: {
     cause: 'A document contains a number that JavaScript rounds.',
-    remedy: 'Store it [as a string](import-export.md#how-files-become-keys).',
+    remedy: 'Store it [as a string](../guide/config-files.md#how-files-become-keys).',
   },
   LOCKSTEP_INVALID_DOCUMENT: {
     cause:
-      "A `LiveDocument`'s schema rejects the keys that the warning names. Its `cause` [has the schema's messages](invalid-values.md#why-a-document-was-rejected).",
+      "A `LiveDocument`'s schema rejects the keys that the warning names. Its `cause` [has the schema's messages](../guide/watch-config.md#why-a-document-was-rejected).",
     remedy:
       'Correct those keys, or [undo the change](../guide/history.md#undo-a-change). The guide lists [what a replica uses](../guide/watch-config.md#which-settings-a-replica-uses) until then.',
   },
@@ -112,9 +112,9 @@ export const warningCodes = {
   },
   LOCKSTEP_NO_RENEWAL_THREAD: {
     cause:
-      "The [worker thread](../guide/bundling.md#the-worker-thread) that renews leases couldn't start, so blocking the event loop can cost a task its job and its locks.",
+      "The [worker thread](../guide/connect.md#bundlers) that renews leases couldn't start, so blocking the event loop can cost a task its job and its locks.",
     remedy:
-      "[Exclude Lockstep from your bundle](../guide/bundling.md), or set `keepAlive: 'loop'`.",
+      "[Exclude Lockstep from your bundle](../guide/connect.md#bundlers), or set `keepAlive: 'loop'`.",
   },
   LOCKSTEP_NON_STRING_KEY: {
     cause: 'A `Space` received `undefined`, `null` or an object as a key.',
@@ -132,7 +132,7 @@ export const warningCodes = {
   LOCKSTEP_POSSIBLE_DEADLOCK: {
     cause: 'A caller has been waiting for one lock for a long time while it holds another.',
     remedy:
-      'Check for a [deadlock](../guide/locks.md#deadlock-detection), and acquire locks in the same order everywhere.',
+      'Check for a [deadlock](../guide/lock-timeouts.md#deadlock-detection), and acquire locks in the same order everywhere.',
   },
   LOCKSTEP_RELEASE_FAILED: {
     cause:
@@ -149,7 +149,7 @@ export const warningCodes = {
   },
   LOCKSTEP_STALE: {
     cause:
-      'A cache or document is [not receiving changes](stale-configuration.md#stale-caches-and-documents), because of an outage or because the store denies access.',
+      'A cache or document is [not receiving changes](../guide/watches.md#livecache), because of an outage or because the store denies access.',
     remedy: 'Fix the problem that the warning names. The program catches up automatically.',
   },
   LOCKSTEP_STARTED_OFFLINE: {

@@ -20,7 +20,7 @@ import { noProxies, startHaproxy, startNginx } from '../support/reverse-proxies.
 
 /** Returns the configuration in the page, with the ports of the test. */
 function documented(language: string, member: string, port: number): string {
-  const page = language === 'html' ? 'docs/guide/event-source.md' : 'docs/operate/proxies.md';
+  const page = language === 'html' ? 'docs/guide/browsers.md' : 'docs/operate/proxies.md';
   const blocks = codeBlocks(read(page)).filter((block) => block.language === language);
   assert.equal(blocks.length, 1, `${page} has one block in ${language}`);
   return `${blocks[0]?.code}`

@@ -36,7 +36,7 @@ test('pages with an EventSource and with the client show the current values afte
   const port = await freePortRun(1);
   const proxy = `127.0.0.1:${port}`;
   const file = join(temporaryDirectory(), 'page.html');
-  const [page] = codeBlocks(read('docs/guide/event-source.md')).filter(
+  const [page] = codeBlocks(read('docs/guide/browsers.md')).filter(
     ({ language }) => language === 'html',
   );
   writeFileSync(file, `${page?.code}`.replaceAll('127.0.0.1:2379', proxy));

@@ -176,7 +176,7 @@ test('the thread of jobs', async (t) => {
         });
         return await run(process.execPath, [outfile], options);
       };
-      const page = readFileSync(join(root, 'docs/guide/bundling.md'), 'utf8');
+      const page = readFileSync(join(root, 'docs/guide/connect.md'), 'utf8');
       const banner = /--banner:js="(.+)"/.exec(page)?.[1] ?? assert.fail('the page has no banner');
       assert.deepEqual(await runWith(banner), { stdout: 'locked\n', stderr: '' });
       await assert.rejects(runWith(''), /cannot load the ws package.*add a createRequire banner/);

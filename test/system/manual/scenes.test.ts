@@ -130,7 +130,10 @@ describe('the manual', { concurrency: 2 }, () => {
 
   scene(
     'shows who holds a lock and who leads',
-    ['docs/guide/locks.md: See who holds a lock', 'docs/guide/leader-election.md: Find the leader'],
+    [
+      'docs/guide/lock-timeouts.md: See who holds a lock',
+      'docs/guide/leader-election.md: Find the leader',
+    ],
     async (shell, locks, elections) => {
       await shell.serve();
       for (const [command, inspect] of [
@@ -155,7 +158,7 @@ describe('the manual', { concurrency: 2 }, () => {
   scene(
     'frees a stuck lock, and pauses a job',
     [
-      'docs/guide/locks.md: Release a stuck lock',
+      'docs/guide/lock-timeouts.md: Release a stuck lock',
       'docs/guide/scheduled-jobs.md: Pause or trigger a job',
     ],
     async (shell, locks, jobs) => {
@@ -354,6 +357,7 @@ const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
   [/^docs\/reboots\/(agent|updates)\.md/, 'needs systemd'],
   [/^docs\/reboots\/deploys\.md/, 'the deploy scenarios on container hosts run these'],
   [/^docs\/extras\/kubernetes\.md/, 'needs Kubernetes'],
+  [/watch-config\.md: Data loss/, 'needs jq 1.7'],
   [/policies\.md: Conditions/, 'names servers of the reader'],
   [/migrate\.md: Move (the keys|back)/, 'migration.test.ts types them'],
 ];

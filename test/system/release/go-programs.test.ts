@@ -37,7 +37,7 @@ test('the Go lines of the manual print a change', { skip }, async (t) => {
 
 test('the Go program in the guide waits for a lock held by the CLI', { skip }, async (t) => {
   const shell = await Shell.open(t);
-  await build(shell, codeOf('docs/guide/go.md: Locking from Go', 'go')[0]);
+  await build(shell, codeOf('docs/guide/connect.md: Locking from Go', 'go')[0]);
   await shell.serve();
   const holder = shell.start('lockstep lock nightly');
   await holder.said(/^nightly\//);

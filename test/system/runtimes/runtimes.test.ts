@@ -21,10 +21,7 @@ const expected = {
   holders: 1,
   holdersAtEnd: 0,
 };
-const manual = readFileSync(
-  new URL('../../../docs/reference/runtimes.md', import.meta.url),
-  'utf8',
-);
+const manual = readFileSync(new URL('../../../docs/guide/connect.md', import.meta.url), 'utf8');
 const rows = [
   ...(manual
     .slice(manual.indexOf('## Other runtimes'))

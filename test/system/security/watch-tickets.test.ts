@@ -47,7 +47,7 @@ test('[W-58] the ticket of one member opens the event stream on another member, 
 
 /** Runs the code of the guide in a browser, and returns the first message of its stream. */
 async function messageInPage(t: TestContext, member: string, token: string): Promise<string> {
-  const blocks = codeBlocks(read('docs/guide/event-source.md'));
+  const blocks = codeBlocks(read('docs/guide/browsers.md'));
   const code = blocks.find(({ language }) => language === 'js')?.code;
   const browser = await openBrowser();
   t.after(() => browser.close());
