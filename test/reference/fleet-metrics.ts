@@ -8,7 +8,7 @@ export function fleetMetricsSection(): string[] {
   return [
     '## Fleet metrics',
     [
-      '[`lockstep reboot serve`](../reboots/rolling-reboots.md#webhooks-and-metrics) serves these metrics. To find out when someone has',
+      '[`lockstep reboot serve`](../reboots/notifications.md#metrics) serves these metrics. To find out when someone has',
       'to act, use `lockstep_reboot_incidents`. An [incident](../reboots/notifications.md#incidents) that is limited to one group also has a `group` label.',
     ].join('\n'),
     table(

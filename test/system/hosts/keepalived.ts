@@ -27,7 +27,7 @@ async function configure(host: Guest, servers: readonly Guest[]): Promise<void> 
     .replaceAll(`${outside}:`, `${host.address}:`)
     .replace(/( {2}server .*\n)+/, lines.join(''));
   await host.write('/etc/haproxy/haproxy.cfg', haproxy);
-  const [keepalived] = codeOf('docs/reference/draining.md: keepalived', 'text');
+  const [keepalived] = codeOf('docs/reboots/haproxy.md: keepalived', 'text');
   await host.write('/etc/keepalived/notify', '#!/bin/sh\necho $3 >/run/vrrp\n', '755');
   await host.write(
     '/etc/keepalived/keepalived.conf',

@@ -6,10 +6,10 @@ import { codeOf } from '../manual/blocks.ts';
 import type { Guest } from './guest.ts';
 import { outside } from './network.ts';
 
-const recipe = 'docs/reboots/load-balancers.md: Web servers behind HAProxy';
+const recipe = 'docs/reboots/haproxy.md: Web servers behind HAProxy';
 const recipeForHttp = 'docs/reboots/load-balancers.md: Load balancers with HTTP health checks';
 const recipeForNginx = 'docs/reboots/load-balancers.md: Web servers behind nginx';
-const installation = 'docs/reference/fleet-setup.md: Install the agent manually';
+const installation = 'docs/reboots/agent.md: Install the agent manually';
 
 export const endpoint = `${outside}:2379`;
 

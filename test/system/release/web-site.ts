@@ -16,7 +16,7 @@ import { codeOf } from '../manual/blocks.ts';
 import { FakeHost } from './fake-host.ts';
 
 export const withinMs = 240_000;
-const forHaproxy = 'docs/reboots/load-balancers.md: Web servers behind HAProxy';
+const forHaproxy = 'docs/reboots/haproxy.md: Web servers behind HAProxy';
 const forHttp = 'docs/reboots/load-balancers.md: Load balancers with HTTP health checks';
 
 /** A server that responds with 503 for some seconds after its start, and keeps idle connections. */

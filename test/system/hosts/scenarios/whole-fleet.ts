@@ -49,7 +49,7 @@ async function prepare(fleet: Fleet): Promise<void> {
   await first.run(`lockstep reboot init --notify ${webhook} ${pages}`);
   await useStoreOf(fleet, first);
   const token = await first.run('cat /etc/lockstep/join-token');
-  const [balancerOptions] = codeOf("docs/reboots/load-balancers.md: HAProxy's own hosts", 'text');
+  const [balancerOptions] = codeOf("docs/reboots/haproxy.md: HAProxy's own hosts", 'text');
   for (const [group, hosts, options] of [
     ['web', web, '--serves http://127.0.0.1:8080/health --'],
     ['lb', balancers, `-- ${balancerOptions.trim()}`],
