@@ -46,6 +46,28 @@ test('the list of extras and the page of each extra link to each other', () => {
   }
 });
 
+/**
+ * Installed units, manifests, scripts and examples of released versions name these pages, so they
+ * can't move. An anchor is the part that such a file sends its reader to.
+ */
+const namedByReleases = [
+  'docs/extras/kubernetes.md',
+  'docs/extras/redlock.md',
+  'docs/internals/raft.md',
+  'docs/operate/containers.md',
+  'docs/operate/security.md',
+  'docs/reboots/agent.md#install-the-agent-manually',
+  'docs/reboots/kubernetes.md',
+  'docs/reboots/load-balancers.md#web-servers-behind-nginx',
+  'docs/reference/log-events.md',
+  'docs/reference/protocol.md',
+];
+
+test('the pages that released versions name still exist', () => {
+  const links = namedByReleases.map((target) => `[page](${target})`).join('\n');
+  assert.deepEqual(brokenLinks('README.md', links, project), []);
+});
+
 test('brokenLinks reports links to missing files and headings', () => {
   const faults = (text: string) => brokenLinks('a/b.md', text, planted).length;
   const bad = ['[x](c.md)', '[x](../a/c.md "title")', '[x]: ../b.md', '![x](x.png)'];

@@ -64,7 +64,7 @@ export const warningCodes = {
     cause:
       "The user can't read the type metadata of a parent folder, so a string may be read as a number or a boolean.",
     remedy:
-      'Grant [the permission](../extras/documents.md#permissions-for-subfolders) that the warning names.',
+      'Grant [the permission](../extras/folders.md#permissions-for-subfolders) that the warning names.',
   },
   LOCKSTEP_IGNORED_OPTION: {
     cause: "An option or an environment variable is misspelled, or doesn't apply to the function.",
@@ -102,7 +102,8 @@ export const warningCodes = {
       'Rename or delete one of the conflicting keys, or store the value as UTF-8. `omitted` lists those that were left out.',
   },
   LOCKSTEP_MIRROR_FAILED: {
-    cause: 'A Redis [mirror](../extras/mirror.md) could not copy a change, or has stopped.',
+    cause:
+      'A Redis [mirror](../extras/files.md#mirror-keys-to-redis) could not copy a change, or has stopped.',
     remedy: 'Fix the problem that the warning names. If the mirror has stopped, start it again.',
   },
   LOCKSTEP_MISLEADING_TIME_ZONE: {

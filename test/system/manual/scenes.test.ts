@@ -200,7 +200,7 @@ describe('the manual', { concurrency: 2 }, () => {
 
   scene(
     'lets the user of a subfolder read the types of the document',
-    ['docs/extras/documents.md: Permissions for subfolders'],
+    ['docs/extras/folders.md: Permissions for subfolders'],
     async (shell, permissions) => {
       await shell.serve();
       await shell.run(`echo '{"db": {"pin": "1234"}}' | lockstep import - app/ --format json --yes
