@@ -18,7 +18,8 @@ const delayMs = 2_000;
 
 /**
  * Makes V8 optimize request handling after hundreds of requests instead of thousands, which can
- * take hours on a quiet cluster. Call it once the server is ready.
+ * take hours on a quiet cluster. Call it once the server is ready. A warm-up instead would cost
+ * seconds of CPU time on every start, for a gain of only about 10%.
  */
 export function optimizeEarly(): void {
   const flag = flags[Number.parseInt(process.versions.v8, 10)];

@@ -3,6 +3,7 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /**
  * The young generation consists of two semi-spaces. Under load, Node 24 would grow each to 64 MiB.
+ * This limit saves up to about 100 MiB per busy member, in exchange for more frequent collections.
  */
 const semiSpaceBytesMax = 8 * 2 ** 20;
 /**

@@ -16,6 +16,7 @@ const healthRanks = { silent: 0, corrupt: 1, unhealthy: 2, suspect: 3, healthy: 
 /** A sign of trouble with the connected member, as reported by calls, watches and sessions. */
 export type Symptom = 'corrupt' | 'canceled' | 'timeout';
 
+/** Searches after repeated timeouts back off, so that clients of a slow cluster stay put. */
 const timeoutPauseMsMax = 30_000;
 /**
  * The minimum number of probes in each of the first `thoroughSearches` searches. A short endpoint

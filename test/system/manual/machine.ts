@@ -29,7 +29,7 @@ const programs = [
 /** Scripts in the place of programs that need root or other hosts. */
 const standIns = {
   lockstep: lockstepScript(),
-  apt: `[ "$*" = "install ./lockstep_${JSON.parse(read('package.json')).version}_amd64.deb" ]
+  apt: `case "install ./lockstep_${JSON.parse(read('package.json')).version}_amd64.deb" in $*) ;; *) exit 1 ;; esac
     cp '${root}/packaging/linux/member.yaml' "$HOME/etc/lockstep"`,
   logger: 'cat >> "$HOME/syslog"',
   chown: 'shift; cat "$@" > /dev/null',

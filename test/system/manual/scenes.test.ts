@@ -40,6 +40,7 @@ function eventually(shell: Shell, command: string, pattern: RegExp): Promise<boo
 }
 
 const clusters = 'docs/operate/clusters.md';
+const rebuild = 'docs/operate/recovery.md: Rebuild from a surviving member';
 const threeMembers = `${clusters}: Start three members`;
 
 async function startThree(shell: Shell): Promise<Running[]> {
@@ -93,7 +94,7 @@ describe('the manual', { concurrency: 2 }, () => {
     [
       'docs/guide/scheduled-jobs.md: Run a cron job on one host',
       'docs/operate/backup.md: Schedule backups',
-      `${clusters}: Rebuild from a surviving member`,
+      rebuild,
     ],
     async (shell, jobs, backups, recovery) => {
       const members = await startThree(shell);
@@ -217,8 +218,8 @@ describe('the manual', { concurrency: 2 }, () => {
   scene(
     'starts a member from a file, frees its quota, and sets a new password of root',
     [
-      'docs/operate/configuration.md: Configuration and sizing',
-      'docs/operate/monitoring.md: Memory quota',
+      `${clusters}: Use a configuration file`,
+      'docs/operate/sizing.md: Memory quota',
       `${security}: Reset the root password`,
     ],
     async (shell, configuration, quota, forgotten) => {
@@ -243,7 +244,7 @@ describe('the manual', { concurrency: 2 }, () => {
 
   scene(
     'connects with TLS, and as the user of a certificate',
-    [`${security}: TLS`, 'docs/operate/authentication.md: Client certificates'],
+    [`${security}: TLS`, `${security}: Client certificates`],
     async (shell, tls, identity) => {
       const [, serve] = codeOf(tls, 'sh');
       await shell.run('lockstep certs dev --client worker');
@@ -272,7 +273,7 @@ describe('the manual', { concurrency: 2 }, () => {
 
   scene(
     'signs login tokens with a key',
-    ['docs/operate/authentication.md: Auth tokens and JWT'],
+    [`${security}: Auth tokens and JWT`],
     async (shell, tokens) => {
       await shell.run(
         'openssl genrsa -out jwt.key 2048; openssl rsa -in jwt.key -pubout -out jwt.pub',

@@ -20,7 +20,7 @@ test('one member continues with all its data after a lost quorum, and the old me
   const [one, other] = cluster.others(leader);
   assert.ok(one !== undefined && other !== undefined);
   const [look = '', confirm = ''] = commandsOf(
-    'docs/operate/clusters.md: Rebuild from a surviving member',
+    'docs/operate/recovery.md: Rebuild from a surviving member',
   );
   const place = dirname(one.plan.dataDir);
   const typed = { './a': `./${one.name}` };
