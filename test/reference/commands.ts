@@ -22,7 +22,7 @@ export async function commandsPage(): Promise<string> {
   ]);
   return page(
     '# Commands',
-    `This page is generated from the CLI. It lists every command with its help text, as printed by ${code('lockstep COMMAND --help')}. See also the [exit codes](errors.md#exit-codes).`,
+    `Every command is listed with its help text, as printed by ${code('lockstep COMMAND --help')}. See also the [exit codes](errors.md#exit-codes).`,
     ...index,
     '## Global options',
     textBlock(globalOptionsOf(program)),

@@ -1,8 +1,14 @@
 /** Converts doc comments to Markdown. */
 
+/** The release that added a field matters to maintainers, but the manual describes the present. */
+const addedIn = /\s*Added\s+in\s+\d+\.\d+\.(?=\s|$)/g;
+
 /** Returns a comment's paragraphs. @param link returns the Markdown for a name. */
 export function commentParagraphs(comment: string, link: (name: string) => string): string[] {
-  const body = comment.replace(/^\/\*\*|\*\/$/g, '').replace(/^[ \t]*\* ?/gm, '');
+  const body = comment
+    .replace(/^\/\*\*|\*\/$/g, '')
+    .replace(/^[ \t]*\* ?/gm, '')
+    .replace(addedIn, '');
   const parts = body.split(/(?<=^|\s)(?=@(?:throws|param|returns|deprecated|example)\b)/);
   return parts.flatMap((part) => {
     if (part.startsWith('@example'))

@@ -45,7 +45,7 @@ export function libraryPages(): [string, string][] {
   ]);
   const index = page(
     '# Libraries',
-    `These pages are generated from the same type declarations and doc comments that your editor shows. They omit legacy aliases and [deprecated exports](${deprecatedExportsFile}), both of which still work.`,
+    `These pages come from the same type declarations and doc comments that your editor shows. They omit legacy aliases and [deprecated exports](${deprecatedExportsFile}), both of which still work.`,
     table(['Import from', 'Use it for'], rows),
     `Everything the guides use can also be imported directly from ${code('lockstep')}, along with the errors that a service commonly handles, such as ${code('DeadlineError')} and ${code('ConflictError')}, and the types ${['ClientOptions', 'JobContext', 'Lock', 'Term', 'Transaction'].map(code).join(', ')}.`,
     '[Extras](../extras/README.md) continue to work but receive no new features.',

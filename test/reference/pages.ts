@@ -9,13 +9,15 @@ import { warningsPage } from './warnings.ts';
 
 export const folder = 'docs/reference';
 
+const notice = '*This page is generated from the code by `npm run generate:reference`.*';
+
 /** The pages of the manual that are generated from the code, by file name. */
 export async function referencePages(): Promise<ReadonlyMap<string, string>> {
   const clientErrors = readFileSync(
     new URL('../../client/src/errors/errors.ts', import.meta.url),
     'utf8',
   );
-  return new Map([
+  const pages: [string, string][] = [
     ['commands.md', await commandsPage()],
     ['settings.md', settingsPage()],
     ['metrics.md', metricsPage()],
@@ -24,5 +26,6 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
     ['warnings.md', warningsPage()],
     ['etcd-compatibility.md', documentText()],
     ...libraryPages(),
-  ]);
+  ];
+  return new Map(pages.map(([name, text]) => [name, text.replace('\n\n', `\n\n${notice}\n\n`)]));
 }
