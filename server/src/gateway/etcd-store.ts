@@ -121,8 +121,9 @@ export class EtcdStore implements Pick<Store, 'run'>, EtcdUser {
     this.#calls.note(reply.stamp);
     if (!mayLackLeases(operation)) return reply;
     try {
-      return await completeLeases(operation, reply, reply.stamp.revision, (request) =>
-        this.call(KV.method.range, { ...request, serializable }),
+      const read = { revision: reply.stamp.revision, serializable };
+      return await completeLeases(operation, reply, read, (request) =>
+        this.call(KV.method.txn, request),
       );
     } catch (error) {
       if (!isRead(operation)) {

@@ -12,29 +12,37 @@ const methods = {
 };
 const prefixBytes = 5;
 
-function removeLeases(request, response): void {
+function removeLeases(request, response, proxy): void {
+  if (request.sortTarget === RangeRequest_SortTarget.VALUE)
+    proxy.sortedValuesMax = Math.max(proxy.sortedValuesMax, Number(response.count));
   if (request.keysOnly && request.sortTarget !== RangeRequest_SortTarget.VALUE)
     for (const kv of response.kvs) kv.lease = '0';
   const branch = response.succeeded ? request.success : request.failure;
   for (const [at, result] of (response.responses ?? []).entries())
-    removeLeases(branch[at].request.value, result.response.value);
+    removeLeases(branch[at].request.value, result.response.value, proxy);
 }
 
-function rewritten(method, request: Buffer, response: Buffer): Buffer {
+function rewritten(method, request: Buffer, response: Buffer, proxy): Buffer {
   if (response.length === 0) return response;
   const message = fromBinary(method.output, response.subarray(prefixBytes));
-  removeLeases(fromBinary(method.input, request.subarray(prefixBytes)), message);
+  removeLeases(fromBinary(method.input, request.subarray(prefixBytes)), message, proxy);
   const frame = Buffer.concat([Buffer.alloc(prefixBytes), toBinary(method.output, message)]);
   frame.writeUInt32BE(frame.length - prefixBytes, 1);
   return frame;
 }
 
 /**
- * Returns the proxy's address, and the size of the largest response to a read so far. The proxy
- * awaits `beforeResponse` before it passes on the response to a range or transaction.
+ * Returns the proxy's address, the size of the largest response to a read so far, and the most
+ * values that etcd has had to load for one sorted range. The proxy awaits `beforeResponse` before
+ * it passes on the response to a range or transaction.
  */
 export async function omitLeases(t: TestLike, etcdAddress: string) {
-  const proxy = { address: '', responseBytesMax: 0, beforeResponse: async () => {} };
+  const proxy = {
+    address: '',
+    responseBytesMax: 0,
+    sortedValuesMax: 0,
+    beforeResponse: async () => {},
+  };
   const etcd = connect(`http://${etcdAddress}`).on('error', () => {});
   const server = createServer().on('stream', (stream, headers) => {
     if (headers[':method'] !== 'POST')
@@ -57,7 +65,7 @@ export async function omitLeases(t: TestLike, etcdAddress: string) {
       const body = await buffer(upstream).catch(() => Buffer.alloc(0));
       proxy.responseBytesMax = Math.max(proxy.responseBytesMax, body.length);
       await proxy.beforeResponse();
-      stream.end(rewritten(method, Buffer.concat(sent), body));
+      stream.end(rewritten(method, Buffer.concat(sent), body, proxy));
     });
   });
   server.on('session', (session) => t.after(() => session.destroy()));

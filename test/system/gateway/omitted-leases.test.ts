@@ -61,6 +61,26 @@ test('keys-only reads have their leases, without transferring values', { skip },
   assert.ok(proxy.responseBytesMax < 10_000, `${proxy.responseBytesMax} bytes`);
 });
 
+test('reading the leases makes etcd load only a few values at a time', { skip }, async (t) => {
+  const { proxy, client, session } = await start(t);
+  const keys = Array.from({ length: 1_100 }, (_, n) => `k/${(n * 7) % 1_100}`);
+  const leases = new Map(keys.map((key, n) => [key, n % 3 === 0 ? session.leaseId : undefined]));
+  for (let at = 0; at < keys.length; at += 100) {
+    const puts = keys.slice(at, at + 100).map((key) => op.put(key, '', { lease: leases.get(key) }));
+    await client.txn({ success: puts });
+  }
+  for (const [options, count] of [
+    [{}, 1_100],
+    [{ limit: 200, sortTarget: 'mod', sortOrder: 'descend' }, 200],
+    [{ minModRevision: (await client.get(keys[1_000])).modRevision }, 100],
+  ]) {
+    const { kvs } = await client.range({ prefix: 'k/' }, { keysOnly: true, ...options });
+    assert.equal(kvs.length, count);
+    for (const { key, lease } of kvs) assert.equal(lease === session.leaseId, !!leases.get(key));
+  }
+  assert.equal(proxy.sortedValuesMax, 16);
+});
+
 test('a compaction before the leases are read repeats a read, but not a write', {
   skip,
 }, async (t) => {

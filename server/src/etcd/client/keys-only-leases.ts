@@ -1,70 +1,95 @@
 /**
  * etcd 3.7 answers a keys-only range from its index, which has no leases, unless the range is
  * sorted by value. Sorting by value would change which keys fit in a limit, so the leases come from
- * a second read. Neither read transfers any values.
+ * further reads. These transfer no values, but etcd loads all values of a range to sort it. Each
+ * range therefore covers only a few keys, and one transaction carries many ranges.
  */
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { type ByteString, noLease } from '@lockstep/client/protocol';
 import {
   RangeRequest_SortTarget,
   type RangeRequestSchema,
-  type RangeResponse,
+  type TxnRequestSchema,
+  type TxnResponse,
 } from '../gen/rpc_pb.ts';
 import { arrayOf, bytesOf } from '../messages/scalars.ts';
 
+const keysPerRange = 16;
+/** etcd's default limit is 128. */
+const rangesPerTxn = 64;
+
 interface KeyVersion {
   readonly key: ByteString;
-  readonly createRevision: number;
   readonly modRevision: number;
   readonly lease: string;
 }
 
-export type ReadRange = (
-  request: MessageInitShape<typeof RangeRequestSchema>,
-) => Promise<RangeResponse>;
-
-/**
- * Returns the result of a keys-only range with its leases.
- * @param revision the revision of the read. If the read was part of a transaction that went on to
- * change a key, that key is looked up at the revision before.
- */
-export async function withLeases<Version extends KeyVersion>(
-  kvs: readonly Version[],
-  revision: number,
-  read: ReadRange,
-): Promise<readonly Version[]> {
-  if (kvs.some(({ lease }) => lease !== noLease)) return kvs;
-  const leases = new Map<Version, string>();
-  for (const at of [revision, revision - 1]) {
-    const wanted = kvs.filter((kv) => !leases.has(kv));
-    if (wanted.length === 0) break;
-    const found = (await read({ ...rangeAround(wanted), revision: BigInt(at) })).kvs;
-    const byKey = new Map(found.map((kv) => [bytesOf(kv.key), kv]));
-    for (const kv of wanted) {
-      const same = byKey.get(kv.key);
-      if (Number(same?.modRevision) === kv.modRevision) leases.set(kv, same?.lease ?? noLease);
-    }
-  }
-  return kvs.map((kv) => ({ ...kv, lease: leases.get(kv) ?? noLease }));
+export interface KeysOnlyRead {
+  /**
+   * The revision of the read. If the read was part of a transaction that went on to change a key,
+   * that key is looked up at the revision before.
+   */
+  readonly revision: number;
+  /** False if a filter or a limit may have left out keys in between those of the result. */
+  readonly isContiguous: boolean;
+  readonly serializable: boolean;
 }
 
-/** The revision filters leave out the keys in between if the first read was sorted by revision. */
-function rangeAround(kvs: readonly KeyVersion[]): MessageInitShape<typeof RangeRequestSchema> {
-  const [first, last] = boundsOf(kvs.map(({ key }) => key));
-  const [minMod, maxMod] = boundsOf(kvs.map(({ modRevision }) => modRevision));
-  const [minCreate, maxCreate] = boundsOf(kvs.map(({ createRevision }) => createRevision));
+export type RunTxn = (request: MessageInitShape<typeof TxnRequestSchema>) => Promise<TxnResponse>;
+
+type Range = MessageInitShape<typeof RangeRequestSchema>;
+
+/** Returns the result of a keys-only range with its leases. */
+export async function withLeases<Version extends KeyVersion>(
+  kvs: readonly Version[],
+  { revision, isContiguous, serializable }: KeysOnlyRead,
+  run: RunTxn,
+): Promise<readonly Version[]> {
+  if (kvs.some(({ lease }) => lease !== noLease)) return kvs;
+  const pending = new Map(kvs.map((kv) => [kv.key, kv]));
+  const leases = new Map<ByteString, string>();
+  for (const at of [revision, revision - 1]) {
+    const size = isContiguous && at === revision ? keysPerRange : 1;
+    const ranges = groupsOf([...pending.keys()].sort(), size).map((keys) =>
+      rangeOver(keys, at, serializable),
+    );
+    for (const batch of groupsOf(ranges, rangesPerTxn)) {
+      for (const found of await readAll(batch, run)) {
+        if (pending.get(found.key)?.modRevision !== found.modRevision) continue;
+        pending.delete(found.key);
+        leases.set(found.key, found.lease);
+      }
+    }
+  }
+  return kvs.map((kv) => ({ ...kv, lease: leases.get(kv.key) ?? noLease }));
+}
+
+function rangeOver(keys: readonly ByteString[], revision: number, serializable: boolean): Range {
   return {
-    key: arrayOf(first),
-    rangeEnd: arrayOf(`${last}\0` as ByteString),
+    key: arrayOf(keys[0] as ByteString),
+    rangeEnd: arrayOf(`${keys.at(-1)}\0` as ByteString),
+    revision: BigInt(revision),
     keysOnly: true,
     sortTarget: RangeRequest_SortTarget.VALUE,
-    minModRevision: BigInt(minMod),
-    maxModRevision: BigInt(maxMod),
-    minCreateRevision: BigInt(minCreate),
-    maxCreateRevision: BigInt(maxCreate),
+    serializable,
   };
 }
 
-function boundsOf<Value extends string | number>(values: readonly Value[]): [Value, Value] {
-  return [values.reduce((a, b) => (b < a ? b : a)), values.reduce((a, b) => (b > a ? b : a))];
+async function readAll(ranges: readonly Range[], run: RunTxn): Promise<KeyVersion[]> {
+  const { responses } = await run({
+    success: ranges.map((value) => ({ request: { case: 'requestRange', value } })),
+  });
+  return responses
+    .flatMap(({ response }) => (response.case === 'responseRange' ? response.value.kvs : []))
+    .map(({ key, modRevision, lease }) => ({
+      key: bytesOf(key),
+      modRevision: Number(modRevision),
+      lease,
+    }));
+}
+
+function groupsOf<Item>(items: readonly Item[], size: number): Item[][] {
+  return Array.from({ length: Math.ceil(items.length / size) }, (_, at) =>
+    items.slice(at * size, (at + 1) * size),
+  );
 }

@@ -124,17 +124,16 @@ export class RangeCursor {
   }
 
   async #pairsOf({ kvs, header }: RangeResponse): Promise<Pair[]> {
-    const versions = kvs.map(({ key, value, lease, createRevision, modRevision }) => ({
+    const versions = kvs.map(({ key, value, lease, modRevision }) => ({
       key: bytesOf(key),
       value,
       lease,
-      createRevision: Number(createRevision),
       modRevision: Number(modRevision),
     }));
+    const revision = this.#revision || Number(header?.revision);
+    const read = { revision, isContiguous: true, serializable: false };
     const complete = this.#keysOnly
-      ? await withLeases(versions, this.#revision || Number(header?.revision), (request) =>
-          this.#side.call(KV.method.range, request),
-        )
+      ? await withLeases(versions, read, (request) => this.#side.call(KV.method.txn, request))
       : versions;
     return complete.map(({ key, value, lease, modRevision }) => ({
       key,
