@@ -2,7 +2,7 @@ import { defineCommand, exitCodes, pluralize, warn } from '../framework/index.ts
 import { bumpOption, parseRevisionBump } from '../snapshots/restore.ts';
 
 const comparisonAdvice =
-  'Run this command on every member that still has its data, and recover the most advanced one: the one with the highest term and, among those, the highest index.';
+  'Run this command on every member that still has its data, and recover the most advanced one: the one with the highest term and, among those, the highest index. Compare them before you recover any, because a recovered member belongs to a new cluster, and its position can no longer be compared with theirs.';
 
 export const recover = defineCommand({
   usage: 'recover',
@@ -11,7 +11,9 @@ export const recover = defineCommand({
     'Turns the data directory of a stopped member into a new single-member cluster. Use this ' +
     'only if a majority of members are permanently lost, because any writes this member never ' +
     'received are lost too. Without --yes, it only prints how advanced the member is. If several ' +
-    'members still have their data, compare them that way and recover the most advanced one.',
+    'members still have their data, compare them that way first, and recover the most advanced ' +
+    "one. Positions in different clusters can't be compared, so a recovered member may look more " +
+    'advanced than one that has more writes.',
   options: {
     '--data-dir <directory>': {
       help: "the member's data directory; the old files are preserved inside it",
@@ -21,7 +23,9 @@ export const recover = defineCommand({
     ...bumpOption,
   },
   examples: `
-# stop the members first
+# stop the members, then compare them with a dry run on each (exits with 1)
+lockstep member recover --data-dir ./member-data
+# on the most advanced member only
 lockstep member recover --data-dir ./member-data --yes`,
   async run({ io }, { dataDir, yes: confirmed = false, bumpRevision }) {
     const revisionBump = parseRevisionBump(bumpRevision);

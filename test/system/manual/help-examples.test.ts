@@ -196,9 +196,13 @@ describe('the examples of the help texts', () => {
     // The first examples that a user sees rely on the confirmation prompt, which needs a terminal.
     if (command === '' && /^(import|revert)$/.test(args[0])) args.push('--yes');
     const env = { LOCKSTEP_ENDPOINTS: endpoints.join(',') };
-    const { exitCode, stderr } = await lockstep(args, { env });
+    const { exitCode, stdout, stderr } = await lockstep(args, { env });
     // No example starts the learner that `member promote` names.
     if (command === 'member promote') return assert.match(stderr, /unknown member "d"/);
+    if (command === 'member recover' && !line.includes('--yes')) {
+      assert.match(String(stdout), /Its log ends at term \d+, index \d+/);
+      return assert.deepEqual([exitCode, stderr], [1, '']);
+    }
     // No example starts a second agent for the same host.
     if (command === 'reboot confirm') return assert.match(stderr, /no other machine claims to be/);
     // The cluster is younger than the time of this example.
