@@ -117,7 +117,8 @@ export function memberOptions(
       checkQuorum: true,
       inflightMessagesMax: 256,
       inflightBytesMax: 16 * mebibyte,
-      messageBytesMax: mebibyte,
+      // Small enough to cross a slow link within an election timeout.
+      messageBytesMax: mebibyte / 8,
       commitBytesMax: mebibyte / 2,
       uncommittedBytesMax: config.uncommittedBytesMax,
     },

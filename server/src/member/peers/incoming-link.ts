@@ -39,6 +39,11 @@ export interface IncomingLinkEvents {
  * link is dead or it was rejected and left open.
  */
 const silentTicksMax = 40;
+/**
+ * On a slow link, a ping waits behind other data until the dialer gives up on the link. While that
+ * data keeps arriving, a pong is therefore sent unasked after this time.
+ */
+const pongTicksMax = 20;
 
 /**
  * A link dialed by another member, which sends its messages on it. This member only sends replies.
@@ -49,6 +54,7 @@ export class IncomingLink {
   #other: HandshakeInfo | undefined;
   #traffic: PeerTraffic | undefined;
   #silentTicks = 0;
+  #ticksSincePong = 0;
   #refused = false;
 
   constructor(link: PeerLink, events: IncomingLinkEvents) {
@@ -88,6 +94,7 @@ export class IncomingLink {
   }
 
   tick(): void {
+    this.#ticksSincePong++;
     if (++this.#silentTicks > silentTicksMax) this.close();
   }
 
@@ -99,6 +106,7 @@ export class IncomingLink {
       const frame = decodeFrame(bytes);
       if (this.#other !== undefined) {
         if (frame.type === 'ping') return this.#pinged(frame);
+        if (this.#ticksSincePong >= pongTicksMax) this.pong();
         return this.#events.received(this, frame);
       }
       if (frame.type === 'hello') return this.#hello(frame);
@@ -120,6 +128,7 @@ export class IncomingLink {
 
   pong(): void {
     if (this.#other === undefined) return;
+    this.#ticksSincePong = 0;
     this.answer({
       type: 'pong',
       unhealthy: this.#events.unhealthy(),

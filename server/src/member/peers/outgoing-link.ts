@@ -17,7 +17,11 @@ import { PeerTraffic } from './traffic-counters.ts';
  * necessary.
  */
 const queuedBytesMax = 32 * 1024 * 1024;
-const frameBytesMax = 2 * 1024 * 1024;
+/**
+ * A frame ends with the message that reaches this size. The peer sees none of a frame until all of
+ * it has arrived, which on a slow link must take less than an election timeout.
+ */
+const frameBytesMax = 64 * 1024;
 const redialTicksMax = 10;
 const pingTicks = 10;
 /**
