@@ -438,6 +438,8 @@ export interface StoreStatus {
   readonly unhealthy: UnhealthyReason | undefined;
   /** True if the member is unhealthy in a way that could make its watches fall behind unnoticed. */
   readonly mayMissChanges?: boolean | undefined;
+  /** True if the member has spent seconds receiving a snapshot, or the log that it missed while stopped. */
+  readonly isRecovering?: boolean | undefined;
   readonly revision: number;
   readonly term: number;
   readonly lastIndex: number;

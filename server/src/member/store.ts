@@ -414,6 +414,7 @@ export class MemberStore implements Store {
       isCorrupt: this.#member.isCorrupt,
       unhealthy: this.#member.health.reason,
       mayMissChanges: this.#member.health.mayMissChanges,
+      isRecovering: this.#member.health.isRecovering,
       revision: store.revision,
       term: raft.term,
       lastIndex: raft.lastIndex,

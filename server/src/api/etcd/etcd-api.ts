@@ -10,6 +10,7 @@ import type { CallCounts } from './grpc/call-counts.ts';
 import { messageBytesFor } from './grpc/codec.ts';
 import type { GrpcCallSetup } from './grpc/grpc-call.ts';
 import { GrpcServer } from './grpc/grpc-server.ts';
+import { HeldConnections } from './grpc/held-connections.ts';
 import type { Call, Method } from './grpc/method-handlers.ts';
 
 export interface EtcdApiOptions {
@@ -41,8 +42,13 @@ const unfinishedBytesMax = 64 * 1024 * 1024;
 /** Serves etcd's gRPC API on the client port. */
 export class EtcdApi {
   readonly #server: GrpcServer;
+  readonly #service: Service;
+  /** The timeouts of a held connection restart, since the member caused the delay. */
+  readonly #held = new HeldConnections((socket) => this.#server.accept(socket, performance.now()));
+  #isTurningAway = false;
 
   constructor(options: EtcdApiOptions) {
+    this.#service = options.service;
     const { service, commonNameOf, methods, counts, unsent, unfinished, other } = options;
     const { silenceMs, firstRequestMs, requestMs } = options;
     const failure = (thrown: unknown): GrpcError =>
@@ -79,21 +85,36 @@ export class EtcdApi {
   }
 
   accept(socket: Socket, begunAt: number): void {
-    this.#server.accept(socket, begunAt);
+    if (this.#isTurningAway) this.#held.hold(socket);
+    else this.#server.accept(socket, begunAt);
   }
 
   sweep(stallMs: number): void {
     this.#server.sweep(stallMs);
+    this.#turnAway(this.#service.status().isRecovering === true);
+  }
+
+  /**
+   * etcd's clients ignore a member's health: they spread their calls over all open connections, and
+   * don't retry a write that has reached a member. Only the lack of a connection keeps them away.
+   */
+  #turnAway(isRecovering: boolean): void {
+    if (isRecovering === this.#isTurningAway) return;
+    this.#isTurningAway = isRecovering;
+    if (isRecovering) this.#server.drain(grpcErrorOf(new RequestError('no_leader')));
+    else this.#held.releaseAll();
   }
 
   /** Ends all calls with `server stopped`. Resolves when the connections are closed. */
   async stop(): Promise<void> {
+    this.#held.destroyAll();
     const stopped = this.#server.stop();
     this.#server.endCalls(grpcErrorOf(new RequestError('server_stopped')));
     await stopped;
   }
 
   terminate(): void {
+    this.#held.destroyAll();
     this.#server.terminate();
   }
 }

@@ -90,6 +90,11 @@ export class Health {
     return this.#member.isAwaitingData || !isLeaderStuck;
   }
 
+  /** See {@link ReadProbe.isRecovering}. */
+  get isRecovering(): boolean {
+    return this.#probe.isRecovering;
+  }
+
   /** The reason sent to peers, so that they can report this member after its clients have left. */
   get announced(): UnhealthyReason | undefined {
     return this.#announced;

@@ -28,6 +28,9 @@ export class ReadProbe {
   #term = 0;
   #position = 0;
   #progressAt = 0;
+  #receivedChunks = 0;
+  /** Whether a read has succeeded in time since the member started, or last received a snapshot. */
+  #hasCaughtUp = false;
 
   constructor(member: ReadProbeContext) {
     this.#member = member;
@@ -36,6 +39,11 @@ export class ReadProbe {
   /** True if the read has waited for two election timeouts while data kept arriving. */
   get isCatchingUp(): boolean {
     return this.#waitedTicks >= 2 * this.#member.options.raft.electionTicks && this.#isProgressing;
+  }
+
+  /** True if the member is catching up on what it missed, rather than falling behind under load. */
+  get isRecovering(): boolean {
+    return !this.#hasCaughtUp && this.isCatchingUp && this.#member.raft.role !== 'leader';
   }
 
   /** True if the read has waited as long as a client's would, despite a responsive leader. */
@@ -61,6 +69,8 @@ export class ReadProbe {
     const position = appliedIndex + snapshots.receivedChunks;
     if (position !== this.#position || applying.isPaused) this.#progressAt = this.#tick;
     this.#position = position;
+    if (snapshots.receivedChunks !== this.#receivedChunks) this.#hasCaughtUp = false;
+    this.#receivedChunks = snapshots.receivedChunks;
     // Waiting for a leader is a different problem. A transfer may crowd out its heartbeats, though.
     const awaitsLeader = raft.term !== this.#term || !(isLeaderResponsive || this.#isProgressing);
     if (awaitsLeader && this.#waitingSince !== undefined) this.#waitingSince = this.#tick;
@@ -78,6 +88,7 @@ export class ReadProbe {
       // A member that stays behind must not look healthy between two slow reads.
       const { electionTicks } = options.raft;
       if (this.isCatchingUp && this.#tick - startedAt >= electionTicks) return;
+      this.#hasCaughtUp = true;
       this.#waitingSince = undefined;
       this.#nextAt = this.#tick + electionTicks;
     });

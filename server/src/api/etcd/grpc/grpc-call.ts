@@ -57,6 +57,8 @@ interface SingleRequest {
 /** One call over an HTTP/2 stream: its caller, deadline and status. */
 export abstract class GrpcCall implements Call, Indexed, StreamReader {
   index = 0;
+  /** Undefined for an unknown method. */
+  kind: Method['kind'] | undefined;
   protected readonly stream: Http2Stream;
   protected readonly host: CallConnection;
   protected isOver = false;
@@ -96,6 +98,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
 
   /** Runs the method. Never throws: errors become the call's status. */
   run(method: Method): void {
+    this.kind = method.kind;
     this.#recorder = this.host.setup.counts.start(method);
     try {
       const ms = timeoutMsOf(this.metadata('grpc-timeout'));

@@ -123,6 +123,15 @@ export class GrpcServer {
     return empty;
   }
 
+  /**
+   * Sends GOAWAY on the open connections, so that their clients reconnect. Calls may finish, except
+   * for duplex ones such as lease renewals, which would never leave.
+   */
+  drain(error: GrpcError): void {
+    for (const { http2 } of this.#connections) http2.close();
+    for (const call of this.#calls.list()) if (call.kind === 'duplex') call.fail(error);
+  }
+
   endCalls(error: GrpcError): void {
     for (const call of this.#calls.list()) call.fail(error);
   }
