@@ -101,7 +101,7 @@ export const serveFlags: Readonly<Record<string, OptionRow>> = {
     '--log-entries-kept <count>':
       'number of log entries kept in memory for lagging members (default: 5000)',
     '--log-bytes-kept <bytes>':
-      'total size of log entries kept in memory for lagging members (default: 64 MiB, less with a small heap)',
+      'total size of log entries kept in memory for lagging members; spare memory extends it for connected ones (default: 64 MiB, less with a small heap)',
     '--uncommitted-bytes-max <bytes>':
       'reject writes while uncommitted log entries exceed this size (default: 64 MiB, less with a small heap)',
   }),

@@ -4,6 +4,7 @@ import type { MemberTable } from '../core/cluster/member-table.ts';
 import type { LostEntries } from '../core/raft/ready.ts';
 import type { Membership } from '../core/raft/types.ts';
 import { earlyCompactionMessage, type Shortage } from './background/early-compactions.ts';
+import { mebibytes } from './background/quota.ts';
 import { clockSkewMessage } from './cluster-time.ts';
 import type { MemberEvent, MemberEventName } from './log-events.ts';
 import { lostEntriesMessage } from './lost-entry-tracker.ts';
@@ -112,6 +113,15 @@ export class EventLogger {
       toId,
       index,
     });
+  }
+
+  catchUpRestarted(ofId: string, bytes: number): void {
+    const of = this.#nameOf(ofId);
+    const sentence =
+      `${of} will need another snapshot, because the log that it has yet to receive grew to ` +
+      `${mebibytes(bytes)} MiB, which is more than this member can keep. Give ${of} a faster ` +
+      'network or disk, write less until it has caught up, or raise --log-bytes-kept on this member';
+    this.#report('catch_up_restarted', sentence, { of, ofId, bytes });
   }
 
   snapshotInstalled(installed: { index: number; term: number; revision: number }): void {

@@ -56,6 +56,11 @@ export const memberEventKinds = {
     meaning:
       'This member sent a snapshot to a member that had fallen too far behind. Fields: `to`, `toId`, `index`.',
   },
+  catch_up_restarted: {
+    level: 'warn',
+    meaning:
+      'Writes outpaced a member that was catching up from a snapshot, so it needs another one. `of` and `ofId` identify that member, and `bytes` is the size of the log that this member could no longer keep.',
+  },
   snapshot_installed: {
     level: 'info',
     meaning:

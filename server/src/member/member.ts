@@ -17,7 +17,7 @@ import type { Wal } from '../storage/wal/wal.ts';
 import { ApplyLoop } from './apply-loop.ts';
 import { type BackgroundEvents, BackgroundTasks } from './background/background-tasks.ts';
 import { DiskSpace } from './background/disk-space.ts';
-import { retainFrom } from './background/log-retention.ts';
+import { LogCompactor } from './background/log-compactor.ts';
 import { Quota } from './background/quota.ts';
 import { BlockingWriteBudget } from './blocking-write-budget.ts';
 import { genesisIndex, genesisTerm, type Recovered } from './bootstrap.ts';
@@ -97,6 +97,7 @@ export class Member {
   readonly erasure: DiskErasure;
   readonly disk: DiskSpace;
   readonly quota: Quota;
+  readonly #logCompactor: LogCompactor;
   readonly #loop: LoopScheduler;
   readonly #paused: LongReadScheduler;
   readonly #clock: Clock;
@@ -173,6 +174,7 @@ export class Member {
     this.reads = new LinearizableReads(options.incarnation, options.raft.electionTicks);
     this.links = new Links(ports.network, this.#linksEvents());
     this.quota = new Quota(this);
+    this.#logCompactor = new LogCompactor(this, (id, bytes) => reports.catchUpRestarted(id, bytes));
     this.foreignPeers = new ForeignPeers(ports, this);
     this.#notices = new CommitNotices(this.links, this.#clock);
     this.#joining = this.#createVoteGuard(options);
@@ -533,8 +535,7 @@ export class Member {
     this.leadership.update(this.raft);
     if (this.hub.hasWork) this.hub.work();
     this.links.flush();
-    const retain = retainFrom(this.raft, this.#appliedIndex, this.options.retention);
-    if (retain !== undefined) this.raft.compact(retain - 1);
+    this.#logCompactor.step();
     if (!this.applying.isConsistent) return;
     if (!this.snapshots.isBusy)
       this.erasure.step(this.#machine.marks.erasedIndex, this.#appliedIndex);
@@ -555,6 +556,7 @@ export class Member {
     }
     const meta = this.position();
     raft.snapshotSent(id, meta.index);
+    this.#logCompactor.snapshotStarted(id);
     this.snapshots.send(peer, { term: raft.term, meta, machine: this.#machine });
   }
 

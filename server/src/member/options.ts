@@ -1,6 +1,5 @@
 import type { RaftOptions } from '../core/raft/state.ts';
 import type { AutoCompactionOptions } from './background/compaction-schedule.ts';
-import type { LogRetention } from './background/log-retention.ts';
 import type { MemberEvents } from './log-events.ts';
 
 /** Identity and settings of a member. Times are in ticks unless the name has another unit. */
@@ -34,4 +33,15 @@ export interface MemberOptions {
   readonly archiveRetentionMs: number;
   readonly hashCheckTicks: number;
   readonly events: MemberEvents;
+}
+
+interface LogRetention {
+  /** Number of applied entries kept in memory for slow followers, as far as they fit in `bytes`. */
+  readonly entries: number;
+  /**
+   * Memory limit of the log. Below the limit, entries that a follower still needs are kept as well:
+   * under load, `entries` lasts for less than a second, and a member that restarts would always
+   * need a snapshot. Above it, they are kept only for connected followers, in spare memory.
+   */
+  readonly bytes: number;
 }

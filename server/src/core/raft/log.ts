@@ -108,11 +108,14 @@ export class RaftLog {
     return bytes;
   }
 
-  /** Returns the first index from which the remaining entries take at most `bytesMax`. */
-  firstIndexWithin(bytesMax: number): number {
+  /**
+   * Returns the first index from which the remaining entries take at most `bytesMax`, or `indexMax`
+   * if that is lower.
+   */
+  firstIndexWithin(bytesMax: number, indexMax = Infinity): number {
     let bytes = this.#bytes;
     let index = this.firstIndex;
-    while (bytes > bytesMax && index <= this.lastIndex) {
+    while (bytes > bytesMax && index <= this.lastIndex && index < indexMax) {
       bytes -= entryBytes(this.#entries[index - this.firstIndex] as Entry);
       index++;
     }

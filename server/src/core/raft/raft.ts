@@ -91,8 +91,8 @@ export class Raft {
   get logBytes(): number {
     return this.#state.log.bytes;
   }
-  firstIndexWithin(bytesMax: number): number {
-    return this.#state.log.firstIndexWithin(bytesMax);
+  firstIndexWithin(bytesMax: number, indexMax?: number): number {
+    return this.#state.log.firstIndexWithin(bytesMax, indexMax);
   }
   get vote(): MemberId {
     return this.#state.vote;

@@ -405,6 +405,11 @@ const queuedBytesMax = 1024 * 1024;
  * snapshot refuses the new transfer.
  */
 const idleTicksMax = 50;
+/**
+ * Each this many bytes sent extend that time by a tick. Socket buffers hide the progress of a slow
+ * link, and the follower replies only once the whole snapshot is on its disk.
+ */
+const bytesPerIdleTick = 16 * 1024;
 
 /**
  * Streams the state to a follower that needs entries which the log no longer has. The next chunk is
@@ -417,6 +422,7 @@ class SnapshotSender {
   readonly #image: MachineImage;
   readonly #chunks: Iterator<Uint8Array>;
   #sent = 0;
+  #sentBytes = 0;
   #ended = false;
   #idleTicks = 0;
 
@@ -442,6 +448,7 @@ class SnapshotSender {
     }
     const chunk = { index: this.index, number: this.#sent++, chunk: next.value };
     this.#peer.send({ type: 'snapshotChunk', ...chunk });
+    this.#sentBytes += next.value.length;
     this.#idleTicks = 0;
     return true;
   }
@@ -454,6 +461,6 @@ class SnapshotSender {
 
   /** Returns true if the transfer made no progress for too long. */
   tick(): boolean {
-    return ++this.#idleTicks > idleTicksMax;
+    return ++this.#idleTicks > idleTicksMax + this.#sentBytes / bytesPerIdleTick;
   }
 }

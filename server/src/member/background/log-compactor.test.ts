@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { membershipOf } from '../../core/raft/membership.ts';
 import { Raft } from '../../core/raft/raft.ts';
-import { retainFrom } from './log-retention.ts';
+import { LogCompactor } from './log-compactor.ts';
 
 /** Returns a sole voter with `count` committed entries of `bytes` bytes. */
 function raftWith(count: number, bytes: number): Raft {
@@ -40,21 +40,26 @@ function raftWith(count: number, bytes: number): Raft {
   return raft;
 }
 
+function compact(raft, retention) {
+  const machine = { stateBytes: 0 };
+  const member = { raft, options: { retention }, appliedIndex: raft.committed, machine };
+  new LogCompactor({ ...member, links: { isUp: () => false } }, assert.fail).step();
+  return raft.firstIndex;
+}
+
 test('small entries are kept up to the entry limit', () => {
   const raft = raftWith(200, 10);
-  assert.equal(retainFrom(raft, raft.committed, { entries: 100, bytes: 1 << 20 }), 103);
+  assert.equal(compact(raft, { entries: 100, bytes: 1 << 20 }), 103);
 });
 
 test('large entries are kept up to the byte limit, even if few remain', () => {
   const raft = raftWith(200, 10_000);
-  const from = retainFrom(raft, raft.committed, { entries: 1_000, bytes: 100_000 });
-  assert(from !== undefined);
-  raft.compact(from - 1);
+  compact(raft, { entries: 1_000, bytes: 100_000 });
   assert(raft.logBytes <= 100_000, `${raft.logBytes} bytes are left`);
   assert(raft.lastIndex - raft.firstIndex < 10);
 });
 
 test('the log is not compacted before a tenth of the limit can be removed', () => {
   const raft = raftWith(105, 10);
-  assert.equal(retainFrom(raft, raft.committed, { entries: 100, bytes: 1 << 20 }), undefined);
+  assert.equal(compact(raft, { entries: 100, bytes: 1 << 20 }), 2);
 });
