@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Alarm, AlarmKind } from '@lockstep/client/protocol';
+import { type Alarm, type AlarmKind, RequestError } from '@lockstep/client/protocol';
 import {
   AlarmRequest_AlarmAction as Action,
   AlarmType,
@@ -90,6 +90,10 @@ async function* streamSnapshot(service: Service, caller: Caller) {
     }
     yield { header, blob: checksum.digest(), version: storageVersion };
     service.backupSent();
+  } catch (error) {
+    // etcd's own text for this error wouldn't say why the backup was canceled.
+    if (!(error instanceof RequestError) || error.code !== 'too_many_requests') throw error;
+    throw new GrpcError(grpcCodes.resourceExhausted, error.message);
   } finally {
     stream.close();
   }
