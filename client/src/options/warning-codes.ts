@@ -138,7 +138,8 @@ export const warningCodes = {
   LOCKSTEP_RELEASE_FAILED: {
     cause:
       "A lock's or election's key could not be deleted, because the store is full or the user has lost a permission.",
-    remedy: '[Free up space](../operate/sizing.md#memory-quota), or restore the permission.',
+    remedy:
+      '[Free up space](../operate/sizing.md#when-the-quota-is-full), or restore the permission.',
   },
   LOCKSTEP_SHORT_LEADER_TASK: {
     cause: 'The task passed to `election.run()` returned immediately, so the leader resigned.',

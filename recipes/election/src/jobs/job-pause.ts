@@ -53,7 +53,7 @@ export async function pauseJob(
 }
 
 /**
- * Resumes a paused job. Runs that were due during the pause count as missed and are not run later.
+ * Resumes a paused job. Runs that were due during the pause are not made up later.
  * @returns false if the job was not paused.
  * @throws InvalidError if there is no such job, or any write error.
  */
