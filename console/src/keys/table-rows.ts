@@ -144,10 +144,12 @@ export class Search {
     return secrets.length > 0 && !this.#words.every((word) => word.test(name) || word.test(text));
   }
 
-  #matchedField({ name, kv: { wireValue } }: Entry): 'name' | 'value' | undefined {
+  #matchedField({ name, kv: { wireKey, wireValue } }: Entry): 'name' | 'value' | undefined {
     let field: 'name' | 'value' = 'name';
     for (const word of this.#words) {
       if (word.test(name)) continue;
+      // The name may spell out characters that people type as they are.
+      if (typeof wireKey === 'string' && wireKey !== name && word.test(wireKey)) continue;
       if (typeof wireValue !== 'string' || !word.test(wireValue)) return undefined;
       field = 'value';
     }

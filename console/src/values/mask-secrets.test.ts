@@ -55,7 +55,16 @@ test('only the secret parts of other values are hidden', () => {
 test("an application's key is masked, but keys that identify data are not", () => {
   for (const key of ['shop/APP_KEY', 'appKey', 'SECURE_AUTH_KEY', 'jwt-key'])
     assert.equal(maskedText('12345', key).text, dots, key);
-  for (const key of ['sort_key', 'PARTITION_KEY', 'cacheKey', 'app/key', 'APP_KEY_LENGTH'])
+  for (const key of [
+    'sort_key',
+    'PARTITION_KEY',
+    'cacheKey',
+    'app/key',
+    'APP_KEY_LENGTH',
+    'webapp_key',
+    'oauth_keys',
+    'app.keys',
+  ])
     assert.equal(maskedText('12345', key).text, '12345', key);
   assert.equal(maskedText('APP_KEY=abc\nSORT_KEY=id').text, `APP_KEY=${dots}\nSORT_KEY=id`);
   const laravelKey = `base64:${'A'.repeat(43)}=`;

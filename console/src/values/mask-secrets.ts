@@ -7,7 +7,7 @@ import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/
 /** Shown in place of every secret, regardless of its length. */
 export const dots = '••••••••';
 
-const secretWord = `(?:pass(?:w(?:or)?d|phrase)|(?<!by|com|sur|over|under|multi)pass|(?<![a-z])pwd?|secret|token|credential|(?:api|app|application|auth|jwt|hmac|access|private|secret|signing|encryption|license|master)[-_. ]?key)s?`;
+const secretWord = `(?:pass(?:w(?:or)?d|phrase)|(?<!by|com|sur|over|under|multi)pass|(?<![a-z])pwd?|secret|token|credential|(?:api|access|private|secret|signing|encryption|license|master)[-_. ]?key|(?<![a-z])(?:app|application|auth|jwt|hmac)[-_ ]?key)s?`;
 /**
  * Matches keys whose values are secret, such as `token` (but not `token-ttl`) and any key in a
  * `secrets` folder.
