@@ -53,6 +53,8 @@ for (const [what, section, expected] of [
   ['a map that needs entries', map.refine((all) => Object.keys(all).length > 0), rejected],
   ['a section with defaults', z.object({ size: z.number().default(5) }), rejected],
   ['a section with an empty default', z.object({ a: map, b: map.default({}) }), rejected],
+  ['a section of optional fields', z.object({ cert: z.string().optional() }), rejected],
+  ['a map of anything', z.record(z.string(), z.unknown()), {}],
   ['a section with a required key', z.object({ a: map, host: z.string() }), rejected],
   ['a coerced string', z.coerce.string().min(10), rejected],
   ['a list', z.array(z.string()), rejected],

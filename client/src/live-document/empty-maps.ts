@@ -20,7 +20,7 @@ export interface Validated<Value> {
 
 /**
  * Validates a document, with `{}` in place of each missing section whose output is then empty too.
- * A section that would get default values stays missing.
+ * A section that would get default values, or whose fields are merely optional, stays missing.
  */
 export function validateWithEmptyMaps<Value>(
   text: string,
@@ -47,7 +47,10 @@ export function validateWithEmptyMaps<Value>(
   const isAdded = (path: FieldPath): boolean => added.has(JSON.stringify(path));
   const failing =
     result.issues === undefined
-      ? [...added.values()].filter((path) => !isEmptyAt(result.value, path, isAdded))
+      ? [...added.values()].filter(
+          (path) =>
+            !isEmptyAt(result.value, path, isAdded) || dropsEntries(completed.text, path, validate),
+        )
       : pathsOf(result.issues);
   if (result.issues === undefined && failing.length === 0) return completed;
 
@@ -63,6 +66,23 @@ export function validateWithEmptyMaps<Value>(
   );
   const remaining = [...missing, ...others];
   return remaining.length === 0 ? plain : { text, result: { issues: remaining } };
+}
+
+/**
+ * Tells an empty map from an empty section with optional fields: a map keeps or rejects an entry
+ * with an arbitrary name, but a section silently drops it.
+ */
+function dropsEntries(
+  text: string,
+  path: FieldPath,
+  validate: (input: unknown) => Validation<unknown>,
+): boolean {
+  const input: unknown = JSON.parse(text);
+  const section = fieldAt(input, path);
+  if (!isPlainObject(section) || Object.keys(section).length > 0) return false;
+  section['any entry'] = true;
+  const result = validate(input);
+  return result.issues === undefined && isEmptyAt(result.value, path, () => false);
 }
 
 function prefixesOf(path: FieldPath): FieldPath[] {

@@ -43,8 +43,9 @@ function emptyValueOf(given: unknown, root: unknown, levels: number): object | u
   if (typeof schema.$ref === 'string') return inner(resolve(schema.$ref, root));
   const choices = [schema.anyOf ?? schema.oneOf ?? []].flat();
   if (choices.length > 0) return choices.map(inner).find((value) => value !== undefined);
-  const isObject = [schema.type].flat().includes('object');
-  const isMap = schema.type === undefined ? mapKeywords.some((one) => one in schema) : isObject;
+  const isObject = [schema.type ?? 'object'].flat().includes('object');
+  // An object schema that says nothing about its entries may be a section that must exist.
+  const isMap = isObject && mapKeywords.some((one) => (schema[one] ?? false) !== false);
   return isMap && schema.allOf === undefined ? {} : undefined;
 }
 

@@ -68,6 +68,7 @@ for (const [what, rule, expected] of [
   ],
   ['a value of any type', {}, missing],
   ['a string', { type: 'string' }, missing],
+  ['an object of any content', { type: 'object' }, missing],
   ['a section with a required value', section({ a: map, b: { type: 'number' } }), missing],
   ['a section with a default', { ...map, ...section({ size: { default: 5 } }, []) }, missing],
   ['a section with an undeclared field', { ...map, required: ['host'] }, missing],
