@@ -86,6 +86,30 @@ test('replicas that share the file never see a partial one, and leave no tempora
   );
 });
 
+test('a release that rejects the folder leaves the newer document of another in a shared file', async (t) => {
+  warningsOf(t);
+  const { cacheFile, open, put, visit } = await startFolder(t, { mode: 'a', host: 'h0' });
+  const [older, newer] = [['a'], ['a', 'b']].map((modes) =>
+    z.object({ mode: z.enum(modes), host: z.string() }),
+  );
+  const live = await open({ schema: older, cacheFile });
+  await put({ mode: 'b' });
+  while (!readFileSync(cacheFile, 'utf8').includes('"app/mode","b"')) await sleep(1);
+  await visit({ schema: newer, cacheFile });
+  await put({ host: 'h1' });
+  await live[Symbol.asyncDispose]();
+  assert.deepEqual(documentIn(cacheFile), { mode: 'b', host: 'h0' });
+});
+
+test('a put that changes no value leaves the file alone', async (t) => {
+  const { cacheFile, open, put } = await startFolder(t, stored);
+  const live = await open({ schema, cacheFile });
+  const before = readFileSync(cacheFile, 'utf8');
+  await put({ host: 'db-1' });
+  await live[Symbol.asyncDispose]();
+  assert.equal(readFileSync(cacheFile, 'utf8'), before);
+});
+
 test('an emptied folder never overwrites the file, even if its defaults have keys', async (t) => {
   const warnings = warningsOf(t);
   const { cacheFile, root, settle, visit, put } = await startFolder(t);

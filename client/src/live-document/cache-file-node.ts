@@ -22,7 +22,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
+import { mkdir, readdir, readFile, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { messageOf } from '../base/error-message.ts';
 import { warnWithCause } from '../options/warnings.ts';
@@ -35,6 +35,12 @@ import { isPlainObject } from './plain-data.ts';
 const abandonedMs = 600_000;
 const opening = '{"folders":';
 const temporarySuffix = /^\.[\da-f-]{36}\.new$/;
+
+interface Update {
+  readonly content: string;
+  /** Set while the folder is invalid: the start of `content`, with the last valid document. */
+  readonly keptDocuments: string | undefined;
+}
 
 /** Reads the file. Never throws: a service must start even if its cache file is unusable. */
 export function openCacheFile(path: string, folders: readonly string[]): CacheFile {
@@ -51,7 +57,9 @@ class LocalCacheFile implements CacheFile {
   /** What the file holds, as far as this process knows. */
   #content: string | undefined;
   /** What it should hold. Updates that arrive during a write collapse into one more write. */
-  #pending: string | undefined;
+  #pending: Update | undefined;
+  /** The content of the latest update apart from its revision, and that revision. */
+  #latest: { readonly state: string; readonly revision: number } | undefined;
   #writing: Promise<void> | undefined;
   #hasSaved = false;
   #hasSwept = false;
@@ -86,10 +94,16 @@ class LocalCacheFile implements CacheFile {
       `"filled":${JSON.stringify(filled)}`,
       `"document":${document}`,
       ...(emptied === undefined ? [] : [`"emptied":${emptied}`]),
-      `"store":${JSON.stringify(store)}`,
     ];
-    this.#pending = `${fields.join(',')}}\n`;
-    if (!this.#hasSaved) this.#writeNow(this.#pending);
+    const documents = `${fields.join(',')},"store":`;
+    const { revision, ...keys } = store;
+    const state = documents + JSON.stringify(keys).slice(0, -1);
+    // A put that changes no value must not cause a write.
+    if (state !== this.#latest?.state || revision < this.#latest.revision)
+      this.#latest = { state, revision };
+    const content = `${state},"revision":${this.#latest.revision}}}\n`;
+    this.#pending = { content, keptDocuments: valid === undefined ? documents : undefined };
+    if (!this.#hasSaved) this.#writeNow(content);
     this.#hasSaved = true;
     this.#writing ??= Promise.resolve().then(() => this.#writePending());
   }
@@ -155,9 +169,11 @@ class LocalCacheFile implements CacheFile {
         .then(removeAbandonedFiles)
         .catch(() => {});
     this.#hasSwept = true;
-    for (let content = this.#pending; content !== undefined; content = this.#pending) {
+    for (let update = this.#pending; update !== undefined; update = this.#pending) {
       this.#pending = undefined;
+      const { content, keptDocuments } = update;
       if (content === this.#content) continue;
+      if (keptDocuments !== undefined && (await this.#hasOtherDocument(keptDocuments))) continue;
       try {
         await this.#write(content);
         this.#content = content;
@@ -167,6 +183,12 @@ class LocalCacheFile implements CacheFile {
       }
     }
     this.#writing = undefined;
+  }
+
+  /** Another release that shares the file may accept the folder, and so have a newer document. */
+  async #hasOtherDocument(own: string): Promise<boolean> {
+    const text = await readFile(this.path, 'utf8').catch(() => '');
+    return text !== this.#content && text.startsWith(opening) && !text.startsWith(own);
   }
 
   async #write(content: string): Promise<void> {
