@@ -208,8 +208,12 @@ export class OperatorActions {
       // Reject the request if the host has rebooted but still holds its slot, because agents before
       // 1.2 would delete it when they release the slot.
       if (isPastReboot(known.phase)) {
+        const advice =
+          known.phase.kind === 'broken'
+            ? 'reboot it yourself inside that slot'
+            : 'try again when it has finished';
         throw invalid(
-          `host ${host} is ${stateOf(known.phase)} and still holds its slot; try again when it has finished, or first run: lockstep reboot release ${host} --reason WHY`,
+          `host ${host} is ${stateOf(known.phase)} and still holds its slot; ${advice}, or first run: lockstep reboot release ${host} --reason WHY`,
         );
       }
       const at = clock.now();
