@@ -106,6 +106,21 @@ for (const [failingMs, blocked] of [
 const alarmsIn = async (fleet) =>
   (await fleet.history()).map(({ kind }) => kind).filter((kind) => /fail|still|block/.test(kind));
 
+test('a bad deploy that keeps being retried becomes an incident, and stays one until it is fixed', async (t) => {
+  const { fleet, machines, deploy, finish, breakFirst } = await start(t);
+  await breakFirst();
+  const incidents = [];
+  for (let retry = 0; retry < 8; retry++) {
+    deploy(breaks, [machines[0]]);
+    await fleet.pass(2 * minuteMs);
+    incidents.push((await fleet.status()).incidents.length);
+  }
+  assert.deepEqual(incidents, [0, 0, 0, 0, 0, 0, 1, 1]);
+  assert.deepEqual(await alarmsIn(fleet), ['failed']);
+  assert.deepEqual(await finish(deploy(fixes)), ['done', 'done', 'done']);
+  assert.deepEqual((await fleet.status()).incidents, []);
+});
+
 test('a takeover is an incident only if the newer run fails too', async (t) => {
   const { fleet, deploy, finish, breakFirst } = await start(t);
   const first = await breakFirst();

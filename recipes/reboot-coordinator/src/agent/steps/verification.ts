@@ -273,7 +273,10 @@ export class Verification {
     const isOfRun = this.#isOfRun && !what.isInService;
     if (isOfRun && (await isSuperseded(this.#own, this.#context))) {
       this.#context.settings.onEvent(`a newer run takes over: ${what.reason}`);
-      return this.#change((now, at) => markRunSuperseded(now, this.#grant, what.reason, at));
+      const { verifyWithinMs } = this.#context.settings;
+      return this.#change((now, at) =>
+        markRunSuperseded(now, this.#grant, what.reason, { at, verifyWithinMs }),
+      );
     }
     this.#context.settings.onEvent(`failed: ${what.reason}`);
     const isPaused = await isUnderRepair(this.#own.id, this.#context);

@@ -219,19 +219,26 @@ export function markRunFailed(
 
 /**
  * Ends a run whose checks were cut short by a newer one. Its caller and the rest of its deploy see a
- * failure, but the service may only be slow to start, so nobody is alerted and no update is blamed.
+ * failure, but the service may only be slow to start, so no update is blamed. Nobody is alerted
+ * either, until one run after another has kept the host down for all of `verifyWithinMs`.
  */
 export function markRunSuperseded(
   host: RegisteredHost,
   grant: string,
   why: string,
-  at: number,
+  { at, verifyWithinMs }: { readonly at: number; readonly verifyWithinMs: number },
 ): Step {
   const reason = `a newer run took over before its checks passed: ${why}`;
   const next = withRunFailure(host, { isHealthy: false }, at);
   // A host that has failed a reboot keeps that failure on record.
   if (!isRun(host.phase)) return { host: next, kind: 'verifying', reason };
-  return markSuperseded(next, grant, reason, at);
+  const was = requireSlot(host, grant);
+  const hasFailed = was.kind === 'broken' && was.failure.isSuperseded !== true;
+  const isSuperseded = (!hasFailed && at - was.since < verifyWithinMs) || undefined;
+  // The phase keeps its start time, which is when the first of these runs exited.
+  const phase = nextPhase(was, { kind: 'broken', failure: { at, reason, isSuperseded } });
+  const kind = hasFailed || isSuperseded ? 'verifying' : 'failed';
+  return { host: { ...next, phase }, kind, reason };
 }
 
 /** Opens the slot of a host that isn't back in service to the run that is waiting for it. */
