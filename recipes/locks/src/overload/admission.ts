@@ -2,8 +2,10 @@
 import type { Client } from '@lockstep/client';
 import { outageOf } from '@lockstep/client/internal';
 import type { LockSpec } from '../lock-spec.ts';
+import { rememberGrant } from '../tasks/late-grants.ts';
 import { Contention } from './contention.ts';
 import { LocalQueue, type Ticket } from './local-queue.ts';
+import type { OverloadPolicy } from './policy.ts';
 import { sampleQueue } from './queue-sampling.ts';
 import { type Limits, withTolerance } from './recent-deadlines.ts';
 
@@ -61,10 +63,20 @@ export class Admission {
     this.#queue.leave(this.#ticket);
   }
 
-  recordGrant(token: number): void {
-    const { client, specs } = this.#applicant;
+  /** @param blocker the lock that the request waited for last, if it waited. */
+  recordGrant(lock: object, token: number, blocker: LockSpec | undefined): void {
+    const { client, specs, signal, beganAt } = this.#applicant;
+    const { clock } = client;
     const contention = Contention.of(client);
-    for (const spec of specs) contention.find(spec)?.policy.granted(token, client.clock.now());
+    for (const spec of specs) contention.find(spec)?.policy.granted(token, clock.now());
+    if (signal === undefined || blocker === undefined) return;
+    const onLate = (deadlineMs: number): void => {
+      const { policy } = contention.track(blocker);
+      policy.deadlines.addAbort(deadlineMs);
+      policy.grantWasted();
+      policy.gaveUp(this.#proves(policy, deadlineMs), clock.now());
+    };
+    rememberGrant(lock, { clock, signal, waitedMs: clock.now() - beganAt, onLate });
   }
 
   /**
@@ -81,11 +93,14 @@ export class Admission {
     const { policy } = contention.track(spec);
     if (wasAborted) policy.deadlines.addAbort(now - beganAt);
     else policy.deadlines.addTimeout(timeoutMs);
-    // A request that gave up early says nothing about those that wait longer.
-    const waitedInFull = withTolerance(now - beganAt) >= policy.deadlines.longestMs;
-    policy.gaveUp(this.#canProve && waitedInFull, now);
+    policy.gaveUp(this.#proves(policy, now - beganAt), now);
     // In a long backlog, every request may give up before it has reached the store.
     if (!hasEntry && !policy.isOverloaded(now)) sampleQueue(client, spec);
+  }
+
+  #proves({ deadlines }: OverloadPolicy, gaveUpAfterMs: number): boolean {
+    // A request that gave up early says nothing about those that wait longer.
+    return this.#canProve && withTolerance(gaveUpAfterMs) >= deadlines.longestMs;
   }
 }
 

@@ -62,6 +62,12 @@ export class OverloadPolicy {
     this.reached(token, now);
   }
 
+  /** Takes back a grant that came too late to be of use. */
+  grantWasted(): void {
+    const { count, at } = this.#grants;
+    this.#grants = { count: Math.max(0, count - 1), at };
+  }
+
   gaveUp(isProof: boolean, now: number): void {
     this.#hasGivenUp = true;
     if (isProof) this.#provenAt = now;

@@ -11,6 +11,7 @@ import { workUnder } from '../holding/held-locks.ts';
 import { Lock } from '../lock.ts';
 import type { LockSpec } from '../lock-spec.ts';
 import { TaskLocks } from '../tasks/job-task-locks.ts';
+import { watchGrant } from '../tasks/late-grants.ts';
 import { Run } from '../tasks/task-context.ts';
 import { type TaskDetails, tracedKindOf, traceTask } from './traced-task.ts';
 
@@ -47,6 +48,7 @@ export async function runTask<Held extends Lock, Result>(
   const name = (): string => workUnder(specs.map((spec) => spec.name));
   const finish = keepOpen(client, () => run.awaitsCaller(), session, name);
   const kept = TaskLocks.keep(session, Lock.keysOf(lock));
+  const grant = watchGrant(lock);
   const describe = (): TaskDetails => ({
     kind: tracedKindOf(specs),
     name: specs.map((spec) => spec.name).join(', '),
@@ -74,6 +76,7 @@ export async function runTask<Held extends Lock, Result>(
       during: 'the task was running',
     });
   } catch (error) {
+    grant?.taskFailed();
     // A task that never had a chance to run fails with the same error as the calls that are still
     // waiting.
     const wasRefused = beganInClose && reasonBehind(error) === stop.signal.reason;
@@ -81,6 +84,7 @@ export async function runTask<Held extends Lock, Result>(
   } finally {
     stopListening();
     kept?.abort();
+    grant?.stop();
   }
 }
 

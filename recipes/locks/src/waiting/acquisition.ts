@@ -36,14 +36,14 @@ const lookupLeadMs = 250;
  * Resolves when the lock is held. For errors, see `Lockable.acquire`.
  * @param caller has the caller's own signal, if the request's also aborts for other reasons.
  */
-export function waitForLock<Held>(
+export function waitForLock<Held extends object>(
   request: LockRequest<Held>,
   caller: Pick<Applicant, 'signal'> = request,
 ): Promise<Held> {
   return new Acquisition(request, caller.signal).run();
 }
 
-class Acquisition<Held> {
+class Acquisition<Held extends object> {
   readonly #request: LockRequest<Held>;
   readonly #ownSignal: AbortSignal | undefined;
   readonly #beganAt: number;
@@ -73,7 +73,7 @@ class Acquisition<Held> {
       try {
         if (phase.kind === 'granted' && !deadline.signal.aborted && !deadline.isTooLate) {
           const lock = hold(ownershipOf(phase.session, specs, phase.entries));
-          this.#admission?.recordGrant(phase.entries[0]?.token ?? 0);
+          this.#admission?.recordGrant(lock, phase.entries[0]?.token ?? 0, this.#blocker?.spec);
           this.#endAttempt();
           deadline.stop(true);
           return lock;
