@@ -259,6 +259,43 @@ test('a snapshot is reported when it is saved, sent and installed', () => {
   assert.equal(installed[0]?.host, follower.name);
 });
 
+test('the leader reports a member that falls behind again during its snapshot', () => {
+  const stage = settledStage();
+  const { leader, follower } = stage;
+  const write = (count) => {
+    for (let at = 0; at < count; at++) {
+      stage.put(`k${at % 4}`, 500);
+      stage.pass(20);
+    }
+  };
+  stage.cluster.crash(follower);
+  write(40);
+  stage.cluster.network.throttle(follower.address, 10_000);
+  stage.cluster.start(follower);
+  // Leave no memory for the entries that follow the snapshot.
+  leader.member.options.stateBytesMax = 0;
+  write(100);
+  const { bytes, ...member } = stage.only('catch_up_restarted', leader);
+  assert.deepEqual(member, { of: follower.name, ofId: follower.memberId });
+  assert.ok(bytes > leader.member.options.retention.bytes);
+});
+
+test('a backup that is canceled for lack of memory is reported', () => {
+  const stage = settledStage();
+  const { leader } = stage;
+  stage.put('k', 1_000);
+  stage.pass(500);
+  const revision = stage.revisionOf(leader);
+  leader.member.options.stateBytesMax = leader.member.machine.stateBytes;
+  leader.member.backups.begin({ revision, term: leader.member.raft.term });
+  stage.put('k', 1_000);
+  stage.propose({ type: 'compact', revision: revision + 1 });
+  stage.pass(500);
+  const { bytes, ...backup } = stage.only('backup_canceled', leader);
+  assert.deepEqual(backup, { revision });
+  assert.ok(bytes >= 1_000);
+});
+
 test('a compaction is reported after sweeping', () => {
   const stage = settledStage();
   for (let at = 0; at < 5; at++) stage.put('k', 1);

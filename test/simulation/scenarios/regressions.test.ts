@@ -100,6 +100,9 @@ test('etcd 15271: a watch on a member that installs a snapshot neither repeats n
     network.cut(follower.address, address);
     network.cut(address, follower.address);
   }
+  // The leader keeps its log for a follower that still seems connected.
+  const { links } = script.memberOf(script.leader);
+  script.until(() => !links.isUp(follower.memberId), 'the leader has lost the follower');
   for (let at = 0; at < 300; at++) script.put('a', `${at}`.padEnd(100, '.'));
   network.heal();
   script.until(() => script.coverage.countOf('snapshot installed') > 0, 'a snapshot is installed');
@@ -311,9 +314,11 @@ test('etcd 10776: a nospace alarm is cleared after space was freed, even after a
   const smallQuotaSeed = 3;
   const script = new ScriptedCluster(1, { seed: smallQuotaSeed });
   const { leader } = script;
-  const fill = { type: 'put', key: 'a', value: 'x'.repeat(400) } as const;
-  script.until(() => script.request(fill).type !== 'ok', 'a write exceeds the quota');
+  let keys = 0;
+  const fill = () => script.request({ type: 'put', key: `k${keys++}`, value: 'x'.repeat(400) });
+  script.until(() => fill().type !== 'ok', 'a write exceeds the quota');
   script.until(() => script.memberOf(leader).machine.alarms.has('nospace'), 'the alarm is active');
+  assert.equal(script.request({ type: 'delete', key: 'k', rangeEnd: 'l' }).type, 'ok');
   const { revision } = script.memberOf(leader).machine.store;
   assert.equal(script.request({ type: 'compact', revision }).type, 'ok');
   script.cluster.crash(leader);
