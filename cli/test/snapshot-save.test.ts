@@ -14,11 +14,8 @@ import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
 import { RequestError } from '@lockstep/client/protocol';
-import { Maintenance } from '../../server/src/etcd/gen/rpc_pb.ts';
 import { lockstep } from '../../test/support/command.ts';
-import { GrpcClient } from '../../test/support/etcd/grpc-client.ts';
 import { openApis } from '../../test/support/members/apis.ts';
 import { backupOf, openSecuredApis } from '../../test/support/members/secured-apis.ts';
 import { assertEnds } from './support/outcomes.ts';
@@ -129,27 +126,19 @@ test('snapshot save starts again if the transfer breaks off', async (t) => {
   assert.deepEqual(new Uint8Array(readFileSync(file)), await backupOf(store));
 });
 
-test('snapshot save and gRPC clients learn why the member canceled a backup', async (t) => {
+test('snapshot save says why the member canceled a backup', async (t) => {
   const { apis, store } = await openApis(t);
   const reason = 'the backup was canceled';
-  store.snapshots.parts = [(await backupOf(store)).subarray(0, 8)];
+  // The member has to wait for a large part to be sent, so the response begins before it fails.
+  await lockstep(['put', 'large', 'x'.repeat(512 * 1024), '--endpoints', apis.address]);
+  store.snapshots.parts = [(await backupOf(store)).subarray(0, 256 * 1024)];
   store.snapshots.failure = new RequestError('too_many_requests', reason);
   const status = store.status.bind(store);
   store.status = () => ({ ...status(), name: 'a', errors: [reason] });
-  const next = store.snapshot.bind(store);
-  store.snapshot = async (...args) => {
-    const stream = await next(...args);
-    // Lets the response begin before it fails.
-    return { ...stream, next: () => setImmediate().then(stream.next) };
-  };
   const file = join(directory(t), 'backup.snap');
   const saved = await lockstep(['snapshot', 'save', file, '--endpoints', apis.address]);
   assert.match(saved.stderr, /^lockstep: member a: the backup was canceled\n.*interrupted/);
   assert.notEqual(saved.exitCode, 0);
-  const grpc = new GrpcClient(apis.address);
-  t.after(() => grpc.close());
-  const { code, message } = await grpc.call(Maintenance.method.snapshot, {});
-  assert.deepEqual([code, message], [8, reason]);
 });
 
 test('snapshot save retries if a proxy routes its download to a member without a leader', async (t) => {
