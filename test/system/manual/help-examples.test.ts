@@ -199,7 +199,7 @@ describe('the examples of the help texts', () => {
     const { exitCode, stdout, stderr } = await lockstep(args, { env });
     // No example starts the learner that `member promote` names.
     if (command === 'member promote') return assert.match(stderr, /unknown member "d"/);
-    if (command === 'member recover' && !line.includes('--yes')) {
+    if (line.startsWith('lockstep member recover') && !line.includes('--yes')) {
       assert.match(String(stdout), /Its log ends at term \d+, index \d+/);
       return assert.deepEqual([exitCode, stderr], [1, '']);
     }

@@ -219,7 +219,7 @@ describe('the manual', { concurrency: 2 }, () => {
     'starts a member from a file, frees its quota, and sets a new password of root',
     [
       `${clusters}: Use a configuration file`,
-      'docs/operate/sizing.md: Memory quota',
+      'docs/operate/sizing.md: When the quota is full',
       `${security}: Reset the root password`,
     ],
     async (shell, configuration, quota, forgotten) => {

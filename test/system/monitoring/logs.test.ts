@@ -44,7 +44,7 @@ test('a member logs its start, leadership, snapshots, compactions, alarms and st
   const compact = { method: 'POST', body: '{"revision":40}' };
   assert.equal((await http(member.address, '/v1/kv.compact', compact)).status, 200);
   await line(member, 'compacted', { level: 'info', revision: 40 });
-  for (let at = 0; at < 4; at++) await put(member, 'k0', 'x'.repeat(1024 * 1024));
+  for (let at = 0; at < 4; at++) await put(member, `k${at}`, 'x'.repeat(1024 * 1024));
   await line(member, 'snapshot_saved', { level: 'info' });
   await line(member, 'alarm_raised', { level: 'warn', alarm: 'nospace', of: 'a' });
   assert.deepEqual(await member.stop(), { code: 0, signal: null }, member.describe());
