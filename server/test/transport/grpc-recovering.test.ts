@@ -33,7 +33,11 @@ async function statusOf(session, path) {
 test('a recovering member sends gRPC clients elsewhere until it has caught up', async (t) => {
   const { opened, state, client, dial, renewal } = await recovering(t);
   assert.deepEqual([renewal.code, renewal.message], [14, 'etcdserver: no leader']);
-  await assert.rejects(async () => client.call(KV.method.range, {}), /GOAWAY|destroyed|closed/);
+  // On a closed session, Node 26 fails the new stream, while earlier versions throw.
+  const { message } = await Promise.resolve()
+    .then(() => client.call(KV.method.range, {}))
+    .catch((error) => error);
+  assert.match(message, /GOAWAY|destroyed|closed/);
   const session = dial();
   let isGreeted = false;
   const greeted = once(session, 'remoteSettings').then(() => (isGreeted = true));
