@@ -55,7 +55,7 @@ test('only pages with a test of their own show the output of a console block', (
 for (const { page, blocks } of pages) {
   test(`the commands of ${page} run`, async (t) => {
     const shell = await Shell.open(t);
-    await shell.serve('lockstep serve --data-dir ../member');
+    await shell.serveNewCluster('lockstep serve --data-dir ../member');
     mkdirSync(join(shell.folder, 'node_modules'));
     symlinkSync(root, join(shell.folder, 'node_modules/lockstep'));
     symlinkSync(join(root, 'node_modules/zod'), join(shell.folder, 'node_modules/zod'));
@@ -73,7 +73,7 @@ test('the practice restore is read in a shell that is set up for a cluster with 
   const reading = blocks.find(({ code }) => code.includes('--endpoints 127.0.0.1:2379'));
   assert.ok(reading !== undefined, 'the page reads the restored keys');
   const shell = await Shell.open(t);
-  await shell.serve('lockstep serve --data-dir ../member');
+  await shell.serveNewCluster('lockstep serve --data-dir ../member');
   await shell.run(`export LOCKSTEP_CACERT=${new TestAuthority(t).caFile}\n${reading.code}`);
 });
 

@@ -12,7 +12,7 @@ const skip =
 
 test('the Python program of the manual prints a change', { skip }, async (t) => {
   const shell = await Shell.open(t);
-  await shell.serve();
+  await shell.serveNewCluster();
   const [, port = ''] = shell.translate('127.0.0.1:2379').split(':');
   const [program] = codeOf('docs/guide/connect.md: Python, Go and other languages', 'python');
   writeFileSync(`${shell.folder}/watch.py`, program.replace('port=2379', `port=${port}`));

@@ -136,7 +136,7 @@ describe('the manual', { concurrency: 2 }, () => {
       'docs/guide/leader-election.md: Find the leader',
     ],
     async (shell, locks, elections) => {
-      await shell.serve();
+      await shell.serveNewCluster();
       for (const [command, inspect] of [
         ['lockstep lock nightly', commandsOf(locks)[0]],
         ['lockstep elect billing address', commandsOf(elections)[0]],
@@ -163,7 +163,7 @@ describe('the manual', { concurrency: 2 }, () => {
       'docs/guide/scheduled-jobs.md: Pause or trigger a job',
     ],
     async (shell, locks, jobs) => {
-      await shell.serve();
+      await shell.serveNewCluster();
       await shell.start('lockstep lock nightly --identity web-1').said(/\//);
       const [, token] = /token (\d+)/.exec(await shell.run('lockstep inspect lock nightly')) ?? [];
       const freed = await shell.run(`${commandsOf(locks)[0]} --holder ${token} --yes`);
@@ -175,14 +175,14 @@ describe('the manual', { concurrency: 2 }, () => {
   );
 
   scene('holds a lock from the program in the README', [], async (shell) => {
-    await shell.serve();
+    await shell.serveNewCluster();
     await shell.run(`mkdir node_modules; ln -s '${root}' node_modules/lockstep`);
     writeFileSync(`${shell.folder}/job.mjs`, codeOf('README.md: Take a distributed lock', 'ts')[0]);
     assert.match(await shell.run(`'${process.execPath}' job.mjs`), /fencing token \d+\n$/);
   });
 
   scene('takes the same lock before and after the move from Redlock', [], async (shell) => {
-    await shell.serve();
+    await shell.serveNewCluster();
     await shell.run(`mkdir node_modules; ln -s '${root}' node_modules/lockstep`);
     const programs = codeOf('docs/extras/redlock.md: Replace `using` with `mutex.run`', 'ts');
     const start = (code: string, at: number): Running => {
@@ -203,7 +203,7 @@ describe('the manual', { concurrency: 2 }, () => {
     'lets the user of a subfolder read the types of the document',
     ['docs/extras/folders.md: Permissions for subfolders'],
     async (shell, permissions) => {
-      await shell.serve();
+      await shell.serveNewCluster();
       await shell.run(`echo '{"db": {"pin": "1234"}}' | lockstep import - app/ --format json --yes
         lockstep role add db; lockstep role grant-permission db readwrite app/db/ --prefix
         lockstep user add ada:secret; lockstep user grant-role ada db
@@ -330,7 +330,7 @@ describe('the manual', { concurrency: 2 }, () => {
     'grants a slot by FleetLock',
     [`${fleetLock}: Reboot Fedora CoreOS hosts with FleetLock`, `${fleetLock}: Try it`],
     async (shell, start, tryIt) => {
-      await shell.serve();
+      await shell.serveNewCluster();
       const [declare, serve = ''] = commandsOf(start);
       await shell.run(declare);
       await shell.start(serve).said(/serves FleetLock/);

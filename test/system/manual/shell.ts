@@ -95,6 +95,15 @@ export class Shell {
     return running;
   }
 
+  /**
+   * Starts a new one-member cluster, and waits until it has left cluster version 1. Until its first
+   * tick, it records no timestamps and rejects newer commands.
+   */
+  async serveNewCluster(command?: string): Promise<void> {
+    const running = await this.serve(command);
+    await running.said(/the cluster version is \d/);
+  }
+
   #spawn(code: string, variables: Variables): Running {
     const typed = harmless(this.translate(code));
     const env = { ...this.#variables };
