@@ -131,5 +131,5 @@ test('a client may cancel thousands of calls concurrently', async (t) => {
   await Promise.all(puts.map(({ done }) => done));
   store.release();
   const answered = await client.call(KV.method.range, { key: Buffer.from('a') });
-  assert.equal(answered.code, 0);
+  assert.equal(answered.code, 0, answered.message);
 });
