@@ -5,7 +5,6 @@ import type { InstallSnapshot } from '../../core/raft/message.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import { Machine } from '../../core/state-machine.ts';
 import { MachineRestorer } from '../../core/state-restorer.ts';
-import type { MachineImage } from '../../core/state-snapshot.ts';
 import { exponentialBuckets, Histogram } from '../../metrics/histogram.ts';
 import {
   chunkBytesMax,
@@ -15,6 +14,7 @@ import {
 import type { PeerFrame } from '../peers/frame.ts';
 import type { IncomingLink } from '../peers/incoming-link.ts';
 import type { Peer } from '../peers/outgoing-link.ts';
+import { SnapshotSender, type SnapshotSource } from './snapshot-sender.ts';
 
 export interface SnapshotsSetup {
   readonly files: SnapshotFiles;
@@ -219,7 +219,7 @@ export class Snapshots {
     else saving.writer.abort(done);
   }
 
-  send(peer: Peer, source: ConstructorParameters<typeof SnapshotSender>[1]): void {
+  send(peer: Peer, source: SnapshotSource): void {
     this.#senders.get(peer)?.close();
     this.#senders.set(peer, new SnapshotSender(peer, source));
     this.#events.wake();
@@ -395,72 +395,5 @@ export class Snapshots {
     this.#senders.clear();
     this.#receiving = undefined;
     this.#abortSaving(done);
-  }
-}
-
-/** Above this amount of unsent data, the next chunk is not created yet. */
-const queuedBytesMax = 1024 * 1024;
-/**
- * A transfer without progress is restarted after this time. A follower that is still saving the
- * snapshot refuses the new transfer.
- */
-const idleTicksMax = 50;
-/**
- * Each this many bytes sent extend that time by a tick. Socket buffers hide the progress of a slow
- * link, and the follower replies only once the whole snapshot is on its disk.
- */
-const bytesPerIdleTick = 16 * 1024;
-
-/**
- * Streams the state to a follower that needs entries which the log no longer has. The next chunk is
- * sent when the link has drained; writes continue meanwhile.
- */
-class SnapshotSender {
-  readonly #peer: Peer;
-  /** The log index of the sent state. */
-  readonly index: number;
-  readonly #image: MachineImage;
-  readonly #chunks: Iterator<Uint8Array>;
-  #sent = 0;
-  #sentBytes = 0;
-  #ended = false;
-  #idleTicks = 0;
-
-  constructor(peer: Peer, source: { term: number; meta: SnapshotMeta; machine: Machine }) {
-    this.#peer = peer;
-    this.index = source.meta.index;
-    this.#image = source.machine.image();
-    this.#chunks = this.#image.chunks();
-    peer.send({ type: 'snapshotBegin', term: source.term, meta: source.meta });
-  }
-
-  /**
-   * Sends one chunk if the link's queue is short enough. Returns true if the next can follow
-   * immediately.
-   */
-  step(): boolean {
-    if (this.#ended || this.#peer.queuedBytes() > queuedBytesMax) return false;
-    const next = this.#chunks.next();
-    if (next.done) {
-      this.#ended = true;
-      this.#peer.send({ type: 'snapshotEnd', index: this.index, count: this.#sent });
-      return false;
-    }
-    const chunk = { index: this.index, number: this.#sent++, chunk: next.value };
-    this.#peer.send({ type: 'snapshotChunk', ...chunk });
-    this.#sentBytes += next.value.length;
-    this.#idleTicks = 0;
-    return true;
-  }
-
-  /** Idempotent. */
-  close(): void {
-    this.#ended = true;
-    this.#image.release();
-  }
-
-  /** Returns true if the transfer made no progress for too long. */
-  tick(): boolean {
-    return ++this.#idleTicks > idleTicksMax + this.#sentBytes / bytesPerIdleTick;
   }
 }
