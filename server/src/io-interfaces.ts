@@ -117,6 +117,8 @@ export interface PeerLinkHandler {
   /** Called once when an outgoing link is connected; never for an incoming link. */
   opened(): void;
   frame(frame: Uint8Array): void;
+  /** Called when part of a frame has arrived. On a slow link, a large frame takes seconds. */
+  partialFrame?(): void;
   /** Called when `queuedBytes()` has dropped to 0 from 64 KiB or more. */
   drained(): void;
   /**

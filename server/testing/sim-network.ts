@@ -27,6 +27,9 @@ export const reliableNetwork: NetworkFaults = {
   reorder: false,
 };
 
+/** A throttled link delivers a large frame in parts of this size. */
+const segmentBytes = 32 * 1024;
+
 interface Host {
   readonly clock: SimClock;
   readonly accept: (link: PeerLink) => PeerLinkHandler;
@@ -275,6 +278,12 @@ export class SimNetwork {
     const rate = this.#rates.get(to.address);
     if (rate === undefined) return 0;
     to.awaitedBytes += bytes;
+    for (let arrived = segmentBytes; arrived < bytes; arrived += segmentBytes) {
+      this.#time.afterInside(at + arrived / rate - this.#time.now, () => {
+        if (connection.open && this.#passes(from.address, to.address))
+          to.clock.run(() => to.handler?.partialFrame?.());
+      });
+    }
     this.#time.afterInside(at + bytes / rate - this.#time.now, () => {
       to.awaitedBytes -= bytes;
       if (connection.open) from.clock.run(() => from.handler?.drained());

@@ -136,6 +136,7 @@ export class TcpPeerLink implements PeerLink {
         this.#readFrame(this.#take(prefix.length), prefix.crc);
       }
     }
+    if (!this.#ended && this.#prefix !== undefined) this.#handler?.partialFrame?.();
   }
 
   #yieldToEventLoop(): void {

@@ -12,6 +12,7 @@ import { closeOf } from '../support/socket-close.ts';
 class Recorder implements PeerLinkHandler {
   readonly frames: Uint8Array[] = [];
   readonly events: string[] = [];
+  partialFrames = 0;
   #waiting: (() => void)[] = [];
 
   opened(): void {
@@ -21,6 +22,10 @@ class Recorder implements PeerLinkHandler {
   frame(frame: Uint8Array): void {
     this.frames.push(frame);
     this.#note('frame');
+  }
+
+  partialFrame(): void {
+    this.partialFrames++;
   }
 
   drained(): void {
@@ -119,6 +124,19 @@ test('frames arrive complete, in order and in both directions', () =>
     assert.deepEqual(handler.frames, frames);
     assert.equal(handler.events[0], 'opened');
     assert.ok(!other.handler.events.includes('opened'));
+  }));
+
+test('a link reports a frame that has only partly arrived', () =>
+  withPair(async (pair) => {
+    const socket = raw(pair.port);
+    socket.write(framed(Uint8Array.of(1)));
+    while (pair.accepted[0]?.handler.frames.length !== 1) await turn();
+    const { handler } = pair.accepted[0];
+    assert.equal(handler.partialFrames, 0);
+    socket.write(framed(new Uint8Array(100)).subarray(0, 50));
+    while (handler.partialFrames === 0) await turn();
+    assert.equal(handler.frames.length, 1);
+    socket.destroy();
   }));
 
 test('a frame has left when send returns, so that a blocking write to the disk does not delay it', () =>

@@ -24,16 +24,20 @@ function pongTicks(framesAt) {
       ),
     },
   );
-  const { frame } = link.handler();
+  const { frame, partialFrame } = link.handler();
   frame(encodeFrame({ type: 'hello', to: '3', self }));
   for (tick = 1; tick <= 50; tick++) {
     link.tick();
-    for (const one of framesAt(tick)) frame(encodeFrame(one));
+    for (const one of framesAt(tick)) {
+      if (one === partOfFrame) partialFrame();
+      else frame(encodeFrame(one));
+    }
   }
   return pongs;
 }
 
 const data = { type: 'messages', messages: [] };
+const partOfFrame = Symbol();
 
 test('a link whose pings are stuck behind other data answers before the dialer gives up', () => {
   assert.deepEqual(
@@ -45,4 +49,11 @@ test('a link whose pings are stuck behind other data answers before the dialer g
 test('a link whose pings arrive answers only those', () => {
   const framesAt = (tick) => (tick % 11 === 0 ? [data, { type: 'ping' }] : [data]);
   assert.deepEqual(pongTicks(framesAt), [11, 22, 33, 44]);
+});
+
+test('a link stays open and answers while one large frame keeps arriving', () => {
+  assert.deepEqual(
+    pongTicks(() => [partOfFrame]),
+    [20, 40],
+  );
 });

@@ -56,6 +56,8 @@ export class IncomingLink {
   #silentTicks = 0;
   #ticksSincePong = 0;
   #refused = false;
+  /** How often part of a frame has arrived, which shows progress within a large one. */
+  partialFrames = 0;
 
   constructor(link: PeerLink, events: IncomingLinkEvents) {
     this.#link = link;
@@ -88,6 +90,7 @@ export class IncomingLink {
     return {
       opened: () => {},
       frame: (bytes) => this.#frame(bytes),
+      partialFrame: () => this.#partialFrame(),
       drained: () => {},
       closed: () => this.#events.closed(this),
     };
@@ -98,6 +101,13 @@ export class IncomingLink {
     if (++this.#silentTicks > silentTicksMax) this.close();
   }
 
+  #partialFrame(): void {
+    if (this.#other === undefined) return;
+    this.partialFrames++;
+    this.#silentTicks = 0;
+    this.#pongIfDue();
+  }
+
   #frame(bytes: Uint8Array): void {
     if (this.#refused) return;
     this.#silentTicks = 0;
@@ -106,7 +116,7 @@ export class IncomingLink {
       const frame = decodeFrame(bytes);
       if (this.#other !== undefined) {
         if (frame.type === 'ping') return this.#pinged(frame);
-        if (this.#ticksSincePong >= pongTicksMax) this.pong();
+        this.#pongIfDue();
         return this.#events.received(this, frame);
       }
       if (frame.type === 'hello') return this.#hello(frame);
@@ -124,6 +134,10 @@ export class IncomingLink {
   #pinged({ requests }: PeerFrame & { type: 'ping' }): void {
     if (this.#traffic !== undefined) this.#traffic.requests = requests;
     this.pong();
+  }
+
+  #pongIfDue(): void {
+    if (this.#ticksSincePong >= pongTicksMax) this.pong();
   }
 
   pong(): void {

@@ -26,6 +26,7 @@ function makeSnapshots(
     { files, build: thisBuild, logBytesMax: Number.POSITIVE_INFINITY, ...setup },
     {
       received: () => {},
+      arriving: () => {},
       monotonicMs: () => 0,
       finished: () => {},
       saved: () => {},

@@ -42,6 +42,8 @@ export interface SnapshotsEvents {
    * Called when a complete snapshot arrived from the leader. Raft decides whether to install it.
    */
   received(message: InstallSnapshot): void;
+  /** Called on each tick in which more of the incoming snapshot has arrived. */
+  arriving(from: string, term: number): void;
   monotonicMs(): number;
   /** Called when the transfer of the state at `index` to a follower finished. */
   finished(peer: string, index: number, ok: boolean): void;
@@ -92,6 +94,8 @@ interface IncomingSnapshot {
   restored: number;
   /** True when all chunks have arrived. */
   isComplete: boolean;
+  /** The chunks and parts of chunks that had arrived at the last tick. */
+  progress: number;
 }
 
 /**
@@ -266,6 +270,7 @@ export class Snapshots {
           chunks: [],
           restored: 0,
           isComplete: false,
+          progress: link.partialFrames,
         };
         return;
       case 'snapshotChunk':
@@ -372,9 +377,18 @@ export class Snapshots {
     return received.machine;
   }
 
-  /** Aborts transfers without progress. Raft then continues with the log or a later snapshot. */
+  /**
+   * Aborts outgoing transfers without progress, after which Raft continues with the log or a later
+   * snapshot. Reports the progress of the incoming one.
+   */
   tick(): void {
     for (const [peer, sender] of [...this.#senders]) if (sender.tick()) this.down(peer);
+    const receiving = this.#receiving;
+    if (receiving === undefined) return;
+    const { link, chunks, term } = receiving;
+    const progress = chunks.length + link.partialFrames;
+    if (progress > receiving.progress) this.#events.arriving(link.memberId, term);
+    receiving.progress = progress;
   }
 
   #failed(cause: Error): void {
