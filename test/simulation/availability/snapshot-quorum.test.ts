@@ -55,3 +55,26 @@ test('a receiver votes for another leader once the transfer and the heartbeats h
   await world.advance(6_000);
   assert.equal(receiver.service.status().leaderId, other.service.status().memberId);
 });
+
+test('a former leader stops sending, and the new one needs one transfer', async (t) => {
+  const { world, receiver, leader, other, lines } = await startTransfer(t, 40_000);
+  const { member } = leader.host;
+  const { traffic } = member.links.peer(receiver.service.status().memberId);
+  member.moveLeader(other.service.status().memberId, () => {});
+  await world.advance(1_000);
+  const { sentBytes } = traffic;
+  await world.advance(transferMs + 1_000);
+  assert.ok(traffic.sentBytes - sentBytes < 10_000, `${traffic.sentBytes - sentBytes} more bytes`);
+  assert.equal(lines('snapshot_installed').length, 1);
+});
+
+test('a leader that steps down without a successor finishes its transfer', async (t) => {
+  const { world, receiver, leader, other, lines } = await startTransfer(t, 40_000);
+  other.host.kill();
+  other.disconnect();
+  // Only the receiver's Raft messages are lost, because they use the link that it has dialed.
+  world.peers.firewall(receiver.host.peerAddress, leader.host.peerAddress);
+  await world.advance(transferMs - 1_000);
+  assert.notEqual(leader.host.member.raft.role, 'leader');
+  assert.equal(lines('snapshot_installed').length, 1);
+});

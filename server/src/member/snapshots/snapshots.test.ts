@@ -27,6 +27,7 @@ function makeSnapshots(
     {
       received: () => {},
       arriving: () => {},
+      term: () => 1,
       monotonicMs: () => 0,
       finished: () => {},
       saved: () => {},
@@ -78,4 +79,24 @@ test('a received snapshot is restored one chunk per turn', () => {
   assert.equal(received, 0);
   assert.equal(snapshots.step(), false);
   assert.equal(received, 1);
+});
+
+test("a former leader's snapshot is rejected, and the current leader's continues", () => {
+  const [received, answers] = [[], []];
+  const last = { bytes: 0, logBytesAt: 0, recoveredIndex: 0 };
+  const events = { term: () => 2, received: ({ from }) => received.push(from) };
+  const snapshots = makeSnapshots({ logBytesMin: 1, last }, events);
+  const [former, current] = ['former', 'current'].map((memberId) => ({
+    memberId,
+    answer: ({ ok }) => answers.push([memberId, ok]),
+  }));
+  const meta = { index: 5, term: 1, membership };
+  const chunks = Array.from(new Machine().image().chunks(), (chunk) => chunk.slice());
+  snapshots.receive(current, { type: 'snapshotBegin', term: 2, meta });
+  snapshots.receive(former, { type: 'snapshotBegin', term: 1, meta });
+  for (const [number, chunk] of chunks.entries())
+    snapshots.receive(current, { type: 'snapshotChunk', index: 5, number, chunk });
+  snapshots.receive(current, { type: 'snapshotEnd', index: 5, count: chunks.length });
+  while (snapshots.step());
+  assert.deepEqual([received, answers], [['current'], [['former', false]]]);
 });

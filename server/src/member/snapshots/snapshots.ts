@@ -44,6 +44,8 @@ export interface SnapshotsEvents {
   received(message: InstallSnapshot): void;
   /** Called on each tick in which more of the incoming snapshot has arrived. */
   arriving(from: string, term: number): void;
+  /** Returns this member's Raft term. */
+  term(): number;
   monotonicMs(): number;
   /** Called when the transfer of the state at `index` to a follower finished. */
   finished(peer: string, index: number, ok: boolean): void;
@@ -183,6 +185,9 @@ export class Snapshots {
 
   /** Does one slice of saving, sending and receiving. Returns true if more work is ready. */
   step(): boolean {
+    // Raft would reject the snapshot of an earlier term, so tell its sender to stop.
+    if (this.#receiving !== undefined && this.#receiving.term < this.#events.term())
+      this.#drop(this.#receiving);
     let more = this.#restoreChunk();
     for (const sender of this.#senders.values()) more = sender.step() || more;
     this.#saveChunk();
@@ -260,8 +265,10 @@ export class Snapshots {
   receive(link: IncomingLink, frame: PeerFrame): void {
     switch (frame.type) {
       case 'snapshotBegin':
-        // Reject a new snapshot while the previous one is still being processed.
-        if (this.#received !== undefined) return link.answer({ type: 'snapshotReply', ok: false });
+        // Reject a new snapshot while the previous one is still being processed. A former leader's
+        // must not displace the current leader's.
+        if (this.#received !== undefined || frame.term < this.#events.term())
+          return link.answer({ type: 'snapshotReply', ok: false });
         this.#receiving = {
           link,
           meta: frame.meta,
