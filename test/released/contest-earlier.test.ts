@@ -89,7 +89,7 @@ await withVersions(['1.0.0'], ([old]) => {
   });
 });
 
-await withVersions(['1.1.0', '1.2.0', '1.3.0', '1.4.0', '1.5.0'], (versions) => {
+await withVersions(['1.1.0', '1.2.0', '1.3.0', '1.4.0', '1.5.0', '1.6.0'], (versions) => {
   for (const released of versions) {
     testJobSchedules(released);
     testRequestedRuns(released);

@@ -30,3 +30,17 @@ for (const release of releasesSince('1.6.0')) {
     });
   }
 }
+
+for (const release of releasesSince('1.7.0')) {
+  test(`the cache file of ${release} supplies the keys that a new store lacks`, async (t) => {
+    warningsOf(t);
+    const cacheFile = join(storedDirectory(t, release, 'cache-files'), 'intact.cache');
+    const cluster = await startCluster(t, 1);
+    const client = cluster.client();
+    await cluster.advanceUntil(client.put('app/greeting', 'hello'));
+    const options = { defaults: 'common/', cacheFile };
+    const live = await cluster.advanceUntil(LiveDocument.open(client, 'app/', options));
+    assert.deepEqual(live.value, { ...cachedDocuments.intact, greeting: 'hello' });
+    await live[Symbol.asyncDispose]();
+  });
+}

@@ -9,11 +9,12 @@ export const commits = {
   '1.4.0': '2d41321',
   '1.5.0': '265b26d',
   '1.6.0': 'e9c380b',
+  '1.7.0': '91b6b9a',
 } as const;
 
 export type Release = keyof typeof commits;
 export const releases = Object.keys(commits) as readonly Release[];
-export const latestRelease: Release = '1.6.0';
+export const latestRelease: Release = '1.7.0';
 
 export const earlierReleases: readonly Release[] = releases.filter((one) => one !== latestRelease);
 

@@ -150,3 +150,9 @@ export const cachedDocuments = {
   /** After every key in `app/` was deleted. */
   emptied: { region: 'eu' },
 } as const;
+
+/** Since 1.7: the length of the canary period that is in progress in `incidents.br`. */
+export const canaryPeriodMs = 3_600_000;
+
+/** Since 1.7: the update in `dnf.br`, whose installation has failed on a full disk. */
+export const dnfPackages = ['openssl=1:3.2.2-6.el9', 'zlib=1.2.11-41.el9'] as const;

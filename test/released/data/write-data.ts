@@ -3,7 +3,7 @@
  *
  * npm run released:data
  *
- * Run it once per release, with etcd installed. It takes fifteen minutes.
+ * Run it once per release, with etcd installed. It takes half an hour.
  */
 
 import assert from 'node:assert/strict';
@@ -43,10 +43,12 @@ import { writeBackends } from './write-backends.ts';
 import { writeCacheFiles } from './write-cache-files.ts';
 import { writeCanaries } from './write-canaries.ts';
 import { giveWay, removeMember, writeCluster } from './write-cluster.ts';
+import { writeDnfFiles } from './write-dnf-files.ts';
 import { writeFirstHost } from './write-first-host.ts';
 import { writeFleet } from './write-fleet.ts';
 import { writeHost } from './write-host.ts';
 import { writeHostFacts } from './write-host-facts.ts';
+import { writeIncidents } from './write-incidents.ts';
 import { makeOnceCalls, writeKeys } from './write-keys.ts';
 import {
   writeCommandRuns,
@@ -243,6 +245,10 @@ async function writeHostFiles(): Promise<void> {
   pack(await writeHost(address), join(folder, 'host.br'));
 }
 
+async function writeDnfDirectory(): Promise<void> {
+  pack(await writeDnfFiles(), join(folder, 'dnf.br'));
+}
+
 async function writeCacheDirectory(): Promise<void> {
   const { address } = await startAlone();
   pack(await writeCacheFiles(address), join(folder, 'cache-files.br'));
@@ -304,8 +310,10 @@ const parts = {
   canaries: () => writeScenario('canaries', writeCanaries, updateQuestions),
   runs: () => writeScenario('runs', writeRuns, updateQuestions),
   'host-facts': () => writeScenario('host-facts', writeHostFacts, updateQuestions),
+  incidents: () => writeScenario('incidents', writeIncidents, updateQuestions),
   jobs: () => writeScenario('jobs', writeUnfinishedRuns, jobQuestions),
   host: writeHostFiles,
+  dnf: writeDnfDirectory,
   'first-host': writeFirstHostFiles,
   'cache-files': writeCacheDirectory,
   'gave-way': writeGaveWayDirectory,

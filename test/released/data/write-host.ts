@@ -2,13 +2,10 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { addGrub } from '../../../recipes/reboot-coordinator/test/support/fake-grub.ts';
 import { FakeRoot } from '../../../recipes/reboot-coordinator/test/support/fake-root.ts';
 import { atExit, lockstep } from '../../support/processes/processes.ts';
-import { releasedCheckout } from '../checkout.ts';
-import { latestRelease } from '../releases.ts';
-import { releasedCommand as command, released } from './latest.ts';
+import { releasedCommand as command, released, releasedModule } from './latest.ts';
 import {
   canaryUpdates,
   invitation,
@@ -103,7 +100,7 @@ async function writeFollowedFiles(root: FakeRoot, endpoints: string): Promise<vo
 
 /** Leaves the result of a dry run in which a fake unattended-upgrade has offered a blocked package. */
 async function writeSkippedPackages(root: FakeRoot): Promise<void> {
-  const { apt } = await releasedModule('recipes/reboot-coordinator/src/node/install/apt.ts');
+  const { apt } = await releasedModule('recipes/reboot-coordinator/src/node/packages/apt.ts');
   root.program(
     'unattended-upgrade',
     `if grep -q libbad "$APT_CONFIG"; then echo 'No packages found that can be upgraded'; exit; fi
@@ -125,8 +122,4 @@ async function writeSetupFiles(root: FakeRoot): Promise<void> {
   const { pathsBelow } = await releasedModule('cli/src/setup/paths.ts');
   const { recordMembership } = await releasedModule('cli/src/setup/membership-record.ts');
   recordMembership(pathsBelow(root.path), true);
-}
-
-async function releasedModule(path: string) {
-  return import(pathToFileURL(join(await releasedCheckout(latestRelease), path)).href);
 }
