@@ -129,6 +129,11 @@ test('a client may cancel thousands of calls concurrently', async (t) => {
   while (store.heldCalls < puts.length) await turn();
   for (const put of puts) put.cancel();
   await Promise.all(puts.map(({ done }) => done));
+  // Node 26's client closes the connection after about a thousand responses to canceled calls, so
+  // the server must see every cancellation before it can respond.
+  const canceled = /^grpc_server_handled_total\{.*"Put".*"Canceled"\} (\d+)$/m;
+  const countCanceled = async () => canceled.exec((await http({ apis }, '/metrics')).text)?.[1];
+  while (Number(await countCanceled()) !== puts.length) await turn();
   store.release();
   const answered = await client.call(KV.method.range, { key: Buffer.from('a') });
   assert.equal(answered.code, 0, answered.message);
