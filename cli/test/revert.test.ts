@@ -247,7 +247,7 @@ test('history and revert say what a store without an archive lacks', async (t) =
   assert.equal(`${stdout}`, 'revision 5 changed a\nrevision 4 changed a\n');
   assert.match(
     stderr,
-    /timestamps and authors are unavailable: etcd .*\n.* up to revision 3 may no longer be available/,
+    /no timestamp or author: .* by etcd, .* new cluster is still starting\n.* up to revision 3 may no longer be available/,
   );
   for (let count = 0; count < 100; count++) member.failNext('kv.recall', 'unknown_method');
   const revert = (...words: string[]): Promise<Outcome> => {

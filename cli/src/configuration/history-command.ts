@@ -63,7 +63,7 @@ function* historyNotes(
     yield `no history found for ${shellWord(key)}${hint}`;
   }
   if (events.some(({ kv }) => kv.writtenAt === undefined)) {
-    yield 'timestamps and authors are unavailable: etcd and members older than version 1.0 do not record them';
+    yield 'some changes have no timestamp or author: these are not recorded by etcd, by versions before 1.0, or while a new cluster is still starting';
   }
   if (more && !hasLimit) yield 'there are older changes; increase --limit to see them';
   if (more) return;
