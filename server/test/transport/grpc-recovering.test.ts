@@ -32,7 +32,7 @@ async function statusOf(session, path) {
 
 test('a recovering member sends gRPC clients elsewhere until it has caught up', async (t) => {
   const { opened, state, client, dial, renewal } = await recovering(t);
-  assert.deepEqual([renewal.code, renewal.message], [14, 'etcdserver: no leader']);
+  assert.deepEqual([renewal.code, renewal.message], [14, 'etcdserver: server stopped']);
   // On a closed session, Node 26 fails the new stream, while earlier versions throw.
   const { message } = await Promise.resolve()
     .then(() => client.call(KV.method.range, {}))

@@ -158,9 +158,12 @@ export class RealCluster extends Deployment<MemberProcess> {
 }
 
 /** Starts three members behind a network, which are killed after the test. */
-export async function startBehindNetwork(t: TestLike): Promise<RealCluster> {
+export async function startBehindNetwork(
+  t: TestLike,
+  flags: readonly string[] = smallFiles,
+): Promise<RealCluster> {
   const network = new Network();
-  const cluster = new RealCluster(await behind(network, await planMembers(3)), network);
+  const cluster = new RealCluster(await behind(network, await planMembers(3, flags)), network);
   t.after(() => cluster.kill());
   await cluster.start();
   return cluster;

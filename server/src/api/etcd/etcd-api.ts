@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { limits, RequestError } from '@lockstep/client/protocol';
 import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
-import { GrpcError, grpcErrorOf } from '../../etcd/messages/grpc-status.ts';
+import { grpcErrorOf } from '../../etcd/messages/grpc-status.ts';
 import type { Service } from '../../service/service.ts';
 import type { ByteBudget } from '../byte-budget.ts';
 import type { SendBudget } from '../send-budget.ts';
@@ -12,6 +12,7 @@ import type { GrpcCallSetup } from './grpc/grpc-call.ts';
 import { GrpcServer } from './grpc/grpc-server.ts';
 import { HeldConnections } from './grpc/held-connections.ts';
 import type { Call, Method } from './grpc/method-handlers.ts';
+import { requiresLeader, streamStatusOf, wouldReopen } from './stream-endings.ts';
 
 export interface EtcdApiOptions {
   readonly service: Service;
@@ -51,11 +52,12 @@ export class EtcdApi {
     this.#service = options.service;
     const { service, commonNameOf, methods, counts, unsent, unfinished, other } = options;
     const { silenceMs, firstRequestMs, requestMs } = options;
-    const failure = (thrown: unknown): GrpcError =>
-      thrown instanceof GrpcError ? thrown : grpcErrorOf(service.failure(thrown));
-    // Clients set `hasleader` to fail fast without a leader (etcd, clientv3.WithRequireLeader).
+    const failure: GrpcCallSetup['failure'] = (thrown, call) =>
+      call.method?.kind === 'duplex'
+        ? streamStatusOf(service.failure(thrown), call, service)
+        : grpcErrorOf(service.failure(thrown));
     const admit = (call: Call): void => {
-      if (call.metadata('hasleader') !== 'true') return;
+      if (!requiresLeader(call)) return;
       const { leaderId, mayMissChanges } = service.status();
       if (leaderId === undefined || mayMissChanges) throw new RequestError('no_leader');
     };
@@ -101,8 +103,9 @@ export class EtcdApi {
   #turnAway(isRecovering: boolean): void {
     if (isRecovering === this.#isTurningAway) return;
     this.#isTurningAway = isRecovering;
-    if (isRecovering) this.#server.drain(grpcErrorOf(new RequestError('no_leader')));
-    else this.#held.releaseAll();
+    if (!isRecovering) return this.#held.releaseAll();
+    const error = grpcErrorOf(new RequestError('server_stopped'));
+    this.#server.drain(error, (method, call) => wouldReopen(method, call, this.#service));
   }
 
   /** Ends all calls with `server stopped`. Resolves when the connections are closed. */

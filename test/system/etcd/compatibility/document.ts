@@ -10,7 +10,7 @@ import {
 import { Election } from '../../../../server/src/etcd/gen/v3election_pb.ts';
 import { Lock } from '../../../../server/src/etcd/gen/v3lock_pb.ts';
 import { allowedDifferences } from '../comparison/allowed.ts';
-import { clientNotes, clients, exceptions, generalBehavior } from './table.ts';
+import { clientNotes, clients, exceptions, generalBehavior, streamEndings } from './table.ts';
 
 export const services: readonly DescService[] = [
   KV,
@@ -83,6 +83,16 @@ export function documentText(): string {
     '| Behavior | Support |',
     '| --- | --- |',
     ...generalBehavior.map(([what, status]) => `| ${what} | ${status} |`),
+    '',
+    '## When a stream ends',
+    '',
+    "etcd keeps a watch open on a member that can't serve it. Lockstep usually ends the stream with `Unavailable` instead, which etcd's Go client and npm's `etcd3` answer by resuming their watches and leases, on another member if they have one.",
+    '',
+    '| Situation | Watches and lease renewals |',
+    '| --- | --- |',
+    ...streamEndings.map(([situation, outcome]) => `| ${situation} | ${outcome} |`),
+    '',
+    "Python's `etcd3` never resumes a watch. Its callback receives the error, and must create the watch again.",
     '',
     '## Tested clients',
     '',

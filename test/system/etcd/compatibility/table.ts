@@ -160,3 +160,24 @@ export const clientNotes: readonly string[] = [
   "`python3-etcd3gw` defaults to the `/v3alpha/` path, which neither Lockstep nor etcd 3.4 and later serve. Set `api_path='/v3/'` instead.",
   'With the `etcd3` npm package, cancel every watcher before closing the client. Otherwise the watchers keep reconnecting and the process never exits. This also happens with etcd.',
 ];
+
+/** Tested in `stream-endings.test.ts`. */
+export const streamEndings: readonly (readonly [situation: string, outcome: string])[] = [
+  [
+    'The member is [catching up](../operate/recovery.md#a-member-that-is-catching-up).',
+    "They are resumed. A watch stays and receives its events late, as in etcd, if its token has expired or its client isn't one of those two.",
+  ],
+  ['The member stops or is corrupt.', 'They are resumed once a healthy member is reachable.'],
+  [
+    'The member has a leader, but is otherwise [unhealthy](../operate/recovery.md#unhealthy-members).',
+    'Those with `WithRequireLeader` are resumed. Other watches stay open.',
+  ],
+  [
+    "The member has no leader, or a gateway can't reach its cluster.",
+    'Those with `WithRequireLeader` end with `etcdserver: no leader`, as in etcd. Other watches wait, including new ones.',
+  ],
+  [
+    'The user loses the permission to read the keys.',
+    'The watch is canceled. etcd would keep sending events.',
+  ],
+];

@@ -22,7 +22,7 @@ export interface GrpcCallSetup {
   readonly requestBytesMax: number;
   /** @throws if the member cannot run the call now. */
   admit(call: Call): void;
-  failure(thrown: unknown): GrpcError;
+  failure(thrown: unknown, call: GrpcCall): GrpcError;
   readonly counts: CallCounts;
   /**
    * Total bytes of large replies waiting to be encoded. Undefined if replies only reference the
@@ -58,7 +58,7 @@ interface SingleRequest {
 export abstract class GrpcCall implements Call, Indexed, StreamReader {
   index = 0;
   /** Undefined for an unknown method. */
-  kind: Method['kind'] | undefined;
+  method: Method | undefined;
   protected readonly stream: Http2Stream;
   protected readonly host: CallConnection;
   protected isOver = false;
@@ -98,7 +98,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
 
   /** Runs the method. Never throws: errors become the call's status. */
   run(method: Method): void {
-    this.kind = method.kind;
+    this.method = method;
     this.#recorder = this.host.setup.counts.start(method);
     try {
       const ms = timeoutMsOf(this.metadata('grpc-timeout'));
@@ -126,7 +126,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   fail(thrown: unknown): void {
     if (this.isOver) return;
     const { code, message } =
-      thrown instanceof GrpcError ? thrown : this.host.setup.failure(thrown);
+      thrown instanceof GrpcError ? thrown : this.host.setup.failure(thrown, this);
     const status = { 'grpc-status': code, 'grpc-message': encodeMessage(message) };
     this.flush();
     this.over(code);

@@ -8,7 +8,7 @@ import {
   type WatchRequest,
   type WatchResponseSchema,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { codeNames } from '../../../etcd/messages/grpc-status.ts';
+import { codeNames, isUnavailable } from '../../../etcd/messages/grpc-status.ts';
 import { messageOf } from '../../../etcd/messages/proto-codec.ts';
 import { numberOf } from '../../../etcd/messages/scalars.ts';
 import type { Service } from '../../../service/service.ts';
@@ -26,6 +26,7 @@ import {
   encodeWatchFields,
   type WatchAnswer,
 } from '../messages/watch-encoder.ts';
+import { requiresLeader } from '../stream-endings.ts';
 import { watchEndError } from './errors.ts';
 
 /**
@@ -85,7 +86,7 @@ class CallWatches implements WatchSink {
     this.#service = service;
     this.#call = call;
     this.#answers = answers;
-    this.staysWithoutLeader = call.metadata('hasleader') !== 'true';
+    this.staysWithoutLeader = !requiresLeader(call);
     answers.onWritable = () => {
       if (!this.#isOver) this.#watches?.resume();
     };
@@ -199,6 +200,8 @@ class CallWatches implements WatchSink {
    * compacted revision, these are two separate responses.
    */
   #refuse(error: RequestError, message: WatchCreateRequest): void {
+    // Clients treat a canceled watch as final, even one that they were only resuming.
+    if (isUnavailable(error)) return this.#answers.end(error);
     if (error.code === 'compacted' && message.startRevision > 0n) {
       const watchId = message.watchId === 0n ? this.#nextId++ : numberOf(message.watchId);
       this.#send({ watchId, created: true });
