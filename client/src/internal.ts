@@ -9,6 +9,7 @@ export * from './documents/layered-defaults.ts';
 export * from './documents/program-state-keys.ts';
 export * from './documents/read-shape.ts';
 export * from './documents/type-metadata.ts';
+export { TypoFinder } from './documents/typo-finder.ts';
 export * from './documents/yaml-scalars.ts';
 export { invalid } from './errors/errors.ts';
 export { toWireBytes } from './kv/key-value.ts';

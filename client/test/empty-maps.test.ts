@@ -89,3 +89,35 @@ test('a deleted folder does not count as empty maps, even if its defaults remain
   for (const { value, staleReason } of documents)
     assert.deepEqual([value.blocked, staleReason], [{ 'tenant-7': true }, 'invalid']);
 });
+
+test('a misspelled map is rejected with both names, and each remedy works', async (t) => {
+  const warnings = warningsOf(t);
+  const values = { payments: 'true', 'blocked/tenant-7': 'true' };
+  const { open, put, root, settle } = await startFolder(t, values);
+  const schema = schemas.zod;
+  const live = await open({ schema });
+  await put({ 'blokced/tenant-8': 'true' });
+  await settle(root.delete('app/blocked/tenant-7'));
+  const message =
+    'the schema rejects "app/blocked" (missing); "blokced" looks like a misspelling of "blocked" (rename it; if it is intended, add it to the schema or set "blocked" to {})';
+  assert.deepEqual([live.value.blocked, live.staleReason], [{ 'tenant-7': true }, 'invalid']);
+  assert.deepEqual(warnings, [
+    `LiveDocument for "app/" is keeping its last valid value because ${message}`,
+  ]);
+  await assert.rejects(open({ schema }), { name: 'DecodeError', key: 'app/blocked', message });
+
+  const declared = await open({ schema: schema.extend({ blokced: map }) });
+  assert.deepEqual(declared.value.blocked, {});
+  await put({ blocked: '{}' });
+  assert.deepEqual([live.value.blocked, live.staleReason], [{}, undefined]);
+  await put({ 'blocked/tenant-9': 'true' });
+  assert.deepEqual([live.value.blocked, warnings.length], [{ 'tenant-9': true }, 1]);
+});
+
+test('a misspelled map is rejected inside a section, and beside a map that is empty', async (t) => {
+  const { open } = await startFolder(t, { 'web/blokced/tenant-7': 'true' });
+  const schema = z.object({ web: z.object({ allowed: map, blocked: map }) });
+  await assert.rejects(open({ schema }), {
+    message: /^the schema rejects "app\/web\/blocked" \(missing\); "blokced" looks like/,
+  });
+});

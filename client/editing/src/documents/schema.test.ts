@@ -92,3 +92,31 @@ test('a value that holds an object must include its required maps', () => {
   const [problem] = problemsOf(section({ blocked: map }), { other: 1 });
   assert.equal(problem.sentence, 'p/v/blocked is missing');
 });
+
+function sentencesOf(rule, keys) {
+  const schema = new Schema(Buffer.from(JSON.stringify(rule)), 'p/');
+  const problems = schema.problems('p/', new Map(keys.map((name) => [`p/${name}`, 'true'])));
+  return problems.map(({ sentence }) => sentence);
+}
+
+test('a misspelled map is reported with both names, until the schema declares the other one', () => {
+  const rule = (others) => section({ web: section({ allowed: map, blocked: map, ...others }) });
+  assert.deepEqual(sentencesOf(rule(), ['web/blokced/a']), [
+    'p/web/blocked is missing',
+    'p/web/blokced/ looks like a misspelling of blocked (rename it, or add it to the schema if it is intended)',
+  ]);
+  assert.deepEqual(sentencesOf(rule({ blokced: {} }), ['web/blokced/a']), []);
+});
+
+test('a schema that rejects unknown fields reports a misspelled map once', () => {
+  for (const keyword of ['additionalProperties', 'unevaluatedProperties'])
+    assert.deepEqual(
+      sentencesOf({ ...section({ blocked: map }), [keyword]: false }, ['blokced/a']),
+      ['p/blokced is not allowed (did you mean blocked?)'],
+    );
+});
+
+test('a misspelled map causes no problem if an alternative without it is valid', () => {
+  const rule = { anyOf: [section({ blocked: map }), section({ allowed: map })] };
+  assert.deepEqual(sentencesOf(rule, ['blokced/a']), []);
+});

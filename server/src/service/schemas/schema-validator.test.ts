@@ -20,3 +20,23 @@ test('a folder whose stored schema describes divided names stays writable and ch
   await assert.rejects(write('many', false), /port must be integer/);
   await assert.rejects(write('2', true), /is not allowed.*are split/);
 });
+
+test('a misspelled map is named only to a user who may read it', async () => {
+  const blocked = { additionalProperties: { type: 'boolean' } };
+  const job = {
+    prefix: 'a/',
+    schema: JSON.stringify({ properties: { blocked }, required: ['blocked'] }),
+    isNewSchema: false,
+    values: new Map([
+      ['a/blocked/one', 'true'],
+      ['a/blokced/two', 'true'],
+    ]),
+    written: new Map([['a/blocked/one', undefined]]),
+  };
+  const validator = new SchemaValidator();
+  await assert.rejects(checkJob(validator, job), /a\/blocked is missing; a\/blokced\/ looks like/);
+  await assert.rejects(
+    checkJob(validator, job, (subject) => subject.startsWith('a/blocked')),
+    { message: 'schema validation failed for a/: a/blocked is missing' },
+  );
+});
