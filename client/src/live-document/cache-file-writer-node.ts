@@ -1,17 +1,24 @@
 /**
- * Keeps a cache file up to date in the background. Several processes may share the file, because
- * each writes its own temporary file and renames that.
+ * Keeps a cache file up to date in the background, and retries failed writes. Several processes may
+ * share the file, because each writes its own temporary file and renames that.
  */
 
 import { randomUUID } from 'node:crypto';
-import { existsSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { mkdir, readdir, readFile, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { clearTimeout, setTimeout } from 'node:timers';
+import type { Clock } from '../base/clock.ts';
+import { backoffMs } from '../base/durations.ts';
 import { replaceFile } from '../runtime/replace-file-node.ts';
 
 /** A temporary file of this age belongs to a process that was killed while writing it. */
 const abandonedMs = 600_000;
 const temporarySuffix = /^\.[\da-f-]{36}\.new$/;
+const retryMsFirst = 50;
+const retryMsMax = 30_000;
+/** How often a failed rename is retried before it is reported. That takes about 1.5 seconds. */
+const silentRetries = 5;
 
 export interface Update {
   readonly content: string;
@@ -24,20 +31,36 @@ export interface WriterEvents {
   failed(error: unknown): void;
 }
 
+/** A write that left the file behind. */
+interface Failure {
+  readonly content: string;
+  readonly error: unknown;
+  /** What the file held afterward, if it was readable. */
+  readonly found: string | undefined;
+  readonly isReported: boolean;
+}
+
 export class CacheFileWriter {
   readonly #path: string;
   readonly #events: WriterEvents;
+  readonly #after: Clock['after'];
   /** What the file holds, as far as this process knows. */
   #content: string | undefined;
-  /** What it should hold. Updates that arrive during a write collapse into one more write. */
+  /** What it should hold. */
+  #latest: Update | undefined;
+  /** Updates that arrive during a write collapse into one more write. */
   #pending: Update | undefined;
   #writing: Promise<void> | undefined;
-  #hasSaved = false;
+  #failure: Failure | undefined;
+  #retries = 0;
+  #cancelRetry: (() => void) | undefined;
   #hasSwept = false;
+  #isClosed = false;
 
-  constructor(path: string, events: WriterEvents) {
+  constructor(path: string, events: WriterEvents, after: Clock['after'] = unrefTimer) {
     this.#path = path;
     this.#events = events;
+    this.#after = after;
   }
 
   /** Records what the file holds already, so that the same content isn't written again. */
@@ -47,13 +70,25 @@ export class CacheFileWriter {
 
   /** Replaces the file, in the background after the first time. */
   write(update: Update): void {
+    if (this.#latest === undefined) this.#writeNow(update.content);
+    this.#latest = update;
     this.#pending = update;
-    if (!this.#hasSaved) this.#writeNow(update.content);
-    this.#hasSaved = true;
     this.#writing ??= Promise.resolve().then(() => this.#writePending());
   }
 
-  /** Resolves once no write is in progress. */
+  /** Cancels the retries. From now on, each update gets one attempt and any failure is reported. */
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#cancelRetry?.();
+    const failure = this.#failure;
+    if (failure === undefined || failure.isReported || this.#writing !== undefined) return;
+    // The process may be about to exit, so find out synchronously whether the file stays behind.
+    if (!this.#dropIfReplaced(readNow(this.#path))) this.#writeNow(failure.content);
+    if (this.#content !== failure.content) this.#events.failed(failure.error);
+  }
+
+  /** Resolves once no write is in progress. Doesn't wait for a retry. */
   async settled(): Promise<void> {
     await this.#writing;
   }
@@ -73,7 +108,7 @@ export class CacheFileWriter {
       this.#content = content;
       this.#events.written();
     } catch {
-      // The background write tries again, and reports the error.
+      // The error of the background write is reported instead.
       void rm(temporary, { force: true }).catch(() => {});
     }
   }
@@ -86,23 +121,72 @@ export class CacheFileWriter {
     this.#hasSwept = true;
     for (let update = this.#pending; update !== undefined; update = this.#pending) {
       this.#pending = undefined;
-      const { content, yieldsTo } = update;
-      if (content === this.#content) continue;
-      if (yieldsTo !== undefined && (await this.#holdsOther(yieldsTo))) continue;
       try {
-        await this.#write(content);
-        this.#content = content;
-        this.#events.written();
+        if (await this.#isNeeded(update)) {
+          await this.#write(update.content);
+          this.#content = update.content;
+          this.#events.written();
+        }
+        this.#stopRetrying();
       } catch (error) {
-        this.#events.failed(error);
+        await this.#onFailure(update.content, error);
       }
     }
     this.#writing = undefined;
   }
 
-  async #holdsOther(matches: (text: string) => boolean): Promise<boolean> {
-    const text = await readFile(this.#path, 'utf8').catch(() => '');
-    return text !== this.#content && matches(text);
+  async #isNeeded({ content, yieldsTo }: Update): Promise<boolean> {
+    if (content === this.#content) return false;
+    const isRetry = content === this.#failure?.content;
+    const text = isRetry || yieldsTo !== undefined ? await this.#read() : undefined;
+    if (isRetry && this.#dropIfReplaced(text)) return false;
+    return text === undefined || text === this.#content || yieldsTo?.(text) !== true;
+  }
+
+  /**
+   * Gives up the failed update if another process has replaced the file since, whatever it wrote.
+   * Revisions cannot tell which is newer, because they fall after a restore.
+   */
+  #dropIfReplaced(text: string | undefined): boolean {
+    const failure = this.#failure;
+    if (failure === undefined || [undefined, failure.found, this.#content].includes(text))
+      return false;
+    // As if the write had succeeded first, so that saving the same content again does nothing.
+    this.#content = failure.content;
+    return true;
+  }
+
+  async #onFailure(content: string, error: unknown): Promise<void> {
+    const found = await this.#read();
+    const isTransient = mayBeInUse(error);
+    if (found === content) {
+      // Another replica wrote the same update, or only a step after the rename failed.
+      this.#content = content;
+      this.#stopRetrying();
+      if (!isTransient) this.#events.failed(error);
+      return;
+    }
+    const isReported = !isTransient || this.#retries >= silentRetries || this.#isClosed;
+    this.#failure = { content, error, found, isReported };
+    if (isReported) this.#events.failed(error);
+    if (this.#isClosed) return;
+    // New updates leave the timer alone, so a burst neither hastens the warning nor postpones it.
+    this.#cancelRetry ??= this.#after(backoffMs(this.#retries, retryMsFirst, retryMsMax), () => {
+      this.#cancelRetry = undefined;
+      this.#retries++;
+      this.write(this.#latest as Update);
+    });
+  }
+
+  #stopRetrying(): void {
+    this.#cancelRetry?.();
+    this.#cancelRetry = undefined;
+    this.#failure = undefined;
+    this.#retries = 0;
+  }
+
+  #read(): Promise<string | undefined> {
+    return readFile(this.#path, 'utf8').catch(() => undefined);
   }
 
   async #write(content: string): Promise<void> {
@@ -113,6 +197,25 @@ export class CacheFileWriter {
       temporary: temporaryPathOf(path),
       prepare: (file) => file.chmod(0o600),
     });
+  }
+}
+
+/** Windows fails a rename for as long as any other process has the file open. */
+function mayBeInUse(error: unknown): boolean {
+  const { syscall, code } = Object(error);
+  return syscall === 'rename' && !['ENOSPC', 'EDQUOT', 'EROFS'].includes(code);
+}
+
+function unrefTimer(ms: number, run: () => void): () => void {
+  const timer = setTimeout(run, ms).unref();
+  return () => clearTimeout(timer);
+}
+
+function readNow(path: string): string | undefined {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return undefined;
   }
 }
 
