@@ -19,3 +19,16 @@ export function copyOf<Value>(value: Value, finish = (copy: object): object => c
 export function frozen<Value>(value: Value): Value {
   return copyOf(value, Object.freeze);
 }
+
+/** Compares nested arrays and plain objects, including the order of fields, which readers can see. */
+export function isSameData(one: unknown, other: unknown): boolean {
+  if (Object.is(one, other)) return true;
+  if (Array.isArray(one) && Array.isArray(other))
+    return one.length === other.length && one.every((item, at) => isSameData(item, other[at]));
+  if (!isPlainObject(one) || !isPlainObject(other)) return false;
+  const names = Object.keys(one);
+  return (
+    isSameData(names, Object.keys(other)) &&
+    names.every((name) => isSameData(one[name], other[name]))
+  );
+}

@@ -60,12 +60,7 @@ export class Shop {
     await first.put(`.lockstep-schema/${folder}`, JSON.stringify(schema));
     for (const [name, value] of changes) await first.put(folder + name, value);
     const settings = await LiveDocument.open(first, folder);
-    let shown = settings.value;
-    settings.subscribe(() => {
-      if (settings.value !== shown)
-        this.#say(`The shop now uses ${JSON.stringify(settings.value)}`);
-      shown = settings.value;
-    });
+    settings.onChange((value) => this.#say(`The shop now uses ${JSON.stringify(value)}`));
     for (const [at, client] of this.#clients.entries()) {
       const identity = replicas[at];
       const task = ({ signal }: { readonly signal: AbortSignal }): Promise<void> =>

@@ -105,7 +105,7 @@ const subjects = {
     { ...reader, ...each('get has', ['k']), changes: [{}] },
   ],
   LiveDocument: [() => api.LiveDocument, { open: [client, 'a/', {}] }],
-  document: [(c) => api.LiveDocument.open(c, 'a/'), reader],
+  document: [(c) => api.LiveDocument.open(c, 'a/'), { ...reader, onChange: [task] }],
   Session: [() => api.Session, { open: [client, {}] }],
   session: [(c) => api.Session.open(c), { waitUntil: [Promise.resolve()] }],
   counter: [(c) => new api.Counter(c, 'n'), { add: [1, {}], value: [{}] }],
