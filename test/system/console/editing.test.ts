@@ -498,6 +498,34 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.deepEqual(await suite.values('typed/'), { port: '5432' });
   });
 
+  test('rejects an import that misspells a map, as the CLI does, and takes the corrected file', async (t) => {
+    const blocked = { additionalProperties: { type: 'boolean' } };
+    const schema = JSON.stringify({ properties: { blocked }, required: ['blocked'] });
+    await suite.put({ 'maps/blocked/t7': 'true', '.lockstep-schema/maps/': schema });
+    const typo = '{"blokced": {"t8": true}}';
+    const rejection =
+      /maps\/blocked is missing; maps\/blokced\/ looks like a misspelling of blocked/;
+    const path = join(temporaryDirectory(), 'maps.json');
+    await writeFile(path, typo);
+    const args = ['import', path, 'maps/', '--delete', '--yes', '--endpoints', suite.address];
+    const [page, { stderr }] = await Promise.all([suite.open(t, 'keys/maps/'), lockstep(args)]);
+    assert.match(stderr, rejection);
+
+    await button(page, 'Import').click();
+    await page.getByLabel('File contents').fill(typo);
+    await dialog(page).getByRole('checkbox').check();
+    await shows(page.locator('#summary'), ['1 key to add, 1 to delete']);
+    await button(dialog(page), 'Import').click();
+    await shows(page.locator('#dialog-fault'), [rejection]);
+    assert.deepEqual(await suite.values('maps/'), { 'blocked/t7': 'true' });
+
+    await page.getByLabel('File contents').fill(typo.replace('blokced', 'blocked'));
+    await plan(page).getByText('blocked/t8').waitFor();
+    await confirm(page, 'Import');
+    assert.equal(await suite.client.get('maps/blocked/t7'), undefined);
+    assert.equal((await suite.client.get('maps/blocked/t8'))?.value, 'true');
+  });
+
   test('hides a chosen file with a password until the user asks for it', async (t) => {
     const path = join(temporaryDirectory(), 'db.yaml');
     await writeFile(path, 'password: hunter2\n');
