@@ -390,12 +390,17 @@ for (const [kind, host, rule] of [
 ]) {
   const add = (name, schema) => beside(`a ${kind} ${name}`, empty, 'hosts', { host }, schema);
   add('that a transform renames', renamesHost(rule));
+  add('or a boolean, renamed', renamesHost(z.union([z.boolean(), rule])));
+  add('of any type, renamed', renamesHost(z.unknown()));
+  add('with a fallback, renamed', renamesHost(rule.catch('fallback')));
   add('in an intersection', z.object({ host: rule }).and(hosts));
   add('that a loose object keeps', hosts.loose());
   add('if the map has a default', z.object({ hosts: zodMap.default({}) }));
 }
 beside('a declared section', empty, 'hosts', { host: section }, hosts.extend({ host: zodSection }));
 beside('a typo', held, 'blocked', { blokced: entry }, zodSchema);
+const withUrl = zodSchema.transform((all) => ({ ...all, url: new URL('http://db.example') }));
+beside('a typo, if a transform adds an instance', held, 'blocked', { blokced: entry }, withUrl);
 beside('a typo with an invalid entry', held, 'blocked', { blokced: { t7: 'x' } }, zodSchema);
 // A section that another program reads looks exactly like a typo.
 beside('an ignored section', { intended: empty, actual: held }, 'hosts', { host: section }, hosts);
@@ -425,6 +430,13 @@ for (const [kind, host, rule] of [
   add('that is declared', { ...jsonHosts, properties: { host: {}, hosts: jsonMap } });
   add('in another part of allOf', { allOf: [base, jsonHosts] });
   add('in a referenced base', { ...jsonHosts, $ref: '#/$defs/base', $defs: { base } });
+  add('that is only required', { ...jsonHosts, required: ['host', 'hosts'] });
+  add('among the allowed names', { ...jsonHosts, propertyNames: { enum: ['host', 'hosts'] } });
+  add('in a base with an anchor', {
+    ...jsonHosts,
+    $ref: '#base',
+    $defs: { base: { $anchor: 'base', ...base } },
+  });
   add('in a referenced base, strict', {
     ...jsonHosts,
     $ref: '#/$defs/base',
