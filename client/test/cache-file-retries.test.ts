@@ -14,11 +14,14 @@ import { FakeClock } from './support/fake-clock.ts';
 /** Returns a writer whose file holds "1", and which has just failed to write "2". */
 async function startBehind(t, code = 'EPERM') {
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-cache-retries-'));
-  t.after(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'app.cache');
   const [clock, renames, errors] = [new FakeClock(), failingRenames(t, path), []];
   const events = { written() {}, failed: (error) => errors.push(error.code) };
   const writer = new CacheFileWriter(path, events, (ms, run) => clock.after(ms, run));
+  t.after(() => {
+    writer.close();
+    rmSync(directory, { recursive: true });
+  });
   const write = (content) => {
     writer.write({ content });
     return writer.settled();
@@ -106,10 +109,9 @@ test('a retry is dropped if another process has replaced the file', async (t) =>
   writeFileSync(path, 'other');
   renames.code = undefined;
   await advance(50);
-  await write('2');
   assert.deepEqual([read(), errors, clock.timers], ['other', [], 0]);
-  await write('3');
-  assert.equal(read(), '3');
+  await write('2');
+  assert.equal(read(), '2', 'a new save is no retry');
 });
 
 for (const [what, change] of Object.entries({
@@ -158,7 +160,15 @@ test('a write that fails during closing is reported and not retried', async (t) 
   const writing = write('3');
   writer.close();
   await writing;
-  assert.deepEqual([errors, clock.timers], [['EPERM'], 0]);
+  assert.deepEqual([errors.at(-1), clock.timers], ['EPERM', 0]);
+});
+
+test('an exit reports a failure that was still being retried', async (t) => {
+  const before = process.listeners('exit');
+  const { errors } = await startBehind(t);
+  const [onExit, ...others] = process.listeners('exit').filter((one) => !before.includes(one));
+  onExit();
+  assert.deepEqual([errors, others, process.listeners('exit')], [['EPERM'], [], before]);
 });
 
 /** Lets real file I/O progress, which the cluster's virtual time doesn't wait for. */
@@ -168,13 +178,18 @@ async function until(isDone: () => boolean): Promise<void> {
 
 async function openBehind(t) {
   const warnings = warningsOf(t);
+  // The warning on closing bypasses `emitWarning`, because the process may exit right away.
+  const { emit } = process;
+  t.mock.method(process, 'emit', (name, ...args) =>
+    name === 'warning' ? warnings.push(args[0].message) : emit.call(process, name, ...args),
+  );
   const { cacheFile, cluster, put } = await startFolder(t, { host: 'db-1' });
   const client = cluster.client();
   const live = await cluster.advanceUntil(LiveDocument.open(client, 'app/', { cacheFile }));
   const renames = failingRenames(t, cacheFile);
   renames.code = 'EPERM';
   await put({ host: 'db-2' });
-  await until(() => renames.failures > 0);
+  await until(() => renames.failures > 1);
   const saved = () => JSON.parse(readFileSync(cacheFile, 'utf8')).document.host;
   return { client, live, renames, warnings, saved };
 }
@@ -207,10 +222,10 @@ for (const [what, close] of Object.entries({
   test(`closing ${what} warns once if the file is behind`, async (t) => {
     const setup = await openBehind(t);
     await close(setup);
-    await until(() => setup.warnings.length > 0);
+    assert.equal(setup.warnings.length, 1, 'the process may exit now');
     assert.ok(setup.renames.failures < 6, 'the retries ran out first');
     await setup.live[Symbol.asyncDispose]();
-    assert.deepEqual([setup.saved(), setup.warnings.length], ['db-1', 1]);
+    assert.deepEqual([setup.saved(), setup.warnings.length], ['db-1', 1], `${setup.warnings}`);
     assert.match(setup.warnings[0], /app\.cache: it cannot be updated: EPERM/);
   });
 }

@@ -28,16 +28,24 @@ export interface Update {
 
 export interface WriterEvents {
   written(): void;
-  failed(error: unknown): void;
+  /** @param isFinal true if the process may exit before its next tick. */
+  failed(error: unknown, isFinal?: boolean): void;
 }
 
 /** A write that left the file behind. */
 interface Failure {
-  readonly content: string;
+  readonly update: Update;
   readonly error: unknown;
   /** What the file held afterward, if it was readable. */
   readonly found: string | undefined;
   readonly isReported: boolean;
+}
+
+/** The writers that must report their failure if the process exits before their retries do. */
+const unreported = new Set<CacheFileWriter>();
+
+function closeUnreported(): void {
+  for (const writer of unreported) writer.close();
 }
 
 export class CacheFileWriter {
@@ -82,10 +90,14 @@ export class CacheFileWriter {
     this.#isClosed = true;
     this.#cancelRetry?.();
     const failure = this.#failure;
-    if (failure === undefined || failure.isReported || this.#writing !== undefined) return;
+    if (failure === undefined || failure.isReported) return;
+    this.#setFailure({ ...failure, isReported: true });
     // The process may be about to exit, so find out synchronously whether the file stays behind.
-    if (!this.#dropIfReplaced(readNow(this.#path))) this.#writeNow(failure.content);
-    if (this.#content !== failure.content) this.#events.failed(failure.error);
+    if (this.#isReplaced(readNow(this.#path))) return;
+    const { content } = this.#latest as Update;
+    // A write in progress may carry older content, so it must not be overtaken.
+    if (this.#writing === undefined) this.#writeNow(content);
+    if (this.#content !== content) this.#events.failed(failure.error, true);
   }
 
   /** Resolves once no write is in progress. Doesn't wait for a retry. */
@@ -129,34 +141,31 @@ export class CacheFileWriter {
         }
         this.#stopRetrying();
       } catch (error) {
-        await this.#onFailure(update.content, error);
+        await this.#onFailure(update, error);
       }
     }
     this.#writing = undefined;
   }
 
-  async #isNeeded({ content, yieldsTo }: Update): Promise<boolean> {
+  async #isNeeded(update: Update): Promise<boolean> {
+    const { content, yieldsTo } = update;
     if (content === this.#content) return false;
-    const isRetry = content === this.#failure?.content;
+    const isRetry = update === this.#failure?.update;
     const text = isRetry || yieldsTo !== undefined ? await this.#read() : undefined;
-    if (isRetry && this.#dropIfReplaced(text)) return false;
+    if (isRetry && this.#isReplaced(text)) return false;
     return text === undefined || text === this.#content || yieldsTo?.(text) !== true;
   }
 
   /**
-   * Gives up the failed update if another process has replaced the file since, whatever it wrote.
-   * Revisions cannot tell which is newer, because they fall after a restore.
+   * Returns whether another process has replaced the file since the failure. The retry then yields,
+   * because revisions fall after a restore and so cannot tell which content is newer.
    */
-  #dropIfReplaced(text: string | undefined): boolean {
-    const failure = this.#failure;
-    if (failure === undefined || [undefined, failure.found, this.#content].includes(text))
-      return false;
-    // As if the write had succeeded first, so that saving the same content again does nothing.
-    this.#content = failure.content;
-    return true;
+  #isReplaced(text: string | undefined): boolean {
+    return ![undefined, this.#failure?.found, this.#content].includes(text);
   }
 
-  async #onFailure(content: string, error: unknown): Promise<void> {
+  async #onFailure(update: Update, error: unknown): Promise<void> {
+    const { content } = update;
     const found = await this.#read();
     const isTransient = mayBeInUse(error);
     if (found === content) {
@@ -167,7 +176,7 @@ export class CacheFileWriter {
       return;
     }
     const isReported = !isTransient || this.#retries >= silentRetries || this.#isClosed;
-    this.#failure = { content, error, found, isReported };
+    this.#setFailure({ update, error, found, isReported });
     if (isReported) this.#events.failed(error);
     if (this.#isClosed) return;
     // New updates leave the timer alone, so a burst neither hastens the warning nor postpones it.
@@ -181,8 +190,16 @@ export class CacheFileWriter {
   #stopRetrying(): void {
     this.#cancelRetry?.();
     this.#cancelRetry = undefined;
-    this.#failure = undefined;
+    this.#setFailure(undefined);
     this.#retries = 0;
+  }
+
+  #setFailure(failure: Failure | undefined): void {
+    this.#failure = failure;
+    if (failure?.isReported === false) unreported.add(this);
+    else if (!unreported.delete(this)) return;
+    process.off('exit', closeUnreported);
+    if (unreported.size > 0) process.on('exit', closeUnreported);
   }
 
   #read(): Promise<string | undefined> {
