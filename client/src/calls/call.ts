@@ -23,6 +23,17 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/**
+ * The key of an option for recipes. An aborted call rejects with the signal's reason, which doesn't
+ * say whether a write needs to be undone. Earlier versions of the client ignore the option.
+ */
+export const onAbortWithoutEffect: unique symbol = Symbol.for('lockstep.onAbortWithoutEffect');
+
+export interface WriteCallOptions extends CallOptions {
+  /** Called if the signal cancels a pending write that was not applied and never will be. */
+  readonly [onAbortWithoutEffect]?: (() => void) | undefined;
+}
+
 export interface Call extends Deadline {
   readonly id: number;
   readonly method: MethodName;

@@ -36,6 +36,8 @@ import {
   isTooLarge,
   isTooLateToRetry,
   newCall,
+  onAbortWithoutEffect,
+  type WriteCallOptions,
 } from './call.ts';
 import { type RequestNumber, RequestSequence } from './exactly-once.ts';
 
@@ -137,7 +139,7 @@ export class Requests {
   call<Name extends Exclude<MethodName, OperatorChangeName>>(
     method: Name,
     params: ParamsOf<Name>,
-    options: CallOptions = {},
+    options: WriteCallOptions = {},
     changes = changesStore(method),
     turn?: string,
     handoff?: string,
@@ -190,7 +192,7 @@ export class Requests {
       call.turn = turn;
       call.handoff = handoff;
       this.unansweredWrites += dataWrites;
-      if (signal !== undefined) this.#cancelOnAbort(call, signal);
+      if (signal !== undefined) this.#cancelOnAbort(call, signal, options[onAbortWithoutEffect]);
       this.#begin(call);
     });
   }
@@ -431,8 +433,11 @@ export class Requests {
     });
   }
 
-  #cancelOnAbort(call: Call, signal: AbortSignal): void {
-    call.release = onAbort(signal, () => this.#reject(call, signal.reason));
+  #cancelOnAbort(call: Call, signal: AbortSignal, withoutEffect: (() => void) | undefined): void {
+    call.release = onAbort(signal, () => {
+      if (!this.#mayHaveRun(call)) withoutEffect?.();
+      this.#reject(call, signal.reason);
+    });
   }
 
   /** Sends in a microtask, so that calls made in the same tick share one system call. */

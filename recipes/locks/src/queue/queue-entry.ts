@@ -3,19 +3,15 @@ import {
   type CallOptions,
   type Compare,
   compare,
-  InvalidError,
   type KeyValue,
-  LeaseLostError,
-  LeaseNotFoundError,
-  NoSpaceError,
   type Operation,
   op,
   type Session,
-  TooLargeError,
 } from '@lockstep/client';
 import { lockChannel, Turns, toWireBytes } from '@lockstep/client/internal';
 import { entryGone, LockLostError } from '../errors.ts';
-import { removeIfWritten, removeUntilGone } from './background-removal.ts';
+import { removeUntilGone } from './background-removal.ts';
+import { EntryWrite } from './entry-write.ts';
 import { newEntryId } from './name.ts';
 import { noDeadline } from './no-deadline.ts';
 import { countQueue } from './queue-count.ts';
@@ -116,23 +112,24 @@ export class QueueEntry {
     const id = newEntryId(lease, rules.kind);
     const value = rules.value(false);
     const put = { key: rules.prefix + id, value: toWireBytes(value), lease };
+    const write = new EntryWrite(session, call);
     return Turns.of(client)
-      .enter(put, rules.turn.json, call, rules.handsOffEarly)
+      .enter(put, rules.turn.json, write.options, rules.handsOffEarly)
       .then(
         (turn) => [
           new QueueEntry({ session, rules, id, token: turn.revision, value }, viewFromTurn(turn)),
         ],
-        (error: unknown) => handleEnqueueError(session, [put.key], error, call),
+        (error: unknown) => write.fail([put.key], error),
       );
   }
 
   static #takeInTxn(
     session: Session,
     queues: readonly QueueRules[],
-    call: CallOptions,
+    options: CallOptions,
     insteadOf: QueueEntry | undefined,
   ): Promise<readonly QueueEntry[]> {
-    return withNewIds(session, queues, call, async (ids) => {
+    return withNewIds(session, queues, options, async (ids, call) => {
       const replaced = insteadOf === undefined ? [] : keysOf(insteadOf.rules, insteadOf.id);
       const limit = 2 + replaced.length;
       const newest = queues.map(({ scope }) =>
@@ -165,9 +162,9 @@ export class QueueEntry {
     session: Session,
     queues: readonly QueueRules[],
     conditions: readonly Compare[],
-    call: CallOptions,
+    options: CallOptions,
   ): Promise<readonly QueueEntry[] | undefined> {
-    return withNewIds(session, queues, call, async (ids) => {
+    return withNewIds(session, queues, options, async (ids, call) => {
       const values = queues.map((rules) => rules.value(true));
       const puts = putsOf(session, queues, ids, values);
       const reply = await session.client.txn({ compare: conditions, success: puts }, call);
@@ -191,9 +188,9 @@ export class QueueEntry {
     session: Session,
     queues: readonly QueueRules[],
     conditions: readonly Compare[] | undefined,
-    call: CallOptions,
+    options: CallOptions,
   ): Promise<readonly QueueEntry[]> {
-    return withNewIds(session, queues, call, async (ids) => {
+    return withNewIds(session, queues, options, async (ids, call) => {
       const held = queues.map((rules) => rules.value(true));
       const waiting = queues.map((rules) => rules.value(false));
       const join = putsOf(session, queues, ids, waiting);
@@ -337,47 +334,21 @@ export function withdraw(entries: readonly QueueEntry[]): void {
   if (session !== undefined) removeUntilGone(session, () => leave(entries));
 }
 
-/** Calls `enter` with an id for each new entry. */
+/** Calls `enter` with an id for each new entry, and the options for the call that writes them. */
 async function withNewIds<Result>(
   session: Session,
   queues: readonly QueueRules[],
-  call: CallOptions,
-  enter: (ids: readonly string[]) => Promise<Result>,
+  options: CallOptions,
+  enter: (ids: readonly string[], call: CallOptions) => Promise<Result>,
 ): Promise<Result> {
   const ids = queues.map(({ kind }) => newEntryId(session.leaseId, kind));
+  const write = new EntryWrite(session, options);
   try {
-    return await enter(ids);
+    return await enter(ids, write.options);
   } catch (error) {
     const keys = queues.flatMap((rules, at) => keysOf(rules, ids[at] ?? ''));
-    return handleEnqueueError(session, keys, error, call);
+    return write.fail(keys, error);
   }
-}
-
-/**
- * Throws the error for the caller. If the keys may have been written, deletes them in the
- * background.
- */
-function handleEnqueueError(
-  session: Session,
-  keys: readonly string[],
-  error: unknown,
-  { signal }: CallOptions,
-): never {
-  // An aborted call rejects with the signal's reason, which says nothing about the write.
-  const isResponse = !signal?.aborted || error !== signal.reason;
-  if (isResponse && error instanceof LeaseNotFoundError) {
-    // Mark the session as lost, so that the next acquisition opens a new one.
-    session.leaseGone();
-    throw new LeaseLostError('the session was lost: its lease expired or was revoked', error);
-  }
-  if (isResponse && hadNoEffect(error)) throw error;
-  removeIfWritten(session, keys);
-  throw error;
-}
-
-function hadNoEffect(error: unknown): boolean {
-  const kinds = [InvalidError, TooLargeError, LockLostError, NoSpaceError];
-  return kinds.some((kind) => error instanceof kind);
 }
 
 function putsOf(
