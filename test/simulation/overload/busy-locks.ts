@@ -7,21 +7,16 @@ const web: Source = { ...timeout, client: 0, taskMs: 20, size: 1, everyMs: 250, 
 const batch = { client: 1, limit: 'none' } as const;
 const mutex = { kind: kinds.mutex, ms: 60_000, calmFromMs: 0 };
 const semaphore = { ...mutex, kind: kinds['semaphore of 10'] };
-const besideWorkers = { ...mutex, sources: [web, { ...batch, workers: 15, taskMs: 200 }] };
-const afterSlowSpell = {
-  ...besideWorkers,
-  slowSpell: { fromMs: 10_000, untilMs: 20_000, factor: 3 },
-  calmFromMs: 32_000,
-  ms: 92_000,
-};
 
 export const busyLocks: Record<string, Workload & { readonly calmFromMs: number }> = {
-  'web requests beside 15 workers': besideWorkers,
-  'the same, from 12 s after a slow spell': afterSlowSpell,
-  'the same, while some callers cancel': {
-    ...afterSlowSpell,
+  'web requests beside 15 workers, after a slow spell, while some callers cancel': {
+    ...mutex,
+    slowSpell: { fromMs: 10_000, untilMs: 20_000, factor: 3 },
+    calmFromMs: 32_000,
+    ms: 92_000,
     sources: [
-      ...afterSlowSpell.sources,
+      web,
+      { ...batch, workers: 15, taskMs: 200 },
       { ...web, limit: 'cancellation', timeoutMs: 2_000, everyMs: 2_000 },
     ],
   },

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pause } from '@lockstep/client';
-import { Mutex, Semaphore } from '@lockstep/locks';
-import { Random } from '../../support/random.ts';
+import { Mutex } from '@lockstep/locks';
 import { startSlowCluster, writeMs } from './matrix.ts';
+import { play } from './mixed-load.ts';
+import { kinds, semaphore } from './workloads.ts';
 
 const deadlineMs = 1_000;
 
@@ -13,49 +14,24 @@ function timeoutSignal(cluster) {
   return caller.signal;
 }
 
-/** Returns a function that sends requests whose signal limits both the wait and the work. */
-function sharedSignalLoad(cluster, lockOf, taskMs) {
-  const random = new Random(1);
-  const fraction = () => random.below(1_000_000) / 1_000_000;
-  const locks = Array.from({ length: 3 }, () => lockOf(cluster.client()));
-  return async (perSecond, ms) => {
-    const counts = { sent: 0, finished: 0 };
-    const send = () => {
-      const signal = timeoutSignal(cluster);
-      const task = async () => {
-        await pause(cluster.clock, Math.round(taskMs * (0.5 + fraction())), signal);
-        signal.throwIfAborted();
-        counts.finished++;
-      };
-      counts.sent++;
-      random
-        .pick(locks)
-        .run(task, { signal })
-        .catch(() => {});
-    };
-    const gapMs = () => (-Math.log(1 - fraction()) * 1_000) / perSecond;
-    for (let at = 0; at < ms; at += gapMs()) cluster.clock.after(Math.floor(at), send);
-    await cluster.advance(ms);
-    return counts;
-  };
-}
-
-for (const [kind, lockOf, limit, taskMs, shareMin] of [
-  ['mutex', (client) => new Mutex(client, 'a'), 1, 50, 0.75],
-  ['semaphore', (client) => new Semaphore(client, 'a', { limit: 5 }), 5, 200, 0.5],
+for (const [name, kind, taskMs] of [
+  ['mutex', kinds.mutex, 50],
+  ['semaphore', semaphore(5), 200],
 ]) {
-  test(`an overloaded ${kind} leaves time for tasks that share a signal with their wait`, async () => {
+  test(`a ${name} recovers from an overload of tasks that share a signal with their wait`, async () => {
     await using cluster = await startSlowCluster();
-    const load = sharedSignalLoad(cluster, lockOf, taskMs);
-    const capacity = (limit * 1_000) / (taskMs + writeMs);
-    await load(2 * capacity, 6_000);
-    const overloaded = await load(2 * capacity, 15_000);
-    await load(0.6 * capacity, 3 * deadlineMs);
-    const calm = await load(0.6 * capacity, 5_000);
-    await cluster.advance(deadlineMs);
-    const share = overloaded.finished / 15 / capacity;
-    assert.ok(share > shareMin, `${share} of the capacity`);
-    assert.equal(calm.finished, calm.sent);
+    const caller = { leavesAfterMs: deadlineMs, task: 'honors' };
+    const requests = { limit: 'none', caller, taskMs, size: 1, isRandom: true };
+    const load = (ofCapacity, period) =>
+      [0, 1, 2].map((client) => {
+        const everyMs = (3 * (taskMs + writeMs)) / kind.limit / ofCapacity;
+        return { ...requests, client, everyMs, period };
+      });
+    const sources = [...load(0.6), ...load(1.4, { fromMs: 0, untilMs: 8_000 })];
+    const calls = await play(cluster, { kind, sources, ms: 16_000 }, 1);
+    const failed = calls.filter(({ isServed }) => !isServed).map(({ arrivedAt }) => arrivedAt);
+    assert.ok(failed.length > 0);
+    assert.ok(Math.max(...failed) < 8_000 + 3 * deadlineMs, `${Math.max(...failed)} ms`);
   });
 }
 

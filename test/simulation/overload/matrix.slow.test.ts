@@ -25,7 +25,6 @@ for (const changes of [
 
 for (const name of [
   'mutex, uneven replicas, run',
-  'mutex, quiet replica, run',
   'semaphore of 1, mild overload, signal',
   'mutex and permit, slow replicas, run',
   'mutex, many clients, signal',

@@ -8,11 +8,26 @@ import type { LockKind } from './workloads.ts';
 /** What ends a request's wait. A `cancellation` aborts at a random time within the timeout. */
 export type Limit = 'none' | 'timeout' | 'timeout signal' | 'shutdown signal' | 'cancellation';
 
+/**
+ * A caller that gives each request its own signal, and aborts it when it leaves. By default, the
+ * signal limits only the wait. If `task` is set, a later answer is worthless too, and the task
+ * `honors` the signal, `wraps` the abort in an error of its own, or `ignores` it.
+ */
+export interface Caller {
+  /** Infinity for a caller that stays. */
+  readonly leavesAfterMs: number;
+  readonly task?: 'honors' | 'wraps' | 'ignores';
+}
+
 interface Traffic {
   readonly client: number;
   readonly taskMs: number;
   readonly limit: Limit;
   readonly timeoutMs?: number;
+  /** Can be combined with the limits `none` and `timeout`. */
+  readonly caller?: Caller;
+  /** The share of the tasks that end with an error of their own. They count as served. */
+  readonly failingShare?: number;
   /** When the traffic flows. Default: throughout. */
   readonly period?: Period;
 }
@@ -51,7 +66,11 @@ export interface Call {
   waitedMs?: number;
   /** The call's position in the order of all grants. Undefined if it gave up. */
   turn?: number;
+  /** Whether the task finished while its caller still wanted the answer. */
+  isServed?: boolean;
 }
+
+class TaskError extends Error {}
 
 /** Returns every call in the order of arrival, once all of them have ended. */
 export function play(
@@ -128,36 +147,46 @@ class Player {
     const { lock } = kind.request(this.#version.locks, this.#clients[source.client], random);
     const call: Call = { source, arrivedAt: this.#now };
     this.#calls.push(call);
-    const task = (): Promise<void> => {
+    const { caller, failingShare } = source;
+    const signal = caller && this.#abortedAfter(caller.leavesAfterMs);
+    const fails = failingShare !== undefined && random.below(1_000) < 1_000 * failingShare;
+    const task = async (): Promise<void> => {
       const now = this.#now;
       Object.assign(call, { waitedMs: now - call.arrivedAt, turn: this.#turns++ });
       const isSlow = slowSpell !== undefined && now >= slowSpell.fromMs && now < slowSpell.untilMs;
-      return pause(clock, source.taskMs * (isSlow ? slowSpell.factor : 1));
+      const stop = caller?.task === 'honors' || caller?.task === 'wraps' ? signal : undefined;
+      await pause(clock, source.taskMs * (isSlow ? slowSpell.factor : 1), stop);
+      if (stop?.aborted)
+        throw caller.task === 'wraps' ? new TaskError('the query was canceled') : stop.reason;
+      call.isServed = caller?.task === undefined || !signal.aborted;
+      if (fails) throw new TaskError('the document is invalid');
     };
     try {
-      await lock.run(task, this.#optionsOf(source, random));
+      await lock.run(task, { signal, ...this.#optionsOf(source, random) });
     } catch (error) {
-      if ((error as Error).name !== 'DeadlineError') throw error;
+      if (!(error instanceof TaskError) && (error as Error).name !== 'DeadlineError') throw error;
     }
   }
 
-  #optionsOf({ limit, timeoutMs }: Source, random: Random) {
-    const abortedAfter = (ms: number): AbortSignal => {
-      const caller = new AbortController();
+  #abortedAfter(ms: number): AbortSignal {
+    const caller = new AbortController();
+    if (ms < Infinity)
       this.#cluster.clock.after(ms, () => caller.abort(new DeadlineError('gave up')));
-      return caller.signal;
-    };
+    return caller.signal;
+  }
+
+  #optionsOf({ limit, timeoutMs }: Source, random: Random) {
     switch (limit) {
       case 'none':
         return {};
       case 'timeout':
         return { timeoutMs };
       case 'timeout signal':
-        return { signal: abortedAfter(timeoutMs) };
+        return { signal: this.#abortedAfter(timeoutMs) };
       case 'shutdown signal':
         return { signal: this.#shutdown.signal };
       case 'cancellation':
-        return { signal: abortedAfter(random.below(timeoutMs)) };
+        return { signal: this.#abortedAfter(random.below(timeoutMs)) };
     }
   }
 }
