@@ -1,8 +1,8 @@
 import { request } from 'node:http';
 import { request as requestTls } from 'node:https';
 import { type Route, routeTo } from './proxy-node.ts';
+import { describeError, secureOptions } from './sockets-node.ts';
 import type { HttpGet, HttpGetOptions, HttpResponse } from './transport.ts';
-import { describeError, secureOptions } from './transport-node.ts';
 
 export const httpGet: HttpGet = async (url, options) => {
   const route = routeTo(url);
