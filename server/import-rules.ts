@@ -14,13 +14,12 @@ const wholeCore = [
 const protobuf = ['', '/codegenv2', '/reflect', '/wkt'].map((path) => `@bufbuild/protobuf${path}`);
 
 /** A part of the state machine, which knows no other part. */
-function part(name: string, libraries: readonly string[] = []): ModuleRule {
+function part(name: string): ModuleRule {
   return {
     name: `core/${name}`,
     files: [`${core}/${name}`],
     modules: ['core/base', 'core/model'],
     types: ['protocol'],
-    libraries,
   };
 }
 
@@ -31,10 +30,10 @@ const belowApis = ['base', 'protocol', 'core/model', 'shared', 'service', 'io', 
  * The folders of this package and what each may import. A file belongs to the first that lists it.
  */
 export const modules: readonly ModuleRule[] = [
-  { name: 'core/base', files: [`${core}/base`], types: ['protocol'] },
+  { name: 'core/base', files: [`${core}/base`], types: ['protocol'], libraries: ['sorted-btree'] },
   { name: 'core/raft', files: [`${core}/raft`], modules: ['core/base'] },
-  part('mvcc', ['sorted-btree']),
-  part('lease', ['sorted-btree']),
+  part('mvcc'),
+  part('lease'),
   part('watch'),
   part('auth'),
   // The store's data: keys, requests, watches, users.

@@ -108,7 +108,10 @@ export class TestCluster implements AsyncDisposable {
   /** @internal */
   async start(): Promise<void> {
     for (const host of this.#hosts.values()) host.start();
-    await this.advanceUntil(() => this.#isSettled, startMsMax);
+    const failed = (): TestMember | undefined => this.members.find(({ stoppedBy }) => stoppedBy);
+    await this.advanceUntil(() => this.#isSettled || failed() !== undefined, startMsMax);
+    const error = failed()?.stoppedBy;
+    if (error !== undefined) throw error;
   }
 
   /** The initial members and the members started by {@link join}. */

@@ -1,11 +1,9 @@
 import type { LeaseId } from '@lockstep/client/protocol';
-import sortedBtree from 'sorted-btree';
+import { BTree } from '../base/b-tree.ts';
 import { LinkedList, type Place } from '../base/linked-list.ts';
 import { compareStrings } from './lease-table.ts';
 import type { LeaseObserver, LeaseRecord, LeaseVersion } from './types.ts';
 
-// The package is CommonJS: its default import is the whole module.
-const BTree = sortedBtree.default;
 type Leases = InstanceType<typeof BTree<LeaseId, TrackedLease>>;
 
 export interface LeaseClockOptions {

@@ -1,11 +1,9 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
-import sortedBtree from 'sorted-btree';
+import { BTree } from '../base/b-tree.ts';
 import type { Steps } from '../base/pausable-work.ts';
 import type { LeaseGrantRequest } from '../model.ts';
 import type { LeaseObserver, LeaseRecord, LeaseVersion } from './types.ts';
 
-// The package is CommonJS: its default import is the whole module.
-const BTree = sortedBtree.default;
 type Records = InstanceType<typeof BTree<LeaseId, LeaseRecord>>;
 /**
  * The keys attached to a lease. A tree keeps them in order, since sorting a large `Set` is slow.
