@@ -20,6 +20,8 @@ test('suggestions name the CLI so that another shell can find it', (t) => {
   assert.equal(cliInvocation({}, program, root), "'my bin/lockstep'");
   assert.equal(cliInvocation({}, program, at('my bin')), './lockstep');
   assert.equal(cliInvocation({}, program, at('other')), `'${program}'`);
+  assert.equal(cliInvocation({}, program, root, 'win32'), 'node "my bin/lockstep"');
+  assert.equal(cliInvocation({}, program, at('my bin'), 'win32'), 'node lockstep');
   assert.equal(cliInvocation({}, at('etcd'), at('my bin')), './lockstep');
   const hidden = { PATH: `${at('other')}:${at('my bin')}` };
   assert.equal(cliInvocation(hidden, program, root), "'my bin/lockstep'");

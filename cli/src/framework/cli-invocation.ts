@@ -8,6 +8,7 @@ import { basename, delimiter, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { shellQuoted } from '@lockstep/client/internal/base';
 import type { Io } from './io.ts';
+import { quotedArgument } from './shell-syntax.ts';
 
 /** The single executable bundles Node and the CLI in one file. */
 export function isSingleExecutable(): boolean {
@@ -28,6 +29,7 @@ export function cliInvocation(
   env: Io['env'],
   program: string = isSingleExecutable() ? process.execPath : (process.argv[1] ?? ''),
   folder: string = process.cwd(),
+  platform: string = process.platform,
 ): string {
   const file = realPathOf(program);
   if (file === undefined) return 'lockstep';
@@ -40,6 +42,9 @@ export function cliInvocation(
   // Resolve a symlink named etcd, because under that name the CLI can only run `serve`.
   const path = resolve(basename(program) === 'etcd' ? file : program);
   const near = relative(folder, path);
+  // Windows doesn't run scripts by their first line.
+  if (platform === 'win32')
+    return `node ${quotedArgument(near.startsWith('..') ? path : near, platform)}`;
   if (near.startsWith('..')) return shellQuoted(path);
   return shellQuoted(near === basename(near) ? `./${near}` : near);
 }

@@ -3,11 +3,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { parseAddress, shellQuoted } from '@lockstep/client/internal/base';
+import { parseAddress } from '@lockstep/client/internal/base';
 import { cliInvocation, cliScript } from '../framework/cli-invocation.ts';
 import { type Context, exitCodes, print, warn } from '../framework/index.ts';
+import { killCommand, quotedArgument } from '../framework/shell-syntax.ts';
 import { tryListen } from '../framework/try-listen.ts';
 import type { PlannedMember } from './dev-members.ts';
+import { nextSteps } from './dev-next-steps.ts';
 
 const restartMsMin = 1_000;
 const restartMsMax = 10_000;
@@ -88,18 +90,22 @@ class LocalCluster {
     const { io } = this.#context;
     const endpoints = members.map(({ address }) => address).join(',');
     const [first] = this.#children.values();
-    const command = cliInvocation(io.env);
+    const afterKill = this.#restart
+      ? `the member restarts after ${restartMsMin / 1000} s`
+      : 'the member stays down';
+    const steps = nextSteps({
+      command: cliInvocation(io.env),
+      endpoints,
+      pid: first?.pid,
+      afterKill,
+    });
     await print(
       io,
       `\nThe cluster is up. Press Ctrl-C to stop all members.
 Console: http://${members[0]?.address}/
 
 In another shell:
-  export LOCKSTEP_ENDPOINTS=${endpoints}
-  ${command} put hello world
-  ${command} status --output table
-  kill -9 ${first?.pid}   # ${this.#restart ? `the member restarts after ${restartMsMin / 1000} s` : 'the member stays down'}
-`,
+${steps}`,
     );
   }
 
@@ -121,14 +127,16 @@ In another shell:
     await child.ready;
     await print(
       io,
-      `  ${member.name}  ${member.address}  pid ${child.pid}   kill -9 ${child.pid}\n`,
+      `  ${member.name}  ${member.address}  pid ${child.pid}   ${killCommand(child.pid)}\n`,
     );
   }
 
   #onMemberExit(member: PlannedMember, how: string, pauseMs: number): void {
     const { io } = this.#context;
     if (!this.#restart) {
-      const words = this.#commandLine(member).map(shellQuoted).join(' ');
+      const words = this.#commandLine(member)
+        .map((word) => quotedArgument(word))
+        .join(' ');
       warn(
         io,
         `member ${member.name} exited (${how}); to start it again:\n  ${cliInvocation(io.env)} ${words}`,

@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { shellQuoted } from '@lockstep/client/internal/base';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
 import { cliInvocation } from '../framework/cli-invocation.ts';
 import { type Answer, type Context, exitCodes, type Io, warn } from '../framework/index.ts';
 import { serveLiveness } from '../framework/liveness.ts';
 import { onReload } from '../framework/on-reload.ts';
+import { quotedArgument } from '../framework/shell-syntax.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
 import { checkGatewayConfig, checkMemberConfig } from './check-config.ts';
 import { managedHostOf, withMoveAdvice } from './managed-host.ts';
@@ -181,7 +181,7 @@ function quickStartText(tls: ClientTls, clientAddress: string, env: Io['env']): 
   const address = clientAddress.replace(/^(0\.0\.0\.0|\[::\]):/, '127.0.0.1:');
   const url = `${tls === undefined ? 'http' : 'https'}://${address}`;
   const endpoint = tls === undefined ? address : url;
-  const to = endpoint === '127.0.0.1:2379' ? '' : ` --endpoints ${shellQuoted(endpoint)}`;
+  const to = endpoint === '127.0.0.1:2379' ? '' : ` --endpoints ${quotedArgument(endpoint)}`;
   return `Console: ${url}/
 
 In another shell:
