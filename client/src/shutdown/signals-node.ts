@@ -99,7 +99,8 @@ function exitWithSignal(signal: Signal): void {
     process.emit('exit', code);
   } finally {
     process.removeAllListeners('exit').removeAllListeners(signal);
-    process.kill(process.pid, signal);
+    // Windows has no such signals, and would terminate the process with exit code 1.
+    if (process.platform !== 'win32') process.kill(process.pid, signal);
     // Fall back to exiting, because PID 1 in a container ignores signals that it has no listener
     // for.
     process.exit(code);
