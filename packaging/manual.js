@@ -1,7 +1,7 @@
 // The manual as packages contain it: without the sources, and without links that lead nowhere.
 import { existsSync } from 'node:fs';
 import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
-import { dirname, join, posix } from 'node:path';
+import { dirname, join, posix, sep } from 'node:path';
 import { root } from './libraries.js';
 import { currentCommit } from './repository.js';
 
@@ -18,18 +18,21 @@ const parts = [
   'packaging/monitoring',
 ];
 
+const omitted = /\/(import-rules\.ts|lockstep-data|node_modules|fleet-demo\/(?!README\.md).+)$/;
+
+const withSlashes = (path) => path.replaceAll(sep, '/');
+
 /**
  * Copies the manual into `folder`, with the examples and the files that its pages tell users to
  * apply. The fleet demo runs only in a clone, so only its page is copied.
  */
 export async function writeManual(folder, repository) {
-  const filter = (path) =>
-    !/\/(import-rules\.ts|lockstep-data|node_modules|fleet-demo\/(?!README\.md).+)$/.test(path);
+  const filter = (path) => !omitted.test(withSlashes(path));
   for (const part of parts) {
     await cp(join(root, part), join(folder, part), { recursive: true, filter });
   }
   const pages = (await readdir(folder, { recursive: true })).filter((name) => name.endsWith('.md'));
-  for (const page of pages) await mendLinks(join(folder, page), page, repository);
+  for (const page of pages) await mendLinks(join(folder, page), withSlashes(page), repository);
 }
 
 /**
