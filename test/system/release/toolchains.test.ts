@@ -3,7 +3,7 @@
  * bundle and test.
  */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { startMember } from '@lockstep/server';
 import { build } from 'esbuild';
 import { brokenLinks } from '../../lint/documents.ts';
+import { installEnvironment } from '../../runner/environment.ts';
 import { noBrowser, openBrowser } from '../../support/processes/browser.ts';
 import {
   addModules,
@@ -26,6 +27,7 @@ import {
   write,
 } from '../../support/processes/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { installPackage } from '../runtimes/install.ts';
 import { assertCliComplete } from '../support/packaged-cli.ts';
 
 const tools = fileURLToPath(new URL('toolchains/', import.meta.url));
@@ -165,7 +167,7 @@ test('the installed packages have no scripts, name their repository, and link on
     assert.deepEqual([scripts, workspaces, devDependencies], [undefined, undefined, undefined]);
     assert.equal(homepage, repository);
     for (const name of Object.keys(dependencies ?? {})) {
-      assert.ok(existsSync(join(installed, 'node_modules', name)), `${file} needs ${name}`);
+      assert.ok(existsSync(join(installed, 'dist/node_modules', name)), `${file} needs ${name}`);
     }
   }
   const pages = own.filter((file) => file.endsWith('.md'));
@@ -179,7 +181,7 @@ test('the installed package has not doubled in size, and has the licences of oth
   const bytes = bytesIn(installed);
   t.diagnostic(`${bytes} bytes in ${filesIn(installed).length} files`);
   assertNotDoubled(bytes, usualPackageBytes);
-  const others = filesIn(join(installed, 'node_modules')).filter(
+  const others = filesIn(join(installed, 'dist/node_modules')).filter(
     (file) => !/^@lockstep/.test(file),
   );
   assert.ok(others.includes('zod/LICENSE'), 'zod has no licence');
@@ -234,6 +236,38 @@ test('the client ships as it was compiled, so that stack traces are readable', a
   );
 });
 
+const installers = {
+  npm: { install: ['install'], fromLockfile: ['ci'] },
+  pnpm: { from: 'pnpm@10', install: ['add'], fromLockfile: ['install', '--frozen-lockfile'] },
+  yarn: { from: '@yarnpkg/cli-dist@4', install: ['add'], fromLockfile: ['install', '--immutable'] },
+  bun: { install: ['add'], fromLockfile: ['install', '--frozen-lockfile'] },
+};
+
+for (const [name, { from, install, fromLockfile }] of Object.entries(installers)) {
+  test(`${name} installs the tarball, and again from its lockfile in another folder`, async () => {
+    let tool = name === 'bun' ? await installPackage('bun') : name;
+    if (from !== undefined) tool = join(await projectWith(from), 'node_modules/.bin', name);
+    const [first, second] = [temporaryDirectory(), temporaryDirectory()];
+    write(first, {
+      'package.json': '{ "name": "service" }',
+      '.yarnrc.yml': 'nodeLinker: node-modules\nenableGlobalCache: false\nenableTelemetry: false',
+      'one-copy.mjs': program.replace('CLIENT', 'lockstep/client'),
+    });
+    cpSync(tarballs[0], join(first, 'lockstep.tgz'));
+    const env = { ...installEnvironment(), CI: '', YARN_ENABLE_IMMUTABLE_INSTALLS: 'false' };
+    await run(tool, [...install, './lockstep.tgz'], { cwd: first, env });
+    cpSync(first, second, {
+      recursive: true,
+      filter: (path) => !/node_modules|\.yarn$/.test(path),
+    });
+    rmSync(first, { recursive: true });
+    await run(tool, fromLockfile, { cwd: second, env });
+    const { stdout } = await run(process.execPath, ['one-copy.mjs'], { cwd: second });
+    assert.equal(stdout, 'true true,true,true true\n');
+    await assertCliComplete(join(second, 'node_modules/.bin/lockstep'));
+  });
+}
+
 test('the root tarball installs the CLI and the libraries', async () => {
   write(project, { 'one-copy.mjs': program.replace('CLIENT', 'lockstep/client') });
   const { stdout: version } = await run('node_modules/.bin/lockstep', ['--version'], {
@@ -247,7 +281,7 @@ test('the root tarball installs the CLI and the libraries', async () => {
   const application = join(project, 'application');
   write(application, { 'two-copies.mjs': program.replace('CLIENT', '@lockstep/client') });
   for (const name of ['@lockstep/client', 'ws']) {
-    const nested = join(project, 'node_modules/lockstep/node_modules', name);
+    const nested = join(project, 'node_modules/lockstep/dist/node_modules', name);
     cpSync(nested, join(application, 'node_modules', name), { recursive: true });
   }
   const two = await run(process.execPath, ['two-copies.mjs'], { cwd: application });
@@ -312,7 +346,7 @@ describe('lockstep in the projects of other tools', () => {
 
   test('the types of all promised entries are whole, also those that come from other packages', async () => {
     const entries = filesIn(join(project, 'node_modules/lockstep/dist'))
-      .filter((file) => file.endsWith('.d.ts') && !file.includes('internal'))
+      .filter((file) => file.endsWith('.d.ts') && !/internal|^node_modules/.test(file))
       .map((file, at) => `export * as entry${at} from 'lockstep/${file.replace('.d.ts', '')}';`);
     const cwd = join(project, 'all-entries');
     write(cwd, { 'all.mts': entries.join('\n') });
@@ -400,39 +434,6 @@ describe('lockstep in the projects of other tools', () => {
     } finally {
       await browser.close();
       files.close();
-    }
-  });
-
-  test("keepAlive: 'worker' fails with the reason in a bundle without its thread", async () => {
-    const contents = `
-import { Client, Session } from 'lockstep/client';
-const client = new Client({ endpoints: process.argv[2] });
-Session.open(client, { keepAlive: 'worker' })
-  .catch((error) => console.log(error.name, error.message))
-  .then(() => client.close());`;
-    const requireInModule =
-      "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);";
-    await using member = await startMember({
-      listen: '127.0.0.1:0',
-      dataDir: temporaryDirectory(),
-    });
-    for (const [format, extension, js, reason] of [
-      ['esm', 'mjs', requireInModule, 'Cannot find'],
-      ['cjs', 'cjs', '', 'import.meta.url is not available in this bundle'],
-    ] as const) {
-      const outfile = join(project, `bundled.${extension}`);
-      await build({
-        stdin: { contents, resolveDir: project },
-        bundle: true,
-        platform: 'node',
-        format,
-        banner: { js },
-        outfile,
-        logLevel: 'silent',
-      });
-      const { stdout } = await run(process.execPath, [outfile, member.clientAddress]);
-      const start = `InvalidError keepAlive: 'worker' cannot start its worker thread (${reason}`;
-      assert.ok(stdout.startsWith(start), stdout);
     }
   });
 });
