@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const root = fileURLToPath(new URL('..', import.meta.url));
@@ -27,21 +27,16 @@ export async function libraries() {
  */
 export const inlined = ['zod', '@bufbuild/protobuf'];
 
-/** Sources that no package.json names: a thread or a process loads them by their file name. */
-const threads = {
-  '@lockstep/client': ['src/session/keep-alive-thread.ts', 'src/guardian/guardian-main-node.ts'],
-};
-
 /**
  * Returns `entryPoints` and `external` for a bundle of a library.
  * @param fileOf returns the path in the bundle for a target of `exports` or `imports`.
  */
 export function bundleInputsOf({ folder, manifest }, fileOf) {
-  const { name, exports, imports = {}, dependencies, peerDependencies } = manifest;
-  const entries = [
-    ...targetsIn({ exports, imports }).map((one) => [fileOf(one), one['lockstep-source']]),
-    ...(threads[name] ?? []).map((source) => [basename(source), source]),
-  ];
+  const { exports, imports = {}, dependencies, peerDependencies } = manifest;
+  const entries = targetsIn({ exports, imports }).map((one) => [
+    fileOf(one),
+    one['lockstep-source'],
+  ]);
   const others = Object.keys({ ...dependencies, ...peerDependencies, ...imports });
   return {
     entryPoints: Object.fromEntries(

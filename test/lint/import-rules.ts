@@ -60,4 +60,8 @@ function entryPointsOf(folder: string, manifest: Manifest): [string, string][] {
 /** Files that import a computed name, with the reason. */
 export const computedImports: ReadonlyMap<string, string> = new Map([
   ['cli/bin/lockstep.js', 'loads the compiled cli/src/main.ts if it exists'],
+  [
+    'client/src/runtime/embedded-script-node.ts',
+    'runs only from the sources, and bundlers must not follow it into the build scripts',
+  ],
 ]);

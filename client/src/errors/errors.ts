@@ -290,9 +290,6 @@ export function errorFromCode(
   return new (classes[code] ?? LockstepError)(code, message, details);
 }
 
-export const bundleAdvice =
-  "exclude Lockstep from your bundle (in esbuild: --external:lockstep '--external:@lockstep/*'; in webpack: externals: [/^@?lockstep\\b/] with externalsType: 'commonjs'; in Next.js: serverExternalPackages: ['lockstep'])";
-
 export function invalid(message: string): InvalidError {
   return new InvalidError('invalid_params', message);
 }

@@ -22,11 +22,11 @@ const waitMsMax = 5_000;
 const nextMemberMs = 150;
 
 /**
- * Reads instructions until standard input closes, ends the holder's work, revokes its leases, and
- * exits.
+ * Ends the holder's work, revokes its leases, and exits.
+ * @param input the instructions; by default, they are read until standard input closes.
  */
-export async function actAfterDeath(): Promise<never> {
-  const instructions = parseInstructions(await text(process.stdin));
+export async function actAfterDeath(input?: string): Promise<never> {
+  const instructions = parseInstructions(input ?? (await text(process.stdin)));
   if (instructions === undefined) process.exit(0);
   try {
     await stopWorkload(instructions);

@@ -2,16 +2,15 @@
  * The lock holder's side of `releaseOnDeath`: manages the *guardian*, a helper process that revokes
  * the holder's leases if it dies.
  */
-import { existsSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { backoffMs } from '../base/durations.ts';
 import type { Client } from '../core/client.ts';
 import { type Wire, wireOf } from '../core/client-internals.ts';
-import { bundleAdvice, invalid } from '../errors/errors.ts';
+import { invalid } from '../errors/errors.ts';
 import { ownProcess } from '../runtime/process-table-node.ts';
 import type { Guard, GuardedLease } from '../session/guardian-types.ts';
 import type { ClientTls } from '../transport/transport.ts';
 import { GuardianProcess } from './guardian-process-node.ts';
+import { cliProgram, embeddedProgram, type GuardianProgram } from './guardian-program-node.ts';
 import type { Workload } from './instructions-node.ts';
 
 /** A `program` does the work under its locks itself, while a `wrapper` only runs a command. */
@@ -30,10 +29,10 @@ export class Guardian {
   readonly #holder: HolderKind;
   #timer: NodeJS.Timeout | undefined;
 
-  private constructor(client: Client, file: string | undefined, holder: HolderKind) {
+  private constructor(client: Client, program: GuardianProgram, holder: HolderKind) {
     this.#client = client;
     this.#wire = wireOf(client);
-    this.#process = new GuardianProcess(file);
+    this.#process = new GuardianProcess(program);
     this.#holder = holder;
     Guardian.#byClient.set(client, this);
     void this.#process.tell({
@@ -45,16 +44,16 @@ export class Guardian {
 
   /**
    * Starts the guardian of a process whose only work is a command. It runs until {@link dismiss}.
-   * @param file see {@link GuardianProcess}.
+   * @param file see {@link cliProgram}.
    */
   static forCommand(client: Client, file: string | undefined): Guardian {
-    return new Guardian(client, file, 'wrapper');
+    return new Guardian(client, cliProgram(file), 'wrapper');
   }
 
   /** @throws InvalidError if the guardian does not start. */
   static async guard(client: Client, lease: GuardedLease): Promise<Guard> {
     const guardian =
-      Guardian.#byClient.get(client) ?? new Guardian(client, findGuardianScript(), 'program');
+      Guardian.#byClient.get(client) ?? Guardian.#start(client, await embeddedProgram());
     guardian.#leases.add(lease);
     try {
       await guardian.#refresh();
@@ -67,6 +66,11 @@ export class Guardian {
       revoked: forget,
       abandoned: () => void setTimeout(forget, lease.ttlMs + lease.handoverDelayMs).unref(),
     };
+  }
+
+  /** Another lease may have started the client's guardian while the program was loading. */
+  static #start(client: Client, program: GuardianProgram): Guardian {
+    return Guardian.#byClient.get(client) ?? new Guardian(client, program, 'program');
   }
 
   /**
@@ -120,19 +124,4 @@ function tlsAsStrings({ ca, cert, key, serverName }: ClientTls): ClientTls {
   const text = (pem: ClientTls['ca']): string | undefined =>
     pem instanceof Uint8Array ? Buffer.from(pem).toString() : pem;
   return { ca: text(ca), cert: text(cert), key: text(key), serverName };
-}
-
-/**
- * Returns the path of the guardian's script.
- * @throws InvalidError if the guardian would fail to run after the holder dies, when it is too late
- * to report.
- */
-function findGuardianScript(): string {
-  // A new Deno process would not inherit this one's permissions.
-  if ('Deno' in globalThis) throw invalid('releaseOnDeath requires Node');
-  // Undefined in a CommonJS bundle.
-  const url: string | undefined = import.meta.url;
-  const file = url && fileURLToPath(new URL('./guardian-main-node.js', url));
-  if (file && existsSync(file)) return file;
-  throw invalid(`releaseOnDeath cannot find its helper script; ${bundleAdvice}`);
 }

@@ -14,9 +14,3 @@ test('preloads are removed in each spelling, and other flags stay', () => {
     assert.equal(stripped, '--use-openssl-ca --title "a -r b"', preload);
   }
 });
-
-test("the loaders of Yarn Plug'n'Play stay", () => {
-  const yarn =
-    '--require "/my app/.pnp.cjs" --experimental-loader file:///my%20app/.pnp.loader.mjs';
-  assert.equal(stripPreloads(`${yarn} --require ./metrics.cjs`), yarn);
-});

@@ -5,8 +5,6 @@ import { isPermitted } from '../runtime/deno-permissions-node.ts';
  */
 const argument = /(?:"(?:\\.|[^"\\])*"|[^ "])+/g;
 const preloadFlag = /^(?:-r|--require|--import|--(?:experimental[-_])?loader)(=|$)/;
-/** With Yarn Plug'n'Play, Node can load no package without these files. */
-const yarnLoader = /\.pnp\.(?:c?js|loader\.mjs)"?$/;
 
 /** Returns NODE_OPTIONS without the flags that run the application's code. */
 export function stripPreloads(nodeOptions: string): string {
@@ -15,7 +13,7 @@ export function stripPreloads(nodeOptions: string): string {
   while (rest.length > 0) {
     const preload = preloadFlag.exec(rest[0]?.replaceAll('"', '') ?? '');
     const option = rest.splice(0, preload?.[1] === '' ? 2 : 1).join(' ');
-    if (preload === null || yarnLoader.test(option)) kept.push(option);
+    if (preload === null) kept.push(option);
   }
   return kept.join(' ');
 }

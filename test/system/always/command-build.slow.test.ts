@@ -15,7 +15,7 @@ test("a CLI build keeps the previous build's files, which running commands may s
   for (const path of ['package.json', 'packaging', 'cli/src']) {
     cpSync(join(root, path), join(project, path), { recursive: true });
   }
-  symlinkSync(join(root, 'node_modules'), join(project, 'node_modules'));
+  for (const path of ['node_modules', 'client']) symlinkSync(join(root, path), join(project, path));
   const build = async (): Promise<string[]> => {
     await run(process.execPath, [join(project, 'packaging/cli-bundle.js')]);
     return readdirSync(join(project, 'cli/dist/command'));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile, type PromiseWithChild } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -10,7 +10,6 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Client } from '@lockstep/client';
 import { inspectJob } from '@lockstep/election';
-import { build } from 'esbuild';
 import { TcpProxy } from '../../support/network/tcp-proxy.ts';
 import { until } from '../../support/processes/processes.ts';
 import { startCluster } from '../../support/processes/real-cluster.ts';
@@ -135,55 +134,7 @@ test('the thread of jobs', async (t) => {
     assert.equal(stdout, 'thread undefined\ntask first\n');
   });
 
-  await t.test('is missing in a bundle, which gets one warning and still runs jobs', async (t) => {
-    const folder = mkdtempSync(join(tmpdir(), 'lockstep-bundle-'));
-    t.after(() => rmSync(folder, { recursive: true }));
-    const outfile = join(folder, 'service.cjs');
-    const contents = `${preamble}
-      runOnce('c', {}, () => console.log('c')).then(() => runOnce('d', {}, () => console.log('d')));`;
-    const stdin = { contents, resolveDir: root };
-    await build({ stdin, bundle: true, platform: 'node', outfile, logLevel: 'silent' });
-    const { stdout, stderr } = await run(process.execPath, [outfile], options);
-    assert.equal(stdout, 'c\nd\n');
-    assert.equal(
-      stderr.match(/Warning: cannot renew leases in a worker thread/g)?.length,
-      1,
-      stderr,
-    );
-    assert.match(stderr, /--external:lockstep.*serverExternalPackages/);
-  });
-
-  await t.test(
-    "is not needed for locks in an ES module bundle with the manual's banner",
-    async (t) => {
-      const folder = mkdtempSync(join(tmpdir(), 'lockstep-bundle-'));
-      t.after(() => rmSync(folder, { recursive: true }));
-      const outfile = join(folder, 'service.mjs');
-      const contents = `import { Client, Election, Mutex } from 'lockstep';
-      const client = new Client({ endpoints: process.env.ENDPOINTS });
-      await new Mutex(client, 'bundle').run(() => console.log('locked'));
-      await (await new Election(client, 'bundle').campaign()).resign();
-      await client.close();`;
-      const runWith = async (js: string): Promise<unknown> => {
-        const stdin = { contents, resolveDir: root };
-        await build({
-          stdin,
-          bundle: true,
-          platform: 'node',
-          format: 'esm',
-          banner: { js },
-          outfile,
-        });
-        return await run(process.execPath, [outfile], options);
-      };
-      const page = readFileSync(join(root, 'docs/guide/connect.md'), 'utf8');
-      const banner = /--banner:js="(.+)"/.exec(page)?.[1] ?? assert.fail('the page has no banner');
-      assert.deepEqual(await runWith(banner), { stdout: 'locked\n', stderr: '' });
-      await assert.rejects(runWith(''), /cannot load the ws package.*add a createRequire banner/);
-    },
-  );
-
-  await t.test('is missing with the dial option, which gets no advice on bundles', async () => {
+  await t.test('is missing with the dial option, which gets a warning', async () => {
     const { stderr } = await node(`
       const { dialNode: dial } = await import('./client/dist/src/transport/transport-node.js');
       const client = new Client({ endpoints: process.env.ENDPOINTS, dial });
@@ -191,6 +142,5 @@ test('the thread of jobs', async (t) => {
       await job.run();
       await client.close();`);
     assert.match(stderr, /cannot use the dial option.*; set keepAlive: 'loop'/);
-    assert.doesNotMatch(stderr, /bundle/);
   });
 });

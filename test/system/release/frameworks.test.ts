@@ -172,8 +172,7 @@ async function assertBlockedTaskKeepsJob(t: TestContext, launch: Launch): Promis
 const next = 'node_modules/next/dist/bin/next';
 
 async function buildNext(settings: object): Promise<void> {
-  const config = nextRecipe['next.config.mjs'].replace('{', `{ ...${JSON.stringify(settings)},`);
-  write(project, { 'next.config.mjs': config });
+  write(project, { 'next.config.mjs': `export default ${JSON.stringify(settings)};` });
   await run(node, [next, 'build'], { cwd: project, env: { ...process.env, ...noTelemetry } });
 }
 
