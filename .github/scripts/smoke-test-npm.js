@@ -2,18 +2,10 @@
 // `node smoke-test-npm.js DIRECTORY`. It needs only Node and npm, so it also runs on macOS and
 // Windows without `npm ci`.
 import assert from 'node:assert/strict';
-import { execSync, fork } from 'node:child_process';
-import { once } from 'node:events';
-import {
-  copyFileSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Project } from './smoke-test/project.js';
+import { steps } from './smoke-test/steps.js';
 
 const [directory] = process.argv.slice(2);
 assert.ok(directory, 'usage: node smoke-test-npm.js DIRECTORY');
@@ -24,47 +16,35 @@ const libraries = readdirSync(directory).filter(
 );
 assert.ok(libraries.length > 0, `${directory} has no tarballs of version ${version}`);
 
-await smokeTest([bundle], { cli: 'lockstep', client: 'lockstep', locks: 'lockstep' });
+await smokeTest([bundle], { cli: 'lockstep', client: 'lockstep', locks: 'lockstep' }, steps);
 await smokeTest(libraries, {
   cli: '@lockstep/cli',
   client: '@lockstep/client',
   locks: '@lockstep/locks',
 });
 
-async function smokeTest(tarballs, packages) {
-  const project = mkdtempSync(join(tmpdir(), 'lockstep-smoke-'));
-  for (const name of tarballs) copyFileSync(join(directory, name), join(project, name));
-  writeFileSync(join(project, 'package.json'), '{}');
-  run(`npm install --no-audit --no-fund ${tarballs.map((name) => `./${name}`).join(' ')}`, project);
-
-  const cli = join(project, 'node_modules', packages.cli);
-  const { bin } = JSON.parse(readFileSync(join(cli, 'package.json')));
-  const member = fork(join(cli, bin.lockstep), ['serve', '--listen', '127.0.0.1:0'], {
-    cwd: project,
-  });
-  const exited = once(member, 'exit');
+async function smokeTest(tarballs, packages, furtherSteps = {}) {
+  const files = tarballs.map((name) => join(directory, name));
+  const project = new Project(files, packages.cli);
   try {
-    const [{ clientAddress }] = await Promise.race([
-      once(member, 'message'),
-      exited.then(([code]) => assert.fail(`the member exited with status ${code}`)),
-    ]);
-    await useMember(clientAddress, project, packages);
+    await project.serve();
+    await useMember(project, packages);
+    console.log(`passed: ${tarballs.join(', ')}`);
+    for (const [name, step] of Object.entries(furtherSteps)) {
+      await step(project);
+      console.log(`passed: ${name}`);
+    }
   } finally {
-    member.kill();
-    await exited;
-    rmSync(project, { recursive: true, maxRetries: 5 });
+    await project.remove();
   }
-  console.log(`passed: ${tarballs.join(', ')}`);
 }
 
-async function useMember(address, project, { client, locks }) {
-  const env = { LOCKSTEP_ENDPOINTS: address };
-  const lockstep = (words) =>
-    run(`${join('node_modules', '.bin', 'lockstep')} ${words}`, project, env);
+async function useMember(project, { client, locks }) {
+  const lockstep = (words) => project.shell(`${join('node_modules', '.bin', 'lockstep')} ${words}`);
   assert.equal(lockstep('--version'), version);
   lockstep('put color blue');
-  writeFileSync(
-    join(project, 'program.mjs'),
+  project.write(
+    'program.mjs',
     `import { Client } from '${client}';
     import { Mutex } from '${locks}';
     const client = Client.fromEnv();
@@ -73,13 +53,8 @@ async function useMember(address, project, { client, locks }) {
     });
     await client.close();`,
   );
-  run('node program.mjs', project, env);
+  await project.run('program.mjs');
   assert.equal(lockstep('get color --print-value-only'), 'light-blue');
-  const page = await fetch(`http://${address}/`);
+  const page = await fetch(`http://${project.address}/`);
   assert.match(await page.text(), /console\.js/);
-}
-
-/** Uses a shell, because npm and installed commands are batch files on Windows. */
-function run(command, cwd, env = {}) {
-  return execSync(command, { cwd, env: { ...process.env, ...env }, encoding: 'utf8' }).trim();
 }
