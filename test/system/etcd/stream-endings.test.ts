@@ -6,12 +6,11 @@ import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
 import { RequestError } from '@lockstep/client/protocol';
 import { Etcd3 } from 'etcd3';
-import { MemberService } from '../../../server/src/service/member-service.ts';
+import { KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { noEtcd } from '../../support/etcd/etcd-process.ts';
+import { GrpcClient } from '../../support/etcd/grpc-client.ts';
 import { startGateways } from '../../support/gateways/gateways.ts';
 import { openApis } from '../../support/members/apis.ts';
-import { FakeCredentials } from '../../support/members/fake-credentials.ts';
-import { TestStore } from '../../support/members/test-store.ts';
 import { Program, until } from '../../support/processes/processes.ts';
 import { startBehindNetwork } from '../../support/processes/real-cluster.ts';
 import { noEtcdctl } from './etcdctl/suite.ts';
@@ -39,8 +38,8 @@ async function pythonWatch(t, address) {
 }
 
 /** Starts a watch with npm's etcd3, and returns the values and errors that it receives. */
-function etcd3Watch(t, address, options = {}) {
-  const client = new Etcd3({ hosts: address, ...options });
+function etcd3Watch(t, address) {
+  const client = new Etcd3({ hosts: address });
   const watcher = client.watch().key('color').watcher();
   const received = [];
   watcher.on('put', ({ value }) => received.push(String(value)));
@@ -55,18 +54,14 @@ function etcd3Watch(t, address, options = {}) {
 
 /** Returns a member whose status the test controls. */
 async function openMember(t) {
-  const state = { laterMs: 0 };
-  const store = new TestStore();
-  const wallMs = () => Date.now() + state.laterMs;
-  const credentials = new FakeCredentials();
-  const service = new MemberService({ store, version: '1.2.3', credentials, wallMs });
-  const { apis } = await openApis(t, { service, limits: { heartbeatMs: 40 } });
+  const { apis, store } = await openApis(t, { limits: { heartbeatMs: 40 } });
+  const state = {};
   const client = new Client({ endpoints: apis.address, learnEndpoints: false });
   t.after(() => client.close());
   const status = store.status.bind(store);
   store.status = () => ({ ...status(), ...state });
   const watched = (count) => until(`there are ${count} watches`, () => store.watchers === count);
-  return { address: apis.address, store, service, client, state, watched };
+  return { address: apis.address, store, client, state, watched };
 }
 
 /** Starts a lock waiter and a candidate, each behind a key in `queue/`. */
@@ -83,82 +78,80 @@ async function queueUp(t, address, client) {
 }
 
 describe("streams of etcd's clients", { skip: noEtcdctl || noPython }, () => {
-  test('survive a catch-up', async (t) => {
+  test('survive a catch-up, even if their revision was compacted', async (t) => {
     const { address, store, client, state, watched } = await openMember(t);
     const release = await queueUp(t, address, client);
-    const [go, node] = [etcdctl(t, address, 'watch', 'color'), etcd3Watch(t, address)];
-    const py = await pythonWatch(t, address);
-    await watched(5);
+    const [node, py] = [etcd3Watch(t, address), await pythonWatch(t, address)];
+    await watched(4);
+    for (const value of ['1', '2', '3']) await client.put('other', value);
+    await etcdctl(t, address, 'compact', String(store.revision)).said(/compacted/);
+    const observer = new GrpcClient(address);
+    t.after(() => observer.close());
+    const renewals = observer.open(Lease.method.leaseKeepAlive, () => {});
+    await observer.call(KV.method.range, { key: Buffer.from('a') });
     state.isRecovering = true;
-    // Only Python's watch stays, because that client wouldn't resume it.
-    await watched(1);
+    await renewals.done;
     state.isRecovering = false;
-    await watched(5);
     await client.put('color', 'blue');
-    await Promise.all([go.said(/blue/), py.said(/blue/), release()]);
+    await Promise.all([py.said(/blue/), release()]);
     await until('etcd3 has the change', () => node.length > 0);
-    assert.deepEqual([node, store.watchers], [['blue'], 3]);
+    assert.deepEqual(node, ['blue']);
   });
 
-  test('stay through a catch-up if their token has expired', async (t) => {
-    const { address, store, service, state, watched } = await openMember(t);
-    await service.enableAuthIfNew('secret');
-    const auth = { username: 'root', password: 'secret' };
-    const expired = etcd3Watch(t, address, { auth });
-    await watched(1);
-    state.laterMs = 600_000;
-    const valid = etcd3Watch(t, address, { auth });
-    await watched(2);
-    state.isRecovering = true;
-    await watched(1);
-    state.isRecovering = false;
-    await watched(2);
-    await etcdctl(t, address, '--user=root:secret', 'put', 'color', 'blue').ended();
-    await until('both have the change', () => expired.length + valid.length === 2);
-    assert.deepEqual([expired, valid, store.watchers], [['blue'], ['blue'], 2]);
-  });
-
-  test('that require a leader survive while their member is behind, and end without one', async (t) => {
-    const { address, store, client, state, watched } = await openMember(t);
-    const go = etcdctl(t, address, 'watch', 'color');
-    await watched(1);
-    let rejections = 0;
-    const status = store.status;
-    store.status = () => ({ ...status(), mayMissChanges: rejections++ < 20 });
-    store.endWatches('no_leader');
-    await watched(1);
-    await client.put('color', 'blue');
-    await go.said(/blue/);
-    state.leaderId = undefined;
-    store.endWatches('no_leader');
-    await go.ended();
-    assert.match(go.stderr, /etcdserver: no leader/);
-  });
-
-  for (const code of ['corrupt', 'no_leader']) {
-    test(`are resumed although their member first rejects them with ${code}`, async (t) => {
-      const { address, store, client, watched } = await openMember(t);
-      const release = await queueUp(t, address, client);
-      const [go, node] = [etcdctl(t, address, 'watch', 'color'), etcd3Watch(t, address)];
-      await watched(4);
-      const open = store.openWatchStream.bind(store);
+  for (const [when, fault] of Object.entries({
+    'has no leader': { leaderId: undefined },
+    "can't reach its leader": { unhealthy: 'no_quorum' },
+  })) {
+    test(`that require a leader survive a catch-up, but end if their member ${when}`, async (t) => {
+      const { address, store, client, state, watched } = await openMember(t);
+      const go = etcdctl(t, address, 'watch', 'color');
+      await watched(1);
       let rejections = 0;
-      store.openWatchStream = (sink) => {
-        const stream = open(sink);
-        if (rejections++ < 8)
-          stream.create = () => {
-            throw new RequestError(code);
-          };
-        return stream;
-      };
-      store.endWatches('corrupt');
-      await watched(4);
+      const { status } = store;
+      store.status = () => ({ ...status(), mayMissChanges: rejections++ < 20 });
+      state.unhealthy = 'catching_up';
+      store.endWatches('no_leader');
+      await watched(1);
       await client.put('color', 'blue');
-      await Promise.all([go.said(/blue/), release()]);
-      await until('etcd3 has the change', () => node.length > 0);
-      assert.deepEqual(node, ['blue']);
+      await go.said(/blue/);
+      Object.assign(state, fault);
+      store.endWatches('no_leader');
+      await go.ended();
+      assert.match(go.stderr, /etcdserver: no leader/);
     });
   }
+
+  test('are resumed although their next member rejects them at first', async (t) => {
+    const { address, store, client, watched } = await openMember(t);
+    const release = await queueUp(t, address, client);
+    const node = etcd3Watch(t, address);
+    await watched(3);
+    const open = store.openWatchStream.bind(store);
+    let rejections = 0;
+    store.openWatchStream = (sink) => {
+      const stream = open(sink);
+      if (rejections++ < 6)
+        stream.create = () => {
+          throw new RequestError('no_leader');
+        };
+      return stream;
+    };
+    store.endWatches('server_stopped');
+    await watched(3);
+    await client.put('color', 'blue');
+    await release();
+    await until('etcd3 has the change', () => node.length > 0);
+    assert.deepEqual(node, ['blue']);
+  });
+
+  test('report a corrupt member instead of retrying forever', async (t) => {
+    const { address, store, watched } = await openMember(t);
+    const go = etcdctl(t, address, 'watch', 'color');
+    await watched(1);
+    store.endWatches('corrupt');
+    await go.ended();
+    assert.match(go.stderr, /corrupt cluster/);
+  });
 
   for (const code of ['no_leader', 'timeout', 'too_many_requests']) {
     test(`keep a lease alive after a renewal has failed with ${code}`, async (t) => {
@@ -190,7 +183,12 @@ describe("streams of etcd's clients", { skip: noEtcdctl || noPython }, () => {
     // The proxy forwards 1 MiB per delay.
     const speedUp = cluster.network.addFaults({ from: leader.name, to: name, delayMs: 400 });
     heal();
-    await until('the streams have ended', async () => (await member.status()).watchers === 1);
+    const isTurnedAway = async () => {
+      const args = ['--endpoints', address, '--command-timeout=300ms', 'endpoint', 'status'];
+      const isBehind = (await member.status()).unhealthy === 'catching_up';
+      return isBehind && (await start(t, 'etcdctl', args).ended()).code !== 0;
+    };
+    await until('the member turns new clients away', isTurnedAway);
     speedUp();
     await program.said(/snapshot_installed/);
     await client.put('color', 'blue');

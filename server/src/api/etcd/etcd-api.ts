@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { limits, RequestError } from '@lockstep/client/protocol';
+import { Watch } from '../../etcd/gen/rpc_pb.ts';
 import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
 import { grpcErrorOf } from '../../etcd/messages/grpc-status.ts';
 import type { Service } from '../../service/service.ts';
@@ -12,7 +13,7 @@ import type { GrpcCallSetup } from './grpc/grpc-call.ts';
 import { GrpcServer } from './grpc/grpc-server.ts';
 import { HeldConnections } from './grpc/held-connections.ts';
 import type { Call, Method } from './grpc/method-handlers.ts';
-import { requiresLeader, streamStatusOf, wouldReopen } from './stream-endings.ts';
+import { requiresLeader, streamStatusOf } from './stream-endings.ts';
 
 export interface EtcdApiOptions {
   readonly service: Service;
@@ -54,7 +55,7 @@ export class EtcdApi {
     const { silenceMs, firstRequestMs, requestMs } = options;
     const failure: GrpcCallSetup['failure'] = (thrown, call) =>
       call.method?.kind === 'duplex'
-        ? streamStatusOf(service.failure(thrown), call, service)
+        ? streamStatusOf(service.failure(thrown), call, service.status())
         : grpcErrorOf(service.failure(thrown));
     const admit = (call: Call): void => {
       if (!requiresLeader(call)) return;
@@ -105,7 +106,12 @@ export class EtcdApi {
     this.#isTurningAway = isRecovering;
     if (!isRecovering) return this.#held.releaseAll();
     const error = grpcErrorOf(new RequestError('server_stopped'));
-    this.#server.drain(error, (method, call) => wouldReopen(method, call, this.#service));
+    // Lease renewals would never leave otherwise. Watches stay, as in etcd: some clients can't resume
+    // one, and none can if its last event was compacted or its token has expired.
+    this.#server.drain(
+      error,
+      ({ kind, service }) => kind === 'duplex' && service !== Watch.typeName,
+    );
   }
 
   /** Ends all calls with `server stopped`. Resolves when the connections are closed. */

@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import type { RequestError } from '@lockstep/client/protocol';
 
 /** Status codes of gRPC (grpc/doc/statuscodes.md). */
 export const grpcCodes = {
@@ -58,12 +58,6 @@ export class GrpcError extends Error {
 export function grpcErrorOf(failure: RequestError): GrpcError {
   const { grpc, text } = failure.kind;
   return new GrpcError(grpc, text.startsWith('etcdserver: ') ? text : failure.message);
-}
-
-/** Returns true if the member is at fault, so the request may work later or on another one. */
-export function isUnavailable(error: unknown): boolean {
-  if (!(error instanceof RequestError)) return false;
-  return error.kind.grpc === grpcCodes.unavailable || error.code === 'corrupt';
 }
 
 /**

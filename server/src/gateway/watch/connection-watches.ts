@@ -1,15 +1,10 @@
 import { RequestError } from '@lockstep/client/protocol';
 import type { WatchEnd, WatchRequest, WatchSink } from '../../core/model.ts';
-import { isUnavailable } from '../../etcd/messages/grpc-status.ts';
-import type { Clock } from '../../io-interfaces.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { WatchStream } from '../../store.ts';
-import { sleep } from '../sleep.ts';
 import type { CatchUpQueue } from './catch-up-queue.ts';
 import { ClientWatch, type WatchOwner } from './client-watch.ts';
 import type { Topic } from './coalesced-watches.ts';
-
-const retryMs = 500;
 
 /** A {@link WatchStream} whose watches each have a user, whom the cluster authorizes. */
 export interface UpstreamWatchStream extends Omit<WatchStream, 'create'> {
@@ -22,7 +17,6 @@ export interface UpstreamWatchStream extends Omit<WatchStream, 'create'> {
 }
 
 export interface StreamHost {
-  readonly clock: Pick<Clock, 'every'>;
   readonly queue: CatchUpQueue;
   /** The latest revision that the gateway knows. */
   readonly latest: number;
@@ -45,7 +39,6 @@ export class GatewayStream implements UpstreamWatchStream, WatchOwner {
   readonly #host: StreamHost;
   readonly #watches = new Map<number, ClientWatch>();
   readonly #syncRequests: SyncRequests;
-  #isClosed = false;
 
   constructor(host: StreamHost, sink: WatchSink) {
     this.#host = host;
@@ -60,17 +53,8 @@ export class GatewayStream implements UpstreamWatchStream, WatchOwner {
     return count;
   }
 
-  async prepare(request: WatchRequest, user: UpstreamUser | undefined): Promise<void> {
-    for (;;) {
-      try {
-        return await this.#host.prepare(request, user);
-      } catch (error) {
-        // A new watch waits out an outage if the running ones do.
-        if (this.sink.staysWithoutLeader !== true || !isUnavailable(error)) throw error;
-        await sleep(this.#host.clock, retryMs);
-        if (this.#isClosed) throw error;
-      }
-    }
+  prepare(request: WatchRequest, user: UpstreamUser | undefined): Promise<void> {
+    return this.#host.prepare(request, user);
   }
 
   create(watchId: number, request: WatchRequest, user: UpstreamUser | undefined): number {
@@ -137,7 +121,6 @@ export class GatewayStream implements UpstreamWatchStream, WatchOwner {
   }
 
   close(): void {
-    this.#isClosed = true;
     this.#syncRequests.clear();
     this.#host.setSyncing(this, false);
     for (const watch of [...this.#watches.values()]) this.#remove(watch);

@@ -173,7 +173,6 @@ export class UpstreamWatches {
       get latest() {
         return latest();
       },
-      clock: this.#options.clock,
       queue: this.#queue,
       currentRevision: () => this.#currentRevision(),
       prepare: (request, user) => this.#prepare(request, user),

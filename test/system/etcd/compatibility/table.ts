@@ -165,16 +165,20 @@ export const clientNotes: readonly string[] = [
 export const streamEndings: readonly (readonly [situation: string, outcome: string])[] = [
   [
     'The member is [catching up](../operate/recovery.md#a-member-that-is-catching-up).',
-    "They are resumed. A watch stays and receives its events late, as in etcd, if its token has expired or its client isn't one of those two.",
+    'Watches stay open and receive their events late, as in etcd. Lease renewals, and watches with `WithRequireLeader`, are resumed.',
   ],
-  ['The member stops or is corrupt.', 'They are resumed once a healthy member is reachable.'],
+  ['The member or gateway stops.', 'They are resumed.'],
   [
-    'The member has a leader, but is otherwise [unhealthy](../operate/recovery.md#unhealthy-members).',
-    'Those with `WithRequireLeader` are resumed. Other watches stay open.',
+    "The member has no leader, can't reach it or has a stalled disk, or a gateway can't reach its cluster.",
+    'Those with `WithRequireLeader` end with `etcdserver: no leader`. Other watches stay open.',
   ],
   [
-    "The member has no leader, or a gateway can't reach its cluster.",
-    'Those with `WithRequireLeader` end with `etcdserver: no leader`, as in etcd. Other watches wait, including new ones.',
+    "A gRPC stream's first watch can't start, because the member has no data yet or a gateway can't reach its cluster.",
+    'The client retries. On a stream that has other watches, the new one is canceled instead.',
+  ],
+  [
+    'The member is corrupt.',
+    'Watches end with `etcdserver: corrupt cluster`, which is final for the Go client. etcd would keep them open.',
   ],
   [
     'The user loses the permission to read the keys.',

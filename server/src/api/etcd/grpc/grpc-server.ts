@@ -7,7 +7,7 @@ import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { ByteBudget } from '../../byte-budget.ts';
 import type { SendBudget } from '../../send-budget.ts';
 import type { CallConnection, GrpcCall, GrpcCallSetup } from './grpc-call.ts';
-import type { Call, Method } from './method-handlers.ts';
+import type { Method } from './method-handlers.ts';
 import { OpenCalls } from './open-calls.ts';
 import { ReceiveQuota } from './receive-quota.ts';
 import { SendQuota } from './send-quota.ts';
@@ -127,10 +127,10 @@ export class GrpcServer {
    * Sends GOAWAY on the open connections, so that their clients reconnect. Open calls continue,
    * unless `shouldEnd` selects them.
    */
-  drain(error: GrpcError, shouldEnd: (method: Method, call: Call) => boolean): void {
+  drain(error: GrpcError, shouldEnd: (method: Method) => boolean): void {
     for (const { http2 } of this.#connections) http2.close();
     for (const call of this.#calls.list()) {
-      if (call.method !== undefined && shouldEnd(call.method, call)) call.fail(error);
+      if (call.method !== undefined && shouldEnd(call.method)) call.fail(error);
     }
   }
 
@@ -155,8 +155,8 @@ export class GrpcServer {
     }
     const path = stream.headers[':path'] ?? '';
     const method = this.#methods.get(path);
-    const CallClass = method === undefined || method.kind === 'unary' ? UnaryCall : StreamedCall;
-    const call = new CallClass(stream, connection);
+    const Call = method === undefined || method.kind === 'unary' ? UnaryCall : StreamedCall;
+    const call = new Call(stream, connection);
     if (method !== undefined) call.run(method);
     else call.fail(unknownMethod(path, this.#methods));
   }

@@ -8,7 +8,7 @@ import {
   type WatchRequest,
   type WatchResponseSchema,
 } from '../../../etcd/gen/rpc_pb.ts';
-import { codeNames, isUnavailable } from '../../../etcd/messages/grpc-status.ts';
+import { codeNames } from '../../../etcd/messages/grpc-status.ts';
 import { messageOf } from '../../../etcd/messages/proto-codec.ts';
 import { numberOf } from '../../../etcd/messages/scalars.ts';
 import type { Service } from '../../../service/service.ts';
@@ -26,7 +26,7 @@ import {
   encodeWatchFields,
   type WatchAnswer,
 } from '../messages/watch-encoder.ts';
-import { requiresLeader } from '../stream-endings.ts';
+import { isWorthReopening, requiresLeader } from '../stream-endings.ts';
 import { watchEndError } from './errors.ts';
 
 /**
@@ -200,8 +200,10 @@ class CallWatches implements WatchSink {
    * compacted revision, these are two separate responses.
    */
   #refuse(error: RequestError, message: WatchCreateRequest): void {
-    // Clients treat a canceled watch as final, even one that they were only resuming.
-    if (isUnavailable(error)) return this.#answers.end(error);
+    // Clients treat a canceled watch as final, even one that they were only resuming. Fail the call
+    // instead, unless that would end other watches.
+    if (this.#fields.size === 0 && isWorthReopening(error, this.#call))
+      return this.#answers.end(error);
     if (error.code === 'compacted' && message.startRevision > 0n) {
       const watchId = message.watchId === 0n ? this.#nextId++ : numberOf(message.watchId);
       this.#send({ watchId, created: true });
