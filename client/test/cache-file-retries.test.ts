@@ -152,6 +152,7 @@ for (const [what, change, expected] of [
     change(setup);
     setup.writer.close();
     assert.deepEqual([setup.read(), setup.errors, setup.clock.timers], [...expected, 0]);
+    assert.deepEqual(readdirSync(setup.directory), ['app.cache']);
   });
 }
 

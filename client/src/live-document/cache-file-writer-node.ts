@@ -4,7 +4,14 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { mkdir, readdir, readFile, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { clearTimeout, setTimeout } from 'node:timers';
@@ -121,7 +128,7 @@ export class CacheFileWriter {
       this.#events.written();
     } catch {
       // The error of the background write is reported instead.
-      void rm(temporary, { force: true }).catch(() => {});
+      removeNow(temporary);
     }
   }
 
@@ -233,6 +240,14 @@ function readNow(path: string): string | undefined {
     return readFileSync(path, 'utf8');
   } catch {
     return undefined;
+  }
+}
+
+function removeNow(path: string): void {
+  try {
+    unlinkSync(path);
+  } catch {
+    // The file was never created, or a later sweep removes it.
   }
 }
 
