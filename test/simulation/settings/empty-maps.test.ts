@@ -391,6 +391,12 @@ for (const [kind, host, rule] of [
   const add = (name, schema) => beside(`a ${kind} ${name}`, empty, 'hosts', { host }, schema);
   add('that a transform renames', renamesHost(rule));
   add('or a boolean, renamed', renamesHost(z.union([z.boolean(), rule])));
+  add(
+    'that becomes a closure',
+    hosts
+      .extend({ host: z.any() })
+      .transform(({ host, ...rest }) => ({ ...rest, get: () => host })),
+  );
   add('of any type, renamed', renamesHost(z.unknown()));
   add('with a fallback, renamed', renamesHost(rule.catch('fallback')));
   add('in an intersection', z.object({ host: rule }).and(hosts));
@@ -399,8 +405,9 @@ for (const [kind, host, rule] of [
 }
 beside('a declared section', empty, 'hosts', { host: section }, hosts.extend({ host: zodSection }));
 beside('a typo', held, 'blocked', { blokced: entry }, zodSchema);
-const withUrl = zodSchema.transform((all) => ({ ...all, url: new URL('http://db.example') }));
-beside('a typo, if a transform adds an instance', held, 'blocked', { blokced: entry }, withUrl);
+let runs = 0;
+const withCounter = zodSchema.transform((all) => ({ ...all, run: ++runs }));
+beside('a typo, if the output varies', held, 'blocked', { blokced: entry }, withCounter);
 beside('a typo with an invalid entry', held, 'blocked', { blokced: { t7: 'x' } }, zodSchema);
 // A section that another program reads looks exactly like a typo.
 beside('an ignored section', { intended: empty, actual: held }, 'hosts', { host: section }, hosts);
