@@ -22,5 +22,7 @@ export function neverStartedError(
     return new AmbiguousError(explain(why), error.cause);
   }
   const Kind = error instanceof DeadlineError ? DeadlineError : UnavailableError;
-  return new Kind(explain(error.message), error.cause);
+  const explained = new Kind(explain(error.message), error.cause);
+  const failures = Object.getOwnPropertyDescriptor(error, 'failures');
+  return failures ? Object.defineProperty(explained, 'failures', failures) : explained;
 }
