@@ -12,7 +12,6 @@ await withVersions(['1.6.0'], ([released]) => {
 
   for (const [seed, what, rule] of [
     [1, 'a canary that keeps crashing', /cannot complete its period/],
-    [4, 'full disks', /freeing the space is enough/],
     [5, 'a failed batch with a kernel', /switches to a blocked kernel/],
     [8, 'a deploy during a slow boot', /only evidence blocks/],
   ]) {

@@ -65,6 +65,19 @@ test('superseded blocks share one short line', () => {
   assert.deepEqual(lines.slice(1, 3), ['  blocked, but no host is waiting for: v2, v3', '']);
 });
 
+test('a block from full disks shows its remedy for as long as those hosts are stuck', () => {
+  const failed = { at: now, reason: 'no space', version: 'a=2', group: 'web', isLocal: true };
+  const stop = { at: now, reason: '2', failures: ['x', 'y'].map((host) => ({ ...failed, host })) };
+  const textWith = (id: string) => {
+    const unknownNeed = { since: now, why: 'unfinished', cause: 'half-installed' };
+    const host = { id, group: 'web', via: 'fleetlock', state: 'idle', since: now, unknownNeed };
+    const block = { by: 'coordinator', at: now, reason: '2', stop };
+    return linesOf([], { [keys.host(id)]: host, [keys.versionPause('a=2')]: block }).join('\n');
+  };
+  assert.match(textWith('x'), /free up space on x and y, then run: lockstep reboot resume /);
+  assert.match(textWith('other'), /blocked, but no host is waiting for: a=2/);
+});
+
 test('a host that runs a blocked version is listed as such, even in a large group', () => {
   const hosts = Array.from({ length: 12 }, (_, at) => {
     const [id, version] = [`h${at}`, at === 0 ? 'v2' : 'v1'];

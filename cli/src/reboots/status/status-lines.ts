@@ -106,7 +106,9 @@ function fleetLines(status: FleetStatus, { colors, lead }: Page): string[] {
   // A blocked version that is not part of an incident needs no attention, so it comes last and
   // without color.
   const isDormant = ({ version }: FleetStatus['blocks'][number]): boolean =>
-    version !== undefined && !status.incidents?.some((one) => one.version === version);
+    version !== undefined &&
+    !status.incidents?.some((one) => one.version === version) &&
+    !isLeftByFullDisk(status, version);
   const inEffect = versionBlocks.filter((block) => !isDormant(block));
   const notes = [...undelivered, ...inEffect.map(({ message }) => message), ...warnings];
   const dormant = versionBlocks.filter(isDormant).map(({ version }) => version);
@@ -121,6 +123,18 @@ function fleetLines(status: FleetStatus, { colors, lead }: Page): string[] {
       ? []
       : [printableText(`  blocked, but no host is waiting for: ${dormant.join(', ')}`)]),
   ];
+}
+
+/**
+ * Returns whether a host is still stuck where a full disk stopped this blocked update. Such a host
+ * requests no slot, but it can only finish the installation once the block is lifted.
+ */
+function isLeftByFullDisk({ stoppedVersions, hosts }: FleetStatus, version: string): boolean {
+  const { failures = [] } = stoppedVersions?.find((one) => one.version === version) ?? {};
+  const full = failures.filter(({ isLocal }) => isLocal).map(({ host }) => host);
+  return hosts.some(
+    ({ id, unknownNeed }) => unknownNeed?.cause === 'half-installed' && full.includes(id),
+  );
 }
 
 function groupLines(

@@ -7,6 +7,12 @@ import { findFullDisk } from './full-disk.ts';
 import { installCommand } from './install-command.ts';
 import { LinuxInstaller } from './linux-installer.ts';
 
+const versions = {
+  note: async () => {},
+  missingAmong: async () => [],
+  installedAmong: async () => undefined,
+};
+
 /** Returns a host whose kernel and initramfs take 60 MB, and the free space on its disks. */
 async function hostWith(t, disks) {
   const root = new FakeRoot(t);
@@ -54,21 +60,27 @@ test('a full disk is only reported after a failed installation, and until there 
       run: async () => ({ code: 1, outputTail: 'No space left on device', startedAt: 0 }),
       isRunning: async () => false,
     },
-    versions: { note: async () => {}, missingAmong: async () => [] },
+    versions: { ...versions, installedAmong: async () => ['curl=2'] },
     root: (await hostWith(t, disks)).path,
     env: {},
   });
-  const install = () => installer.install({ grant: '1', packages: ['linux=2'] }, t.signal);
+  const install = () =>
+    installer.install({ grant: '1', packages: ['curl=2', 'linux=2'] }, t.signal);
   assert.equal(await installer.obstacle(), undefined);
   const { isDiskFull, why } = await install();
-  assert.deepEqual([isDiskFull, why.split(';')[0]], [true, '/boot has only 1 MB free']);
-  assert.match((await installer.obstacle()).why, /^\/boot has only 1 MB free/);
+  assert.equal(isDiskFull, true);
+  assert.match(why, /^\/boot has only 1 MB free; linux=2 failed to install; /);
+  assert.equal(
+    (await installer.obstacle()).why,
+    '/boot has only 1 MB free and linux=2 failed to install, so free up space there',
+  );
   disks['/boot'].megabytes = 100;
   assert.equal(await installer.obstacle(), undefined);
   assert.equal((await install()).isDiskFull, undefined, 'the wording of the error is no evidence');
 });
 
-test('once there is space, even a restarted agent finishes what a full disk left half-installed', async (t) => {
+/** Returns a restarted installer whose installation of `packages` a full disk has interrupted. */
+async function afterFullDisk(t) {
   const disks = { '/boot': { megabytes: 1 } };
   const root = await hostWith(t, disks);
   const setState = (state) =>
@@ -84,21 +96,49 @@ test('once there is space, even a restarted agent finishes what a full disk left
         },
         isRunning: async () => false,
       },
-      versions: { note: async () => {}, missingAmong: async () => [] },
+      versions,
       root: root.path,
       folder: `${root.path}/state`,
       env: {},
     });
   const packages = ['linux=2'];
   await start().install({ grant: '1', packages }, t.signal);
-  const installer = start();
-  assert.match((await installer.obstacle()).why, /free up space there to install updates$/);
-  disks['/boot'].megabytes = 100;
+  const freeSpace = () => Object.assign(disks['/boot'], { megabytes: 100 });
+  return { installer: start(), packages, freeSpace };
+}
+
+test('once there is space, even a restarted agent finishes what a full disk left half-installed', async (t) => {
+  const { installer, packages, freeSpace } = await afterFullDisk(t);
+  assert.match(
+    (await installer.obstacle()).why,
+    /linux=2 failed to install, so free up space there$/,
+  );
+  freeSpace();
   assert.deepEqual(
     [await installer.pending(t.signal), await installer.obstacle()],
     [{ packages }, undefined],
   );
-
-  installer.holdBack(packages);
-  assert.match((await installer.obstacle()).why, /dpkg --configure -a/);
 });
+
+for (const order of ['before', 'after']) {
+  test(`a blocked installation is finished if space is freed ${order} the block is lifted`, async (t) => {
+    const { installer, packages, freeSpace } = await afterFullDisk(t);
+    installer.holdBack(packages);
+    assert.match(
+      (await installer.obstacle()).why,
+      /free up space there first: .* installing linux;/,
+    );
+    const steps = [freeSpace, () => installer.holdBack([])];
+    const [first, second] = order === 'before' ? steps : steps.toReversed();
+    first();
+    assert.match(
+      (await installer.obstacle()).why,
+      order === 'before' ? /^dpkg has not/ : /free up/,
+    );
+    second();
+    assert.deepEqual(
+      [await installer.pending(t.signal), await installer.obstacle()],
+      [{ packages }, undefined],
+    );
+  });
+}

@@ -18,10 +18,8 @@ export function failuresText(
 ): string {
   // Records from before 1.2 have only a reason.
   if (failures === undefined || failures.length === 0) return `hosts failed (${reason})`;
-  const sentence = ({ host: id, version, reason: why }: FailureRecord): string => {
-    const host = fleet.hosts.get(id);
-    return `${host ? nameOf(host) : id} ${failedText(version === about ? undefined : version)} (${why})`;
-  };
+  const sentence = ({ host, version, reason: why }: FailureRecord): string =>
+    `${hostName(fleet, host)} ${failedText(version === about ? undefined : version)} (${why})`;
   return listText(failures.map(sentence));
 }
 
@@ -30,7 +28,8 @@ export function failuresText(
  * boot the failed version. That command is still needed for a fixed libc, which doesn't change the
  * version.
  */
-export function blockRemedy(fleet: FleetState, { failures = [] }: Stop, version: string): string {
+export function blockRemedy(fleet: FleetState, stop: Stop, version: string): string {
+  const { failures = [] } = stop;
   const broken = fleet.holders.filter(
     ({ record, phase }) =>
       phase.kind === 'broken' && failures.some(({ host }) => host === record.id),
@@ -39,13 +38,22 @@ export function blockRemedy(fleet: FleetState, { failures = [] }: Stop, version:
     broken.length === 0
       ? ''
       : `fix ${listText(broken.map(nameOf))} first, because a failed host keeps its slot; `;
-  return `${repair}${newerVersionHint}; ${retryRemedy(version)}`;
+  return `${repair}${newerVersionHint}; ${retryRemedy(fleet, stop, version)}`;
 }
 
 export const newerVersionHint = 'a newer version will roll out automatically';
 
-export function retryRemedy(version: string): string {
-  return `to retry this one, run: lockstep reboot resume --os-version ${quoteVersion(version)}`;
+export function retryRemedy(fleet: FleetState, { failures = [] }: Stop, version: string): string {
+  const full = new Set(
+    failures.flatMap(({ host, isLocal }) => (isLocal ? hostName(fleet, host) : [])),
+  );
+  const first = full.size === 0 ? '' : `free up space on ${listText([...full])}, then `;
+  return `to retry this one, ${first}run: lockstep reboot resume --os-version ${quoteVersion(version)}`;
+}
+
+function hostName(fleet: FleetState, id: string): string {
+  const host = fleet.hosts.get(id);
+  return host === undefined ? id : nameOf(host);
 }
 
 export function resumeGroupRemedy(group: string): string {

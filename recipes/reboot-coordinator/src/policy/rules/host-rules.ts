@@ -80,12 +80,13 @@ export function versionWaitReasons(fleet: FleetState, version: string, timeZone:
 }
 
 function blockedReason(fleet: FleetState, version: string, what: string): Block {
-  const reason = failuresText(fleet, fleet.versions.stopOf(version, 0), version);
+  const stop = fleet.versions.stopOf(version, 0);
+  const reason = failuresText(fleet, stop, version);
   const waitReason = lastingReason(
     'version_blocked',
     `${what} is blocked: ${reason}; ${newerVersionHint}`,
   );
-  return withRemedy({ ...waitReason, version }, retryRemedy(version));
+  return withRemedy({ ...waitReason, version }, retryRemedy(fleet, stop, version));
 }
 
 /** Holds back a host that might reboot into a paused or blocked version. */

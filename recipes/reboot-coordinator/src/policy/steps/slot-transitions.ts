@@ -337,8 +337,8 @@ export interface SlotFailure extends EventContext {
    */
   readonly blames: 'update' | 'kernel' | 'nothing';
   /**
-   * Set if an installation ran out of space. That is recorded for other hosts to see, but doesn't
-   * count against the update.
+   * Set if an installation ran out of space, which counts against the update only if it also fails
+   * on another host.
    */
   readonly isDiskFull?: boolean | undefined;
 }
@@ -409,7 +409,7 @@ function countedFailure(
   const kind = blames === 'kernel' ? 'trial-failed' : 'slot-failed';
   const failure = blame(host, { kind, reason }, context);
   if (failure === undefined || isDiskFull !== true) return failure;
-  // Older coordinators block a version after two full disks, so name it only if it was involved.
+  // Two full disks block a version, so name it only if it was involved.
   return { ...failure, isLocal: true, version: blames === 'nothing' ? undefined : failure.version };
 }
 

@@ -9,7 +9,7 @@ export const rules = {
   few: 'one cause raises few alerts, and routine work raises none',
   canary: 'a canary that cannot complete its period is reported after three periods',
   blame: 'only evidence blocks an update',
-  disks: 'after a full disk, freeing the space is enough',
+  disks: 'after a full disk, freeing the space is enough, with a resume if two hosts had one',
   kernel: 'a host never switches to a blocked kernel on its own',
   deploys: 'good deploys succeed',
 } as const;

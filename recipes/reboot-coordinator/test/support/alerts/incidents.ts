@@ -205,18 +205,18 @@ class Day {
     checker.release('linux', 'v2');
     const others = checker.servers.filter((server) => !full.includes(server));
     await this.#live(15 * minuteMs);
-    await this.#expectEverywhere('v2', 'disks', others);
+    if (full.length === 1) await this.#expectEverywhere('v2', 'disks', others);
     // Hosts that hold slots at the same time can't learn from each other.
     if (checker.doomed.length > 1 + Math.ceil(checker.servers.length / 4))
       checker.breaks('disks', `${checker.doomed.length} hosts have tried on a full disk`);
     for (const server of full) server.freeDiskSpace();
+    if (full.length > 1) await this.#liftBlocks();
     await this.#expectEverywhere('v2', 'disks');
   }
 
   /** The block is named after the packages. A newer kernel ends it, or the operator does. */
   async #failedBatch(): Promise<void> {
     const { checker } = this;
-    const { fleet } = checker;
     checker.release('linux', 'v2');
     checker.release('nginx', '2', 'has a script that fails');
     await this.#live(20 * minuteMs);
@@ -227,9 +227,14 @@ class Day {
       checker.release('linux', 'v3');
       return this.#expectEverywhere('v3', 'kernel');
     }
+    await this.#liftBlocks();
+    await this.#expectEverywhere('v2', 'kernel');
+  }
+
+  async #liftBlocks(): Promise<void> {
+    const { fleet } = this.checker;
     for (const { version } of (await fleet.status()).stoppedVersions)
       await fleet.run(fleet.operator.resume({ version }));
-    await this.#expectEverywhere('v2', 'kernel');
   }
 
   async #rebootCanary(): Promise<Server> {

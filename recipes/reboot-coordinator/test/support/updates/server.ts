@@ -228,6 +228,7 @@ export class Server {
         .filter((one) => !this.#stopped.packages.includes(one)),
     }),
     isRunning: async () => this.isInstalling,
+    // Only 1.7 agents call this.
     whyDiskFull: async () => (this.isDiskFull ? fullDisk : undefined),
     installedAmong: async (packages) => packages.filter((one) => this.packages.includes(one)),
     install: async (facts, signal) => {
