@@ -148,6 +148,23 @@ test('a host on an older kernel says why no reboot brings the newest', async (t)
   });
 });
 
+test('a host that was booted into its old kernel skips the blocked one, and advises no reboot', async (t) => {
+  const { root, host } = machine(t, old, [old, middle, newest]);
+  const needWith = (...versions: string[]) => {
+    const one = host();
+    one.holdBack({ versions, packages: [] });
+    return one.needsReboot(signal);
+  };
+  const outdated = `kernel ${newest} is installed but blocked or paused, so the host is waiting for a newer one`;
+  const skipping = { needed: 'no', outdated, skipped: [newest] };
+  assert.deepEqual(await needWith(newest), skipping);
+  assert.match((await needWith(middle)).outdated, /lockstep reboot now/);
+  root.write('boot/grub/grub.cfg', grubConfig('1>4'));
+  assert.deepEqual(await needWith(newest), skipping);
+  root.write('boot/grub/grub.cfg', grubConfig('1>2'));
+  assert.equal((await needWith(newest)).skipped, undefined, 'a third kernel would boot');
+});
+
 test('a relative of RHEL without needs-restarting cannot tell whether it needs a reboot', async (t) => {
   const { root, host } = machine(t, old, []);
   root.write('etc/os-release', 'ID="almalinux"\nID_LIKE="rhel centos fedora"\n');
