@@ -73,6 +73,27 @@ test('a host notes the services that run and start at boot, however many there a
   });
 });
 
+for (const [where, ActiveState, onDemand] of [
+  ['a server', 'inactive', []],
+  ['a desktop', 'active', ['udisks2.service']],
+]) {
+  test(`on ${where}, a D-Bus service for the desktop is ${onDemand.length ? 'noted' : 'skipped'}`, async (t) => {
+    const { root, show, host } = systemd(t);
+    const [BusName, WantedBy] = ['org.example', 'graphical.target'];
+    show(
+      { Id: 'graphical.target', ActiveState },
+      { Id: 'udisks2.service', BusName, WantedBy },
+      { Id: 'no-bus.service', WantedBy },
+      { Id: 'shared.service', BusName, WantedBy: `${WantedBy} multi-user.target` },
+      { Id: 'custom.service', BusName, WantedBy: 'custom.target' },
+    );
+    assert.deepEqual(await host.services(signal), {
+      names: ['custom.service', 'no-bus.service', 'shared.service', ...onDemand],
+    });
+    assert.match(root.callsOf('systemctl').join('\n'), /^show .* \*\.target$/m);
+  });
+}
+
 const dead = { ActiveState: 'inactive', SubState: 'dead' };
 const ended = { ...dead, ExecMainCode: '1' };
 const oneShot = { Type: 'oneshot', SubState: 'exited' };
