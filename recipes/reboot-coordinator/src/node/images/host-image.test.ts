@@ -69,7 +69,10 @@ describe('on Flatcar', { skip }, () => {
     remove(completed);
     report('UPDATE_STATUS_IDLE');
     assert.equal((await start().needsReboot(signal)).needed, 'unknown');
-    assert.match((await start().obstacle(signal)).why, /was reset/);
+    assert.match(
+      (await start().obstacle(signal)).why,
+      /was reset.* -update", or if .* withdrawn, "cgpt prioritize .* && rm \/run\/reboot-required"$/,
+    );
     report('UPDATE_STATUS_DOWNLOADING', '4081.2.2');
     assert.equal((await start().obstacle(signal)).cause, 'installing');
     stage('4081.2.2');
