@@ -210,6 +210,21 @@ describe('with bootc', { skip }, () => {
     assert.match((await host.needsReboot(signal)).why, /^bootc status: .*locked/);
   });
 
+  test('the need is unknown until bootc has answered once, unless the agent has its own source', async (t) => {
+    const { root, start } = bootc(t);
+    root.program('rpm-ostree', 'exit 0');
+    root.program('bootc', 'echo broken >&2; exit 1');
+    const host = start();
+    const { needed, why } = await host.needsReboot(signal);
+    assert.equal(needed, 'unknown');
+    assert.match(why, /^bootc status: .*broken/);
+    const own = start({ sources: [commandSource('false')] });
+    await own.machine();
+    assert.deepEqual(await own.needsReboot(signal), { needed: 'no' });
+    root.program('bootc', `cat ${root.path}/status.json`);
+    assert.deepEqual(await host.needsReboot(signal), { needed: 'no' });
+  });
+
   test('Fedora CoreOS, and a host with layered packages, name kernels and ask rpm-ostree', async (t) => {
     const layered = bootc(t);
     layered.deploy({ booted: { image: null, incompatible: true } });
