@@ -60,10 +60,13 @@ export function cuttableClient(
     ...(endpoints === undefined ? {} : { endpoints, learnEndpoints: false }),
     dial: (url, handler) => {
       let isClosed = false;
-      const toClient = (what: () => void): void =>
+      const toClient = (what: () => void): void => {
+        // A killed client stays cut off, so its queue would grow with every heartbeat.
+        if (isClosed) return;
         pass(() => {
           if (!isClosed && !isDeaf) what();
         });
+      };
       const transport = dial(url, {
         opened: () => toClient(() => handler.opened()),
         closed: (end) => toClient(() => handler.closed(end)),
