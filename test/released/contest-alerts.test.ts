@@ -1,4 +1,4 @@
-/** Tests alerts and blame while some processes still run 1.6. */
+/** Tests alerts and blame while some processes still run 1.6 or 1.7. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incidents } from '../../recipes/reboot-coordinator/test/support/alerts/incidents.ts';
@@ -16,7 +16,11 @@ await withVersions(['1.6.0'], ([released]) => {
     [8, 'a deploy during a slow boot', /only evidence blocks/],
   ]) {
     test(`the simulation finds that 1.6 mishandles ${what}`, async () => {
-      const violations = await play(seed, { agents: released, coordinators: [released] });
+      const violations = await play(seed, {
+        story: what,
+        agents: released,
+        coordinators: [released],
+      });
       assert.match(violations.join(), rule);
     });
   }
@@ -43,4 +47,19 @@ await withVersions(['1.6.0'], ([released]) => {
       assert.deepEqual([violations, reached['a lost load balancer']], [[], 1]);
     }
   });
+});
+
+await withVersions(['1.7.0'], ([released]) => {
+  const play = async (options) => (await incidents(1, new Random(1), options)).violations.join();
+
+  test("the simulation finds that 1.7 doesn't report a repeated outage", async () => {
+    const options = { story: 'repeated outages', size: 3, coordinators: [released] };
+    assert.match(await play(options), /an open alert covers every incident/);
+  });
+
+  for (const story of ['repeated outages', 'full disks']) {
+    test(`with 1.7 agents, the coordinator handles ${story}`, async () => {
+      assert.equal(await play({ story, size: 3, agents: released }), '');
+    });
+  }
 });

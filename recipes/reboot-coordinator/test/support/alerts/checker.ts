@@ -17,6 +17,8 @@ export const rules = {
 const sampleMs = 30_000;
 /** The longest grace period of ten minutes, and the time for a new sender to take over. */
 const graceMs = 13 * 60_000;
+const hourMs = 3_600_000;
+const alertsPerHourMax = 10;
 
 /** Checks the rules above. It sees the machines, the webhook's messages and the status. */
 export class AlertChecker extends Site {
@@ -74,11 +76,32 @@ export class AlertChecker extends Site {
       const [first] = incident.problems;
       const name = incident.version ?? (first.of === 'host' ? first.host : `${first.group}`);
       seenAt.set(name, this.#seenAt.get(name) ?? this.now);
-      const isCovered = [...this.open.values()].some((alert) => covers(alert, incident));
-      if (!isCovered && this.now > seenAt.get(name) + graceMs)
-        this.breaks('covered', `${name}: ${first.why}`);
+      const since = seenAt.get(name);
+      const isCovered = [...this.open.values()].some((one) => this.#covers(one, incident, since));
+      if (!isCovered && this.now > since + graceMs) this.breaks('covered', `${name}: ${first.why}`);
     }
     this.#seenAt = seenAt;
+  }
+
+  /**
+   * An incident needs an alert about its version or one of its hosts, or a new message about its
+   * group. Only the hourly cap lets an alert stand for other hosts in the group.
+   */
+  #covers(alert: Notification, { version, problems }: Incident, since: number): boolean {
+    if (alert.kind === 'version blocked') return alert.version === version;
+    const inGroup = problems.filter(({ group }) => group === alert.group);
+    if (inGroup.length === 0) return false;
+    const heardAfter = (at: number) =>
+      this.heard.filter((one) => one.group === alert.group && one.heardAt >= at);
+    const ofKind = heardAfter(since - hourMs).filter(({ kind }) => kind === alert.kind);
+    if (ofKind.length >= alertsPerHourMax) return true;
+    const subject = subjectOf(alert);
+    if (inGroup.some(({ of, host }) => of === 'host' && subject === `host ${host}`)) return true;
+    const isNew = heardAfter(since - 2 * sampleMs).some(
+      (one) => one.kind !== 'resolved' && subjectOf(one) === subject,
+    );
+    const isOfGroup = inGroup.some(({ of, kind }) => of === 'group' || kind === 'stuck-canary');
+    return subject === `group ${alert.group}` && isOfGroup && isNew;
   }
 }
 
@@ -86,10 +109,4 @@ export class AlertChecker extends Site {
 function subjectOf({ kind, host, group, version }: Notification): string {
   if (kind === 'version blocked') return `version ${version}`;
   return kind === 'stands still' || host === undefined ? `group ${group}` : `host ${host}`;
-}
-
-/** The hourly cap lets the alert for one host stand for others in its group. */
-function covers(alert: Notification, { version, problems }: Incident): boolean {
-  if (alert.kind === 'version blocked') return alert.version === version;
-  return problems.some(({ group }) => group === alert.group);
 }

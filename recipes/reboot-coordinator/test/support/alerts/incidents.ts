@@ -11,6 +11,8 @@ const group = 'web';
 const canaryForMs = 3 * minuteMs;
 const options = { pollMs: 30_000, ttl: 30, checkEveryMs: 5_000, leaveWithinMs: minuteMs };
 
+const groupSizes = { 'an outage': [1, 3, 12, 25, 50], 'repeated outages': [3, 4, 5] };
+
 export interface IncidentOptions {
   readonly agents?: Version;
   /** Of the coordinator and the webhook's sender, which take turns if there are several. */
@@ -36,7 +38,7 @@ export async function incidents(
     fleet.killCoordinator(0);
     const names = Object.keys(day.stories);
     const story = given.story ?? names[seed % names.length];
-    const sizes = story === 'an outage' ? [1, 3, 12, 25, 50] : [1, 2, 3, 3, 5, 12];
+    const sizes = groupSizes[story] ?? [1, 2, 3, 3, 5, 12];
     await day.play(story, given.size ?? chance.pick(sizes));
     return { violations: day.checker.violations, reached: day.reached };
   } finally {
@@ -84,6 +86,7 @@ class Day {
     'two deploys of a slow service': () => this.#twoDeploys(),
     'full disks': () => this.#fullDisks(),
     'a failed batch with a kernel': () => this.#failedBatch(),
+    'repeated outages': () => this.#repeatedOutages(),
   };
 
   /** Each returns the repair. */
@@ -120,6 +123,28 @@ class Day {
       }
       await this.#live(repairs.size > 0 ? 5 * minuteMs : minuteMs);
     }
+  }
+
+  /** One host holds a package back throughout, and another waits for its window. */
+  async #repeatedOutages(): Promise<void> {
+    const { checker } = this;
+    const { fleet } = checker;
+    const [{ machine: holder }, waiter, victim] = checker.servers;
+    const { needsReboot } = holder;
+    holder.needsReboot = async () => ({ needed: 'no', outdated: 'a package is held back' });
+    await fleet.run(fleet.operator.setGroup(group, { windows: ['2031-01-01 02:00-06:00'] }));
+    waiter.offer('linux', 'v2');
+    await checker.watch(3 * minuteMs);
+    const fail = this.#faults[this.#chance.pick(['failing checks', 'stopped agents'])];
+    const ofOutage = () => [...checker.open.values()].find(({ host }) => host !== holder.id);
+    for (let count = 0; count < 2; count++) {
+      const repair = fail(victim);
+      await this.#live(15 * minuteMs);
+      repair();
+      await checker.watch(4 * minuteMs);
+      if (ofOutage() !== undefined) checker.breaks('resolved', ofOutage().text);
+    }
+    holder.needsReboot = needsReboot;
   }
 
   async #crashingCanary(): Promise<void> {
