@@ -83,6 +83,8 @@ export class Server {
   isDisturbed = false;
   /** Whether `/boot` lacks room for an update, before any installation has found that out. */
   isDiskFull = false;
+  /** Whether `/boot` has room for an update, but so little that the agent considers it full. */
+  isDiskTight = false;
   /** Whether a hotfix keeps the service working despite a bad update. */
   hasWorkaround = false;
   /** Whether an operator has taken the host out of the load balancer's rotation. */
@@ -229,7 +231,7 @@ export class Server {
     }),
     isRunning: async () => this.isInstalling,
     // Only 1.7 agents call this.
-    whyDiskFull: async () => (this.isDiskFull ? fullDisk : undefined),
+    whyDiskFull: async () => (this.isDiskFull || this.isDiskTight ? fullDisk : undefined),
     installedAmong: async (packages) => packages.filter((one) => this.packages.includes(one)),
     install: async (facts, signal) => {
       const isDone = this.#job?.grant === facts.grant && this.#job.result !== undefined;
@@ -281,10 +283,8 @@ export class Server {
         const isAtFault = this.#witness.defects.get(one) === 'has a script that fails';
         if (isAtFault || !fails) this.#start(one);
       }
-      this.#job = {
-        ...job,
-        result: fails ? { isDone: false, why: 'exit code 1', hasBegun: true } : { isDone: true },
-      };
+      const failure = { why: 'exit code 1', hasBegun: true, isDiskFull: this.isDiskTight };
+      this.#job = { ...job, result: fails ? { isDone: false, ...failure } : { isDone: true } };
     });
   }
 
