@@ -39,8 +39,8 @@ export class Repository {
     await Promise.all(guests.map((guest) => guest.run(script)));
   }
 
-  async offer(fleet: Fleet, offered: Package): Promise<void> {
-    await buildDeb(offered, this.#folder);
+  async offer(fleet: Fleet, ...offered: readonly Package[]): Promise<void> {
+    for (const one of offered) await buildDeb(one, this.#folder);
     await this.#publish(fleet);
   }
 

@@ -1,15 +1,17 @@
 import { bootc, flatcar } from '../image-hosts.ts';
 import type { PlatformName } from '../platforms.ts';
 import type { Scenario } from '../scenario.ts';
+import { repairedKernel, repeatedOutage } from './alerts.ts';
 import { deadService, endlessBootJob, pinnedKernel } from './bad-boots.ts';
 import { brokenSshd, correctedKernel, missingModule, replacedLibrary } from './bad-updates.ts';
 import { behindCaddy } from './behind-caddy.ts';
 import { nginxUpdates } from './behind-nginx.ts';
-import { crashingCanary, deployDuringReboot, fullBootEverywhere } from './blame.ts';
+import { crashingCanary, deployDuringReboot } from './blame.ts';
 import { crashLoop } from './crash-loops.ts';
 import { deployGuide } from './deploy-guide.ts';
 import { badDeploy, rollingDeploys } from './deploys.ts';
 import { dnfLibrary, dnfMonth, dnfWarning } from './dnf-updates.ts';
+import { fullBootEverywhere, tightBoot } from './full-boot.ts';
 import { imageFallback, imageMonth, imageWithoutRuntime } from './images.ts';
 import { failedUpdates, fullDisk, updateInSlot } from './installations.ts';
 import { interruptedRuns } from './interrupted-runs.ts';
@@ -51,6 +53,9 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     behindCaddy,
     failedUpdates,
     fullBootEverywhere,
+    tightBoot,
+    repeatedOutage,
+    repairedKernel,
     fullDisk,
     crashingCanary,
     deployDuringReboot,

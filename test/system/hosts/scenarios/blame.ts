@@ -4,20 +4,13 @@ import { deploy, deployFleet, startLoad } from '../deploy-fleet.ts';
 import {
   addFakeKernel,
   fakeKernelOptions,
-  installedKernel,
   installKernel,
   runningKernel,
   runningKernels,
 } from '../fake-kernel.ts';
 import { webProgram } from '../guest-system.ts';
 import { messages, setUpWithOutsideStore } from '../init-and-join.ts';
-import { Repository } from '../repository.ts';
-import {
-  assertNoFailedRequest,
-  assertPatchedWithoutBlock,
-  type Scenario,
-  untilPatched,
-} from '../scenario.ts';
+import { assertNoFailedRequest, assertPatchedWithoutBlock, type Scenario } from '../scenario.ts';
 
 const kindsSent = (): string[] => messages.map(({ kind }) => kind);
 
@@ -90,41 +83,6 @@ export const deployDuringReboot: Scenario = {
     await assertPatchedWithoutBlock(fleet);
     assert.deepEqual(await runningKernels(guests), ['k2', 'k2']);
     assert.deepEqual(kindsSent(), []);
-    assertNoFailedRequest(fleet);
-  },
-};
-
-const repository = new Repository();
-
-export const fullBootEverywhere: Scenario = {
-  name: 'full-boot-everywhere',
-  title: 'when a kernel fills /boot on every host, freeing the space is enough',
-  guests: 3,
-  async prepare(fleet) {
-    await repository.start(fleet);
-    for (const guest of fleet.guests) {
-      await addFakeKernel(guest);
-      await guest.run('mount -t tmpfs -o size=32m boot /boot; fallocate -l 31m /boot/old-kernels');
-    }
-  },
-  setUp: (fleet) => setUpWithOutsideStore(fleet, `-- ${fakeKernelOptions} --install apt`),
-  async play(fleet) {
-    const { guests } = fleet;
-    await fleet.order('groups', 'set', 'web', '--canary-for', '15s', '--soak', '2s');
-    await untilPatched(fleet);
-    const postinst = `head -c 2M /dev/zero >/boot/initrd.img-k2; echo k2 >${installedKernel}`;
-    await repository.offer(fleet, { name: 'site', version: '2', postinst });
-    const failures = async () =>
-      (await fleet.order('history')).match(/failed: .*\/boot has only/g)?.length ?? 0;
-    await fleet.until('two hosts have failed', async () => (await failures()) >= 2, 10 * 60_000);
-    await fleet.hold('the third host has not tried', 45_000);
-    assert.equal(await failures(), 2);
-    fleet.print((await fleet.ask('status')).output);
-
-    for (const guest of guests) await guest.run('rm /boot/old-kernels');
-    await assertPatchedWithoutBlock(fleet);
-    assert.deepEqual(await runningKernels(guests), ['k2', 'k2', 'k2']);
-    for (const guest of guests) assert.equal(await guest.run('dpkg --audit'), '');
     assertNoFailedRequest(fleet);
   },
 };
