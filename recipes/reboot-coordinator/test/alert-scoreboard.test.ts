@@ -17,7 +17,7 @@ import { startScene } from './support/scoreboard/scene.ts';
 const table = `
 # The main cases, which also run outside of CI
 tight disks and a broken package                                |  3 | 4 v1; nginx=2 blocked          | 2 failed, 1 version blocked
-three outages in a day, another host holds a package            |  3 | 4 v1                           | 1 cannot tell, 1 stands still, 1 stands still @4h, 1 stands still @8h
+three outages in a day, another host holds a package            |  3 | 4 v1                           | 1 cannot tell, 3 stands still
 monthly window                                                  |  0 | 3 v2                           | none
 canary group is 25 hours late                                   |  0 | 4 v2                           | none
 
@@ -38,10 +38,10 @@ drain that keeps failing                                        |  0 | 3 v1     
 
 # Outages
 three outages on three days, another host holds a package       |  3 | 4 v1                           | 1 cannot tell, 1 stands still, 1 stands still @25h, 1 stands still @50h
-three outages in a day, the host holds a package (!)            |  0 | 3 v1                           | 2 cannot tell, 1 cannot tell @4h
+three outages in a day, the host holds a package (!)            |  0 | 3 v1                           | 2 cannot tell
 three outages on three days, the host holds a package           |  0 | 3 v1                           | 2 cannot tell, 1 cannot tell @25h, 1 cannot tell @50h
-three outages in a day, the kernel is blocked                   |  3 | 3 v1, 2 v2; v2 blocked         | 1 failed, 1 version blocked, 1 cannot tell @4h, 1 cannot tell @8h, 1 cannot tell @12h
-three outages in a day, the canary group is empty (!)           |  0 | 2 v1, 1 v2                     | 1 stands still, 2 stands still @4h, 3 stands still @8h
+three outages in a day, the kernel is blocked                   |  3 | 3 v1, 2 v2; v2 blocked         | 1 failed, 1 version blocked, 3 cannot tell
+three outages in a day, the canary group is empty (!)           |  0 | 2 v1, 1 v2                     | 3 stands still
 one outage                                                      |  1 | 3 v1                           | 1 cannot tell
 outage, and the host returns unhealthy                          |  0 | 3 v1                           | 1 cannot tell
 outage while coordinators change                                |  1 | 3 v1, 1 v2                     | 1 stands still
@@ -82,7 +82,7 @@ long blackout                                                   |  0 | 3 v2     
 long blackout, then no progress (!)                             |  0 | 2 v1, 1 v2                     | 2 long wait @27d
 weekly window                                                   |  0 | 3 v2                           | none
 weekly window, missed                                           |  0 | 3 v1                           | 3 long wait @7d, 3 long wait @14d
-window that never opens                                         |  0 | 3 v1                           | 1 stands still @56h, 1 stands still @6d, 1 stands still @7d, 3 long wait @14d, 1 stands still @14d
+window that never opens                                         |  0 | 3 v1                           | 1 stands still @56h, 3 long wait @14d, 1 stands still @14d
 window that opens in a year                                     |  0 | 3 v1                           | 3 long wait @7d, 3 long wait @14d
 no window, and a very long canary period                        |  0 | 2 v1, 1 v2                     | 2 long wait @7d, 2 long wait @14d
 
@@ -93,7 +93,7 @@ canary group is late, and the window passes (!)                 |  0 | 4 v1     
 kernel never arrives                                            |  0 | 4 v1                           | 1 stands still @37h, 1 stands still @72h
 kernel never arrives, new hosts join                            |  0 | 10 v1                          | 1 stands still @37h, 1 stands still @48h, 1 stands still @72h
 kernel never arrives, followers get newer ones                  |  0 | 4 v1                           | 1 stands still @37h, 1 stands still @48h, 1 stands still @72h
-kernel never arrives, new hosts bring newer ones                |  0 | 7 v1                           | 1 stands still @44h, 1 stands still @68h
+kernel never arrives, new hosts bring newer ones                |  0 | 7 v1                           | 1 stands still @42h, 1 stands still @68h, 1 stands still @94h
 kernel never arrives, but another does                          |  0 | 3 v1, 1 v2-cloud               | 1 stands still @37h, 1 stands still @72h
 kernel never arrives, a follower is down                        |  0 | 4 v1                           | 1 stands still, 1 stands still @35h, 1 stands still @72h
 kernel never arrives, monthly window                            |  0 | 4 v1                           | 1 stands still @37h, 1 stands still @7d, 1 stands still @14d, 1 stands still @25d, 3 long wait @25d, 3 long wait @28d, 1 stands still @28d

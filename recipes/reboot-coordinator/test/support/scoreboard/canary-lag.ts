@@ -80,7 +80,7 @@ export const canaryLag: Record<string, Scenario> = {
     for (const days of [1, 2, 3]) {
       await scene.hours(days * 24);
       await addHost(scene, `new-${days}`, `v${days + 2}`);
-      await scene.hours(days * 24 + 20);
+      await scene.hours(days * 26 + 16);
     }
   },
   'kernel never arrives, but another does': never(

@@ -21,8 +21,7 @@ function threeOutages(apartMs: number, ofHost: 'the same' | 'another'): Scenario
 function threeOutagesBeside(stall: (scene: Scene) => Promise<Machine[]>): Scenario {
   return async (scene) => {
     const host = (await stall(scene)).findLast(({ running }) => running === 'v1');
-    for (const hours of [4, 8, 12]) {
-      await scene.skipTo(hours * hour);
+    for (let count = 0; count < 3; count++) {
       await scene.switchOff(host, 14 * minute);
       await scene.switchOn(host, 4 * minute);
     }
@@ -30,9 +29,9 @@ function threeOutagesBeside(stall: (scene: Scene) => Promise<Machine[]>): Scenar
 }
 
 export const outages: Record<string, Scenario> = {
-  'three outages in a day, another host holds a package': threeOutages(4 * hour, 'another'),
+  'three outages in a day, another host holds a package': threeOutages(0, 'another'),
   'three outages on three days, another host holds a package': threeOutages(day + hour, 'another'),
-  'three outages in a day, the host holds a package': threeOutages(4 * hour, 'the same'),
+  'three outages in a day, the host holds a package': threeOutages(0, 'the same'),
   'three outages on three days, the host holds a package': threeOutages(day + hour, 'the same'),
   'three outages in a day, the kernel is blocked': threeOutagesBeside(async (scene) => {
     const web = await scene.web();

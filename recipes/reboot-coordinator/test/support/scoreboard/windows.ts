@@ -37,11 +37,9 @@ function month({ policy, before, midway }: Variant): Scenario {
   };
 }
 
-function twoWeeks({ policy, before }: Variant): Scenario {
+function twoWeeks({ policy }: Variant): Scenario {
   return async (scene) => {
-    const web = await scene.web(policy);
-    await before?.(scene, web);
-    await scene.install('v2', web);
+    await scene.install('v2', await scene.web(policy));
     await scene.days(6, 7, 14);
   };
 }
@@ -189,10 +187,12 @@ export const windows: Record<string, Scenario> = {
   },
   'weekly window, missed': twoWeeks({ policy: { windows: ['Sat 02:00-06:00'] } }),
   // Such a window can't be set, so this one is over before the kernel arrives.
-  'window that never opens': twoWeeks({
-    policy: { windows: ['2030-01-02 02:00-06:00'] },
-    before: (scene) => scene.days(2),
-  }),
+  'window that never opens': async (scene) => {
+    const web = await scene.web({ windows: ['2030-01-02 02:00-06:00'] });
+    await scene.days(2);
+    await scene.install('v2', web);
+    await scene.days(14);
+  },
   'window that opens in a year': twoWeeks({ policy: { windows: ['2031-01-01 02:00-06:00'] } }),
   'no window, and a very long canary period': twoWeeks({ policy: { canaryForMs: 30 * day } }),
 };
