@@ -26,28 +26,12 @@ const finishes = {
   },
 };
 
-/** Writes the package `lockstep`. Returns its libraries like {@link copyParts}. */
+/** Writes the package `lockstep` without its node_modules. */
 export async function copyRoot(whole, repository) {
   await writeManual(whole, repository);
-  const { dependencies, bundleDependencies, ...manifest } = await manifestIn(root);
+  const manifest = await manifestIn(root);
   await copyFiles(root, whole, manifest);
   await writeManifest(whole, publishedManifest(manifest, '', repository));
-  return nestLibraries(whole, repository);
-}
-
-/**
- * Puts the libraries into dist/node_modules, where the entry points find them and package managers
- * leave them alone. Bun and Yarn would look for `bundleDependencies` in the registry, and pnpm
- * deletes them from a Git clone.
- */
-export async function nestLibraries(whole, repository) {
-  const dist = join(whole, 'dist');
-  const parts = await copyParts(dist, repository);
-  await addDependencies(dist, parts);
-  const command = join(whole, 'bin/lockstep.js');
-  await cp(command, join(dist, 'command.mjs'));
-  await writeFile(command, "#!/usr/bin/env node\nimport('../dist/command.mjs');\n");
-  return parts;
 }
 
 /**

@@ -3,12 +3,14 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { buildPackage } from './build-package.js';
 import { npmCommand } from './npm-command.js';
-import { copyRoot } from './npm-contents.js';
+import { addDependencies, copyParts, copyRoot } from './npm-contents.js';
 
 await buildPackage(
   async (folder, { output, repository }) => {
     const whole = join(folder, 'lockstep');
-    const parts = await copyRoot(whole, repository);
+    await copyRoot(whole, repository);
+    const parts = await copyParts(whole, repository);
+    await addDependencies(whole, parts);
     return [whole, ...parts.map(({ copy }) => copy)].map((copy) => pack(copy, output)).join('\n');
   },
   { needsExecutable: false },

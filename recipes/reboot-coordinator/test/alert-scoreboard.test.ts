@@ -41,6 +41,7 @@ three outages on three days, another host holds a package       |  3 | 4 v1     
 three outages in a day, the host holds a package (!)            |  0 | 3 v1                           | 2 cannot tell
 three outages on three days, the host holds a package           |  0 | 3 v1                           | 2 cannot tell, 1 cannot tell @25h, 1 cannot tell @50h
 three outages in a day, the kernel is blocked                   |  3 | 3 v1, 2 v2; v2 blocked         | 1 failed, 1 version blocked, 3 cannot tell
+three outages in a day, the host skips a blocked package        |  4 | 3 v1; nginx=2 blocked          | 1 failed, 1 version blocked, 3 cannot tell
 three outages in a day, the canary group is empty (!)           |  0 | 2 v1, 1 v2                     | 3 stands still
 one outage                                                      |  1 | 3 v1                           | 1 cannot tell
 outage, and the host returns unhealthy                          |  0 | 3 v1                           | 1 cannot tell
@@ -59,6 +60,10 @@ monthly window of the fleet                                     |  0 | 3 v2     
 monthly window, used in its last minutes                        |  0 | 1 v2                           | none
 monthly window, opened early                                    |  0 | 3 v2                           | none
 monthly window, opened too briefly                              |  2 | 3 v2                           | 2 long wait @8d, 2 long wait @14d, 2 long wait @21d
+monthly window, opened for two weeks in vain                    |  0 | 4 v1                           | 3 long wait @7d, 3 long wait @14d
+monthly window, an urgent reboot that never happens             |  0 | 4 v1                           | 1 long wait @7d, 1 long wait @14d
+monthly window, a halted rollout                                |  0 | 2 v1, 1 v2                     | 1 failed @25d, 1 breaker open @25d, 2 long wait @34d
+monthly window, a blocked package                               |  1 | 4 v1; nginx=2 blocked          | 1 failed, 1 version blocked, 2 long wait @7d, 2 long wait @14d
 monthly window, dropped (!)                                     |  3 | 3 v2                           | 3 long wait @14d
 monthly window, moved again and again                           |  0 | 3 v1                           | 3 long wait @33d
 monthly window, missed and then moved                           |  3 | 3 v1                           | 3 long wait @10d
@@ -91,6 +96,8 @@ canary group is 40 minutes late                                 |  0 | 4 v2     
 canary group is late with a second kernel (!)                   |  1 | 3 v1, 1 v3                     | 1 stands still @80h
 canary group is late, and the window passes (!)                 |  0 | 4 v1                           | 1 stands still @26d, 3 long wait @33d, 1 stands still @33d
 kernel never arrives                                            |  0 | 4 v1                           | 1 stands still @37h, 1 stands still @72h
+kernel never arrives, followers install it                      |  0 | 3 v1                           | 1 stands still @37h
+kernel never arrives, followers install other packages (!)      |  1 | 3 curl=48                      | 1 stands still @24h, 1 stands still @48h
 kernel never arrives, new hosts join                            |  0 | 10 v1                          | 1 stands still @37h, 1 stands still @48h, 1 stands still @72h
 kernel never arrives, followers get newer ones                  |  0 | 4 v1                           | 1 stands still @37h, 1 stands still @48h, 1 stands still @72h
 kernel never arrives, new hosts bring newer ones                |  0 | 7 v1                           | 1 stands still @42h, 1 stands still @68h, 1 stands still @94h

@@ -51,6 +51,22 @@ function after(before: (scene: Scene, groups: Groups) => Promise<unknown>): Scen
   };
 }
 
+/** The followers install their own updates, and get an ordinary package at each of these hours. */
+function installing(...hours: readonly number[]): Scenario {
+  return async (scene) => {
+    await scene.site.addGroup('early', 1, { canary: 'early', canaryForMs: minute });
+    const web = await scene.site.addGroup('web', 2, { canary: 'early', canaryForMs: minute });
+    for (const server of web) server.offer('linux', 'v2');
+    await scene.pass(12 * minute);
+    for (const count of hours) {
+      await scene.hours(count);
+      scene.site.release('curl', String(count));
+      await scene.pass(10 * minute);
+    }
+    await scene.hours(Math.max(...hours, 31) + 6);
+  };
+}
+
 export const canaryLag: Record<string, Scenario> = {
   'canary group is 40 minutes late': lateBy(45 * minute),
   'canary group is 25 hours late': lateBy(25 * hour),
@@ -69,6 +85,8 @@ export const canaryLag: Record<string, Scenario> = {
     await scene.days(26, 33);
   },
   'kernel never arrives': never(),
+  'kernel never arrives, followers install it': installing(),
+  'kernel never arrives, followers install other packages': installing(24, 48),
   'kernel never arrives, new hosts join': never((scene, hours) =>
     addHost(scene, `new-${hours}`, 'v2'),
   ),

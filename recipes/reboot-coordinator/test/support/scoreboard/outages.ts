@@ -41,6 +41,25 @@ export const outages: Record<string, Scenario> = {
     await scene.install('v2', web);
     return web;
   }),
+  'three outages in a day, the host skips a blocked package': threeOutagesBeside(async (scene) => {
+    const web = await scene.site.addGroup('web', 3, { canary: 'web', canaryForMs: minute });
+    // Like apt and dnf, report the blocked package that is left out.
+    for (const { machine, offered, installed } of web) {
+      const { pending } = machine.installer;
+      machine.installer.pending = async () => {
+        const found = await pending();
+        if (found.packages.length > 0 || !offered.has('nginx') || installed.has('nginx'))
+          return found;
+        return { ...found, heldBack: 'nginx=2 is blocked', skipped: ['nginx=2'] };
+      };
+    }
+    scene.site.defects.set('nginx=2', 'has a script that fails');
+    web[0].offer('nginx', '2');
+    await scene.pass(minute / 2);
+    scene.site.release('nginx', '2');
+    await scene.pass(8 * minute);
+    return web.map(({ machine }) => machine);
+  }),
   'three outages in a day, the canary group is empty': threeOutagesBeside(async (scene) => {
     const { web } = await scene.followers({ size: 0 });
     await scene.install('v2', web, 5 * minute);

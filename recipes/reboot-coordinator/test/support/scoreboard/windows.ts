@@ -60,6 +60,16 @@ async function addCanaryGroup(scene: Scene, policy: Partial<GroupPolicy>, isPaus
   await scene.install('v2', early, 0);
 }
 
+/** An operator wants the followers rebooted early, but their canary group waits for its window. */
+function inVain(hurry: Step): Scenario {
+  return async (scene) => {
+    const { web, early } = await scene.followers({ ofCanary: monthly, ofFollowers: monthly });
+    await scene.install('v2', [...web, ...early]);
+    await hurry(scene, web);
+    await scene.days(6, 7, 14);
+  };
+}
+
 const blackouts = ['2030-01-01..2030-01-20 00:00-24:00'];
 
 export const windows: Record<string, Scenario> = {
@@ -90,6 +100,34 @@ export const windows: Record<string, Scenario> = {
   'monthly window, opened too briefly': month({
     midway: (scene) => openEarly(scene, 4 * minute, 6 * minute).then(() => scene.days(8)),
   }),
+  'monthly window, opened for two weeks in vain': inVain((scene) =>
+    openEarly(scene, 16 * day, 4 * minute),
+  ),
+  'monthly window, an urgent reboot that never happens': inVain((scene) =>
+    scene.act((operator) =>
+      operator.now('web-1', 'urgent', { ignoresWindows: true, forMs: 16 * day }),
+    ),
+  ),
+  async 'monthly window, a halted rollout'(scene) {
+    const [bad, ...others] = await scene.group('web', { ...monthly, breakAfter: 1 }, 3);
+    await scene.skipTo(monthlyOpensAt);
+    bad.habits.comesUp = () => bad.failChecks('HTTP 500');
+    await scene.install('v2', [bad], 13 * minute);
+    bad.failChecks(undefined);
+    await scene.pass(3 * minute);
+    await scene.days(26);
+    await scene.install('v3', others);
+    await scene.days(34);
+  },
+  async 'monthly window, a blocked package'(scene) {
+    await scene.site.addGroup('early', 2, { canary: 'early', canaryForMs: minute });
+    const web = await scene.site.addGroup('web', 2, { ...monthly, canary: 'early' });
+    // Their install command can't leave packages out.
+    for (const { machine } of web) machine.holdBack = () => {};
+    scene.site.release('nginx', '2', 'has a script that fails');
+    await scene.pass(8 * minute);
+    await scene.days(7, 14);
+  },
   async 'monthly window, dropped'(scene) {
     await waitForMonthly(scene);
     await scene.days(7, 14);
