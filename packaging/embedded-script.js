@@ -8,16 +8,29 @@ import { manifestIn, root } from './libraries.js';
 const client = join(root, 'client');
 let script;
 
-/** The script's client starts no thread or guardian of its own, and `ws` needs no server. */
+/** The script's client starts no thread or guardian of its own. */
 const omitUnusedParts = {
   name: 'omit-unused-parts',
-  setup({ onResolve, onLoad }) {
+  setup({ onResolve }) {
     onResolve(
       { filter: /(guardian-node\.ts|renewal-thread-node\.ts|#embedded-script)$/ },
       ({ kind }) => (kind === 'dynamic-import' ? { path: 'unused', external: true } : undefined),
     );
+  },
+};
+
+/**
+ * Embeds only the client half of `ws`. Bun replaces that package with a built-in module, which the
+ * script must use too, because the real one can't connect before Bun 1.4.
+ */
+const webSocketClient = {
+  name: 'websocket-client',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^built-in-ws$/ }, () => ({ path: 'ws', external: true }));
     onLoad({ filter: /ws.wrapper\.mjs$/ }, () => ({
-      contents: "export { default as WebSocket } from './lib/websocket.js';",
+      contents: `export const WebSocket = process.versions.bun
+        ? require('built-in-ws').WebSocket
+        : require('./lib/websocket.js');`,
     }));
   },
 };
@@ -38,7 +51,7 @@ export function buildEmbeddedScript() {
     lineLimit: 200,
     // Skips the search for the optional native addons of `ws`.
     define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
-    plugins: [omitUnusedParts],
+    plugins: [omitUnusedParts, webSocketClient],
     logLevel: 'warning',
     // Only `embedded-script-node.ts` uses it, and nothing in the script calls that.
     logOverride: { 'empty-import-meta': 'silent' },

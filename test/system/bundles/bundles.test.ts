@@ -1,10 +1,10 @@
 /** A service keeps its guarantees however it is packaged, with the `lockstep` tarball as installed. */
 import assert from 'node:assert/strict';
-import { cpSync, readFileSync, statSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, test } from 'node:test';
 import { build } from 'esbuild';
-import { npmPackages, run, write } from '../../support/processes/installed-package.ts';
+import { npm, npmPackages, run, write } from '../../support/processes/installed-package.ts';
 import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { installPackage } from '../runtimes/install.ts';
 import {
@@ -19,14 +19,12 @@ const node = process.execPath;
 const project = temporaryDirectory();
 let bun = '';
 
-/** Bun installs the tarball, because it is the strictest about what one may declare. */
 before(async () => {
   bun = await installPackage('bun');
   const [tarball] = await npmPackages('https://git.example/team/lockstep');
   write(project, { 'package.json': '{ "type": "module" }', 'service.js': service });
   cpSync(tarball, join(project, 'lockstep.tgz'));
-  const env = { ...process.env, BUN_INSTALL_CACHE_DIR: temporaryDirectory(), DO_NOT_TRACK: '1' };
-  await run(bun, ['add', './lockstep.tgz'], { cwd: project, env });
+  await npm(['install', './lockstep.tgz'], project);
 });
 
 async function bundle(directory, format, options = {}) {
@@ -43,6 +41,14 @@ function copyOfProject(directory) {
   return join(directory, 'service.js');
 }
 
+async function installOldBun() {
+  const directory = temporaryDirectory();
+  write(directory, { 'package.json': '{}' });
+  await npm(['install', '--ignore-scripts', '--no-audit', 'bun@1.3.14'], directory);
+  const scope = join(directory, 'node_modules/@oven');
+  return join(scope, readdirSync(scope).sort()[0], 'bin/bun');
+}
+
 /** Each returns the command that starts the service, after putting a release into the directory. */
 const packagings = {
   'ES modules': async (directory) => [node, copyOfProject(directory)],
@@ -54,6 +60,10 @@ const packagings = {
   'a CommonJS bundle': async (directory) => [node, await bundle(directory, 'cjs')],
   'an ES module bundle': async (directory) => [node, await bundle(directory, 'esm')],
   Bun: async (directory) => [bun, copyOfProject(directory)],
+  'Bun 1.3, which needs its built-in ws': async (directory) => [
+    await installOldBun(),
+    copyOfProject(directory),
+  ],
   'an executable that Bun compiled': async (directory) => {
     const file = join(directory, 'service');
     await run(bun, ['build', '--compile', 'service.js', '--outfile', file], { cwd: project });
