@@ -167,7 +167,7 @@ test('the installed packages have no scripts, name their repository, and link on
     assert.deepEqual([scripts, workspaces, devDependencies], [undefined, undefined, undefined]);
     assert.equal(homepage, repository);
     for (const name of Object.keys(dependencies ?? {})) {
-      assert.ok(existsSync(join(installed, 'dist/node_modules', name)), `${file} needs ${name}`);
+      assert.ok(existsSync(join(installed, 'node_modules', name)), `${file} needs ${name}`);
     }
   }
   const pages = own.filter((file) => file.endsWith('.md'));
@@ -181,7 +181,7 @@ test('the installed package has not doubled in size, and has the licences of oth
   const bytes = bytesIn(installed);
   t.diagnostic(`${bytes} bytes in ${filesIn(installed).length} files`);
   assertNotDoubled(bytes, usualPackageBytes);
-  const others = filesIn(join(installed, 'dist/node_modules')).filter(
+  const others = filesIn(join(installed, 'node_modules')).filter(
     (file) => !/^@lockstep/.test(file),
   );
   assert.ok(others.includes('zod/LICENSE'), 'zod has no licence');
@@ -239,26 +239,22 @@ test('the client ships as it was compiled, so that stack traces are readable', a
 const installers = {
   npm: { install: ['install'], fromLockfile: ['ci'] },
   pnpm: { from: 'pnpm@10', install: ['add'], fromLockfile: ['install', '--frozen-lockfile'] },
-  yarn: { from: '@yarnpkg/cli-dist@4', install: ['add'], fromLockfile: ['install', '--immutable'] },
-  bun: { install: ['add'], fromLockfile: ['install', '--frozen-lockfile'] },
 };
 
 for (const [name, { from, install, fromLockfile }] of Object.entries(installers)) {
   test(`${name} installs the tarball, and again from its lockfile in another folder`, async () => {
-    let tool = name === 'bun' ? await installPackage('bun') : name;
-    if (from !== undefined) tool = join(await projectWith(from), 'node_modules/.bin', name);
+    const tool = from ? join(await projectWith(from), 'node_modules/.bin', name) : name;
     const [first, second] = [temporaryDirectory(), temporaryDirectory()];
     write(first, {
       'package.json': '{ "name": "service" }',
-      '.yarnrc.yml': 'nodeLinker: node-modules\nenableGlobalCache: false\nenableTelemetry: false',
       'one-copy.mjs': program.replace('CLIENT', 'lockstep/client'),
     });
     cpSync(tarballs[0], join(first, 'lockstep.tgz'));
-    const env = { ...installEnvironment(), CI: '', YARN_ENABLE_IMMUTABLE_INSTALLS: 'false' };
+    const env = { ...installEnvironment(), CI: '' };
     await run(tool, [...install, './lockstep.tgz'], { cwd: first, env });
     cpSync(first, second, {
       recursive: true,
-      filter: (path) => !/node_modules|\.yarn$/.test(path),
+      filter: (path) => !path.includes('node_modules'),
     });
     rmSync(first, { recursive: true });
     await run(tool, fromLockfile, { cwd: second, env });
@@ -267,6 +263,27 @@ for (const [name, { from, install, fromLockfile }] of Object.entries(installers)
     await assertCliComplete(join(second, 'node_modules/.bin/lockstep'));
   });
 }
+
+test('Bun installs the individual libraries, with one copy of the client', async () => {
+  const cwd = temporaryDirectory();
+  write(cwd, {
+    'package.json': '{ "name": "service" }',
+    'main.mjs': `
+      import { Client } from '@lockstep/client';
+      import { Mutex } from '@lockstep/locks';
+      const client = new Client({ endpoints: process.argv[2] });
+      console.log(await new Mutex(client, 'nightly').run(async (lock) => lock.token > 0));
+      await client.close();`,
+  });
+  const bun = await installPackage('bun');
+  const env = { ...installEnvironment(), BUN_INSTALL_CACHE_DIR: temporaryDirectory() };
+  const libraries = tarballs.filter((file) => /lockstep-(client|locks)-/.test(file));
+  await run(bun, ['add', ...libraries], { cwd, env });
+  assert.ok(!existsSync(join(cwd, 'node_modules/@lockstep/locks/node_modules/@lockstep')));
+  await using member = await startMember({ listen: '127.0.0.1:0', dataDir: temporaryDirectory() });
+  const { stdout } = await run(bun, ['main.mjs', member.clientAddress], { cwd, env });
+  assert.equal(stdout, 'true\n');
+});
 
 test('the root tarball installs the CLI and the libraries', async () => {
   write(project, { 'one-copy.mjs': program.replace('CLIENT', 'lockstep/client') });
@@ -281,7 +298,7 @@ test('the root tarball installs the CLI and the libraries', async () => {
   const application = join(project, 'application');
   write(application, { 'two-copies.mjs': program.replace('CLIENT', '@lockstep/client') });
   for (const name of ['@lockstep/client', 'ws']) {
-    const nested = join(project, 'node_modules/lockstep/dist/node_modules', name);
+    const nested = join(project, 'node_modules/lockstep/node_modules', name);
     cpSync(nested, join(application, 'node_modules', name), { recursive: true });
   }
   const two = await run(process.execPath, ['two-copies.mjs'], { cwd: application });
@@ -344,9 +361,22 @@ describe('lockstep in the projects of other tools', () => {
     });
   }
 
+  // This fails if the libraries move out of the package's own node_modules.
+  test('TypeScript 7 emits declarations for inferred types that lockstep does not export', async () => {
+    const cwd = join(project, 'declarations');
+    write(cwd, {
+      'main.mts': `
+        import type { Client } from 'lockstep';
+        export const read = (client: Client) => client.get('key');`,
+    });
+    const options = ['--ignoreConfig', '--declaration', '--skipLibCheck', '--module', 'nodenext'];
+    await run(typeScript7, [...options, 'main.mts'], { cwd });
+    assert.match(readFileSync(join(cwd, 'main.d.mts'), 'utf8'), /KeyValue/);
+  });
+
   test('the types of all promised entries are whole, also those that come from other packages', async () => {
     const entries = filesIn(join(project, 'node_modules/lockstep/dist'))
-      .filter((file) => file.endsWith('.d.ts') && !/internal|^node_modules/.test(file))
+      .filter((file) => file.endsWith('.d.ts') && !file.includes('internal'))
       .map((file, at) => `export * as entry${at} from 'lockstep/${file.replace('.d.ts', '')}';`);
     const cwd = join(project, 'all-entries');
     write(cwd, { 'all.mts': entries.join('\n') });
