@@ -61,7 +61,8 @@ monthly window, used in its last minutes                        |  0 | 1 v2     
 monthly window, opened early                                    |  0 | 3 v2                           | none
 monthly window, opened too briefly                              |  2 | 3 v2                           | 2 long wait @8d, 2 long wait @14d, 2 long wait @21d
 monthly window, opened for two weeks in vain                    |  0 | 4 v1                           | 3 long wait @7d, 3 long wait @14d
-monthly window, an urgent reboot that never happens             |  0 | 4 v1                           | 1 long wait @7d, 1 long wait @14d
+monthly window, an urgent reboot                                |  0 | 2 v1, 1 v2                     | none
+monthly window, an urgent reboot that never happens (!)         |  0 | 4 v1                           | none
 monthly window, a halted rollout                                |  0 | 2 v1, 1 v2                     | 1 failed @25d, 1 breaker open @25d, 2 long wait @34d
 monthly window, a blocked package                               |  1 | 4 v1; nginx=2 blocked          | 1 failed, 1 version blocked, 2 long wait @7d, 2 long wait @14d
 monthly window, dropped (!)                                     |  3 | 3 v2                           | 3 long wait @14d

@@ -60,14 +60,17 @@ async function addCanaryGroup(scene: Scene, policy: Partial<GroupPolicy>, isPaus
   await scene.install('v2', early, 0);
 }
 
-/** An operator wants the followers rebooted early, but their canary group waits for its window. */
-function inVain(hurry: Step): Scenario {
-  return async (scene) => {
-    const { web, early } = await scene.followers({ ofCanary: monthly, ofFollowers: monthly });
-    await scene.install('v2', [...web, ...early]);
-    await hurry(scene, web);
-    await scene.days(6, 7, 14);
-  };
+/** Both groups wait for their window, so the followers can't reboot early. */
+async function waitBehindCanary(scene: Scene): Promise<void> {
+  const { web, early } = await scene.followers({ ofCanary: monthly, ofFollowers: monthly });
+  await scene.install('v2', [...web, ...early]);
+}
+
+async function rebootUrgently(scene: Scene): Promise<void> {
+  await scene.days(7);
+  const options = { ignoresWindows: true, forMs: 10 * minute };
+  await scene.act((operator) => operator.now('web-1', 'urgent', options));
+  await scene.pass(25 * minute);
 }
 
 const blackouts = ['2030-01-01..2030-01-20 00:00-24:00'];
@@ -100,14 +103,15 @@ export const windows: Record<string, Scenario> = {
   'monthly window, opened too briefly': month({
     midway: (scene) => openEarly(scene, 4 * minute, 6 * minute).then(() => scene.days(8)),
   }),
-  'monthly window, opened for two weeks in vain': inVain((scene) =>
-    openEarly(scene, 16 * day, 4 * minute),
-  ),
-  'monthly window, an urgent reboot that never happens': inVain((scene) =>
-    scene.act((operator) =>
-      operator.now('web-1', 'urgent', { ignoresWindows: true, forMs: 16 * day }),
-    ),
-  ),
+  async 'monthly window, opened for two weeks in vain'(scene) {
+    await waitBehindCanary(scene);
+    await openEarly(scene, 16 * day, 4 * minute);
+    await scene.days(6, 7, 14);
+  },
+  'monthly window, an urgent reboot': (scene) =>
+    waitForMonthly(scene).then(() => rebootUrgently(scene)),
+  'monthly window, an urgent reboot that never happens': (scene) =>
+    waitBehindCanary(scene).then(() => rebootUrgently(scene)),
   async 'monthly window, a halted rollout'(scene) {
     const [bad, ...others] = await scene.group('web', { ...monthly, breakAfter: 1 }, 3);
     await scene.skipTo(monthlyOpensAt);
