@@ -11,6 +11,7 @@ import {
   assertDeathReleasesLock,
   assertJobStaysOnOneReplica,
   type Launch,
+  openPlainStore,
   openStore,
 } from './guarantees.ts';
 import { service } from './service.ts';
@@ -60,10 +61,6 @@ const packagings = {
   'a CommonJS bundle': async (directory) => [node, await bundle(directory, 'cjs')],
   'an ES module bundle': async (directory) => [node, await bundle(directory, 'esm')],
   Bun: async (directory) => [bun, copyOfProject(directory)],
-  'Bun 1.3, which needs its built-in ws': async (directory) => [
-    await installOldBun(),
-    copyOfProject(directory),
-  ],
   'an executable that Bun compiled': async (directory) => {
     const file = join(directory, 'service');
     await run(bun, ['build', '--compile', 'service.js', '--outfile', file], { cwd: project });
@@ -87,6 +84,14 @@ for (const [name, pack] of Object.entries(packagings)) {
       assertDeathReleasesLock(await openStore(t), launch));
   });
 }
+
+test('Bun 1.3, on which only the built-in ws connects, keeps both guarantees', async (t) => {
+  const directory = temporaryDirectory();
+  const launch = { executable: await installOldBun(), args: [copyOfProject(directory)], directory };
+  const store = await openPlainStore(t);
+  await assertJobStaysOnOneReplica(store, launch);
+  await assertDeathReleasesLock(store, launch);
+});
 
 test('Bun runs a test cluster and a member', async () => {
   write(project, {

@@ -26,21 +26,36 @@ export async function openStore(t) {
   });
   const endpoints = `https://${member.clientAddress}`;
   const client = new Client({ endpoints, tls: { ca: authority.ca, cert: own.cert, key: own.key } });
+  return storeOf(t, member, client, {
+    ...{ LOCKSTEP_ENDPOINTS: endpoints, LOCKSTEP_CACERT: authority.caFile },
+    ...{ LOCKSTEP_CERT: own.certFile, LOCKSTEP_KEY: own.keyFile },
+  });
+}
+
+/** Like {@link openStore}, for a runtime that can't present a client certificate. */
+export async function openPlainStore(t) {
+  const member = await startMember({ dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
+  const client = new Client({ endpoints: member.clientAddress });
+  return storeOf(t, member, client, { LOCKSTEP_ENDPOINTS: member.clientAddress });
+}
+
+function storeOf(t, member, client, settings) {
   t.after(async () => {
     await client.close({ drainMs: 0 });
     await member.stop();
   });
   const start = ({ args, ...launch }: Launch, MODE: string, NAME: string) => {
-    const variables = {
-      ...{ MODE, NAME, LOCKSTEP_ENDPOINTS: endpoints, LOCKSTEP_CACERT: authority.caFile },
-      ...{ LOCKSTEP_CERT: own.certFile, LOCKSTEP_KEY: own.keyFile, DO_NOT_TRACK: '1' },
-    };
+    const variables = { MODE, NAME, DO_NOT_TRACK: '1', ...settings };
     const program = new Program(args, { ...launch, variables });
     t.after(() => program.kill('SIGKILL'));
     return program;
   };
   return { client, start };
 }
+
+/** Bun 1.3 prints this itself, for every program that listens to these events. */
+const bunWarning = /^\[bun\] Warning: ws\.WebSocket '[a-z-]+' event is not implemented in bun\n/gm;
+const errorsOf = ({ stderr }) => stderr.replace(bunWarning, '');
 
 export async function assertJobStaysOnOneReplica({ start }, launch: Launch): Promise<void> {
   const name = randomUUID();
@@ -50,7 +65,7 @@ export async function assertJobStaysOnOneReplica({ start }, launch: Launch): Pro
   await first.said(/finished/);
   assert.doesNotMatch(second.stdout, /attempt/);
   assert.match(second.stdout, /started/);
-  assert.equal(first.stderr + second.stderr, '');
+  assert.equal(errorsOf(first) + errorsOf(second), '');
   for (const replica of [first, second]) replica.kill('SIGKILL');
 }
 
@@ -64,5 +79,5 @@ export async function assertDeathReleasesLock({ client, start }, launch: Launch)
   rmSync(launch.directory, { recursive: true });
   holder.kill('SIGKILL');
   await until('the lock is free', async () => (await entries()) === 0, holder);
-  assert.deepEqual([holder.stdout.match(/started/g), holder.stderr], [['started'], '']);
+  assert.deepEqual([holder.stdout.match(/started/g), errorsOf(holder)], [['started'], '']);
 }
