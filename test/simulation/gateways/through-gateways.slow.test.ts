@@ -25,6 +25,10 @@ const different: ReadonlyMap<string, string> = new Map([
     'enter() and leave() resolve when the events they wait for were compacted',
     'the gateway still has these events',
   ],
+  [
+    'while there is no quorum, an early run keeps waiting and a late one says that its task never started',
+    'the error is an AmbiguousError, because the gateway has forwarded the request',
+  ],
 ]);
 
 /** Each test file, and how many of its tests must pass at least. */
