@@ -11,7 +11,8 @@ import { button, ConsoleSuite, replaceText, row, shows } from '../support/consol
 
 describe('the members in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
-  const complaints = [/ERR_CONNECTION_REFUSED|WebSocket connection to/];
+  // Killing a member, also during cleanup, resets the requests in flight and refuses later ones.
+  const complaints = [/ERR_CONNECTION_(REFUSED|RESET)|WebSocket connection to/];
 
   test('shows the status of the member, and the requests without those of the page', async (t) => {
     let writing: NodeJS.Timeout | undefined;
