@@ -301,8 +301,11 @@ function codeOf(error: unknown): string {
 function makeDirectories(directory: string): void {
   const parent = path.dirname(directory);
   if (parent !== directory && !fs.existsSync(parent)) makeDirectories(parent);
-  if (!fs.existsSync(directory) || !fs.statSync(directory).isDirectory()) {
+  try {
     fs.mkdirSync(directory, { mode: ownerOnly.directory });
+  } catch (error) {
+    // Check only afterward, because members that start together race to create a shared parent.
+    if (!fs.existsSync(directory) || !fs.statSync(directory).isDirectory()) throw error;
   }
 }
 

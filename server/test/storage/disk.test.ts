@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { diskTmpdir } from '../../../test/runner/environment.ts';
@@ -20,6 +20,18 @@ test('system disk: the directory is created with its parents, and only the owner
   } finally {
     rmSync(root, { recursive: true });
   }
+});
+
+test('system disk: another process may create the directory or its parent first', (t) => {
+  const root = mkdtempSync(join(diskTmpdir(), 'lockstep-disk-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  const { mkdirSync } = fs;
+  const losingMkdir = t.mock.method(fs, 'mkdirSync', (path, options) => {
+    mkdirSync(path, options);
+    mkdirSync(path, options);
+  });
+  assert.deepEqual(new SystemDisk(join(root, 'cluster', 'a')).list(), []);
+  assert.equal(losingMkdir.mock.callCount(), 2);
 });
 
 test('system disk: a path with a file as a directory is refused with a reason', () => {
