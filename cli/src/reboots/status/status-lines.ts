@@ -1,5 +1,6 @@
 import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator';
 import {
+  awaitedBlockedVersion,
   blockText,
   causeText,
   cureText,
@@ -298,7 +299,7 @@ function holderCells(host: HostStatus, at: number, lead: readonly string[]): str
 function waitingCells(status: FleetStatus, host: HostStatus, lead: readonly string[]): string[] {
   const { at, versionBlocks = [] } = status;
   const own = ownReasons(status, host);
-  const blocked = own.find(({ version }) => version !== undefined)?.version;
+  const blocked = awaitedBlockedVersion(host);
   const above = [...lead, ...versionBlocks.map(({ message }) => message)];
   const reasons = own.filter(({ message }) => !above.some((line) => line.includes(message)));
   // Why the host itself is down belongs to its incident.

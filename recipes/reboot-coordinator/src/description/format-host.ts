@@ -51,6 +51,11 @@ export function runsBlockedVersion(
   return stoppedVersions.some(({ version }) => version === host.version);
 }
 
+/** Returns the blocked version that keeps a waiting host from getting a slot, if any. */
+export function awaitedBlockedVersion({ whyNot }: HostStatus): string | undefined {
+  return whyNot?.find(({ version }) => version !== undefined)?.version;
+}
+
 export function causeText(host: HostStatus): string {
   const { phase, refusedAt } = decodeView(host);
   const { failure, request: stored } = host;

@@ -19,6 +19,7 @@ export { withoutCure } from '../policy/rules/wait-reason.ts';
 export { hostsByGroup, openingText, unknownGroupText } from './format-group.ts';
 export { entryReason, historyLine, historySentence, logLine } from './format-history.ts';
 export {
+  awaitedBlockedVersion,
   blockText,
   causeText,
   cureText,

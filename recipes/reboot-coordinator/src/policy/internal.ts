@@ -1,5 +1,6 @@
 /** Internal policy exports for the CLI and the console, which may change in any version. */
 
+export { pauseRemedy } from './blocks/failure-text.ts';
 export { zonesOf } from './calendar/format-time.ts';
 export { storedCalendar } from './calendar/normalize-window.ts';
 export { Schedule } from './calendar/schedule.ts';

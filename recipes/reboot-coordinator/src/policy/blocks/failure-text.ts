@@ -60,18 +60,26 @@ export function resumeGroupRemedy(group: string): string {
   return `fix the hosts, then run: lockstep reboot resume --group ${group}`;
 }
 
-/**
- * Returns the remedy for a halted rollout. It suggests pausing the failed version unless that is
- * already blocked or paused, because a resumed group would boot it again.
- */
+/** Returns the remedy for a halted rollout. */
 export function groupRemedy(fleet: FleetState, group: string, { failures = [] }: Stop): string {
-  const resume = resumeGroupRemedy(group);
+  const [pause, resume] = [pauseRemedy(fleet, failures), resumeGroupRemedy(group)];
+  return pause === undefined ? resume : `${pause}; ${resume}`;
+}
+
+/**
+ * Suggests pausing the version that halted a rollout, unless that is already blocked or paused,
+ * because a resumed group would boot it again.
+ */
+export function pauseRemedy(
+  fleet: FleetState,
+  failures: readonly FailureRecord[],
+): string | undefined {
   const isAllowed = (version: string): boolean =>
     !namesPackages(version) &&
     !fleet.blockedVersions.has(version) &&
     !fleet.pausedVersions.has(version);
   const { version } =
     failures.find((one) => one.version !== undefined && isAllowed(one.version)) ?? {};
-  if (version === undefined) return resume;
-  return `if the update is the cause, run: lockstep reboot pause --os-version ${quoteVersion(version)}; ${resume}`;
+  if (version === undefined) return undefined;
+  return `if the update is the cause, run: lockstep reboot pause --os-version ${quoteVersion(version)}`;
 }
