@@ -45,15 +45,15 @@ export function draftForm(app: ConsoleState, open: OpenKey, draft: Draft): Templ
       </div>
       ${valueField('draft', { text, isJson: form === 'json', label, edited })}
       <div role="alert">${lineBreakWarning({ id: 'draft', text, form, original: draft.model, edited })}</div>
-      <div role="status">${typeChangeWarning(app, open, draft)}</div>
+      ${fault('draft-fault', open.refusal)}
+      ${validationLine(open.refusal === undefined ? validation : undefined)}
+      <div role="status">${validation?.problems?.length ? nothing : typeChangeWarning(app, open, draft)}</div>
       <div class="actions">
         <button class="primary" type="submit" ?disabled=${open.isBusy || open.hasConflict}
           aria-keyshortcuts="Control+Enter">${open.isBusy ? 'Saving…' : 'Save'}</button>
         <button type="button" @click=${cancel}>Cancel</button>
         <span class="quiet hint"><kbd>Ctrl</kbd> <kbd>Enter</kbd> to save</span>
       </div>
-      ${fault('draft-fault', open.refusal)}
-      ${validationLine(open.refusal === undefined ? validation : undefined)}
     </form>
     ${schemaBoxes(validation)}`;
 }

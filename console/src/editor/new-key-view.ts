@@ -44,13 +44,13 @@ export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
         </div>
         ${valueField('new-value', { text, isJson: form === 'json', label: 'Value', edited })}
         <div role="alert">${lineBreakWarning({ id: 'new-value', text, form, original: '', edited })}</div>
+        ${fault('new-value-fault', refusal)}
+        ${validationLine(refusal === undefined ? validation : undefined)}
         <div class="actions">
           <button class="primary" type="submit" ?disabled=${made.isBusy}>${made.isBusy ? 'Creating…' : 'Create'}</button>
           <button type="button" @click=${cancel}>Cancel</button>
           <span class="quiet hint">An existing key will not be overwritten.</span>
         </div>
-        ${fault('new-value-fault', refusal)}
-        ${validationLine(refusal === undefined ? validation : undefined)}
       </form>
       ${schemaBoxes(validation)}
     </section>`;

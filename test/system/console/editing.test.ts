@@ -170,6 +170,15 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await shows(page.locator('.schema pre'), ['{ "type": "integer", "maximum": 50 }']);
     await editor(page).press('Backspace');
     await shows(page.locator('#verdict'), ['The value matches the schema.']);
+    await page.keyboard.type('o');
+    await shows(page.locator('#verdict, #type-change'), [/^shop\/db\/pool must be integer/]);
+    const [field, objection, submit] = await Promise.all(
+      [editor(page), page.locator('#verdict'), button(page, 'Save')].map((one) =>
+        one.boundingBox(),
+      ),
+    );
+    assert.ok(field.y < objection.y && objection.y < submit.y, 'it is between the field and Save');
+    await editor(page).press('Backspace');
     await save(page);
     await button(page, 'New key').click();
     await page.getByRole('textbox', { name: 'Key' }).fill('shop/db/pol');
