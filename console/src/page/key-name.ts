@@ -26,10 +26,10 @@ export function fullName(parts: readonly string[]): TemplateResult {
   return html`<span class="full-name">${content}</span>`;
 }
 
-/** Prefers line breaks after "/", and marks spaces, which would be invisible at a line's end. */
+/** Prefers line breaks after "/" and "_", and marks spaces, which would be invisible at a line's end. */
 function breakable(text: string): unknown[] {
-  return text.split(/([/ ])/).map((piece) => {
-    if (piece === '/') return html`/<wbr>`;
+  return text.split(/([/_ ])/).map((piece) => {
+    if (piece === '/' || piece === '_') return html`${piece}<wbr>`;
     return piece === ' ' ? html`<span class="space"> </span>` : piece;
   });
 }

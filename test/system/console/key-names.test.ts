@@ -79,6 +79,35 @@ describe('telling keys apart in the console', { skip: noBrowser }, () => {
     await showsInFull(page.locator('.path a:not([href="#keys"])'), path.slice(1));
   });
 
+  test('breaks a long key after "_" on a phone, and keeps a badge apart from its value', async (t) => {
+    const name = 'ALLOW_UNTRUSTED_SERVER_FETCHING_FROM_ANYWHERE';
+    await suite.put({
+      [`wiki/${name}`]: 'null',
+      'wiki/.lockstep-document': JSON.stringify({ indent: '  ', shape: { [name]: 1 } }),
+    });
+    const page = await suite.open(t, 'keys/wiki/');
+    await page.setViewportSize({ width: 390, height: 800 });
+    const [value, badge] = await Promise.all(
+      ['code', '.tag'].map((part) => page.locator(`.row .content ${part}`).boundingBox()),
+    );
+    assert.ok(badge.x - (value.x + value.width) >= 4);
+    const lines = await page.locator('.row .full-name').evaluate((element) => {
+      const byTop = new Map();
+      const walker = document.createTreeWalker(element, NodeFilter.SHOW_TEXT);
+      const range = document.createRange();
+      while (walker.nextNode()) {
+        for (const [at, letter] of [...walker.currentNode.data].entries()) {
+          range.setStart(walker.currentNode, at);
+          range.setEnd(walker.currentNode, at + 1);
+          const { top } = range.getBoundingClientRect();
+          byTop.set(top, (byTop.get(top) ?? '') + letter);
+        }
+      }
+      return [...byTop.values()];
+    });
+    assert.match(lines.join('\n'), /^(\w+_\n)+\w+$/);
+  });
+
   test('spells out whitespace in rows and dialog titles, and marks the key of a folder', async (t) => {
     await suite.put({ 'odd/': '1', 'odd/a b': '1', 'odd/a  b': '1', 'odd/odd/': '1' });
     const page = await suite.open(t, 'keys/odd/');
