@@ -94,6 +94,8 @@ function tiles({
   };
   const { hosts = [] } = fleet?.picture?.status ?? {};
   const due = hosts.filter(({ state }) => state !== 'idle' && state !== 'done').length;
+  const atRisk = fleet?.picture?.counts.get('at-risk') ?? 0;
+  const toReboot = due === 0 ? 'none needs a reboot' : `${countText(due)} to reboot`;
   const waiting = (locks.locks ?? []).flatMap(({ kind, state }) =>
     kind === 'election' ? [] : (state?.waiting ?? []),
   );
@@ -107,7 +109,7 @@ function tiles({
       'fleet',
       'Hosts',
       isChecking ? undefined : hosts.length,
-      due === 0 ? 'none needs a reboot' : `${countText(due)} to reboot`,
+      atRisk === 0 ? toReboot : `${countText(atRisk)} at risk, ${toReboot}`,
     ),
     tile(
       'locks',

@@ -1,5 +1,4 @@
 import type { Client } from '@lockstep/client';
-import type { HostSign } from '@lockstep/reboot-coordinator/internal/description';
 import { FleetFeed } from '@lockstep/reboot-coordinator/internal/feed';
 import {
   type Fleet,
@@ -13,7 +12,7 @@ import type { Concern } from '../overview/concern.ts';
 import { failureText } from '../page/format.ts';
 import { operatorModule } from './fleet-actions.ts';
 import { fleetConcerns } from './fleet-concerns.ts';
-import { type FleetViewModel, viewModelOf } from './fleet-view-model.ts';
+import { type FleetSign, type FleetViewModel, viewModelOf } from './fleet-view-model.ts';
 import { type Reboot, rolloutsIn } from './timeline.ts';
 
 /** Minimum interval between two updates of the fleet view. */
@@ -47,14 +46,15 @@ export class FleetBoard {
   #fault: string | undefined;
   #selected: string | undefined;
   #active: string | undefined;
-  #filter: HostSign | undefined;
+  #filter: FleetSign | undefined;
+  #requestedFailure: string | undefined;
   #concerns: readonly Concern[] = [];
   #detailLevel: DetailLevel = 'count';
   #drawnAt = Number.NEGATIVE_INFINITY;
   #followsHistory = false;
   #history: readonly HistoryEntry[] = [];
   #historyFault: string | undefined;
-  #rollouts: ReadonlyMap<string, readonly Reboot[]> | undefined;
+  #reboots: readonly Reboot[] | undefined;
   readonly #closing = new AbortController();
   #cellsMax = cellsPerFrame;
   #isGrowing = false;
@@ -81,9 +81,10 @@ export class FleetBoard {
     return this.#historyFault;
   }
 
-  rolloutOf(group: string): readonly Reboot[] {
-    this.#rollouts ??= rolloutsIn(this.#history);
-    return this.#rollouts.get(group) ?? [];
+  /** The reboots of each group's last rollout. */
+  get reboots(): readonly Reboot[] {
+    this.#reboots ??= [...rolloutsIn(this.#history).values()].flat();
+    return this.#reboots;
   }
 
   /** The fleet's view model; undefined until all records and the member's time have been read. */
@@ -108,7 +109,7 @@ export class FleetBoard {
   }
 
   /** The filter for hosts; undefined shows all hosts. */
-  get only(): HostSign | undefined {
+  get only(): FleetSign | undefined {
     return this.#filter;
   }
 
@@ -126,8 +127,18 @@ export class FleetBoard {
     this.#changed();
   }
 
-  showOnly(sign: HostSign | undefined): void {
+  showOnly(sign: FleetSign | undefined): void {
     this.#filter = sign;
+    this.#changed();
+  }
+
+  /** The ID of a failure whose card is shown even if there are too many to show them all. */
+  get requestedFailure(): string | undefined {
+    return this.#requestedFailure;
+  }
+
+  showFailure(id: string): void {
+    this.#requestedFailure = id;
     this.#changed();
   }
 
@@ -166,8 +177,7 @@ export class FleetBoard {
     if (this.#fleet === undefined || now === undefined) return;
     const begun = performance.now();
     const memberFault = memberFaultOf(this.#cluster);
-    const what = { now, memberFault };
-    this.#viewModel = viewModelOf(statusOf(this.#fleet, what));
+    this.#viewModel = viewModelOf(this.#fleet, statusOf(this.#fleet, { now, memberFault }));
     this.#concerns = fleetConcerns(this.#viewModel);
     const ended = performance.now();
     this.#drawnAt = ended;
@@ -188,7 +198,7 @@ export class FleetBoard {
       this.#historyFault = undefined;
       for await (const entry of new Operator(this.#client, { by: '' }).followHistory(options)) {
         this.#history = [...this.#history.slice(1 - historyMax), entry];
-        this.#rollouts = undefined;
+        this.#reboots = undefined;
         if (this.#detailLevel === 'hosts') this.#changed();
       }
     } catch (error) {

@@ -15,7 +15,7 @@ function titlesFor(cause: string, ageMs: number): string[] {
   fleet.apply(fleet.keys.group('web'), '{"limit":{"count":1}}', 1);
   fleet.apply(fleet.keys.host('a'), JSON.stringify(host), 1);
   fleet.apply(fleet.keys.alive('a'), agent, 1);
-  return fleetConcerns(viewModelOf(statusOf(fleet, { now }))).map(({ title }) => title);
+  return fleetConcerns(viewModelOf(fleet, statusOf(fleet, { now }))).map(({ title }) => title);
 }
 
 test('a host that cannot tell needs attention only when the webhook is told, too', () => {
@@ -42,55 +42,153 @@ function fleetWith(hosts: Readonly<Record<string, object>>) {
     fleet.apply(keys.alive(id), agent, 1);
   };
   for (const [id, fields] of Object.entries(hosts)) writeHost(id, fields);
-  return { keys, write, writeHost, picture: () => viewModelOf(statusOf(fleet, { now })) };
+  return { keys, write, writeHost, picture: () => viewModelOf(fleet, statusOf(fleet, { now })) };
 }
 
 const request = { at: now, reason: 'kernel', isAsking: true, target: 'v2' };
 const waiting = { state: 'waiting', request };
 const holding = { request, grant: { id: '1', at: now, startBy: now } };
 
+function cardsOf(picture) {
+  return fleetConcerns(picture).map(
+    ({ title, detail, outputs = [], notes = [], actions, override }) =>
+      [
+        title,
+        detail,
+        ...outputs.map(({ caption = '', text }) => `${caption} ${text}`.trim()),
+        ...notes.map(({ label, links = [], text }) =>
+          [`${label}:`, ...links.map((link) => link.text), text].join(' '),
+        ),
+        ...actions.map((action) => `action: ${action.title}`),
+        override && `override: ${override.action.title}`,
+      ].filter(Boolean),
+  );
+}
+
+const failure = { at: now, reason: 'HTTP 500', version: 'v2' };
+const stopBy = (...failures) => ({ at: now, reason: '1', failures });
+const blockBy = (...failures) => ({
+  by: 'coordinator',
+  at: now,
+  reason: '1',
+  stop: stopBy(...failures),
+});
+const ofDb1 = { ...failure, host: 'db-1', group: 'db' };
+
 test('one bad update is one card, which moves on to the next step and then clears', () => {
-  const failure = { at: now, reason: 'HTTP 500', version: 'v2' };
   const { keys, write, writeHost, picture } = fleetWith({
-    'db-1': { ...holding, state: 'failed', failure },
+    'db-1': { ...holding, state: 'failed', failure, version: 'v2', unfit: 'HTTP 500' },
     'db-2': waiting,
     'web-1': waiting,
+    'web-2': { state: 'done', version: 'v2' },
   });
-  const stop = { at: now, reason: '1', failures: [{ ...failure, host: 'db-1', group: 'db' }] };
-  write(keys.versionPause('v2'), { by: 'coordinator', at: now, reason: '1', stop });
-  write(keys.breaker('db'), stop);
-  const cards = () =>
-    fleetConcerns(picture()).map(({ title, detail, actions }) => [
-      title,
-      detail,
-      actions[0]?.title,
-    ]);
-  assert.deepEqual(cards(), [
+  write(keys.versionPause('v2'), blockBy(ofDb1));
+  write(keys.breaker('db'), stopBy(ofDb1));
+  const atRisk = 'At risk: web-2 already runs v2, and may fail too.';
+  assert.deepEqual(cardsOf(picture()), [
     [
       'Host db-1 has failed on v2',
-      'HTTP 500. Version v2 is blocked. The rollout is halted in group db. This also affects db-2 and web-1.',
-      undefined,
+      'HTTP 500',
+      atRisk,
+      'Next: Repair db-1 and publish a fixed version, which will roll out automatically. Then resume group db.',
+      'Impact: Version v2 is blocked, so db-2 and web-1 are waiting. The rollout is halted in group db.',
+      'override: Unblock version v2',
     ],
   ]);
   writeHost('db-1', {});
-  assert.deepEqual(cards(), [
+  assert.deepEqual(cardsOf(picture()), [
     [
       'Group db is halted',
-      'The rollout in group "db" is halted: db-1 has failed on v2 (HTTP 500). Version v2 is blocked. This affects db-2 and web-1.',
-      'Resume group db',
+      'db-1 has failed on v2: HTTP 500',
+      atRisk,
+      'Next: Publish a fixed version, which will roll out automatically. Then resume group db.',
+      'Impact: Version v2 is blocked, so db-2 and web-1 are waiting.',
+      'action: Resume group db',
+      'override: Unblock version v2',
     ],
   ]);
   write(keys.breaker('db'));
-  assert.deepEqual(cards(), [
+  assert.deepEqual(cardsOf(picture()), [
     [
       'Version v2 is blocked',
-      'db-1 has failed (HTTP 500). A newer version will roll out automatically. This affects db-2 and web-1.',
-      'Unblock version v2',
+      'db-1 has failed on v2: HTTP 500',
+      atRisk,
+      'Next: Publish a fixed version, which will roll out automatically.',
+      'Impact: db-2 and web-1 are waiting for a fix.',
+      'override: Unblock version v2',
     ],
   ]);
   for (const id of ['db-2', 'web-1'])
     writeHost(id, { ...waiting, request: { ...request, target: 'v3' } });
-  assert.deepEqual(cards(), []);
+  assert.deepEqual(cardsOf(picture()), []);
+  assert.equal(picture().counts.get('at-risk'), 1);
+});
+
+test('a halt that outlasts the fix asks only for the group to be resumed', () => {
+  const fixed = { ...waiting, request: { ...request, target: 'v3' } };
+  const { keys, write, picture } = fleetWith({ 'db-1': fixed });
+  write(keys.versionPause('v2'), blockBy(ofDb1));
+  write(keys.breaker('db'), stopBy(ofDb1));
+  assert.equal(
+    cardsOf(picture())[0][2],
+    'Next: Once a fixed version is published, resume group db.',
+  );
+});
+
+test('unrelated failures get a card each, and the one with hosts at risk comes first', () => {
+  const earlier = { ...holding, state: 'failed', since: now - 1 };
+  const { keys, write, picture } = fleetWith({
+    'api-1': { ...earlier, failure: { at: now - 1, reason: 'no disk' } },
+    'db-1': { ...holding, state: 'failed', failure },
+    'web-1': { state: 'done', version: 'v2' },
+  });
+  write(keys.versionPause('v2'), blockBy(ofDb1));
+  const [first, second, ...rest] = cardsOf(picture());
+  assert.equal(first[0], 'Host db-1 has failed on v2');
+  assert.deepEqual(second, [
+    'Host api-1 has failed',
+    'no disk',
+    'Next: Fix the host or the check.',
+  ]);
+  assert.deepEqual(rest, []);
+});
+
+test('a halt without a block suggests pausing the version, and states each output once', () => {
+  const { keys, write, picture } = fleetWith({ 'db-1': {}, 'db-2': {}, 'db-3': {} });
+  const ofDb3 = { ...ofDb1, host: 'db-3', reason: 'timeout' };
+  write(keys.breaker('db'), stopBy(ofDb1, { ...ofDb1, host: 'db-2' }, ofDb3));
+  assert.deepEqual(cardsOf(picture()), [
+    [
+      'Group db is halted',
+      'db-1 and db-2 have failed on v2: HTTP 500',
+      'db-3 has failed on v2: timeout',
+      'Next: Fix the cause on db-1, db-2 and db-3. Then resume group db. If the update is the cause, run: lockstep reboot pause --os-version v2',
+      'action: Resume group db',
+    ],
+  ]);
+});
+
+test('an update that only full disks have blocked needs space, not a fix', () => {
+  const { keys, write, picture } = fleetWith({ 'db-1': waiting, 'db-2': waiting });
+  const full = ['db-1', 'db-2'].map((host) => ({ ...ofDb1, host, isLocal: true }));
+  const nextStep = () => cardsOf(picture())[0].find((line) => line.startsWith('Next'));
+  write(keys.versionPause('v2'), blockBy(...full));
+  assert.equal(nextStep(), 'Next: Free up disk space on db-1 and db-2, and unblock the update.');
+  write(keys.versionPause('v2'), blockBy(full[0], { ...ofDb1, host: 'db-2' }));
+  assert.match(nextStep(), /^Next: Publish a fixed version/);
+});
+
+test('hosts at risk lead their group, their group leads the healthy ones, and none is done', () => {
+  const { keys, write, picture } = fleetWith({
+    'api-1': { state: 'done', version: 'v1' },
+    'web-1': { state: 'done', version: 'v1' },
+    'web-2': { state: 'done', version: 'v2' },
+  });
+  const order = () => picture().groups.flatMap(({ hosts }) => hosts.map(({ id }) => id));
+  assert.deepEqual(order(), ['api-1', 'web-1', 'web-2']);
+  write(keys.versionPause('v2'), blockBy(ofDb1));
+  assert.deepEqual(order(), ['web-2', 'web-1', 'api-1']);
+  assert.deepEqual(Object.fromEntries(picture().counts), { done: 2, 'at-risk': 1 });
 });
 
 test('a waiting host names its limit, and a group with a free slot says why it waits', () => {

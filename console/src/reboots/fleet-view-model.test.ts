@@ -19,7 +19,7 @@ test('viewModelOf() sorts the hosts of a group by name, with numbers by value, a
     fleet.apply(fleet.keys.host(record.id), JSON.stringify(whole), 1);
   }
   fleet.apply(fleet.keys.group('empty'), '{"limit":{"count":1}}', 2);
-  const { groups, counts } = viewModelOf(statusOf(fleet, { now }));
+  const { groups, counts } = viewModelOf(fleet, statusOf(fleet, { now }));
   assert.deepEqual(
     groups.map(({ status, hosts }) => [status.name, ...hosts.map(({ id }) => id)]),
     [['db', 'db-1'], ['empty'], ['web', 'web-2', 'x', 'web-10']],
@@ -28,5 +28,5 @@ test('viewModelOf() sorts the hosts of a group by name, with numbers by value, a
 });
 
 test('host signs have unique symbols', () => {
-  assert.equal(new Set(Object.values(hostIconPaths)).size, hostSigns.length);
+  assert.equal(new Set(Object.values(hostIconPaths)).size, hostSigns.length + ['at-risk'].length);
 });

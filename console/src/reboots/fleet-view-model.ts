@@ -2,9 +2,15 @@ import {
   type HostSign,
   hostName,
   hostsByGroup,
-  signsOf,
+  marksOf,
+  runsBlockedVersion,
+  signText,
 } from '@lockstep/reboot-coordinator/internal/description';
-import { firstOf, type HostProblem } from '@lockstep/reboot-coordinator/internal/policy';
+import {
+  type Fleet,
+  firstOf,
+  type GroupProblem,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import type {
   BlockKind,
   FleetStatus,
@@ -12,12 +18,16 @@ import type {
   HostStatus,
 } from '@lockstep/reboot-coordinator/policy';
 import { countOf, countText, secondsText } from '../page/format.ts';
+import { type Failure, failuresOf, isAtRisk, severeKinds } from './failures.ts';
+
+/** A host's state or badge, or the fact that it runs a blocked version. */
+export type FleetSign = HostSign | 'at-risk';
 
 /**
  * The SVG icon path for each host state and badge, on a 16 by 16 grid. Colors alone are not
  * accessible.
  */
-export const hostIconPaths: Readonly<Record<HostSign, string>> = {
+export const hostIconPaths: Readonly<Record<FleetSign, string>> = {
   idle: 'M8 4.5a3.5 3.5 0 1 0 0 7 3.5 3.5 0 0 0 0-7',
   waiting: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M8 5v3.2l2 1.3',
   granted: 'M5 3v10l8-5z',
@@ -27,62 +37,101 @@ export const hostIconPaths: Readonly<Record<HostSign, string>> = {
   overdue: 'M4 2h8v2L8 8l4 4v2H4v-2l4-4-4-4z',
   failed: 'M8 2 14.5 13.5h-13zM8 6.5v3M8 11.5v.01',
   done: 'm3 8.5 3.2 3.2L13 4.8',
+  'at-risk': 'M8 1.5 14.5 8 8 14.5 1.5 8zM8 5v3.5M8 10.8v.01',
   absent: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M3.8 3.8l8.4 8.4',
   paused: 'M5.5 3.5v9M10.5 3.5v9',
   quarantined: 'M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2',
 };
 
+/** A group's halt or stall, and the failure that causes it. */
+export interface Hold {
+  readonly problem: GroupProblem;
+  readonly failure: Failure;
+}
+
 export interface GroupViewModel {
   readonly status: GroupStatus;
-  /** Sorted by name, so that a cell does not move when its state changes. */
+  /**
+   * Hosts on a blocked version come first. The order is otherwise by name, so that a cell does not
+   * move when its state changes.
+   */
   readonly hosts: readonly HostStatus[];
   /** Says how many slots are in use, and by what, if not by reboots. */
   readonly slots: string;
+  readonly holds: readonly Hold[];
 }
 
 export interface FleetViewModel {
   readonly status: FleetStatus;
-  /** Groups that are halted or have a failed host come first. */
+  /** Groups with a failed host come first, then those with hosts at risk, then halted ones. */
   readonly groups: readonly GroupViewModel[];
-  /** The hosts with a severe problem, the earliest first, since it may have caused the others. */
-  readonly failures: readonly HostStatus[];
-  readonly counts: ReadonlyMap<HostSign, number>;
+  readonly failures: readonly Failure[];
+  /** The failure that a host's problem is part of, by the host's ID. */
+  readonly failureOfHost: ReadonlyMap<string, Failure>;
+  readonly counts: ReadonlyMap<FleetSign, number>;
   /** All hosts, by ID. */
   readonly hosts: ReadonlyMap<string, HostStatus>;
 }
 
-/** The host problems that are shown as errors, and never merged into a summary card. */
-export const severeKinds: readonly HostProblem['kind'][] = [
-  'failed',
-  'overdue',
-  'quarantined',
-  'clone',
-  'refused',
-];
-
-export function viewModelOf(status: FleetStatus): FleetViewModel {
-  const counts = new Map<HostSign, number>();
-  for (const sign of status.hosts.flatMap(signsOf)) counts.set(sign, (counts.get(sign) ?? 0) + 1);
+export function viewModelOf(fleet: Fleet, status: FleetStatus): FleetViewModel {
+  const hosts = new Map(status.hosts.map((host) => [host.id, host]));
+  const counts = new Map<FleetSign, number>();
+  for (const host of status.hosts)
+    for (const sign of shownSignsOf(host, status)) counts.set(sign, (counts.get(sign) ?? 0) + 1);
+  const failures = failuresOf(fleet, status, hosts);
+  const failureOfHost = new Map<string, Failure>();
+  const holdsOfGroup = new Map<string, Hold[]>();
+  for (const failure of failures) {
+    for (const problem of failure.incident.problems) {
+      const { of, group = '' } = problem;
+      if (of === 'host' && !failureOfHost.has(problem.host))
+        failureOfHost.set(problem.host, failure);
+      if (of === 'group')
+        holdsOfGroup.set(group, [...(holdsOfGroup.get(group) ?? []), { problem, failure }]);
+    }
+  }
   const byGroup = hostsByGroup(status);
-  const failures = status.hosts
-    .filter(({ problems }) => firstOf(problems, ...severeKinds))
-    .sort((a, b) => a.since - b.since);
-  const failedGroups = new Set(failures.map(({ group }) => group));
-  const rank = ({ name, isBreakerOpen }: GroupStatus): number =>
-    failedGroups.has(name) ? 0 : isBreakerOpen ? 1 : 2;
+  const groups = status.groups.map((group): GroupViewModel => {
+    const members = byName(byGroup.get(group.name) ?? []);
+    const isOnBlocked = (host: HostStatus): number => Number(runsBlockedVersion(host, status));
+    return {
+      status: group,
+      hosts: members.toSorted((a, b) => isOnBlocked(b) - isOnBlocked(a)),
+      slots: slotsText(group, members),
+      holds: holdsOfGroup.get(group.name) ?? [],
+    };
+  });
+  const ranked = groups.map((group) => ({ group, rank: rankOf(group, status) }));
   return {
     status,
     failures,
-    groups: status.groups
-      .toSorted((a, b) => rank(a) - rank(b))
-      .map((group) => ({
-        status: group,
-        hosts: byName(byGroup.get(group.name) ?? []),
-        slots: slotsText(group, byGroup.get(group.name) ?? []),
-      })),
+    failureOfHost,
+    groups: ranked.sort((a, b) => a.rank - b.rank).map(({ group }) => group),
     counts,
-    hosts: new Map(status.hosts.map((host) => [host.id, host])),
+    hosts,
   };
+}
+
+function rankOf({ status, hosts }: GroupViewModel, fleet: FleetStatus): number {
+  if (hosts.some(({ problems }) => firstOf(problems, ...severeKinds))) return 0;
+  if (hosts.some((host) => isAtRisk(host, fleet))) return 1;
+  return status.isBreakerOpen ? 2 : 3;
+}
+
+/** Returns the state that a host is shown in. One that runs a blocked version is never "done". */
+export function shownStateOf(host: HostStatus, status: FleetStatus): FleetSign {
+  const isSettled = host.state === 'idle' || host.state === 'done';
+  return isSettled && isAtRisk(host, status) ? 'at-risk' : host.state;
+}
+
+/** Returns the entries of the legend that count this host. */
+export function shownSignsOf(host: HostStatus, status: FleetStatus): readonly FleetSign[] {
+  const signs = [shownStateOf(host, status), ...marksOf(host)];
+  return signs[0] !== 'at-risk' && isAtRisk(host, status) ? [...signs, 'at-risk'] : signs;
+}
+
+export function signLabel(sign: FleetSign): string {
+  return sign === 'at-risk' ? 'at risk' : signText(sign);
 }
 
 const rebooting: ReadonlySet<HostSign> = new Set(['granted', 'draining', 'rebooting', 'verifying']);
@@ -116,7 +165,7 @@ function slotsText({ taken, slots }: GroupStatus, hosts: readonly HostStatus[]):
  * Says how long a host has been in its state: an age such as "28 s ago" after an event, or a
  * duration such as "for 28 s" while something continues.
  */
-export function stateTimeText(state: HostSign, ms: number): string {
+export function stateTimeText(state: FleetSign, ms: number): string {
   const time = secondsText(ms / 1000);
   return state === 'done' || state === 'failed' || state === 'granted'
     ? `${time} ago`
@@ -136,7 +185,7 @@ export function limitOf({ whyNot: [reason] = [] }: HostStatus): string | undefin
 }
 
 /** Sorts `web-2` before `web-10`. */
-function byName(hosts: readonly HostStatus[]): readonly HostStatus[] {
+export function byName(hosts: readonly HostStatus[]): readonly HostStatus[] {
   return hosts
     .map((host) => ({ host, order: sortKeyOf(hostName(host)) }))
     .sort((a, b) =>

@@ -1,8 +1,7 @@
 import {
-  type HostSign,
+  awaitedBlockedVersion,
   hostName,
   hostSigns,
-  signsOf,
   signText,
   withoutCure,
 } from '@lockstep/reboot-coordinator/internal/description';
@@ -12,19 +11,27 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import type { Action } from '../actions/action.ts';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
-import { concernRow } from '../overview/concern-view.ts';
 import { emptyPage } from '../page/empty-states.ts';
 import { countOf, countText, failureText, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
+import { failureCards } from './failure-view.ts';
+import { isAtRisk } from './failures.ts';
 import { fleetActions, operatorModule, versionActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
-import { hostConcern } from './fleet-concerns.ts';
-import { type FleetViewModel, limitOf, stateTimeText } from './fleet-view-model.ts';
+import {
+  type FleetSign,
+  type FleetViewModel,
+  limitOf,
+  shownSignsOf,
+  shownStateOf,
+  signLabel,
+  stateTimeText,
+} from './fleet-view-model.ts';
 import { moveInGrid } from './grid-navigation.ts';
-import { groupSection, rebootsOf } from './group-view.ts';
+import { groupSection } from './group-view.ts';
 import { hostDetail, signIcon, withHostLinks } from './host-view.ts';
-import { timeAxisOf } from './timeline.ts';
-import { shownReboots } from './timeline-view.ts';
+import { asFinished } from './timeline.ts';
+import { timeline } from './timeline-view.ts';
 
 // Preload, so that actions still work if the member that served the page goes down.
 operatorModule.load().catch(() => {});
@@ -32,10 +39,11 @@ operatorModule.load().catch(() => {});
 /** Maximum number of fleet-wide reasons to show; others are only counted. */
 const reasonsShown = 5;
 const hostsInOverview = 20;
-const failuresShown = 3;
 
 /** Failures lead, because a phone shows only the start of the legend. */
-const legendOrder = [...new Set<HostSign>(['failed', 'overdue', 'quarantined', ...hostSigns])];
+const legendOrder = [
+  ...new Set<FleetSign>(['failed', 'overdue', 'at-risk', 'quarantined', ...hostSigns]),
+];
 
 /** Shows the hosts in a grid, by group, and the details of the selected host. */
 export function fleetPanel(app: ConsoleState, fleet: FleetBoard): TemplateResult {
@@ -72,23 +80,30 @@ function emptyFleet(): TemplateResult {
   return html`<div class="empty">${emptyPage('fleet', 'No hosts are registered.')}</div>`;
 }
 
-/** Lists the hosts that reboot or wait, while no host is chosen. */
-function overview({ status: { hosts, at } }: FleetViewModel): TemplateResult {
-  const busy = hosts.filter(({ state }) => state !== 'idle' && state !== 'done');
-  const rank = ({ state, position = 0 }: HostStatus) =>
-    state === 'failed' || state === 'overdue' ? -1 : state === 'waiting' ? 1 + position : 0;
+/** Lists the hosts that have failed, are at risk, reboot or wait, while no host is chosen. */
+function overview({ status }: FleetViewModel): TemplateResult {
+  const { hosts, at } = status;
+  const busy = hosts.filter((host) => !['idle', 'done'].includes(shownStateOf(host, status)));
+  const rank = (host: HostStatus): number => {
+    const { state, position = 0 } = host;
+    if (state === 'failed' || state === 'overdue') return -2;
+    if (isAtRisk(host, status)) return -1;
+    return state === 'waiting' ? 1 + position : 0;
+  };
   const inOrder = busy.toSorted((a, b) => rank(a) - rank(b));
   const doing = (host: HostStatus): string => {
-    const [time, limit] = [secondsText((at - host.since) / 1000), limitOf(host)];
+    const [blocked, limit] = [awaitedBlockedVersion(host), limitOf(host)];
+    if (shownStateOf(host, status) === 'at-risk') return `at risk on ${host.version}`;
+    if (blocked !== undefined) return `waiting: ${blocked} is blocked`;
     return limit
-      ? `waiting ${time} for ${limit}`
+      ? `waiting ${secondsText((at - host.since) / 1000)} for ${limit}`
       : `${signText(host.state)} ${stateTimeText(host.state, at - host.since)}`;
   };
   const line = (host: HostStatus) => html`
-    <li class="standing ${host.state}">
-      ${signIcon(host.state)}
+    <li class="standing ${shownStateOf(host, status)}">
+      ${signIcon(shownStateOf(host, status))}
       <a class="name cut" href=${fragmentOf(viewAddress('fleet', host.id))} tabindex="-1">${hostName(host)}</a>
-      <span class="quiet">${doing(host)}</span>
+      <span class="quiet cut">${doing(host)}</span>
     </li>`;
   return html`
     <div class="bar"><h2>${busy.length === 0 ? 'No hosts are rebooting or waiting' : 'Now and next'}</h2></div>
@@ -97,31 +112,42 @@ function overview({ status: { hosts, at } }: FleetViewModel): TemplateResult {
     <p class="quiet">Select a host to see its state and why it is waiting.</p>`;
 }
 
-function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): TemplateResult {
-  const { status } = picture;
-  const { versionBlocks = [], incidents = [] } = status;
+/** Shows the fleet-wide wait reasons, and the paused or blocked versions that have no card. */
+function notices(app: ConsoleState, picture: FleetViewModel): TemplateResult {
+  const { status, failures } = picture;
   const notice = (text: unknown, actions: readonly Action[], style = 'notice') => html`
     <div class="hold"><p class=${style}>${text}</p>${actionButtons(app, actions)}</div>`;
-  const fleetNotice = (block: Block) =>
+  const fleetNotice = (reason: Block) =>
     notice(
-      html`All reboots are on hold: ${withHostLinks(withoutCure(block), picture)}`,
-      block.kind === 'paused' ? fleetActions(status) : [],
+      html`All reboots are on hold: ${withHostLinks(withoutCure(reason), picture)}`,
+      reason.kind === 'paused' ? fleetActions(status) : [],
     );
-  const versionNotice = (block: Block) => {
-    const [{ version }, text] = [
-      block,
-      withHostLinks(app.shownText(failureText(withoutCure(block))), picture),
-    ];
-    if (version === undefined) return notice(text, []);
-    const isIncident = incidents.some((one) => one.version === version);
-    return notice(text, versionActions(version, status), isIncident ? 'notice' : 'quiet');
+  const versionNotice = (reason: Block) => {
+    const text = withHostLinks(app.shownText(failureText(withoutCure(reason))), picture);
+    const { version } = reason;
+    return version === undefined
+      ? notice(text, [])
+      : notice(text, versionActions(version, status), 'quiet');
   };
   // Routine waits for a slot aren't worth showing.
-  const waitReasons = picture.status.blocks.filter(
+  const waitReasons = status.blocks.filter(
     ({ kind, isLasting }) => kind !== 'fleet_full' || isLasting,
   );
+  const versionReasons = (status.versionBlocks ?? []).filter(
+    ({ version }) =>
+      version === undefined || !failures.some((one) => one.blockedVersion === version),
+  );
+  return html`
+    ${waitReasons.slice(0, reasonsShown).map(fleetNotice)}
+    ${waitReasons.length > reasonsShown ? html`<p class="quiet">${countText(waitReasons.length - reasonsShown)} more reasons</p>` : nothing}
+    ${versionReasons.slice(0, reasonsShown).map(versionNotice)}`;
+}
+
+function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): TemplateResult {
+  const { status } = picture;
   const only = fleet.only;
-  const isShown = (host: HostStatus) => only === undefined || signsOf(host).includes(only);
+  const isShown = (host: HostStatus) =>
+    only === undefined || shownSignsOf(host, status).includes(only);
   let cellsLeft = fleet.cellsMax;
   const groups = picture.groups.map((group) => {
     const { hosts } = group;
@@ -137,10 +163,11 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
     active !== undefined && isShown(active)
       ? active.id
       : groups.find(({ hosts }) => hosts.length > 0)?.hosts[0]?.id;
-  const reboots = status.groups.flatMap(({ name }) =>
-    shownReboots(rebootsOf(name, fleet, picture)),
-  );
-  const axis = timeAxisOf(reboots, status.at);
+  const reboots = fleet.reboots.flatMap((reboot) => {
+    const host = picture.hosts.get(reboot.host);
+    if (only !== undefined && (host === undefined || !isShown(host))) return [];
+    return host?.grant ? reboot : asFinished(reboot);
+  });
   const choose = (event: Event) => {
     const cell = event.target instanceof Element ? event.target.closest('[data-host]') : null;
     if (!(cell instanceof HTMLElement)) return;
@@ -150,40 +177,25 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
     );
   };
   return html`
-    ${failureCards(app, picture)}
-    ${waitReasons.slice(0, reasonsShown).map(fleetNotice)}
-    ${waitReasons.length > reasonsShown ? html`<p class="quiet">${countText(waitReasons.length - reasonsShown)} more reasons</p>` : nothing}
-    ${versionBlocks.slice(0, reasonsShown).map(versionNotice)}
+    ${failureCards(app, fleet, picture)}
+    ${notices(app, picture)}
+    ${timeline(reboots, picture)}
     ${fleet.historyFault && html`<p class="quiet">The timeline is unavailable. ${fleet.historyFault}</p>`}
     <div class="groups" @focusin=${choose} @click=${choose} @keydown=${moveInGrid}>
       ${repeat(
         groups,
         ({ group }) => group.status.name,
-        ({ group, hosts }) => groupSection(group, hosts, { app, fleet, picture, tabbed, axis }),
+        ({ group, hosts }) => groupSection(group, hosts, { app, fleet, picture, tabbed }),
       )}
     </div>`;
 }
 
-function failureCards(
-  app: ConsoleState,
-  { failures, status }: FleetViewModel,
-): TemplateResult | typeof nothing {
-  if (failures.length === 0) return nothing;
-  const cards = failures
-    .slice(0, failuresShown)
-    .flatMap((host) => hostConcern(host, status.at) ?? []);
-  const rest = failures.length - cards.length;
-  return html`
-    <ul class="concerns" aria-label="Failures">${cards.map((one) => concernRow(app, one, status.at))}</ul>
-    ${rest > 0 ? html`<p class="quiet">and ${countOf(rest, 'more host')} in the groups below</p>` : nothing}`;
-}
-
 /** Shows the number of hosts with each state or badge, as buttons that filter the grid. */
 function legend(fleet: FleetBoard, { counts }: FleetViewModel): TemplateResult {
-  const button = (sign: HostSign) => html`
+  const button = (sign: FleetSign) => html`
       <button class="sign-of ${sign}" aria-pressed=${fleet.only === sign}
         @click=${() => fleet.showOnly(fleet.only === sign ? undefined : sign)}
-        >${signIcon(sign)}${signText(sign)}
+        >${signIcon(sign)}${signLabel(sign)}
         <span class="number">${countText(counts.get(sign) ?? 0)}</span></button>`;
   return html`
     <div class="legend" role="group" aria-label="Show only">

@@ -1,5 +1,6 @@
 /** A group on the Fleet page: its header, progress bar and grid of hosts. */
 import {
+  awaitedBlockedVersion,
   type HostSign,
   hostName,
   marksOf,
@@ -17,78 +18,91 @@ import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
 import { failureText, formatTime } from '../page/format.ts';
+import { causeLink } from './failure-view.ts';
 import { groupActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
-import { type FleetViewModel, type GroupViewModel, stateTimeText } from './fleet-view-model.ts';
+import {
+  type FleetViewModel,
+  type GroupViewModel,
+  shownStateOf,
+  signLabel,
+  stateTimeText,
+} from './fleet-view-model.ts';
 import { signIcon, withHostLinks } from './host-view.ts';
 import { progress } from './rollout-view.ts';
-import { asFinished, type Reboot, type TimeAxis } from './timeline.ts';
-import { timeline } from './timeline-view.ts';
 
 export interface GridContext {
   readonly app: ConsoleState;
   readonly fleet: FleetBoard;
   readonly picture: FleetViewModel;
   readonly tabbed: string | undefined;
-  readonly axis: TimeAxis;
-}
-
-export function rebootsOf(group: string, fleet: FleetBoard, { hosts }: FleetViewModel): Reboot[] {
-  return fleet.rolloutOf(group).map((one) => (hosts.get(one.host)?.grant ? one : asFinished(one)));
 }
 
 /**
- * Renders a group's header, progress bar, host grid and timeline.
+ * Renders a group's header, progress bar and host grid.
  * @param drawn the hosts that get a cell.
  */
 export function groupSection(
-  { status, hosts, slots }: GroupViewModel,
+  group: GroupViewModel,
   drawn: readonly HostStatus[],
   shown: GridContext,
 ): TemplateResult {
-  const { app, fleet, picture, axis } = shown;
-  const { name } = status;
+  const { app, fleet, picture } = shown;
+  const { status, hosts, slots } = group;
   return html`
-    <section class="group" aria-label="Group ${name}">
-      <div class="group-head">
-        <h3>${name}</h3>
-        <span class="quiet">${slots}</span>
-        ${groupTags(status)}
-        <div class="actions">${actionButtons(app, groupActions(status))}</div>
+    <section class="group" aria-label="Group ${status.name}" .style=${`--hosts:${hosts.length}`}>
+      <div class="group-info">
+        <div class="group-head">
+          <h3>${status.name}</h3>
+          ${holdLinks(group, fleet)}
+          ${groupTags(status)}
+          <div class="actions">${actionButtons(app, groupActions(status))}</div>
+        </div>
+        ${progress(hosts, picture.status)}
+        <p class="slots quiet">${slots}</p>
+        ${groupNotices(group).map((text) => html`<p class="notice">${withHostLinks(app.shownText(failureText(text)), picture)}</p>`)}
       </div>
-      ${progress(hosts, picture.status)}
-      ${groupNotices(status).map((text) => html`<p class="notice">${withHostLinks(app.shownText(failureText(text)), picture)}</p>`)}
       <ul class="cells">${repeat(
         drawn,
         ({ id }) => id,
         (host) => cell(host, shown),
       )}</ul>
-      ${timeline(rebootsOf(name, fleet, picture), axis, picture.status.at)}
     </section>`;
 }
 
-function groupNotices({ blocks, heldBack, standstill }: GroupStatus): string[] {
+/** Links to the card of each failure that halts or stalls the group. */
+function holdLinks({ holds }: GroupViewModel, fleet: FleetBoard): TemplateResult[] {
+  return [...new Set(holds.map(({ failure }) => failure))].map((failure) => {
+    const isHalt = holds.some(
+      (one) => one.failure === failure && one.problem.kind === 'breaker-open',
+    );
+    return html`<span class="tag ${isHalt ? 'bad' : 'warn'}">${causeLink(fleet, failure, isHalt ? 'Halted' : 'Held up')}</span>`;
+  });
+}
+
+function groupNotices({ status, holds }: GroupViewModel): string[] {
+  const { blocks, heldBack, standstill } = status;
   const texts = blocks.filter(needsNotice).map(withoutCure);
-  // Add why the group is stalled, unless that is already listed or is a blocked version, which
-  // appears above the groups.
-  if (standstill && !needsNotice(standstill.block) && standstill.block.kind !== 'version_blocked') {
-    texts.push(`${standstill.name} cannot reboot: ${withoutCure(standstill.block)}`);
+  // Add why the group is stalled, unless that is already stated here or above the groups.
+  if (standstill && !needsNotice(standstill.block)) {
+    const { kind } = standstill.block;
+    if (kind !== 'version_blocked' && !holds.some(({ problem }) => problem.block === kind))
+      texts.push(`${standstill.name} cannot reboot: ${withoutCure(standstill.block)}`);
   }
   return heldBack === undefined ? texts : [...texts, heldBack];
 }
 
 function needsNotice({ kind }: Block): boolean {
-  return kind === 'breaker_open' || kind === 'undeclared_group' || kind === 'clock';
+  return kind === 'undeclared_group' || kind === 'clock';
 }
 
-function groupTags({ blocks, isBreakerOpen, paused }: GroupStatus): TemplateResult {
+function groupTags({ blocks, paused }: GroupStatus): TemplateResult {
   const tag = (kind: string, text: string, title: string) =>
     html`<span class="tag ${kind}" title=${title}>${text}</span>`;
   const window = blocks.find(({ kind }) => kind === 'window_closed');
   const undeclared = blocks.find(({ kind }) => kind === 'undeclared_group');
   return html`
     ${undeclared === undefined ? nothing : tag('bad', 'not declared', undeclared.message)}
-    ${isBreakerOpen ? tag('bad', 'halted', '') : nothing}
     ${paused === undefined ? nothing : tag('warn', `paused${paused.until === undefined ? '' : ` until ${formatTime(paused.until)}`} by ${orderText(paused)}`, formatTime(paused.at))}
     ${window === undefined ? nothing : tag('warn', window.until === undefined ? 'window never opens' : `window closed until ${formatTime(window.until)}`, window.message)}`;
 }
@@ -102,7 +116,11 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
   const isChosen = id === chosen;
   const time = stateTimeText(state, now - since);
   const isOnBlocked = runsBlockedVersion(host, picture.status);
+  const sign = shownStateOf(host, picture.status);
+  const awaited = awaitedBlockedVersion(host);
   const seen = [
+    sign,
+    awaited,
     isOnBlocked,
     state,
     name,
@@ -121,13 +139,14 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
     seen,
     () => html`
       <li>
-        <button class="cell ${state} ${isAlive ? '' : 'not-there'} ${isOnBlocked ? 'on-blocked' : ''}" data-host=${id} tabindex=${isTabbed ? 0 : -1}
+        <button class="cell ${sign} ${isAlive ? '' : 'not-there'}" data-host=${id} tabindex=${isTabbed ? 0 : -1}
           aria-current=${isChosen} ?data-reveal=${isChosen}>
-          ${signIcon(state)}
+          ${signIcon(sign)}
           <span class="name cut">${name}</span>
-          <span class="doing">${signText(state)} <span class="since">${time}</span></span>
+          <span class="doing">${signLabel(sign)} ${sign === state ? html`<span class="since">${time}</span>` : nothing}</span>
           <span class="version cut">${version ?? '–'}</span>
           ${isOnBlocked ? html`<span class="blocked-note">blocked version</span>` : nothing}
+          ${awaited === undefined ? nothing : html`<span class="awaited">${awaited} is blocked</span>`}
           ${hostBadges(host)}
         </button>
       </li>`,

@@ -3,7 +3,6 @@ import {
   cureText,
   delayText,
   entryReason,
-  type HostSign,
   hostName,
   isDown,
   marksOf,
@@ -23,15 +22,26 @@ import { countText, failureText, formatTime } from '../page/format.ts';
 import { outline } from '../page/icons.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { toolButton } from '../page/widgets.ts';
+import { causeLink, failureLink } from './failure-view.ts';
+import { isOnCard, severeKinds } from './failures.ts';
 import { hostActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
-import { hostConcern } from './fleet-concerns.ts';
-import { type FleetViewModel, hostIconPaths, stateTimeText } from './fleet-view-model.ts';
+import {
+  type FleetSign,
+  type FleetViewModel,
+  hostIconPaths,
+  shownStateOf,
+  signLabel,
+  stateTimeText,
+} from './fleet-view-model.ts';
 
 const entriesShown = 12;
 const holdersShown = 10;
 
-export function signIcon(sign: HostSign): TemplateResult {
+/** Returns whether the page shows this raw output elsewhere. */
+type IsStated = (text: string) => boolean;
+
+export function signIcon(sign: FleetSign): TemplateResult {
   return html`<span class="sign">${outline(hostIconPaths[sign])}</span>`;
 }
 
@@ -71,6 +81,12 @@ export function hostDetail(
       <p class="notice" role="status">This host is no longer registered.</p>`;
   }
   const { at } = picture.status;
+  const failure = picture.failureOfHost.get(id);
+  const sign = shownStateOf(host, picture.status);
+  const blocked = runsBlockedVersion(host, picture.status) ? host.version : undefined;
+  const problem = problemOf(host, picture);
+  const isStated = (text: string): boolean =>
+    isOnCard(picture.failures, id, text) || (problem?.includes(text) ?? false);
   const key = bytesFromText(fleet.keyOf(id));
   const entries = fleet.history
     .filter((entry) => entry.host === id)
@@ -78,50 +94,77 @@ export function hostDetail(
     .reverse();
   return html`
     <div class="title"><h2>${hostName(host)}</h2>${close}</div>
-    <p class="standing ${host.state}" title=${formatTime(host.since)}>
-      ${signIcon(host.state)}<strong>${signText(host.state)}</strong> ${stateTimeText(host.state, at - host.since)}
+    <p class="standing ${sign}" title=${formatTime(host.since)}>
+      ${signIcon(sign)}<strong>${signLabel(sign)}</strong> ${sign === host.state ? nothing : `· ${host.state} `}${stateTimeText(host.state, at - host.since)}
     </p>
     ${marksOf(host).map((mark) => html`<p class="standing ${mark}">${signIcon(mark)}${signText(mark)}</p>`)}
-    ${problemSection(app, host, at)}
-    ${runsBlockedVersion(host, picture.status) ? html`<p class="notice">This host runs version ${app.shownText(host.version ?? '')}, which is blocked.</p>` : nothing}
-    ${host.whyNot === undefined ? nothing : whyNot(app, host, host.whyNot, picture)}
+    ${failure ? html`<p>${failureLink(fleet, failure, 'See what failed and what to do')}</p>` : nothing}
+    ${problemSection(app, host, problem)}
+    ${blocked === undefined || failure?.blockedVersion === blocked ? nothing : html`<p class="notice">This host runs version ${app.shownText(blocked)}, which is blocked.</p>`}
+    ${host.whyNot === undefined ? nothing : whyNot(app, fleet, host, picture)}
     <div class="actions">${actionButtons(app, hostActions(host))}</div>
-    <dl class="pairs">${facts(app, host)}</dl>
-    ${entries.length === 0 ? nothing : html`<section class="history" aria-label="History"><h3>History</h3><ol>${entries.map((entry) => historyItem(app, entry))}</ol></section>`}
+    <dl class="pairs">${facts(app, host, isStated)}</dl>
+    ${entries.length === 0 ? nothing : html`<section class="history" aria-label="History"><h3>History</h3><ol>${entries.map((entry) => historyItem(app, entry, isStated))}</ol></section>`}
     ${key && html`<p class="details"><a href=${fragmentOf(keyAddress(key, true))}>View record</a></p>`}`;
+}
+
+/** Returns what is wrong with a host or delays it, apart from what a failure card states. */
+function problemOf(host: HostStatus, picture: FleetViewModel): string | undefined {
+  const { id, problems, unfit } = host;
+  const departure = firstOf(problems, 'left');
+  const severe = picture.failureOfHost.has(id) ? undefined : firstOf(problems, ...severeKinds);
+  const isCheckOnCard = unfit !== undefined && isOnCard(picture.failures, id, unfit);
+  const delay = delayText(host, picture.status.at) ?? firstOf(problems, 'red')?.why;
+  return (
+    severe?.why ??
+    (departure && problemText(departure)) ??
+    (isCheckOnCard ? undefined : delay) ??
+    unknownNeedText(host)
+  );
 }
 
 function problemSection(
   app: ConsoleState,
   host: HostStatus,
-  now: number,
+  text: string | undefined,
 ): TemplateResult | typeof nothing {
-  const concern = hostConcern(host, now);
-  const departure = firstOf(host.problems, 'left');
-  const delay =
-    (departure && problemText(departure)) ??
-    delayText(host, now) ??
-    firstOf(host.problems, 'red')?.why ??
-    unknownNeedText(host);
-  const text = concern?.detail ?? (delay && failureText(delay));
   if (!text) return nothing;
   // Omit the remedy if the host's agent is gone, because the Remove button already covers it.
   const remedy =
     isDown(host) && host.isAlive && host.via === 'agent' ? failureText(cureText(host)) : undefined;
   return html`
-    <div class="notice ${concern ? 'bad' : ''}">
-      <p><strong>${app.shownText(text)}</strong></p>
+    <div class="notice">
+      <p><strong>${app.shownText(failureText(text))}</strong></p>
       ${remedy && html`<p>${remedy}</p>`}
     </div>`;
 }
 
+/** Returns a link to the failure behind a wait reason, if the reason would repeat its card. */
+function failureReason(
+  { kind, version }: Block,
+  host: HostStatus,
+  fleet: FleetBoard,
+  { failures }: FleetViewModel,
+): TemplateResult | undefined {
+  const failure = failures.find(({ blockedVersion, haltedGroups }) =>
+    kind === 'breaker_open'
+      ? haltedGroups.includes(host.group)
+      : version !== undefined && version === blockedVersion,
+  );
+  return (
+    failure && causeLink(fleet, failure, version === undefined ? 'Halted' : `${version} is blocked`)
+  );
+}
+
 function whyNot(
   app: ConsoleState,
+  fleet: FleetBoard,
   host: HostStatus,
-  blocks: readonly Block[],
   picture: FleetViewModel,
 ): TemplateResult {
   const reason = (block: Block) => {
+    const link = failureReason(block, host, fleet, picture);
+    if (link !== undefined) return html`<li>${link}</li>`;
     const [{ kind, until }, message] = [block, withoutCure(block)];
     const sharesLimit = (other: HostStatus): boolean =>
       kind === 'fleet_full' ||
@@ -141,20 +184,26 @@ function whyNot(
       <li><span>${withHostLinks(app.shownText(message), picture)}</span>${links.length === 0 ? nothing : html` (${links}${holders.length > holdersShown ? ', …' : ''})`}
         ${until === undefined ? nothing : html`<span class="quiet">until ${formatTime(until)}</span>`}</li>`;
   };
-  return html`<div class="why-not"><h3>Why it is waiting</h3><ul>${blocks.map(reason)}</ul></div>`;
+  return html`<div class="why-not"><h3>Why it is waiting</h3><ul>${host.whyNot?.map(reason)}</ul></div>`;
 }
 
-function historyItem(app: ConsoleState, entry: HistoryEntry): TemplateResult {
+function historyItem(app: ConsoleState, entry: HistoryEntry, isStated: IsStated): TemplateResult {
   const { kind, at, by } = entry;
-  const reason = app.shownText(entryReason(entry));
+  const isFailure = kind === 'failed' || kind === 'overdue';
+  const text = entryReason(entry);
+  const reason = isFailure && isStated(text) ? '' : app.shownText(text);
   return html`
-    <li class=${kind === 'failed' || kind === 'overdue' ? 'deleted' : ''}>
+    <li class=${isFailure ? 'deleted' : ''}>
       <p><span class="verb">${kind}</span>${reason === '' ? nothing : `: ${reason}`}</p>
       <p class="sub">${formatTime(at)} by ${by}</p>
     </li>`;
 }
 
-function facts(app: ConsoleState, host: HostStatus): readonly (TemplateResult | typeof nothing)[] {
+function facts(
+  app: ConsoleState,
+  host: HostStatus,
+  isStated: IsStated,
+): readonly (TemplateResult | typeof nothing)[] {
   const { request, grant, failure, paused, loop, position } = host;
   const fact = (name: string, value: string | undefined) =>
     value === undefined || value === ''
@@ -175,11 +224,14 @@ function facts(app: ConsoleState, host: HostStatus): readonly (TemplateResult | 
     fact('Overdue while', host.overdueIn),
     fact(
       'Last failure',
-      host.state === 'failed'
+      host.state === 'failed' || (failure && isStated(failure.reason))
         ? undefined
         : failure && `${failure.reason} (${formatTime(failure.at)})`,
     ),
-    fact(host.unfitCause === undefined ? 'Failing check' : 'Balancer', host.unfit),
+    fact(
+      host.unfitCause === undefined ? 'Failing check' : 'Balancer',
+      host.unfit && isStated(host.unfit) ? undefined : host.unfit,
+    ),
     fact('Slot returned', request?.gaveBack),
     fact('Paused by', paused && orderText(paused)),
     fact('Reboots', loop && loop.boots > 0 ? `${loop.boots} for ${loop.cause}` : undefined),

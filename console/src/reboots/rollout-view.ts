@@ -11,7 +11,7 @@ import { countText } from '../page/format.ts';
  */
 const segments = [
   ['done', 'up to date'],
-  ['on-blocked', 'on a blocked version'],
+  ['at-risk', 'at risk'],
   ['rebooting', 'in progress'],
   ['failed', 'failed or overdue'],
   ['waiting', 'waiting'],
@@ -22,7 +22,7 @@ function segmentOf(host: HostStatus, status: FleetStatus): (typeof segments)[num
   const { state, problems } = host;
   if (state === 'idle' || state === 'done') {
     if (firstOf(problems, 'left', 'absent', 'red', ...doubtKinds)) return 'absent';
-    return runsBlockedVersion(host, status) ? 'on-blocked' : 'done';
+    return runsBlockedVersion(host, status) ? 'at-risk' : 'done';
   }
   if (firstOf(problems, 'failed', 'overdue')) return 'failed';
   return state === 'waiting' ? 'waiting' : 'rebooting';
@@ -46,6 +46,6 @@ export function progress(
       <div class="progress" role="progressbar" aria-label="Hosts that are up to date" aria-valuemax=${hosts.length} aria-valuenow=${done.count}>
         ${counted.map(({ sign, count }) => (count === 0 ? nothing : html`<span class=${sign} .style=${`flex:${count}`}></span>`))}
       </div>
-      <p><strong>${countText(done.count)} of ${countText(hosts.length)}</strong> ${done.text}${others.map(({ text, count }) => html`<span class="quiet"> · ${countText(count)} ${text}</span>`)}</p>
+      <p><strong>${countText(done.count)} of ${countText(hosts.length)}</strong> ${done.text}${others.map(({ text, count }) => html` <span class="quiet">· ${countText(count)} ${text}</span>`)}</p>
     </div>`;
 }

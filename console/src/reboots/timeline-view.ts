@@ -1,59 +1,89 @@
+/** The timeline of the whole fleet's reboots. */
+import { runsBlockedVersion } from '@lockstep/reboot-coordinator/internal/description';
 import { html, nothing, type TemplateResult } from 'lit-html';
-import { clockText, countOf, formatTime, secondsText } from '../page/format.ts';
+import { clockText, countOf, formatTime, nameText, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
-import { stateTimeText } from './fleet-view-model.ts';
-import type { Reboot, Step, TimeAxis } from './timeline.ts';
-
-const rebootsShown = 10;
-
-/** Returns the reboots that a group's timeline has room for. */
-export function shownReboots(all: readonly Reboot[]): readonly Reboot[] {
-  return all
-    .filter(({ end }, at) => end === undefined || at >= all.length - rebootsShown)
-    .slice(-3 * rebootsShown);
-}
+import { type FleetViewModel, stateTimeText } from './fleet-view-model.ts';
+import { type Reboot, type Step, stepKinds, type TimeAxis, timeAxisOf } from './timeline.ts';
 
 export function timeline(
-  all: readonly Reboot[],
-  { from, to }: TimeAxis,
-  now: number,
+  reboots: readonly Reboot[],
+  picture: FleetViewModel,
 ): TemplateResult | typeof nothing {
-  const reboots = shownReboots(all);
   if (reboots.length === 0) return nothing;
+  const now = picture.status.at;
+  const axis = timeAxisOf(reboots, now);
+  const rows = reboots
+    .map((reboot) => ({ reboot, isAtRisk: leftAtRisk(reboot, picture) }))
+    .sort((a, b) => rankOf(a) - rankOf(b) || b.reboot.from - a.reboot.from);
+  const row = ({ reboot, isAtRisk }: Row): TemplateResult => html`
+    <li>
+      <a class="name cut" href=${fragmentOf(viewAddress('fleet', reboot.host))} tabindex="-1">${reboot.name}</a>
+      <span class="in-group quiet cut">${reboot.group}</span>
+      <span class="version cut ${isAtRisk ? 'at-risk' : ''}" title=${nameText(reboot.version ?? '')}>${nameText(reboot.version ?? '')}</span>
+      ${lane(reboot, axis, now)}
+      ${isAtRisk ? html`<span class="result at-risk">at risk <span class="quiet">took ${durationOf(reboot)}</span></span>` : outcome(reboot, now)}
+    </li>`;
+  const kinds = new Set(reboots.flatMap(({ steps }) => steps.map(({ kind }) => kind)));
+  return html`
+    <details class="timeline" open>
+      <summary>Timeline <span class="quiet">${countOf(reboots.length, 'reboot')}</span>
+        <span class="key" aria-hidden="true">${stepKinds.map((kind) => (kinds.has(kind) ? html`<span class=${kind}>${kind}</span>` : nothing))}</span></summary>
+      <ol aria-label="Reboots">${rows.map(row)}</ol>
+      <div class="axis-row">${axisLabels(axis, now)}</div>
+    </details>`;
+}
+
+interface Row {
+  readonly reboot: Reboot;
+  readonly isAtRisk: boolean;
+}
+
+/** Returns whether a reboot succeeded, but left its host on a version that is now blocked. */
+function leftAtRisk({ host: id, version, end }: Reboot, picture: FleetViewModel): boolean {
+  const host = picture.hosts.get(id);
+  if (host === undefined || end?.kind !== 'done' || host.version !== version) return false;
+  return runsBlockedVersion(host, picture.status);
+}
+
+/** A large rollout scrolls, so the reboots that need attention must be at the top. */
+function rankOf({ reboot: { steps, end }, isAtRisk }: Row): number {
+  if (isAtRisk) return 1;
+  if (end !== undefined) return 3;
+  const kind = steps.at(-1)?.kind;
+  return kind === 'failed' || kind === 'overdue' ? 0 : 2;
+}
+
+function lane(reboot: Reboot, { from, to }: TimeAxis, now: number): TemplateResult {
+  if (reboot.end !== undefined && reboot.end.at < from)
+    return html`<span class="quiet cut">earlier: ${formatTime(reboot.from, now)}</span>`;
   const percentAt = (time: number): number =>
     (100 * (Math.min(to, Math.max(from, time)) - from)) / (to - from);
-  const bar = ({ kind, from: start, to: end = now }: Step) =>
+  const bar = ({ kind, from: start, to: end = now }: Step): unknown =>
     end < from
       ? nothing
       : html`<span class=${kind} title="${kind} for ${secondsText((end - start) / 1000)}"
       .style=${`left:${percentAt(start).toFixed(2)}%;width:${(percentAt(end) - percentAt(start)).toFixed(2)}%`}></span>`;
-  const lane = ({ from: start, steps, end }: Reboot): TemplateResult =>
-    end !== undefined && end.at < from
-      ? html`<span class="quiet cut">earlier: ${formatTime(start, now)}</span>`
-      : html`<span class="lane" aria-hidden="true">${steps.map(bar)}</span>`;
-  const outcome = ({ from: start, steps, end }: Reboot): TemplateResult => {
-    const { kind = 'granted', from: since = start } = steps.at(-1) ?? {};
-    if (end === undefined)
-      return html`<span class="result ${kind}">${kind} <span class="quiet">${stateTimeText(kind, now - since)}</span></span>`;
-    const style = end.kind === 'done' || end.kind === 'failed' ? end.kind : 'idle';
-    return html`<span class="result ${style}">${end.kind === 'done' ? 'took' : `${end.kind} after`} <span class="quiet">${secondsText((end.at - start) / 1000)}</span></span>`;
-  };
-  const row = (reboot: Reboot) => html`
-    <li>
-      <a class="name cut" href=${fragmentOf(viewAddress('fleet', reboot.host))} tabindex="-1">${reboot.name}</a>
-      ${lane(reboot)}
-      ${outcome(reboot)}
-    </li>`;
+  return html`<span class="lane" aria-hidden="true">${reboot.steps.map(bar)}</span>`;
+}
+
+function outcome(reboot: Reboot, now: number): TemplateResult {
+  const { from, steps, end } = reboot;
+  const { kind = 'granted', from: since = from } = steps.at(-1) ?? {};
+  if (end === undefined)
+    return html`<span class="result ${kind}">${kind} <span class="quiet">${stateTimeText(kind, now - since)}</span></span>`;
+  const style = end.kind === 'done' || end.kind === 'failed' ? end.kind : 'idle';
+  return html`<span class="result ${style}">${end.kind === 'done' ? 'took' : `${end.kind} after`} <span class="quiet">${durationOf(reboot)}</span></span>`;
+}
+
+function durationOf({ from, end }: Reboot): string {
+  return secondsText(((end?.at ?? from) - from) / 1000);
+}
+
+function axisLabels({ from, to }: TimeAxis, now: number): TemplateResult {
   const timeText = (time: number): string =>
     now - from > 86_400_000
       ? formatTime(time, now).slice(0, -3)
       : clockText(new Date(time)).slice(0, to - from > 600_000 ? 5 : 8);
-  const kinds = new Set(reboots.flatMap(({ steps }) => steps.map(({ kind }) => kind)));
-  return html`
-    <details class="timeline" open>
-      <summary>Timeline <span class="quiet">${reboots.length < all.length ? `${reboots.length} of ` : ''}${countOf(all.length, 'reboot')}</span></summary>
-      <ol>${reboots.map(row)}</ol>
-      <div class="axis times">${[0, 0.5, 1].map((part) => html`<span>${timeText(from + part * (to - from))}</span>`)}</div>
-      <p class="key" aria-hidden="true">${[...kinds].map((kind) => html`<span class=${kind}>${kind}</span>`)}</p>
-    </details>`;
+  return html`<div class="axis times">${[0, 0.5, 1].map((part) => html`<span>${timeText(from + part * (to - from))}</span>`)}</div>`;
 }

@@ -37,6 +37,17 @@ test('rolloutsIn() has the steps of each reboot since the last long pause', () =
   ]);
 });
 
+test('a reboot has the version that it booted, or the one that it failed on', () => {
+  const versionAfter = (...steps) => {
+    const entries = steps.map(([kind, version], at) => ({ ...entry(at, kind, 'a'), version }));
+    return rolloutsIn(entries).get('web')[0].version;
+  };
+  assert.equal(versionAfter(['granted', 'v2']), 'v2');
+  assert.equal(versionAfter(['granted', 'v1'], ['done', 'v2']), 'v2');
+  assert.equal(versionAfter(['granted', 'v2'], ['failed', 'v2'], ['done', 'v1']), 'v2');
+  assert.equal(versionAfter(['granted'], ['done']), undefined);
+});
+
 test("timeAxisOf() spans the fleet's latest rollout, across all groups", () => {
   const axisAt = (now: number, entries: ReturnType<typeof entry>[]): number[] => {
     const { from, to } = timeAxisOf([...rolloutsIn(entries).values()].flat(), now * 60_000);

@@ -3,7 +3,14 @@ import type { HistoryEntry, HistoryKind } from '@lockstep/reboot-coordinator/pol
 /** A longer pause between two reboots of a group ends a rollout. */
 const rolloutGapMs = 6 * 3_600_000;
 
-const stepKinds = ['granted', 'draining', 'rebooting', 'verifying', 'overdue', 'failed'] as const;
+export const stepKinds = [
+  'granted',
+  'draining',
+  'rebooting',
+  'verifying',
+  'overdue',
+  'failed',
+] as const;
 const endKinds: readonly HistoryKind[] = ['done', 'given back', 'released', 'decommissioned'];
 
 export interface Step {
@@ -16,6 +23,9 @@ export interface Step {
 export interface Reboot {
   readonly host: string;
   readonly name: string;
+  readonly group: string;
+  /** The version that the host has booted or failed on, or else its target. */
+  version: string | undefined;
   readonly from: number;
   readonly steps: Step[];
   /** The history entry that ended the reboot. If there is none, `asFinished` uses the last step. */
@@ -45,7 +55,7 @@ export function rolloutsIn(
     const step = stepKinds.find((one) => one === kind);
     if (!host || !name || !group || (step === undefined && !endKinds.includes(kind))) continue;
     if (kind === 'granted') {
-      const reboot = { host, name, from: at, steps: [] };
+      const reboot = { host, name, group, version: undefined, from: at, steps: [] };
       const earlier = (rollouts.get(group) ?? []).map((one) =>
         one.host === host ? asFinished(one) : one,
       );
@@ -56,6 +66,9 @@ export function rolloutsIn(
     movedAt.set(group, at);
     const reboot = open.get(host);
     if (reboot === undefined) continue;
+    // A repair may boot another version, but the bar is about the one that failed.
+    if (!reboot.steps.some((one) => one.kind === 'failed'))
+      reboot.version = entry.version ?? reboot.version;
     const last = reboot.steps.at(-1);
     if (last !== undefined) last.to = at;
     if (step !== undefined) reboot.steps.push({ kind: step, from: at, to: undefined });
@@ -73,7 +86,7 @@ export interface TimeAxis {
 }
 
 /**
- * Returns the period that the timelines of all groups share: the fleet's latest rollout. Neither an
+ * Returns the period that the timeline covers: the fleet's latest rollout. Neither an
  * earlier rollout nor a host that stays failed for days may squeeze it into a sliver.
  */
 export function timeAxisOf(reboots: readonly Reboot[], now: number): TimeAxis {

@@ -234,18 +234,25 @@ describe('the actions of the console', { skip: noBrowser }, () => {
     await shows(group(page, 'web').locator('.rollout'), [
       '5 of 9 up to date · 2 in progress · 2 waiting',
     ]);
-    await shows(group(page, 'db').locator('.timeline li'), ['db-1 failed 38 min ago']);
+    await shows(page.locator('.timeline li'), [
+      'db-1 db failed 38 min ago',
+      /^web-7 web rebooting/,
+      /^web-6 web verifying/,
+      ...[5, 4, 3, 2].map((number) => new RegExp(`^web-${number} web took`)),
+      'web-1 web took 8 min',
+    ]);
     await shows(page.locator('[data-host=web-1] .doing, [data-host=web-8] .doing'), [
       'done 22 min ago',
       'waiting for 55 min',
     ]);
-    await shows(group(page, 'web').locator('.timeline li').first(), ['web-1 took 8 min']);
-    const [dbAxis, webAxis] = await page.locator('.timeline .times').allInnerTexts();
-    assert.equal(webAxis, dbAxis ?? assert.fail(), 'the groups share a time axis');
+    assert.equal(
+      await page.locator('.timeline :is(.times, .key)').count(),
+      2,
+      'one axis and legend',
+    );
     await details(page).getByRole('link', { name: 'db-1' }).click();
-    await shows(details(page), [
-      /^db-1 .*failed 38 min ago The check "postgres" stayed red.* Reboot reason /,
-    ]);
+    await shows(details(page), [/^db-1 .*failed 38 min ago See what failed.* Reboot reason /]);
+    await shows(page.locator('.concern .output'), [/^the check "postgres" stayed red/]);
   });
 
   test('pauses and resumes a job', async (t) => {

@@ -82,7 +82,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await client.put(keys.groupPause('web'), order);
     await group(page, 'web').getByText('paused by ann: holiday').waitFor();
     await client.put(keys.breaker('web'), '{}');
-    await group(page, 'web').getByText('halted', { exact: true }).waitFor();
+    await group(page, 'web').getByRole('link', { name: 'Halted', exact: true }).waitFor();
     const soon = new Date(Date.now() + 48 * 3_600_000).toISOString().slice(0, 10);
     const windows = [`${soon} 02:00 .. ${soon} 04:00`];
     const day = new Date(`${soon}T02:00Z`).getDate();
@@ -134,11 +134,120 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     const block = { by: 'coordinator', at, reason: '1', stop: { at, reason: '1', failures } };
     await client.put(keys.versionPause('6.2'), JSON.stringify(block));
     const page = await suite.open(t, 'fleet/web-1');
-    await shows(page.locator('.rollout'), ['1 of 2 up to date · 1 on a blocked version']);
-    await shows(page.locator('.cell'), [/^web-1 .* 6.2 blocked version$/, /^web-2 .* 6.1$/]);
+    await shows(page.locator('.rollout'), ['1 of 2 up to date · 1 at risk']);
+    await shows(page.locator('.legend button'), ['at risk 1', 'idle 1']);
+    await shows(page.locator('.cell'), ['web-1 at risk 6.2 blocked version', /^web-2 .* 6.1$/]);
     await details(page).getByText('This host runs version 6.2, which is blocked.').waitFor();
     await client.delete(keys.versionPause('6.2'));
     await shows(page.locator('.cell'), [/^web-1 .* 6.2$/, /^web-2 .* 6.1$/]);
+  });
+
+  async function stageBadUpdate(reason: string): Promise<void> {
+    const at = Date.now();
+    const request = { ...wish, target: '6.2' };
+    const failure = { at, reason, version: '6.2' };
+    const grant = { id: 'grant-7', at, startBy: at + 300_000 };
+    await client.put(keys.group('db'), '{"limit":{"count":1}}');
+    await register(
+      hostOf('web-1', { state: 'failed', version: '6.2', request, grant, failure, unfit: reason }),
+      hostOf('web-2', { state: 'waiting', request }),
+      hostOf('db-1', { group: 'db', state: 'waiting', request }),
+      hostOf('db-2', { group: 'db', state: 'done', version: '6.2' }),
+    );
+    const stop = { at, reason: '1', failures: [{ ...failure, host: 'web-1', group: 'web' }] };
+    await client.put(
+      keys.versionPause('6.2'),
+      JSON.stringify({ by: 'coordinator', at, reason: '1', stop }),
+    );
+    await client.put(keys.breaker('web'), JSON.stringify(stop));
+    const history = [
+      ['db-1', 'granted', '6.1'],
+      ['db-1', 'done', '6.1'],
+      ['db-2', 'granted', '6.2'],
+      ['web-1', 'granted', '6.2'],
+      ['db-2', 'done', '6.2'],
+      ['web-1', 'failed', '6.2', reason],
+    ];
+    await client.delete({ prefix: keys.history });
+    for (const [step, [host, kind, version, why]] of history.entries()) {
+      const entry = {
+        kind,
+        at: at - 60_000 + step * 10_000,
+        by: 'agent',
+        host,
+        version,
+        reason: why,
+      };
+      const value = JSON.stringify({ ...entry, group: host.split('-')[0] });
+      await client.put(`${keys.history}00${entry.at}-${host}`, value);
+    }
+  }
+
+  const timesShown = async (page: Page, text: string) =>
+    (await page.locator('main').innerText()).split(text).length - 1;
+
+  test('states a bad update once, names the hosts at risk, and links to the card', async (t) => {
+    t.after(() => client.delete({ prefix: keys.history }));
+    await stageBadUpdate('the app returned {"error":"boom"}');
+    const page = await suite.open(t, 'fleet/web-1');
+    const card = page.getByRole('list', { name: 'Failures' }).getByRole('listitem');
+    await shows(card, [/At risk db-2 already runs 6.2.* Next Repair web-1 and publish a fixed/]);
+    await shows(page.locator('.timeline li'), [
+      /^web-1 web 6.2 failed/,
+      'db-2 db 6.2 at risk took 20 s',
+      'db-1 db 6.1 took 10 s',
+    ]);
+    await details(page).getByRole('region', { name: 'History' }).waitFor();
+    assert.equal(await timesShown(page, 'boom'), 1);
+    await shows(group(page, 'db').locator('.cell'), [/^db-2 at risk/, /^db-1 .* 6.2 is blocked$/]);
+
+    await cell(page, 'web-2').click();
+    await shows(details(page).locator('.why-not li'), [
+      '6.2 is blocked by web-1',
+      'Halted by web-1',
+      'web-1 has failed on 6.2',
+    ]);
+    assert.equal(await timesShown(page, 'boom'), 1);
+    await group(page, 'web').getByRole('link', { name: 'Halted by web-1' }).press('Enter');
+    await card.and(page.locator(':focus')).waitFor();
+
+    await page.getByRole('link', { name: /^Overview/ }).click();
+    await page.getByRole('link', { name: /^Hosts 4 1 at risk/ }).waitFor();
+    await page.getByRole('link', { name: 'db-2', exact: true }).click();
+    await details(page).getByText('This host runs version 6.2, which is blocked.').waitFor();
+  });
+
+  test('collapses the long output of a check', async (t) => {
+    t.after(() => client.delete({ prefix: keys.history }));
+    await stageBadUpdate(`it begins ${'and goes on '.repeat(30)}until it ends`);
+    const page = await suite.open(t, 'fleet');
+    const counts = async () => [
+      await timesShown(page, 'it begins'),
+      await timesShown(page, 'it ends'),
+    ];
+    await page.locator('.concern summary').waitFor();
+    assert.deepEqual(await counts(), [1, 0]);
+    await page.locator('.concern summary').press('Enter');
+    assert.deepEqual(await counts(), [1, 1]);
+  });
+
+  test('shows the card of a fourth failure when its host links to it', async (t) => {
+    const grant = { id: 'grant-7', at: Date.now(), startBy: Date.now() + 300_000 };
+    const failed = (number: number) => {
+      const failure = { at: Date.now(), reason: `error ${number}` };
+      return hostOf(`web-${number}`, {
+        state: 'failed',
+        since: Date.now() + number,
+        request: wish,
+        grant,
+        failure,
+      });
+    };
+    await register(...[1, 2, 3, 4].map(failed));
+    const page = await suite.open(t, 'fleet/web-4');
+    await page.getByText('and 1 more failure').waitFor();
+    await details(page).getByRole('link', { name: 'See what failed and what to do' }).click();
+    await shows(page.locator('.concern:focus .output'), ['error 4']);
   });
 
   test('works with the keyboard alone', async (t) => {
