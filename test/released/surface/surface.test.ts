@@ -12,7 +12,10 @@ import { releasedSurface, subjects } from './surface.ts';
  * Public exports added since the last release, such as `@lockstep/locks Mutex`. Each must be
  * supported forever.
  */
-const additions: readonly string[] = [];
+const additions: readonly string[] = [
+  '@lockstep/reboot-coordinator WaitReason',
+  '@lockstep/reboot-coordinator/policy WaitReason',
+];
 
 const released = releasedSurface();
 const kindOf = (fact: string): string => fact.slice(0, fact.indexOf(' '));

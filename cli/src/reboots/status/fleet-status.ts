@@ -204,7 +204,7 @@ function statusTables(status: FleetStatus): Table[] {
   const holders = hosts.filter(({ grant }) => grant !== undefined);
   const waiting = hosts.filter(({ state }) => state === 'waiting');
   const down = hosts.filter((host) => isDown(host) && host.grant === undefined);
-  const fleet = blocks.map((block) => reasonText(block, at));
+  const fleet = blocks.map((reason) => reasonText(reason, at));
   const tables: readonly (readonly [readonly string[], readonly (readonly string[])[]])[] = [
     [groupHead, groups.map((group) => groupCells(group, fleet, at))],
     [holderHead, holders.map((host) => holderCells(host, at))],
@@ -220,7 +220,7 @@ function statusTables(status: FleetStatus): Table[] {
 
 function groupCells(group: GroupStatus, fleet: readonly string[], at: number): string[] {
   const { name, policy, taken, slots, hosts, waiting, blocks } = group;
-  const why = [...blocks.map((block) => reasonText(block, at)), ...fleet];
+  const why = [...blocks.map((reason) => reasonText(reason, at)), ...fleet];
   if (group.heldBack !== undefined) why.push(group.heldBack);
   return [
     name,
@@ -262,6 +262,6 @@ function waitCells(host: HostStatus, at: number): string[] {
     hostName(host),
     roundedDuration(at - since),
     request?.reason ?? '',
-    whyNot.map((block) => reasonText(block, at)).join('; '),
+    whyNot.map((reason) => reasonText(reason, at)).join('; '),
   ];
 }

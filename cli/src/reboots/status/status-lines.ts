@@ -270,14 +270,14 @@ function idleLines(
 }
 
 function waitReasonLines(
-  blocks: FleetStatus['blocks'],
+  reasons: FleetStatus['blocks'],
   hosts: readonly HostStatus[],
   at: number,
   { colors, lead }: Pick<Page, 'colors' | 'lead'>,
 ): string[] {
-  return blocks
+  return reasons
     .filter(({ message }) => !lead.some((line) => line.includes(message)))
-    .map((block) => colors.yellow(printableText(`  ${blockText(block, hosts, at)}`)));
+    .map((reason) => colors.yellow(printableText(`  ${blockText(reason, hosts, at)}`)));
 }
 
 function showMoreHint({ name }: GroupStatus): string {

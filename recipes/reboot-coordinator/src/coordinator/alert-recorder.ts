@@ -34,12 +34,12 @@ export class AlertRecorder {
    * Adds history rows for new alerts, if a scan is due.
    * @returns the number of rows written.
    */
-  async write(fleet: Fleet, what: Circumstances, signal: AbortSignal): Promise<number> {
-    const { now } = what;
+  async write(fleet: Fleet, context: Circumstances, signal: AbortSignal): Promise<number> {
+    const { now } = context;
     this.dueAt = this.#checkedAt + checkEveryMs;
     if (now < this.dueAt && now >= this.#checkedAt) return 0;
     this.#checkedAt = now;
-    const [ofFleet, all] = [fleetProblems(fleet, what), diagnoseGroups(fleet, what)];
+    const [ofFleet, all] = [fleetProblems(fleet, context), diagnoseGroups(fleet, context)];
     const conditions = conditionsIn({
       incidents: incidentsIn(fleet, ofFleet, all),
       groups: all.map(({ group: { name, policy }, ofGroup }) => ({
@@ -68,7 +68,7 @@ export class AlertRecorder {
     for (const { alert, ...open } of send)
       this.#state = withOpened(this.#state, { ...open, id: await record(alert) }, now);
     const noticed = new Set<string>();
-    for (const notice of noticesIn(fleet, ofFleet, all, what)) {
+    for (const notice of noticesIn(fleet, ofFleet, all, context)) {
       const key = keyOf(fleet.keys, notice);
       noticed.add(this.#noticed.has(key) ? key : await record(notice));
     }

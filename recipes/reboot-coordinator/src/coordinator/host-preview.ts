@@ -28,19 +28,19 @@ export interface HostPreview {
 export function previewHost(
   fleet: Fleet,
   { facts, wish, obstacle, red }: HostPreview,
-  what: Circumstances,
+  context: Circumstances,
 ): HostStatus {
   const { id } = facts;
   const host = fleet.hosts.get(id);
   // Use the highest possible revision, so that a new request sorts to the end of the queue.
   const revision = Number.MAX_SAFE_INTEGER;
   try {
-    const joined = registerHost(host?.decoded, facts, what.now);
+    const joined = registerHost(host?.decoded, facts, context.now);
     const seen =
       red === undefined ? joined : recordCheck(joined.host, { cause: 'check', why: red });
-    const known = setPatchIssue(seen.host, obstacle, what.now) ?? seen;
+    const known = setPatchIssue(seen.host, obstacle, context.now) ?? seen;
     const place = host?.revision ?? revision;
-    const next = wish && requestReboot(known.host, { ...wish, origin: 'source' }, what.now);
+    const next = wish && requestReboot(known.host, { ...wish, origin: 'source' }, context.now);
     const record = encodeHost(
       (next === undefined ? known : withQueuePlace(host?.phase, place, next)).host,
     );
@@ -51,7 +51,7 @@ export function previewHost(
   } catch (error) {
     throw error instanceof PolicyError ? new HostRefusedError(error.message) : error;
   }
-  const found = statusOf(fleet, what).hosts.find((one) => one.id === id);
+  const found = statusOf(fleet, context).hosts.find((one) => one.id === id);
   if (found === undefined) throw new HostRefusedError(`the record for host ${id} is invalid`);
   return found;
 }

@@ -54,8 +54,8 @@ export async function* observeFleet(
       const memberFault = await members.faultFor(feed.fleet, signal);
       coordination = await readCoordination(store, { signal }).catch(() => coordination);
       const { warnings, clockFault } = coordination;
-      const what = { now: clock.now(), clockFault, memberFault };
-      yield { ...statusOf(feed.fleet, what), warnings };
+      const context = { now: clock.now(), clockFault, memberFault };
+      yield { ...statusOf(feed.fleet, context), warnings };
       await pause(client.clock, atLeastMs, signal);
     }
   } finally {

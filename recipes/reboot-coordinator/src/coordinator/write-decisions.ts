@@ -90,7 +90,7 @@ export class DecisionWriter {
   }
 
   /** Takes the next step of a recheck. @returns undefined if there is nothing to do now. */
-  async recheck(what: Circumstances, seen: DecisionInput): Promise<number | undefined> {
+  async recheck(context: Circumstances, seen: DecisionInput): Promise<number | undefined> {
     const { fleet, revision, signal } = seen;
     const { holders } = fleet;
     const unaware = holders.find(drainsWithoutRecheck);
@@ -99,7 +99,7 @@ export class DecisionWriter {
       return outcome.isWritten ? outcome.revision : revision + 1;
     }
     for (const host of holders) {
-      const verdict = recheckDuringDrain(fleet, host, what);
+      const verdict = recheckDuringDrain(fleet, host, context);
       if (verdict === undefined) continue;
       const make = (own: RegisteredHost): Step => markCanceled(own, verdict);
       const outcome = await this.#store.writeAsCoordinator(host, make, { signal });
@@ -111,8 +111,8 @@ export class DecisionWriter {
     for (const host of hosts) {
       const round = this.#afterDrain.get(drainIdOf(host));
       if (round === undefined) continue;
-      const isLate = what.now >= round.at + rerunTimeoutMs;
-      const verdict = recheckAfterDrain(fleet, host, what, { unmet: round.unmet, isLate });
+      const isLate = context.now >= round.at + rerunTimeoutMs;
+      const verdict = recheckAfterDrain(fleet, host, context, { unmet: round.unmet, isLate });
       if (verdict === undefined) continue;
       const options = { if: this.#noNewRestrictions(revision), signal };
       const outcome = await this.#store.writeAsCoordinator(

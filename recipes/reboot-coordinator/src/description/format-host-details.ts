@@ -51,7 +51,7 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
   if (failing !== undefined && grant === undefined)
     lines.push(`  the host counts against its group's limit because ${failing.why}`);
   if (state !== 'waiting') return [...lines, ...nextStepLines(host, now)];
-  const reasons = whyNot.map((block) => `  ${reasonText(block, now)}`);
+  const reasons = whyNot.map((reason) => `  ${reasonText(reason, now)}`);
   if (isRun(phase)) return [...lines, 'why its run has no slot:', ...reasons];
   return [...lines, 'why it is not rebooting:', ...reasons, ...manualRebootLines(host)];
 }

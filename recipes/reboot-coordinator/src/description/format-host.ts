@@ -9,7 +9,7 @@ import { decodeView } from '../policy/diagnosis/host-view.ts';
 import type { FleetStatus, HostStatus } from '../policy/diagnosis/status.ts';
 import { holdsSlot, isRun, requestOf } from '../policy/records/host-phases.ts';
 import { runReasonPrefix } from '../policy/records/stored-host.ts';
-import { type Block, waitSentence } from '../policy/rules/wait-reason.ts';
+import { type WaitReason, waitSentence } from '../policy/rules/wait-reason.ts';
 import { obstacleOf } from '../policy/steps/patch-issues.ts';
 import { roundedDuration } from './format-time.ts';
 
@@ -149,7 +149,7 @@ export function downText(host: HostStatus, now: number): string {
 }
 
 /** Appends the remaining time if the wait reason expires automatically. */
-export function reasonText({ kind, message, until }: Block, now: number): string {
+export function reasonText({ kind, message, until }: WaitReason, now: number): string {
   if (until === undefined || until <= now) return message;
   const time = roundedDuration(until - now);
   switch (kind) {
@@ -169,15 +169,15 @@ export function reasonText({ kind, message, until }: Block, now: number): string
 }
 
 /** Describes which of these hosts are waiting for a group-wide or fleet-wide reason. */
-export function blockText(block: Block, hosts: readonly HostStatus[], now: number): string {
+export function blockText(reason: WaitReason, hosts: readonly HostStatus[], now: number): string {
   const names = hosts
-    .filter(({ whyNot }) => whyNot?.some(({ kind }) => kind === block.kind))
+    .filter(({ whyNot }) => whyNot?.some(({ kind }) => kind === reason.kind))
     .map(hostName);
-  return waitSentence(names, { ...block, message: reasonText(block, now) });
+  return waitSentence(names, { ...reason, message: reasonText(reason, now) });
 }
 
 /** Returns the wait reasons specific to this host, as opposed to its whole group or fleet. */
-export function ownReasons(status: FleetStatus, host: HostStatus): readonly Block[] {
+export function ownReasons(status: FleetStatus, host: HostStatus): readonly WaitReason[] {
   const group = status.groups.find(({ name }) => name === host.group);
   const shared = new Set(
     [...status.blocks, ...(group?.blocks ?? [])].map(({ message }) => message),

@@ -258,10 +258,10 @@ export class FleetLock {
       if (kv !== undefined) fleet.apply(key, kv.value, kv.modRevision);
     }
     const now = this.#clock.now();
-    const block = closedWindow({ fleet, group: fleet.group(group), now });
+    const reason = closedWindow({ fleet, group: fleet.group(group), now });
     const ordered = fleet.hosts.get(id)?.ordered;
-    if (block === undefined || ignoresWindows({ ordered }, now)) return permitted;
-    return { status: 423, kind: `failed_lock_${block.kind}`, value: block.message };
+    if (reason === undefined || ignoresWindows({ ordered }, now)) return permitted;
+    return { status: 423, kind: `failed_lock_${reason.kind}`, value: reason.message };
   }
 
   #requestStep({ host }: StoredHost, { id, group }: FleetLockCall): Step | undefined {

@@ -24,4 +24,8 @@ export type {
   Stop,
   Verdict,
 } from './records/record-types.ts';
-export type { Block, BlockKind } from './rules/wait-reason.ts';
+export type {
+  BlockKind,
+  WaitReason,
+  /** @deprecated Use `WaitReason`. */ WaitReason as Block,
+} from './rules/wait-reason.ts';

@@ -3,7 +3,7 @@ import type { Fleet } from '../policy/fleet/fleet.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import { whyNot } from '../policy/rules/decide-grants.ts';
 import type { Circumstances } from '../policy/rules/decision-inputs.ts';
-import type { Block } from '../policy/rules/wait-reason.ts';
+import type { WaitReason } from '../policy/rules/wait-reason.ts';
 import { retryErrorText } from './errors.ts';
 import { FleetClock } from './fleet-clock.ts';
 import { FleetFeed } from './fleet-feed.ts';
@@ -64,7 +64,7 @@ export class FleetView {
   }
 
   /** Returns all of a host's wait reasons, its own first; undefined unless it is waiting. */
-  whyNot(id: string): readonly Block[] | undefined {
+  whyNot(id: string): readonly WaitReason[] | undefined {
     const { fleet } = this;
     const host = fleet?.hosts.get(id);
     if (fleet === undefined || host?.phase.kind !== 'waiting') return undefined;

@@ -68,12 +68,12 @@ export function fleetMetrics(readings: FleetReadings): string {
   }
   if (fleet !== undefined) {
     for (const group of fleet.groups.values()) fleet.wake(group, now);
-    const what = { now, memberFault, lacksCoordinator };
-    const found = diagnoseGroups(fleet, what);
+    const context = { now, memberFault, lacksCoordinator };
+    const found = diagnoseGroups(fleet, context);
     found.sort((a, b) => (a.group.name < b.group.name ? -1 : 1));
     addFleetMetrics(page, fleet, found, now);
     addUnpatchedMetrics(page, found);
-    addIncidents(page, incidentsIn(fleet, fleetProblems(fleet, what), found));
+    addIncidents(page, incidentsIn(fleet, fleetProblems(fleet, context), found));
   }
   if (answers !== undefined) {
     const help =

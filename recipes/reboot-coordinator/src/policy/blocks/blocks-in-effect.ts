@@ -10,8 +10,13 @@ import { blockedPackages, blockedTarget } from '../rules/host-rules.ts';
 export function blocksWaitedForBy(fleet: Fleet, host: FleetHost): string[] {
   const phase = withoutRun(host.phase);
   if (phase.kind !== 'waiting') return [];
-  const what = { fleet, host: { ...host, phase }, group: fleet.group(host.record.group), now: 0 };
-  const reasons = [...(blockedTarget(what) ?? []), blockedPackages(what)];
+  const context = {
+    fleet,
+    host: { ...host, phase },
+    group: fleet.group(host.record.group),
+    now: 0,
+  };
+  const reasons = [...(blockedTarget(context) ?? []), blockedPackages(context)];
   return reasons.flatMap((reason) => reason?.version ?? []);
 }
 

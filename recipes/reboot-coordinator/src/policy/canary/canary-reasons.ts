@@ -2,14 +2,17 @@ import { downSentence } from '../diagnosis/host-text.ts';
 import { hasLeft } from '../fleet/departed-hosts.ts';
 import { availabilityOf, type FleetHost, nameOf } from '../fleet/fleet-host.ts';
 import { holdsSlot } from '../records/host-phases.ts';
-import { type Block, lastingReason } from '../rules/wait-reason.ts';
+import { lastingReason, type WaitReason } from '../rules/wait-reason.ts';
 
-export function canaryWait(message: string, until?: number): Block {
+export function canaryWait(message: string, until?: number): WaitReason {
   return { kind: 'canary', message, ...(until === undefined ? {} : { until }) };
 }
 
 /** If there is no canary yet, the requesting host becomes the canary. */
-export function waitForCanary(first: FleetHost | undefined, update: string): Block | undefined {
+export function waitForCanary(
+  first: FleetHost | undefined,
+  update: string,
+): WaitReason | undefined {
   if (first === undefined) return undefined;
   const isLost = availabilityOf(first) === 'lost';
   return isLost
@@ -17,7 +20,7 @@ export function waitForCanary(first: FleetHost | undefined, update: string): Blo
     : canaryWait(`${nameOf(first)} is the canary for ${update}`);
 }
 
-export function canaryDownReason(host: FleetHost): Block {
+export function canaryDownReason(host: FleetHost): WaitReason {
   const { health, phase, record } = host;
   const why = health.kind === 'unhealthy' && !holdsSlot(phase) ? ` (${health.why})` : '';
   const message = `in group ${record.group}, canary ${downSentence([host])}${why}`;

@@ -164,21 +164,22 @@ class RootCauses {
       this.#failures.set(one.host, [...(this.#failures.get(one.host) ?? []), one]);
   }
 
-  ofFleet({ kind, version, blockedBy, block, since }: FleetProblem): Cause {
+  ofFleet({ kind, version, blockedBy: downHost, block: waitKind, since }: FleetProblem): Cause {
     if (version !== undefined) return ['version', version];
     if (kind === 'undelivered') return [kind, String(since)];
-    return blockedBy === undefined ? ['fleet', block] : this.#outageCause(blockedBy);
+    return downHost === undefined ? ['fleet', waitKind] : this.#outageCause(downHost);
   }
 
-  ofGroup(group: string, { kind, block, host, version, blockedBy }: GroupProblem): Cause {
-    if (block === 'breaker_open') return this.#haltCause(group);
-    if (kind === 'undeclared' || block === 'undeclared_group') return ['undeclared', group];
-    if (block === 'quarantined') return [block, host];
+  ofGroup(group: string, problem: GroupProblem): Cause {
+    const { kind, block: waitKind, host, version, blockedBy: downHost } = problem;
+    if (waitKind === 'breaker_open') return this.#haltCause(group);
+    if (kind === 'undeclared' || waitKind === 'undeclared_group') return ['undeclared', group];
+    if (waitKind === 'quarantined') return [waitKind, host];
     if (version !== undefined) return ['version', version];
-    if (blockedBy !== undefined) return this.#outageCause(blockedBy);
+    if (downHost !== undefined) return this.#outageCause(downHost);
     const isOfFleet =
-      block === 'no_coordinator' || this.#ofFleet.some((one) => one.block === block);
-    return isOfFleet ? ['fleet', block] : [kind, group, block];
+      waitKind === 'no_coordinator' || this.#ofFleet.some((one) => one.block === waitKind);
+    return isOfFleet ? ['fleet', waitKind] : [kind, group, waitKind];
   }
 
   /**

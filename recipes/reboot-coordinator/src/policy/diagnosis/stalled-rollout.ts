@@ -4,8 +4,8 @@ import type { FleetGroup } from '../fleet/fleet-group.ts';
 import { availabilityOf, type FleetHost, isUnproven } from '../fleet/fleet-host.ts';
 import type { SlotUsage } from '../fleet/slot-usage.ts';
 import { healthFailureOf } from '../records/host-phases.ts';
-import type { WaitReasons } from '../rules/decide-grants.ts';
-import type { Block, BlockKind } from '../rules/wait-reason.ts';
+import type { WaitExplainer } from '../rules/decide-grants.ts';
+import type { WaitReason } from '../rules/wait-reason.ts';
 import { isBeingTakenOver } from '../steps/runs.ts';
 import { routineUntilOf } from './host-view.ts';
 
@@ -16,7 +16,7 @@ export interface Standstill {
   /** The host that has waited longest, and its wait reason. */
   readonly host: string;
   readonly name: string;
-  readonly block: Block;
+  readonly block: WaitReason;
 }
 
 /**
@@ -26,11 +26,11 @@ export interface Standstill {
  */
 export function standstillsOf(
   group: FleetGroup,
-  explain: () => WaitReasons,
+  explain: () => WaitExplainer,
 ): (Standstill & { readonly names: readonly string[] })[] {
   if (group.usage.busy > 0) return [];
   const reasons = explain();
-  const firsts = new Map<BlockKind, Standstill>();
+  const firsts = new Map<WaitReason['kind'], Standstill>();
   const names = new Map<string, string[]>();
   for (const host of group.hosts.values()) {
     const { id, name = id } = host.record;
@@ -38,18 +38,18 @@ export function standstillsOf(
     const { since, request } = host.phase;
     const waitReasons = reasons.whyNot(host);
     if (waitReasons.some(({ kind }) => kind === 'paused')) continue;
-    const block = waitReasons.find(({ isLasting }) => isLasting);
-    if (block === undefined) {
+    const reason = waitReasons.find(({ isLasting }) => isLasting);
+    if (reason === undefined) {
       // A host that must reboot last is no sign of progress while it is waiting for the other
       // hosts.
       if (request.isLast && waitReasons.some(({ kind }) => kind === 'behind')) continue;
       return [];
     }
-    const others = names.get(block.message) ?? [];
+    const others = names.get(reason.message) ?? [];
     others.push(name);
-    names.set(block.message, others);
-    if (since < (firsts.get(block.kind)?.since ?? Number.POSITIVE_INFINITY))
-      firsts.set(block.kind, { since, host: id, name, block });
+    names.set(reason.message, others);
+    if (since < (firsts.get(reason.kind)?.since ?? Number.POSITIVE_INFINITY))
+      firsts.set(reason.kind, { since, host: id, name, block: reason });
   }
   const { grantedAt = 0, releasedAt = 0 } = group.pace;
   return [...firsts.values()]
@@ -76,11 +76,11 @@ export interface StallCause {
  */
 export function stallCauseOf(
   fleet: Fleet,
-  block: Block,
+  reason: WaitReason,
   waiter: FleetHost | undefined,
   now: number,
 ): StallCause {
-  const down = hostsCausing(fleet, block, waiter);
+  const down = hostsCausing(fleet, reason, waiter);
   if (down.length === 0) return { needsPerson: true };
   const isRoutine = (host: FleetHost): boolean =>
     host.alive !== undefined &&
@@ -98,13 +98,17 @@ function isTransient(host: FleetHost): boolean {
   return isUnproven(host) || hasLeft(host) || healthFailureOf(host.health)?.cause === 'returning';
 }
 
-function hostsCausing(fleet: Fleet, block: Block, waiter: FleetHost | undefined): FleetHost[] {
+function hostsCausing(
+  fleet: Fleet,
+  reason: WaitReason,
+  waiter: FleetHost | undefined,
+): FleetHost[] {
   const { id = '', group = '', zone = '' } = waiter?.record ?? {};
   const hostsOf = (ids: readonly string[]): FleetHost[] =>
     ids.flatMap((one) => fleet.hosts.get(one) ?? []);
   const lostIn = (usage: SlotUsage | undefined): FleetHost[] =>
     hostsOf(usage?.entries('lost', { ids: [id] }).map(([one]) => one) ?? []);
-  switch (block.kind) {
+  switch (reason.kind) {
     case 'full':
       return lostIn(fleet.groups.get(group)?.usage);
     case 'zone_full':
@@ -119,6 +123,6 @@ function hostsCausing(fleet: Fleet, block: Block, waiter: FleetHost | undefined)
     case 'red':
       return hostsOf([id]);
     default:
-      return hostsOf(block.canary === undefined ? [] : [block.canary]);
+      return hostsOf(reason.canary === undefined ? [] : [reason.canary]);
   }
 }

@@ -8,7 +8,7 @@ import { holdsSlot, type Phase, requestOf, slotOf } from '../records/host-phases
 import type { BackendReport, HostRecord, SharedBackend } from '../records/record-types.ts';
 import { fullGroup, ignoredBy } from './limit-rules.ts';
 import type { HostContext } from './rule-context.ts';
-import { type Block, lastingReason } from './wait-reason.ts';
+import { lastingReason, type WaitReason } from './wait-reason.ts';
 
 export interface OtherHost {
   readonly record: Pick<HostRecord, 'id' | 'name' | 'group'>;
@@ -91,8 +91,8 @@ export function backendNamesOf(host: FleetHost): string[] | undefined {
   return reportOf(host)?.shared.map(({ name }) => name);
 }
 
-export function lastServerReason(what: HostContext): Block | undefined {
-  const { fleet, host, now } = what;
+export function lastServerReason(context: HostContext): WaitReason | undefined {
+  const { fleet, host, now } = context;
   const report = reportOf(host);
   if (report === undefined) return undefined;
   const own = { group: host.record.group, shared: report.shared };
@@ -104,7 +104,7 @@ export function lastServerReason(what: HostContext): Block | undefined {
     return found && { kind: 'backend', message: found.why };
   }
   // If the group is at its limit, that reason is enough and usually names the same host.
-  if (fullGroup({ ...what, ignored: ignoredBy(host) }) !== undefined) return undefined;
+  if (fullGroup({ ...context, ignored: ignoredBy(host) }) !== undefined) return undefined;
   const found = shortageOf({ ...own, readAt: report.at }, holders);
   if (found === undefined) return undefined;
   const { backend, why } = found;

@@ -6,7 +6,7 @@ import { type FleetHost, nameOf } from '../fleet/fleet-host.ts';
 import type { FleetState } from '../fleet/fleet-state.ts';
 import { requestOf } from '../records/host-phases.ts';
 import type { HostContext } from './rule-context.ts';
-import type { Block } from './wait-reason.ts';
+import type { WaitReason } from './wait-reason.ts';
 
 /** Returns the name under which an agent reports that its host serves one of these stats pages. */
 export function balancerSetName(pages: readonly string[]): string {
@@ -14,7 +14,7 @@ export function balancerSetName(pages: readonly string[]): string {
   return `load balancers at ${hosts.sort().join(', ')}`;
 }
 
-export function balancerTurn({ fleet, host }: HostContext): Block | undefined {
+export function balancerTurn({ fleet, host }: HostContext): WaitReason | undefined {
   if (pagesOf(fleet, host).length === 0 && requestOf(host.phase)?.backends === undefined)
     return undefined;
   for (const other of fleet.holders) {

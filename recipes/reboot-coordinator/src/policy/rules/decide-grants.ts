@@ -17,7 +17,7 @@ import {
   waitReasonsOf,
   zoneWaitReasons,
 } from './rules.ts';
-import { type Block, isWindowReason, noCoordinator } from './wait-reason.ts';
+import { isWindowReason, noCoordinator, type WaitReason } from './wait-reason.ts';
 
 export interface Granting {
   readonly host: FleetHost;
@@ -46,7 +46,7 @@ const busyOnly: IgnoredHosts = { allDown: true };
  * Returns the slots to grant now. Examines only the first hosts of each queue, so the cost depends
  * on the number of groups and zones, not on the number of waiting hosts.
  */
-export function decide(fleet: Fleet, what: Circumstances): Decision {
+export function decide(fleet: Fleet, context: Circumstances): Decision {
   const grants: Granting[] = [];
   const undo: (() => void)[] = [];
   let wakeAt: number | undefined;
@@ -54,28 +54,28 @@ export function decide(fleet: Fleet, what: Circumstances): Decision {
     if (at !== undefined) wakeAt = Math.min(wakeAt ?? at, at);
   };
   const queued = [...fleet.groups.values()].flatMap((group) => {
-    wake(fleet.wake(group, what.now));
+    wake(fleet.wake(group, context.now));
     return headOf(group) ?? [];
   });
   try {
     // Someone is waiting for each run, so runs go before reboots.
-    for (const { group, host } of eligibleRuns(fleet, what, wake)) {
-      grants.push({ host, ...slotDeadlines(fleet, { group, host }, what.now) });
-      undo.push(simulateGrant(fleet, { group, host, now: what.now }));
+    for (const { group, host } of eligibleRuns(fleet, context, wake)) {
+      grants.push({ host, ...slotDeadlines(fleet, { group, host }, context.now) });
+      undo.push(simulateGrant(fleet, { group, host, now: context.now }));
       if (grants.length === grantsMax) break;
     }
-    const reboots = eligibleReboots(fleet, queued, what, wake);
+    const reboots = eligibleReboots(fleet, queued, context, wake);
     while (grants.length < grantsMax && queued.length > 0) {
-      const held = fleetWaitReasons({ ...what, fleet, ignored: busyOnly }).filter((reason) =>
-        stillApplies(reason, what),
+      const held = fleetWaitReasons({ ...context, fleet, ignored: busyOnly }).filter((reason) =>
+        stillApplies(reason, context),
       );
       for (const { until } of held) wake(until);
       if (held.length > 0) break;
       const next = reboots.next().value;
       if (next === undefined) break;
       const { group, host, one } = next;
-      grants.push({ host, ...slotDeadlines(fleet, { group, host }, what.now) });
-      undo.push(simulateGrant(fleet, { group, host, one, now: what.now }));
+      grants.push({ host, ...slotDeadlines(fleet, { group, host }, context.now) });
+      undo.push(simulateGrant(fleet, { group, host, one, now: context.now }));
     }
   } finally {
     for (const undoOne of undo.reverse()) undoOne();
@@ -101,7 +101,7 @@ interface GrantCandidate extends Queued {
  */
 function* eligibleRuns(
   fleet: Fleet,
-  what: Circumstances,
+  context: Circumstances,
   wake: Wake,
 ): Generator<Omit<GrantCandidate, 'one'>> {
   const runs = [...fleet.groups.values()].flatMap((group) => [...group.runs.values()]);
@@ -109,15 +109,15 @@ function* eligibleRuns(
     // A host that was asked to rerun its checks for an older run must not overtake that run.
     if (availabilityOf(host) === 'asked' || !hasFreeSlot(fleet, host)) continue;
     const group = fleet.group(host.record.group);
-    const context = {
-      ...what,
+    const hostContext = {
+      ...context,
       fleet,
       group,
       host,
       ignored: ignoredBy(host),
       canaryResults: new Map(),
     };
-    const reasons = waitReasonsOf(context, 'grant');
+    const reasons = waitReasonsOf(hostContext, 'grant');
     for (const { until } of reasons) wake(until);
     if (reasons.length === 0) yield { group, host };
   }
@@ -140,18 +140,18 @@ function headOf(group: FleetGroup): Queued | undefined {
 function* eligibleReboots(
   fleet: Fleet,
   queued: readonly Queued[],
-  what: Circumstances,
+  context: Circumstances,
   wake: Wake,
 ): Generator<GrantCandidate, undefined> {
   // In reverse, so that the next group is the last element.
   const stack = queued.toSorted((a, b) => compareQueued(b, a));
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     const { group } = next;
-    const blocks = groupWaitReasons({ fleet, group, ignored: busyOnly, ...what }).filter((reason) =>
-      stillApplies(reason, what),
+    const reasons = groupWaitReasons({ fleet, group, ignored: busyOnly, ...context }).filter(
+      (reason) => stillApplies(reason, context),
     );
-    for (const { until } of blocks) wake(until);
-    const found = firstEligible(fleet, group, { blocks, wake, ...what });
+    for (const { until } of reasons) wake(until);
+    const found = firstEligible(fleet, group, { groupReasons: reasons, wake, ...context });
     if (found === undefined) continue;
     const place = stack.findLastIndex((other) => compareQueued(other, found) >= 0) + 1;
     const isFirst = place === stack.length;
@@ -167,22 +167,27 @@ function* eligibleReboots(
 function firstEligible(
   fleet: Fleet,
   group: FleetGroup,
-  what: Circumstances & { readonly wake: Wake; readonly blocks: readonly Block[] },
+  context: Circumstances & { readonly wake: Wake; readonly groupReasons: readonly WaitReason[] },
 ): GrantCandidate | undefined {
   const canaryResults = new Map();
-  const isClosed = what.blocks.length > 0;
-  if (!what.blocks.every(isWindowReason)) return undefined;
+  const isClosed = context.groupReasons.length > 0;
+  if (!context.groupReasons.every(isWindowReason)) return undefined;
   let best: GrantCandidate | undefined;
   for (const [zone, queue] of group.queues) {
     if (queue.length === 0) continue;
-    const ofZone = zoneWaitReasons({ ...what, fleet, zone: zone || undefined, ignored: busyOnly });
-    for (const { until } of ofZone) what.wake(until);
+    const ofZone = zoneWaitReasons({
+      ...context,
+      fleet,
+      zone: zone || undefined,
+      ignored: busyOnly,
+    });
+    for (const { until } of ofZone) context.wake(until);
     if (ofZone.length > 0) continue;
     for (const one of queue) {
       // Only manual reboots can bypass a closed window, and they are all at the front of the queue.
       if (isClosed && !one.isOrdered) break;
       const host = group.hosts.get(one.host);
-      if (host === undefined || (isClosed && !ignoresWindows(host, what.now))) continue;
+      if (host === undefined || (isClosed && !ignoresWindows(host, context.now))) continue;
       if (!hasFreeSlot(fleet, host)) {
         if (one.isOrdered) continue;
         // The remaining hosts are also up, so there is no free slot for them either.
@@ -190,9 +195,9 @@ function firstEligible(
       }
       // The host may be rerunning its checks for a run, which its reboot must not overtake.
       if (availabilityOf(host) === 'asked' && hasWaitingRun(fleet)) continue;
-      const blocks = neighborWaitReasons({ ...what, fleet, group, host, canaryResults });
-      for (const { until } of blocks) what.wake(until);
-      if (blocks.length > 0) continue;
+      const reasons = neighborWaitReasons({ ...context, fleet, group, host, canaryResults });
+      for (const { until } of reasons) context.wake(until);
+      if (reasons.length > 0) continue;
       const candidate = { group, host, one };
       if (best === undefined || compareEntries(one, best.one) < 0) best = candidate;
       break;
@@ -228,7 +233,7 @@ function compareQueued(a: Queued, b: Queued): number {
  * Returns false for an unmet condition that is due to be checked again, and true for any other wait
  * reason.
  */
-function stillApplies({ kind, until = Infinity }: Block, { now }: Circumstances): boolean {
+function stillApplies({ kind, until = Infinity }: WaitReason, { now }: Circumstances): boolean {
   return kind !== 'condition' || now < until;
 }
 
@@ -293,9 +298,9 @@ function simulateGrant(
   };
 }
 
-export interface WaitReasons {
+export interface WaitExplainer {
   /** Returns all of a host's wait reasons, its own first; empty unless it is waiting. */
-  whyNot(host: FleetHost): readonly Block[];
+  whyNot(host: FleetHost): readonly WaitReason[];
   /**
    * Returns the position in the queue of the group, across all zones, starting at 1; undefined if
    * the host is not queued.
@@ -307,8 +312,12 @@ export interface WaitReasons {
  * Returns lookups for the wait reasons and queue positions of a group's hosts. The reasons that
  * they share are computed only once.
  */
-export function explainWaits(fleet: Fleet, group: FleetGroup, what: Circumstances): WaitReasons {
-  const shared = sharedWaitReasons({ ...what, fleet, group });
+export function explainWaits(
+  fleet: Fleet,
+  group: FleetGroup,
+  context: Circumstances,
+): WaitExplainer {
+  const shared = sharedWaitReasons({ ...context, fleet, group });
   const queue = [...group.queues.values()].flatMap((one) => [...one]).sort(compareEntries);
   const positions = new Map(queue.map(({ host }, at) => [host, at + 1]));
   const canaryResults = new Map();
@@ -321,18 +330,18 @@ export function explainWaits(fleet: Fleet, group: FleetGroup, what: Circumstance
       // Recompute the shared reasons for an unhealthy host, because it doesn't count against its
       // own limits.
       const known = host.health.kind === 'unhealthy' ? undefined : shared;
-      const blocks = waitReasonsOf(
-        { ...what, fleet, group, host, ignored, canaryResults },
+      const reasons = waitReasonsOf(
+        { ...context, fleet, group, host, ignored, canaryResults },
         'grant',
         known,
       );
       const before = (positions.get(record.id) ?? 1) - 1;
       if (before > 0) {
         const message = `${before} ${before === 1 ? 'host is' : 'hosts are'} ahead of it in the queue`;
-        blocks.push({ kind: 'behind', message });
+        reasons.push({ kind: 'behind', message });
       }
-      if (blocks.length > 0) return blocks;
-      if (what.lacksCoordinator && record.via === 'agent')
+      if (reasons.length > 0) return reasons;
+      if (context.lacksCoordinator && record.via === 'agent')
         return [{ ...noCoordinator, isLasting: true }];
       const atRisk = budgetAtRisk(budgetsOf(fleet, record), ignored);
       const but = atRisk === undefined ? '' : `, but ${pendingRerunsText(atRisk, ignored)}`;
@@ -342,8 +351,8 @@ export function explainWaits(fleet: Fleet, group: FleetGroup, what: Circumstance
 }
 
 /** Returns all of a host's wait reasons; empty unless it is waiting. */
-export function whyNot(fleet: Fleet, id: string, what: Circumstances): readonly Block[] {
+export function whyNot(fleet: Fleet, id: string, context: Circumstances): readonly WaitReason[] {
   const host = fleet.hosts.get(id);
   if (host === undefined) return [];
-  return explainWaits(fleet, fleet.group(host.record.group), what).whyNot(host);
+  return explainWaits(fleet, fleet.group(host.record.group), context).whyNot(host);
 }

@@ -12,9 +12,9 @@ import { stateOf } from '../records/host-phases.ts';
 import { policyDefaults } from '../records/policy-settings.ts';
 import type { PaceRecord, UnmetCondition } from '../records/record-types.ts';
 import type { FleetContext, GroupContext } from './rule-context.ts';
-import { type Block, lastingReason, pausedReason } from './wait-reason.ts';
+import { lastingReason, pausedReason, type WaitReason } from './wait-reason.ts';
 
-export function unreadableRecords({ fleet }: FleetContext): Block[] {
+export function unreadableRecords({ fleet }: FleetContext): WaitReason[] {
   return [...fleet.unreadable].map(([key, why]) =>
     lastingReason('unreadable', `${key} cannot be read: ${why}; ${unreadableRemedy(fleet, key)}`),
   );
@@ -28,7 +28,7 @@ function unreadableRemedy({ keys }: FleetState, key: string): string {
   return `fix it, or delete it with: lockstep del ${key}`;
 }
 
-export function undeclared({ group }: GroupContext): Block | undefined {
+export function undeclared({ group }: GroupContext): WaitReason | undefined {
   if (group.policy !== undefined) return undefined;
   const remedy = `lockstep reboot groups set ${group.name} --limit 1`;
   return lastingReason(
@@ -37,17 +37,19 @@ export function undeclared({ group }: GroupContext): Block | undefined {
   );
 }
 
-export function pausedFleet({ fleet: { paused: pause, policy } }: FleetContext): Block | undefined {
+export function pausedFleet({
+  fleet: { paused: pause, policy },
+}: FleetContext): WaitReason | undefined {
   return pause && pausedReason('the fleet', pause, '--all', displayTimeZone([policy]));
 }
 
-export function paused({ fleet, group }: GroupContext): Block | undefined {
+export function paused({ fleet, group }: GroupContext): WaitReason | undefined {
   const { paused: pause, policy, title, name } = group;
   if (pause === undefined || policy === undefined) return undefined;
   return pausedReason(title, pause, `--group ${name}`, displayTimeZone([policy, fleet.policy]));
 }
 
-export function closedWindow({ fleet, group, now }: GroupContext): Block | undefined {
+export function closedWindow({ fleet, group, now }: GroupContext): WaitReason | undefined {
   if (group.policy === undefined) return undefined;
   const both = group.opening(fleet.schedule, now);
   if (both.isOpen) return undefined;
@@ -61,7 +63,12 @@ export function closedWindow({ fleet, group, now }: GroupContext): Block | undef
   return { kind: 'window_closed', message, until: opensAt };
 }
 
-export function wrongClock({ fleet, group, now, clockFault }: GroupContext): Block | undefined {
+export function wrongClock({
+  fleet,
+  group,
+  now,
+  clockFault,
+}: GroupContext): WaitReason | undefined {
   if (clockFault === undefined || group.policy === undefined || group.isOpened(now))
     return undefined;
   const hasCalendar = [fleet.policy, group.policy].some(
@@ -72,7 +79,7 @@ export function wrongClock({ fleet, group, now, clockFault }: GroupContext): Blo
     : undefined;
 }
 
-export function openBreaker({ fleet, group, now }: GroupContext): Block | undefined {
+export function openBreaker({ fleet, group, now }: GroupContext): WaitReason | undefined {
   if (group.policy === undefined || !group.isBreakerOpen) return undefined;
   const stop = group.breaker ?? summarizeFailures(group.failures.values(), now);
   const remedy = groupRemedy(fleet, group.name, stop);
@@ -80,11 +87,11 @@ export function openBreaker({ fleet, group, now }: GroupContext): Block | undefi
   return { ...lastingReason('breaker_open', message), cure: resumeGroupRemedy(group.name) };
 }
 
-export function gap({ group, now }: GroupContext): Block | undefined {
+export function gap({ group, now }: GroupContext): WaitReason | undefined {
   return gapWaitReason(group.title, group.pace, group.policy?.gapMs, now);
 }
 
-export function gapOfFleet({ fleet, now }: FleetContext): Block | undefined {
+export function gapOfFleet({ fleet, now }: FleetContext): WaitReason | undefined {
   return gapWaitReason('the fleet', fleet.pace, fleet.policy.gapMs, now);
 }
 
@@ -93,7 +100,7 @@ function gapWaitReason(
   { grantedAt = 0, releasedAt = 0 }: PaceRecord,
   gapMs: number = policyDefaults.gapMs,
   now: number,
-): Block | undefined {
+): WaitReason | undefined {
   const until = Math.max(grantedAt, releasedAt) + gapMs;
   if (gapMs === 0 || now >= until) return undefined;
   return {
@@ -107,7 +114,9 @@ function gapWaitReason(
  * Draining a host may break the group's conditions, so the next host waits for that drain to
  * finish.
  */
-export function drainInProgress({ group: { policy, holders } }: GroupContext): Block | undefined {
+export function drainInProgress({
+  group: { policy, holders },
+}: GroupContext): WaitReason | undefined {
   if (policy?.conditions === undefined || policy.conditions.length === 0) return undefined;
   for (const host of holders.values()) {
     const state = stateOf(host.phase);
@@ -118,11 +127,11 @@ export function drainInProgress({ group: { policy, holders } }: GroupContext): B
   return undefined;
 }
 
-export function unmetCondition({ group, now }: GroupContext): Block | undefined {
+export function unmetCondition({ group, now }: GroupContext): WaitReason | undefined {
   return conditionWaitReason(group.policy?.conditions, group.unmet, now);
 }
 
-export function unmetConditionOfFleet({ fleet, now }: FleetContext): Block | undefined {
+export function unmetConditionOfFleet({ fleet, now }: FleetContext): WaitReason | undefined {
   return conditionWaitReason(fleet.policy.conditions, fleet.unmet, now);
 }
 
@@ -130,7 +139,7 @@ function conditionWaitReason(
   conditions: readonly string[] = [],
   unmet: UnmetCondition | undefined,
   now: number,
-): Block | undefined {
+): WaitReason | undefined {
   if (conditions.length === 0 || unmet === undefined) return undefined;
   if (now >= unmet.at + policyDefaults.conditionAgeMs) return undefined;
   const message = `a condition is not met: ${unmet.why}`;

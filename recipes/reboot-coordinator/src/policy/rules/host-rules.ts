@@ -22,25 +22,27 @@ import { type GroupPolicy, policyDefaults } from '../records/policy-settings.ts'
 import { quoteVersion } from '../records/record-types.ts';
 import { obstacleOf } from '../steps/patch-issues.ts';
 import type { HostContext, HostOnlyContext } from './rule-context.ts';
-import { type Block, lastingReason, pausedReason, withRemedy } from './wait-reason.ts';
+import { lastingReason, pausedReason, type WaitReason, withRemedy } from './wait-reason.ts';
 
 function timeZoneOf({ fleet, group }: HostOnlyContext): string {
   return displayTimeZone([group.policy ?? {}, fleet.policy]);
 }
 
-export function paused(what: HostOnlyContext): Block | undefined {
-  const { paused: pause, record } = what.host;
-  return pause && pausedReason('the host', pause, `--host ${hostWord(record)}`, timeZoneOf(what));
+export function paused(context: HostOnlyContext): WaitReason | undefined {
+  const { paused: pause, record } = context.host;
+  return (
+    pause && pausedReason('the host', pause, `--host ${hostWord(record)}`, timeZoneOf(context))
+  );
 }
 
-export function quarantined({ host: { record }, group }: HostOnlyContext): Block | undefined {
+export function quarantined({ host: { record }, group }: HostOnlyContext): WaitReason | undefined {
   if (!isQuarantined(record, group.policy?.bootsMax)) return undefined;
   const { why, cure } = quarantineTexts(record);
   return withRemedy(lastingReason('quarantined', `it is quarantined: ${why}`), cure);
 }
 
-export function blockedTarget(what: HostOnlyContext): Block[] | undefined {
-  const { fleet, host } = what;
+export function blockedTarget(context: HostOnlyContext): WaitReason[] | undefined {
+  const { fleet, host } = context;
   const target = requestOf(host.phase)?.target;
   if (target === undefined) return undefined;
   const isExempt =
@@ -48,11 +50,11 @@ export function blockedTarget(what: HostOnlyContext): Block[] | undefined {
     supports(host.alive, 'exemptsRunningKernel') &&
     !fleet.pausedVersions.has(target) &&
     isOnlyForNewKernel(fleet.versions.stopOf(target, 0));
-  return isExempt ? undefined : versionWaitReasons(fleet, target, timeZoneOf(what));
+  return isExempt ? undefined : versionWaitReasons(fleet, target, timeZoneOf(context));
 }
 
 /** Holds back a host that would install a blocked package. */
-export function blockedPackages({ fleet, host }: HostOnlyContext): Block | undefined {
+export function blockedPackages({ fleet, host }: HostOnlyContext): WaitReason | undefined {
   const { packages } = requestOf(host.phase) ?? {};
   if (packages === undefined) return undefined;
   for (const version of fleet.blockedVersions) {
@@ -66,8 +68,12 @@ export function blockedPackages({ fleet, host }: HostOnlyContext): Block | undef
 }
 
 /** Returns why no host may reboot into a version. */
-export function versionWaitReasons(fleet: FleetState, version: string, timeZone: string): Block[] {
-  const reasons: Block[] = [];
+export function versionWaitReasons(
+  fleet: FleetState,
+  version: string,
+  timeZone: string,
+): WaitReason[] {
+  const reasons: WaitReason[] = [];
   const scope = `--os-version ${quoteVersion(version)}`;
   const paused = fleet.pausedVersions.get(version);
   if (paused !== undefined) {
@@ -79,7 +85,7 @@ export function versionWaitReasons(fleet: FleetState, version: string, timeZone:
   return reasons;
 }
 
-function blockedReason(fleet: FleetState, version: string, what: string): Block {
+function blockedReason(fleet: FleetState, version: string, what: string): WaitReason {
   const stop = fleet.versions.stopOf(version, 0);
   const reason = failuresText(fleet, stop, version);
   const waitReason = lastingReason(
@@ -90,7 +96,7 @@ function blockedReason(fleet: FleetState, version: string, what: string): Block 
 }
 
 /** Holds back a host that might reboot into a paused or blocked version. */
-export function unknownTarget({ fleet, host }: HostOnlyContext): Block | undefined {
+export function unknownTarget({ fleet, host }: HostOnlyContext): WaitReason | undefined {
   const fault = requestOf(host.phase)?.targetFault;
   if (fault === undefined) return undefined;
   const [version] = [...fleet.pausedVersions.keys(), ...fleet.blockedVersions];
@@ -100,7 +106,7 @@ export function unknownTarget({ fleet, host }: HostOnlyContext): Block | undefin
   return lastingReason('condition', message);
 }
 
-export function disconnected({ host, group }: HostOnlyContext): Block | undefined {
+export function disconnected({ host, group }: HostOnlyContext): WaitReason | undefined {
   const { via } = host.record;
   if (isConnected(host)) return undefined;
   if (via !== 'agent')
@@ -119,7 +125,7 @@ export function disconnected({ host, group }: HostOnlyContext): Block | undefine
   return withRemedy(lastingReason('absent', 'its agent is not connected'), remedy);
 }
 
-export function soaking({ host, group }: HostOnlyContext): Block | undefined {
+export function soaking({ host, group }: HostOnlyContext): WaitReason | undefined {
   return isUnproven(host) ? { kind: 'later', message: soakingText(group.policy) } : undefined;
 }
 
@@ -134,7 +140,7 @@ export function soakingText(policy: GroupPolicy | undefined): string {
  */
 export function unhealthy({
   host: { health, ordered, record },
-}: HostOnlyContext): Block | undefined {
+}: HostOnlyContext): WaitReason | undefined {
   if (health.kind !== 'unhealthy' || ordered !== undefined) return undefined;
   if (health.cause === 'returning') return { kind: 'later', message: health.why };
   if (health.cause === 'balancer') return lastingReason('red', health.why);
@@ -145,24 +151,24 @@ export function unhealthy({
 /**
  * Ignores the detail after the colon, since two attempts to read a stats page may fail differently.
  */
-function repeatsHealth(text: string, what: HostOnlyContext): boolean {
-  const subject = unhealthy(what)?.message.split(': ')[0];
+function repeatsHealth(text: string, context: HostOnlyContext): boolean {
+  const subject = unhealthy(context)?.message.split(': ')[0];
   return subject !== undefined && text.split(': ').includes(subject);
 }
 
-export function obstacle(what: HostOnlyContext): Block | undefined {
-  const { why } = obstacleOf(what.host.record) ?? {};
+export function obstacle(context: HostOnlyContext): WaitReason | undefined {
+  const { why } = obstacleOf(context.host.record) ?? {};
   // An unreachable stats page also makes the host count as down.
-  if (why === undefined || repeatsHealth(why, what)) return undefined;
+  if (why === undefined || repeatsHealth(why, context)) return undefined;
   return { kind: 'later', message: why };
 }
 
-export function retryPause(what: HostOnlyContext): Block | undefined {
-  const { host, now } = what;
+export function retryPause(context: HostOnlyContext): WaitReason | undefined {
+  const { host, now } = context;
   const until = notBeforeOf(host);
   if (until === undefined || until <= now) return undefined;
   const { gaveBack } = requestOf(host.phase) ?? {};
-  const why = gaveBack && !repeatsHealth(gaveBack, what) ? gaveBack : 'it returned its slot';
+  const why = gaveBack && !repeatsHealth(gaveBack, context) ? gaveBack : 'it returned its slot';
   return { kind: 'later', message: `on the last attempt, ${why}`, until };
 }
 
@@ -170,14 +176,19 @@ export function retryPause(what: HostOnlyContext): Block | undefined {
  * Holds back a host that runs a store member unless all members are healthy and no other such host
  * is down, because a three-member cluster loses quorum without two of them.
  */
-export function storeMember({ fleet, host, memberFault, ignored }: HostContext): Block | undefined {
+export function storeMember({
+  fleet,
+  host,
+  memberFault,
+  ignored,
+}: HostContext): WaitReason | undefined {
   const { id, member } = host.record;
   if (member === undefined) return undefined;
   const others = [...fleet.members.values()].filter(
     ({ record }) => record.id !== id && ignored?.ids?.includes(record.id) !== true,
   );
   const isRebooting = others.some((other) => availabilityOf(other) === 'busy');
-  const waitReason = (why: string): Block => {
+  const waitReason = (why: string): WaitReason => {
     const message = `it runs cluster member ${member}, and ${why}`;
     return isRebooting ? { kind: 'members', message } : lastingReason('members', message);
   };
@@ -208,10 +219,10 @@ export function voterFault(voters: number): string | undefined {
  * Holds back a host that must reboot last while another host in its group holds or is waiting for a
  * slot.
  */
-export function lastOfGroup({ group, host, now }: HostContext): Block | undefined {
+export function lastOfGroup({ group, host, now }: HostContext): WaitReason | undefined {
   const request = requestOf(host.phase);
   if (request?.isLast !== true || host.ordered !== undefined) return undefined;
-  const behind = (other: FleetHost, does: string): Block => ({
+  const behind = (other: FleetHost, does: string): WaitReason => ({
     kind: 'behind',
     message: `it must reboot last, and ${nameOf(other)} ${does}`,
   });

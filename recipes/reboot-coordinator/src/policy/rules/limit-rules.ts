@@ -10,7 +10,7 @@ import { showLimit } from '../records/limit.ts';
 import { type Limit, type PastLimits, policyDefaults } from '../records/policy-settings.ts';
 import type { HostRecord } from '../records/record-types.ts';
 import type { FleetContext, GroupContext, ZoneContext } from './rule-context.ts';
-import type { Block } from './wait-reason.ts';
+import type { WaitReason } from './wait-reason.ts';
 
 /** The limit of a group, a zone or the fleet, with the usage that counts against it. */
 export interface SlotBudget {
@@ -66,15 +66,15 @@ export function ignoredBy({ record, phase, health, ordered }: FleetHost): Ignore
   return { ids: [record.id], allDown: isUnhealthy && ordered?.isForRedHost === true };
 }
 
-export function fullGroup({ fleet, group, ignored }: GroupContext): Block | undefined {
+export function fullGroup({ fleet, group, ignored }: GroupContext): WaitReason | undefined {
   return limitWaitReason(fleet, groupBudget(group), ignored);
 }
 
-export function fullZone({ fleet, zone, ignored }: ZoneContext): Block | undefined {
+export function fullZone({ fleet, zone, ignored }: ZoneContext): WaitReason | undefined {
   return limitWaitReason(fleet, zoneBudget(fleet, zone), ignored);
 }
 
-export function fullFleet({ fleet, ignored }: FleetContext): Block | undefined {
+export function fullFleet({ fleet, ignored }: FleetContext): WaitReason | undefined {
   return limitWaitReason(fleet, fleetBudget(fleet), ignored);
 }
 
@@ -84,7 +84,7 @@ function limitWaitReason(
   fleet: FleetState,
   budget: SlotBudget | undefined,
   ignored?: IgnoredHosts,
-): Block | undefined {
+): WaitReason | undefined {
   if (budget === undefined) return undefined;
   const { kind, what, usage, limit, writeOff } = budget;
   const taken = usage.taken(writeOff, ignored);
@@ -139,7 +139,7 @@ function namesText(hosts: readonly (readonly [id: string, name: string])[]): str
     .join(', ');
 }
 
-export function raisedGroupLimit({ group, now }: GroupContext): Block | undefined {
+export function raisedGroupLimit({ group, now }: GroupContext): WaitReason | undefined {
   const { title, policy, name, holders, usage } = group;
   return raisedLimitReason(title, policy?.past, {
     now,
@@ -150,10 +150,10 @@ export function raisedGroupLimit({ group, now }: GroupContext): Block | undefine
   });
 }
 
-export function raisedZoneLimit(what: ZoneContext): Block | undefined {
-  const { fleet, zone, now } = what;
+export function raisedZoneLimit(context: ZoneContext): WaitReason | undefined {
+  const { fleet, zone, now } = context;
   const usage = zone === undefined ? undefined : fleet.zones.get(zone);
-  if (usage === undefined || fullZone(what) !== undefined) return undefined;
+  if (usage === undefined || fullZone(context) !== undefined) return undefined;
   return raisedLimitReason(`zone ${JSON.stringify(zone)}`, fleet.policy.past, {
     now,
     cure: raisedFleetRemedy,
@@ -162,7 +162,7 @@ export function raisedZoneLimit(what: ZoneContext): Block | undefined {
   });
 }
 
-export function raisedFleetLimit({ fleet, now }: FleetContext): Block | undefined {
+export function raisedFleetLimit({ fleet, now }: FleetContext): WaitReason | undefined {
   return raisedLimitReason('the fleet', fleet.policy.past, {
     now,
     cure: raisedFleetRemedy,
@@ -189,7 +189,7 @@ function raisedLimitReason(
   what: string,
   past: PastLimits | undefined,
   { now, cure, holders, wasFull }: RaisedScope,
-): Block | undefined {
+): WaitReason | undefined {
   if (past === undefined || now >= past.until || !wasFull(past)) return undefined;
   for (const host of holders()) {
     if (Number(slotOf(host.phase)?.id) <= past.grants) continue;

@@ -39,7 +39,7 @@ const suspectsValidMs = 3_600_000;
 export function recheckAfterDrain(
   fleet: Fleet,
   host: FleetHost,
-  what: Circumstances,
+  context: Circumstances,
   { unmet, isLate }: RecheckInput,
 ): Verdict | undefined {
   const { record } = host;
@@ -53,19 +53,19 @@ export function recheckAfterDrain(
   const ignored = { ...ignoredBy(host), ids: [host, ...excused].map((one) => one.record.id) };
   const budgets = budgetsOf(fleet, record);
   const reasons = [
-    ...reasonsAgainst(fleet, host, what, ignored),
+    ...reasonsAgainst(fleet, host, context, ignored),
     ...unmet.filter((why) => !isExcused(why)).map((why) => `a condition is not met: ${why}`),
   ];
   const atRisk = budgetAtRisk(budgets, ignored);
   if (reasons.length === 0 && atRisk === undefined)
-    return suspects.length === 0 ? { at: what.now } : { at: what.now, suspects };
+    return suspects.length === 0 ? { at: context.now } : { at: context.now, suspects };
   // Even a rejection waits for the responses, so that it lists all suspects.
   const isAwaited =
     unhealthy.some(isRerunPending) || budgets.some(({ usage }) => usage.count('asked') > 0);
   if (isAwaited && !isLate) return undefined;
   if (reasons.length === 0 && atRisk !== undefined)
     reasons.push(pendingRerunsText(atRisk, ignored));
-  return { at: what.now, whyNot: joinReasons(reasons), suspects };
+  return { at: context.now, whyNot: joinReasons(reasons), suspects };
 }
 
 /**
@@ -76,25 +76,25 @@ export function recheckAfterDrain(
 export function recheckDuringDrain(
   fleet: Fleet,
   host: FleetHost,
-  what: Circumstances,
+  context: Circumstances,
 ): Verdict | undefined {
   const { phase } = host;
   if (!('wait' in phase) || phase.wait === undefined) return undefined;
   const own = ignoredBy(host);
   const ignored = phase.wait.isRed === true ? { ...own, allDown: true } : own;
-  const reasons = reasonsAgainst(fleet, host, what, ignored);
-  return reasons.length === 0 ? undefined : { at: what.now, whyNot: joinReasons(reasons) };
+  const reasons = reasonsAgainst(fleet, host, context, ignored);
+  return reasons.length === 0 ? undefined : { at: context.now, whyNot: joinReasons(reasons) };
 }
 
 function reasonsAgainst(
   fleet: Fleet,
   host: FleetHost,
-  what: Circumstances,
+  context: Circumstances,
   ignored: IgnoredHosts,
 ): string[] {
   const group = fleet.group(host.record.group);
   // Leave out member health, which the agent checks itself after the drain.
-  const known = { ...what, memberFault: undefined };
+  const known = { ...context, memberFault: undefined };
   const waitReasons = waitReasonsOf(
     { ...known, fleet, group, host, ignored, canaryResults: new Map() },
     'verdict',

@@ -5,7 +5,7 @@ import type { FleetHost } from '../fleet/fleet-host.ts';
 import type { FleetState } from '../fleet/fleet-state.ts';
 import type { IgnoredHosts } from '../fleet/slot-usage.ts';
 import type { Circumstances } from './decision-inputs.ts';
-import type { Block } from './wait-reason.ts';
+import type { WaitReason } from './wait-reason.ts';
 
 export interface FleetContext extends Circumstances {
   readonly fleet: FleetState;
@@ -39,7 +39,7 @@ export interface CanaryResult {
   /** The packages that have passed. */
   readonly packages?: ReadonlySet<string> | undefined;
   /** Why hosts with other updates wait. Undefined if the next of them may become the canary. */
-  readonly block?: Block | undefined;
+  readonly reason?: WaitReason | undefined;
 }
 
 export interface HostContext extends GroupContext, HostOnlyContext {

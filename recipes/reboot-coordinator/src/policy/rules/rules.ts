@@ -19,7 +19,7 @@ import type {
   ZoneContext,
 } from './rule-context.ts';
 import * as runs from './run-rules.ts';
-import { type Block, isWindowReason } from './wait-reason.ts';
+import { isWindowReason, type WaitReason } from './wait-reason.ts';
 
 /**
  * When a rule applies: before granting a slot (`grant`), or in the recheck during and after the
@@ -30,7 +30,7 @@ export type Stage = 'grant' | 'verdict';
 interface Rule<Case> {
   readonly stages: readonly Stage[];
   /** Returns why the rule forbids a reboot. */
-  readonly find: (what: Case) => Block | readonly Block[] | undefined;
+  readonly find: (context: Case) => WaitReason | readonly WaitReason[] | undefined;
 }
 
 const grant: readonly Stage[] = ['grant'];
@@ -121,11 +121,13 @@ const runRules: readonly RunRule[] = [
   { stages: both, find: runs.pausedAfterRestore, isForCapacity: true },
 ];
 
-function evaluatorFor<Case>(some: readonly Rule<Case>[]): (what: Case, stage?: Stage) => Block[] {
-  return (what, stage = 'grant') => {
-    const reasons: Block[] = [];
+function evaluatorFor<Case>(
+  some: readonly Rule<Case>[],
+): (context: Case, stage?: Stage) => WaitReason[] {
+  return (context, stage = 'grant') => {
+    const reasons: WaitReason[] = [];
     for (const { stages, find } of some) {
-      const found = stages.includes(stage) ? find(what) : undefined;
+      const found = stages.includes(stage) ? find(context) : undefined;
       if (found !== undefined) reasons.push(...('kind' in found ? [found] : found));
     }
     return reasons;
@@ -142,27 +144,33 @@ export const fleetWaitReasons = evaluatorFor(rules.fleet);
 
 /** The group's and the fleet's wait reasons, which many hosts share. */
 export interface SharedWaitReasons {
-  readonly group: readonly Block[];
-  readonly fleet: readonly Block[];
+  readonly group: readonly WaitReason[];
+  readonly fleet: readonly WaitReason[];
 }
 
-export function sharedWaitReasons(what: GroupContext, stage?: Stage): SharedWaitReasons {
-  return { group: groupWaitReasons(what, stage), fleet: fleetWaitReasons(what, stage) };
+export function sharedWaitReasons(context: GroupContext, stage?: Stage): SharedWaitReasons {
+  return { group: groupWaitReasons(context, stage), fleet: fleetWaitReasons(context, stage) };
 }
 
 /** Returns every reason why the host may not reboot, or start its run. */
-export function waitReasonsOf(what: HostContext, stage: Stage, known?: SharedWaitReasons): Block[] {
-  if (isRun(what.host.phase)) {
-    const evaluate = isOutOfServiceRun(what.host.phase) ? outOfServiceWaitReasons : runWaitReasons;
-    return evaluate({ ...what, zone: what.host.record.zone }, stage);
+export function waitReasonsOf(
+  context: HostContext,
+  stage: Stage,
+  known?: SharedWaitReasons,
+): WaitReason[] {
+  if (isRun(context.host.phase)) {
+    const evaluate = isOutOfServiceRun(context.host.phase)
+      ? outOfServiceWaitReasons
+      : runWaitReasons;
+    return evaluate({ ...context, zone: context.host.record.zone }, stage);
   }
-  const shared = known ?? sharedWaitReasons(what, stage);
-  const skipsWindows = ignoresWindows(what.host, what.now);
+  const shared = known ?? sharedWaitReasons(context, stage);
+  const skipsWindows = ignoresWindows(context.host, context.now);
   return [
-    ...ownWaitReasons(what, stage),
+    ...ownWaitReasons(context, stage),
     ...shared.group.filter((reason) => !skipsWindows || !isWindowReason(reason)),
-    ...zoneWaitReasons({ ...what, zone: what.host.record.zone }, stage),
-    ...neighborWaitReasons(what, stage),
+    ...zoneWaitReasons({ ...context, zone: context.host.record.zone }, stage),
+    ...neighborWaitReasons(context, stage),
     ...shared.fleet,
   ];
 }

@@ -11,7 +11,7 @@ import { isRun, type RegisteredHost, requestOf, slotOf } from '../records/host-p
 import { deploySpreadMs, hasFailedRun, hasUnverifiedRun } from '../steps/runs.ts';
 import { pausedFleet } from './group-rules.ts';
 import type { FleetContext, HostContext } from './rule-context.ts';
-import type { Block } from './wait-reason.ts';
+import type { WaitReason } from './wait-reason.ts';
 
 export interface WaitingRun {
   /** The ID of its host. */
@@ -89,7 +89,7 @@ function nameIn({ id, name = id }: RegisteredHost): string {
 }
 
 /** Shows the part of {@link runObjection} that depends only on slots as a wait reason. */
-export function earlierRun({ group, host, now }: HostContext): Block | undefined {
+export function earlierRun({ group, host, now }: HostContext): WaitReason | undefined {
   const request = requestOf(host.phase);
   const run = { host: host.record.id, since: request?.at ?? now, isHotfix: !!request?.run?.hotfix };
   const hosts = [host, ...group.holders.values()].map(({ decoded }) => decoded);
@@ -97,18 +97,18 @@ export function earlierRun({ group, host, now }: HostContext): Block | undefined
   return objection?.kind === 'waiting' ? { kind: 'behind', message: objection.why } : undefined;
 }
 
-export function unconfirmed({ host: { phase, alive } }: HostContext): Block | undefined {
+export function unconfirmed({ host: { phase, alive } }: HostContext): WaitReason | undefined {
   if (alive === undefined || requestOf(phase)?.run?.session === alive.session) return undefined;
   return { kind: 'later', message: 'its agent has yet to confirm the run' };
 }
 
 /** After a restore, the records may lack the slot of a host that is down. */
-export function pausedAfterRestore(context: FleetContext): Block | undefined {
+export function pausedAfterRestore(context: FleetContext): WaitReason | undefined {
   return context.fleet.paused?.by === 'coordinator' ? pausedFleet(context) : undefined;
 }
 
 /** Hotfixes may exceed the limit, so hosts that may still be serving go one at a time. */
-export function otherHotfix({ group, host }: HostContext): Block | undefined {
+export function otherHotfix({ group, host }: HostContext): WaitReason | undefined {
   if (requestOf(host.phase)?.run?.hotfix === undefined) return undefined;
   for (const other of group.holders.values()) {
     if (requestOf(other.phase)?.run?.hotfix === undefined || 'failure' in other.phase) continue;

@@ -2,7 +2,7 @@ import { localTimeText } from '../calendar/format-time.ts';
 import { waitersText } from '../diagnosis/host-text.ts';
 import { type Order, orderText } from '../records/record-types.ts';
 
-/** The kind of wait reason. Also used as a metric label, so the set must stay small. */
+/** The kind of a {@link WaitReason}. Also used as a metric label, so the set must stay small. */
 export type BlockKind =
   | 'unreadable'
   | 'clock'
@@ -31,7 +31,7 @@ export type BlockKind =
  * A reason why a slot is not being granted. `until` is when the reason expires or will be
  * rechecked, if known.
  */
-export interface Block {
+export interface WaitReason {
   readonly kind: BlockKind;
   readonly message: string;
   readonly until?: number | undefined;
@@ -47,16 +47,16 @@ export interface Block {
   readonly cure?: string | undefined;
 }
 
-export function lastingReason(kind: BlockKind, message: string): Block {
+export function lastingReason(kind: WaitReason['kind'], message: string): WaitReason {
   return { kind, message, isLasting: true };
 }
 
-export function withRemedy(reason: Block, cure: string): Block {
+export function withRemedy(reason: WaitReason, cure: string): WaitReason {
   return { ...reason, message: `${reason.message}; ${cure}`, cure };
 }
 
 /** Returns the message without the command that {@link withRemedy} appended. */
-export function withoutCure({ message, cure }: Block): string {
+export function withoutCure({ message, cure }: WaitReason): string {
   return cure === undefined ? message : message.slice(0, -`; ${cure}`.length);
 }
 
@@ -66,7 +66,7 @@ export function withoutCure({ message, cure }: Block): string {
  */
 export function waitSentence(
   names: readonly string[],
-  { kind, message, isLasting }: Block,
+  { kind, message, isLasting }: WaitReason,
 ): string {
   const isLimit = kind === 'full' || kind === 'zone_full' || kind === 'fleet_full';
   const who = waitersText(names);
@@ -77,7 +77,7 @@ export function waitSentence(
  * Returns whether a wait reason comes from the maintenance windows, which an operator's request can
  * override.
  */
-export function isWindowReason({ kind }: Block): boolean {
+export function isWindowReason({ kind }: WaitReason): boolean {
   return kind === 'window_closed' || kind === 'clock';
 }
 
@@ -85,7 +85,12 @@ export function isWindowReason({ kind }: Block): boolean {
  * Returns the wait reason for a pause.
  * @param scope the options of `lockstep reboot resume` that end the pause.
  */
-export function pausedReason(what: string, order: Order, scope: string, timeZone: string): Block {
+export function pausedReason(
+  what: string,
+  order: Order,
+  scope: string,
+  timeZone: string,
+): WaitReason {
   const { until } = order;
   const end = until === undefined ? '' : `, until ${localTimeText(until, timeZone)}`;
   const message = `${what} is paused by ${orderText(order)}${end}`;
@@ -95,7 +100,7 @@ export function pausedReason(what: string, order: Order, scope: string, timeZone
   );
 }
 
-export const noCoordinator: Block = {
+export const noCoordinator: WaitReason = {
   kind: 'no_coordinator',
   message:
     'no coordinator is running; the agents should elect one within a minute. If they do not, check their logs, start an agent without --no-coordinate, or run "lockstep reboot serve --no-fleetlock"',
