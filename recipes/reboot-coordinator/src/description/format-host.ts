@@ -1,11 +1,11 @@
 import {
-  doubtKinds,
   firstOf,
   type HostProblem,
   hostProblems,
   problemText,
 } from '../policy/diagnosis/host-problems.ts';
 import { decodeView } from '../policy/diagnosis/host-view.ts';
+import { doubtKinds } from '../policy/diagnosis/problem-kinds.ts';
 import type { FleetStatus, HostStatus } from '../policy/diagnosis/status.ts';
 import { holdsSlot, isRun, requestOf } from '../policy/records/host-phases.ts';
 import { runReasonPrefix } from '../policy/records/stored-host.ts';

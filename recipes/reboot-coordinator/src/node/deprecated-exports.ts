@@ -3,6 +3,9 @@
  * that editors don't suggest them.
  */
 export {
+  /** @deprecated Not meant for applications. */ notifiedKinds,
+} from '../policy/alerts/history-kinds.ts';
+export {
   /** @deprecated Not meant for applications. */ readWebhooks,
   /** @deprecated Not meant for applications. */ webhookUrl,
 } from '../store/webhook-urls.ts';
@@ -77,9 +80,6 @@ export {
   /** @deprecated Not meant for applications. */ readBootId,
   /** @deprecated Not meant for applications. */ readMachineId,
 } from './system/machine-id.ts';
-export {
-  /** @deprecated Not meant for applications. */ notifiedKinds,
-} from './webhooks/notification.ts';
 export {
   /** @deprecated Not meant for applications. */ Notifier,
   /** @deprecated Not meant for applications. */ type NotifierOptions,

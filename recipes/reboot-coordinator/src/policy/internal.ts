@@ -6,8 +6,9 @@ export { storedCalendar } from './calendar/normalize-window.ts';
 export { Schedule } from './calendar/schedule.ts';
 export type { FleetProblem, GroupProblem } from './diagnosis/group-and-fleet-problems.ts';
 export { missingCanaryOf } from './diagnosis/group-and-fleet-problems.ts';
-export { doubtKinds, firstOf, type HostProblem, problemText } from './diagnosis/host-problems.ts';
+export { firstOf, type HostProblem, problemText } from './diagnosis/host-problems.ts';
 export type { Incident, Symptom } from './diagnosis/incidents.ts';
+export { doubtKinds } from './diagnosis/problem-kinds.ts';
 export { statusOf } from './diagnosis/status.ts';
 export { Fleet } from './fleet/fleet.ts';
 export {

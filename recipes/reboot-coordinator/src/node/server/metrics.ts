@@ -4,8 +4,9 @@ import {
   fleetProblems,
   type GroupDiagnosis,
 } from '../../policy/diagnosis/group-and-fleet-problems.ts';
-import { doubtKinds, firstOf, type HostProblem } from '../../policy/diagnosis/host-problems.ts';
+import { firstOf, type HostProblem } from '../../policy/diagnosis/host-problems.ts';
 import { type Incident, incidentsIn } from '../../policy/diagnosis/incidents.ts';
+import { doubtKinds } from '../../policy/diagnosis/problem-kinds.ts';
 import type { Fleet } from '../../policy/fleet/fleet.ts';
 import { stateOf } from '../../policy/records/host-phases.ts';
 import { policyDefaults } from '../../policy/records/policy-settings.ts';

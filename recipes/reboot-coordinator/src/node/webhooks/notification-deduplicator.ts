@@ -1,16 +1,8 @@
-import type { HistoryEntry, HistoryKind } from '../../policy/records/record-types.ts';
+import { historyTraitsOf } from '../../policy/alerts/history-kinds.ts';
+import type { HistoryEntry } from '../../policy/records/record-types.ts';
 
 const repeatAfterMs = 24 * 3_600_000;
 const entriesMax = 20_000;
-const resolvingKinds: readonly HistoryKind[] = [
-  'done',
-  'released',
-  'resumed',
-  'ordered',
-  'decommissioned',
-  'confirmed',
-  'resolved',
-];
 
 /**
  * Detects history rows that repeat one from the last 24 hours, such as those of a host whose drain
@@ -26,14 +18,14 @@ export class Deduplicator {
 
   /** Records a row that has been sent. */
   add(entry: HistoryEntry): void {
-    if (resolvingKinds.includes(entry.kind)) return this.resetAfter(entry);
+    if (historyTraitsOf(entry.kind).resolves) return this.resetAfter(entry);
     if (this.#sent.size >= entriesMax) this.#sent.clear();
     this.#sent.set(keyOf(entry), entry);
   }
 
   /** A row that ends a reboot or a problem resets deduplication for its host, group or fleet. */
   resetAfter({ kind, host, group }: HistoryEntry): void {
-    if (!resolvingKinds.includes(kind)) return;
+    if (!historyTraitsOf(kind).resolves) return;
     for (const [name, sent] of this.#sent) {
       const isOther =
         host === undefined ? group !== undefined && sent.group !== group : sent.host !== host;

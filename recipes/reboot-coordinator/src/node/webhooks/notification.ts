@@ -1,25 +1,6 @@
 import { historySentence } from '../../description/format-history.ts';
 import type { HistoryEntry, HistoryKind } from '../../policy/records/record-types.ts';
 
-/** The default value of `NotifierOptions.kinds`. */
-export const notifiedKinds: readonly HistoryKind[] = [
-  'granted',
-  'done',
-  'given back',
-  'failed',
-  'overdue',
-  'breaker open',
-  'released',
-  'unknown group',
-  'id in use twice',
-  'unplanned reboot',
-  'quarantined',
-  'version blocked',
-  'stands still',
-  'cannot tell',
-  'long wait',
-];
-
 /** The JSON body of a webhook request. */
 export interface Notification {
   /** Unique to each message, and unchanged when the message is resent. */

@@ -1,10 +1,11 @@
 import { type Client, DeniedError, LockstepError, pause } from '@lockstep/client';
 import { Election } from '@lockstep/election';
 import { storeFullWarning } from '../../coordinator/coordinate.ts';
+import { notifiedKinds } from '../../policy/alerts/history-kinds.ts';
 import { FleetKeys } from '../../policy/records/keys.ts';
 import { readWebhooks, type StoredWebhooks } from '../../store/webhook-urls.ts';
 import type { NotificationCounts } from '../server/metrics.ts';
-import { notificationOf, notifiedKinds } from './notification.ts';
+import { notificationOf } from './notification.ts';
 import { totalCounts, Webhook, webhookDefaults } from './webhook.ts';
 import type { Post } from './webhook-post.ts';
 
@@ -181,7 +182,7 @@ export class Messenger {
     await Promise.all(
       [...this.#webhooks.values()].map(async (webhook) => {
         if (this.#reported.get(webhook) === contact) return;
-        if (await webhook.tryOnce(message, signal)) this.#reported.set(webhook, contact);
+        if (await webhook.delivery.tryOnce(message, signal)) this.#reported.set(webhook, contact);
       }),
     );
   }
@@ -196,7 +197,7 @@ export class Messenger {
       const [at, reason] = [this.#client.clock.wall(), 'the store is available again'];
       const entry = { kind: 'resolved', at, by: 'coordinator', reason } as const;
       const message = notificationOf(fleet, `${fleet}.outage/${outage.term}/resolved`, entry);
-      if (!webhook.alerts.isEnabled || (await webhook.tryOnce(message, signal)))
+      if (!webhook.alerts.isEnabled || (await webhook.delivery.tryOnce(message, signal)))
         this.#reported.delete(webhook);
     }
   }

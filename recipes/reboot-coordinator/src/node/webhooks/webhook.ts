@@ -1,7 +1,6 @@
 import { type Client, type KeyValue, LockstepError, pause } from '@lockstep/client';
-import { backoffMs, LinkedController } from '@lockstep/client/internal';
+import { LinkedController } from '@lockstep/client/internal';
 import { type ElectedOptions, whileElected } from '../../coordinator/while-elected.ts';
-import { durationText } from '../../policy/duration-text.ts';
 import type { FleetKeys } from '../../policy/records/keys.ts';
 import type { HistoryKind } from '../../policy/records/record-types.ts';
 import { FleetClock } from '../../store/fleet-clock.ts';
@@ -9,29 +8,20 @@ import { recordText } from '../../store/fleet-feed.ts';
 import { parseCursor, parseEntry } from '../../store/reboot-history.ts';
 import { webhookUrl } from '../../store/webhook-urls.ts';
 import type { NotificationCounts } from '../server/metrics.ts';
-import { type Notification, notificationOf } from './notification.ts';
+import { notificationOf } from './notification.ts';
 import { Deduplicator } from './notification-deduplicator.ts';
 import { alertCheckMs, WebhookAlerts } from './webhook-alerts.ts';
-import { DeliveryRecord, hashOf } from './webhook-delivery-record.ts';
-import { httpPost, type Post, type PostFailure } from './webhook-post.ts';
+import { type DeliverySettings, type Sender, WebhookDelivery } from './webhook-delivery.ts';
+import { hashOf } from './webhook-delivery-record.ts';
 
-export interface WebhookSettings {
+export interface WebhookSettings extends DeliverySettings {
   readonly fleet: string;
   readonly kinds: readonly HistoryKind[];
-  readonly timeoutMs: number;
-  /**
-   * The maximum delay of the first retry. It doubles with each further retry up to `backoffMaxMs`.
-   * The actual delay is random.
-   */
-  readonly backoffMs: number;
-  readonly backoffMaxMs: number;
-  readonly onTrouble: (message: string) => void;
   /**
    * For a new URL, the revision after which rows are sent. Defaults to the revision at process
    * startup.
    */
   readonly since?: number | undefined;
-  readonly post?: Post | undefined;
 }
 
 /**
@@ -42,10 +32,6 @@ const pageRows = 200;
 /** The delay after an event, to read further events in the same request. */
 const batchDelayMs = 100;
 const retryMs = 1_000;
-/** Failures shorter than this aren't recorded, because the message will probably still arrive. */
-const failureGraceMs = 30_000;
-/** A process that cannot reach the receiver for this time lets another one try. */
-const resignAfterMs = 2 * 60_000;
 
 export const webhookDefaults = {
   timeoutMs: 10_000,
@@ -61,19 +47,15 @@ export class Webhook {
   /** The name of the election that chooses this URL's sender. */
   readonly election: string;
   readonly alerts: WebhookAlerts;
+  readonly delivery: WebhookDelivery;
   readonly #url: URL;
   readonly #client: Client;
   readonly #keys: FleetKeys;
   readonly #settings: WebhookSettings;
   readonly #hash: string;
-  readonly #record: DeliveryRecord;
-  #identity = '';
   readonly #deduplicator = new Deduplicator();
   readonly #startedAt: number;
-  #resign = (): void => {};
-  #sent = 0;
-  #failed = 0;
-  #refused = 0;
+  #sender: Sender = { identity: '', resign: () => {} };
   #lost = 0;
 
   /** @throws InvalidError when the URL is invalid. */
@@ -85,12 +67,12 @@ export class Webhook {
     this.#startedAt = client.clock.now();
     this.alerts = new WebhookAlerts(client, settings.fleet, settings.kinds);
     this.#hash = hashOf(this.#url);
-    this.#record = new DeliveryRecord(client, keys, this.#url);
+    this.delivery = new WebhookDelivery(client, keys, this.#url, settings);
     this.election = `${settings.fleet}.notifier.${this.#hash}`;
   }
 
   get counts(): NotificationCounts {
-    return { sent: this.#sent, failed: this.#failed, refused: this.#refused, lost: this.#lost };
+    return { ...this.delivery.counts, lost: this.#lost };
   }
 
   /**
@@ -99,10 +81,9 @@ export class Webhook {
    * @throws ClosedError when the client is closed.
    */
   async run(options: ElectedOptions): Promise<void> {
-    this.#identity = options.identity ?? '';
     for (let hasResigned = true; hasResigned && !options.signal.aborted; ) {
       const over = new AbortController();
-      this.#resign = () => over.abort();
+      this.#sender = { identity: options.identity ?? '', resign: () => over.abort() };
       await new LinkedController(options.signal, over.signal).during((signal) =>
         whileElected(this.#client, this.election, { ...options, signal }, (term) =>
           this.#lead(term),
@@ -169,7 +150,8 @@ export class Webhook {
     while (alerts.isActive && !updated.signal.aborted) {
       const before = JSON.stringify(alerts.stored);
       for await (const [id, entry] of alerts.due(signal)) {
-        await this.#deliver(notificationOf(this.#settings.fleet, id, entry), signal);
+        const message = notificationOf(this.#settings.fleet, id, entry);
+        await this.delivery.deliver(message, this.#sender, signal);
         this.#deduplicator.add(entry);
       }
       if (JSON.stringify(alerts.stored) !== before) await this.#saveCursor(cursor, signal);
@@ -266,74 +248,9 @@ export class Webhook {
       return;
     }
     const message = notificationOf(this.#settings.fleet, kv.key, entry);
-    if (!(await this.#deliver(message, signal))) return;
+    if (!(await this.delivery.deliver(message, this.#sender, signal))) return;
     this.#deduplicator.add(entry);
     this.alerts.sent(kv.key, entry);
-  }
-
-  /**
-   * Sends a message that is not in the history. Needs no store.
-   * @returns false if it is worth another attempt.
-   */
-  async tryOnce(message: Notification, signal: AbortSignal): Promise<boolean> {
-    const fault = await this.#post(message, signal);
-    if (fault === undefined) return true;
-    this.#settings.onTrouble(
-      `"${message.kind}" notification to ${this.#url.origin} failed: ${fault.why}`,
-    );
-    return fault.isPermanent;
-  }
-
-  /** Sends a message until the receiver accepts or refuses it. @throws the signal's reason. */
-  async #deliver(message: Notification, signal: AbortSignal): Promise<boolean> {
-    const { backoffMs: firstMs, backoffMaxMs, onTrouble } = this.#settings;
-    const { clock } = this.#client;
-    const startedAt = clock.now();
-    for (let attempt = 0; ; attempt++) {
-      const fault = await this.#post(message, signal);
-      signal.throwIfAborted();
-      if (fault === undefined) {
-        this.#sent++;
-        await this.#record.arrived({ signal }).catch(() => {});
-        return true;
-      }
-      this.#failed++;
-      // Record a permanent or prolonged failure. Ignore store errors, which would otherwise cause a
-      // duplicate message.
-      if (fault.isPermanent || clock.now() >= startedAt + failureGraceMs)
-        await this.#record.failed(fault, this.#identity, { signal }).catch(() => {});
-      const where = `"${message.kind}" notification to ${this.#url.origin}`;
-      if (fault.isPermanent) {
-        this.#refused++;
-        onTrouble(`${where} was rejected and has been dropped: ${fault.why}`);
-        return false;
-      }
-      if (attempt === 0) onTrouble(`${where} failed and will be retried: ${fault.why}`);
-      const longest = backoffMs(attempt, firstMs, backoffMaxMs);
-      await pause(clock, Math.max(longest * clock.random(), fault.retryAfterMs ?? 0), signal);
-      if (clock.now() >= startedAt + resignAfterMs) this.#resign();
-      signal.throwIfAborted();
-    }
-  }
-
-  /**
-   * Makes one attempt to send the message, with a timeout. Returns undefined if the receiver
-   * accepted it.
-   */
-  async #post(message: Notification, signal: AbortSignal): Promise<PostFailure | undefined> {
-    const { timeoutMs, post = httpPost } = this.#settings;
-    const ending = new AbortController();
-    const end = (): void =>
-      ending.abort(new Error(`no response within ${durationText(timeoutMs)}`));
-    const cancelTimer = this.#client.clock.after(timeoutMs, end);
-    signal.addEventListener('abort', end);
-    try {
-      signal.throwIfAborted();
-      return await post(this.#url, message, ending.signal);
-    } finally {
-      cancelTimer();
-      signal.removeEventListener('abort', end);
-    }
   }
 
   async #readLost(signal: AbortSignal): Promise<void> {

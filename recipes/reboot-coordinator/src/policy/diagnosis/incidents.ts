@@ -9,7 +9,8 @@ import { type FleetHost, nameOf } from '../fleet/fleet-host.ts';
 import { requestOf } from '../records/host-phases.ts';
 import type { FailureRecord } from '../records/record-types.ts';
 import type { FleetProblem, GroupDiagnosis, GroupProblem } from './group-and-fleet-problems.ts';
-import { doubtKinds, type HostProblem } from './host-problems.ts';
+import type { HostProblem } from './host-problems.ts';
+import { problemTraits } from './problem-kinds.ts';
 
 /** A problem, and the group and host that it is about. */
 export type Symptom = (
@@ -42,46 +43,6 @@ type Cause = readonly [
   detail?: string | undefined,
 ];
 
-/**
- * The order of problems within an incident, lowest first. Unlisted kinds come last, because they
- * are consequences or stand alone.
- */
-const ranks: Partial<Record<Symptom['kind'], number>> = {
-  failed: 1,
-  overdue: 1,
-  'stuck-canary': 2,
-  absent: 3,
-  red: 3,
-  'breaker-open': 4,
-  undeclared: 4,
-  quarantined: 4,
-  'version-stopped': 5,
-  'stands-still': 6,
-};
-
-/**
- * The problem kinds that are reported even for a paused host. The rest are expected while someone
- * is working on it.
- */
-const reportedWhilePaused: readonly HostProblem['kind'][] = [
-  'failed',
-  'overdue',
-  'quarantined',
-  'clone',
-  'refused',
-  'stuck-canary',
-  'long-wait',
-];
-
-/** A stuck canary is among these, because it keeps going down and coming back. */
-const outageKinds: readonly HostProblem['kind'][] = [
-  'failed',
-  'overdue',
-  'absent',
-  'red',
-  'stuck-canary',
-];
-
 export function incidentsIn(
   fleet: Fleet,
   ofFleet: readonly FleetProblem[],
@@ -107,7 +68,7 @@ export function incidentsIn(
         add(causes.ofGroup(group, problem), { ...problem, of: 'group', group });
     }
     for (const { host, ...problem } of ofHosts) {
-      if (!problem.needsPerson || (host.paused && !reportedWhilePaused.includes(problem.kind)))
+      if (!problem.needsPerson || (host.paused && !problemTraits[problem.kind].ignoresPause))
         continue;
       const about = { group, host: host.record.id, name: nameOf(host) };
       add(causes.ofHost(host, problem, ofGroup), { ...problem, of: 'host', ...about });
@@ -116,7 +77,7 @@ export function incidentsIn(
   return [...found]
     .filter(([, { problems }]) => problems.some(({ needsPerson }) => needsPerson))
     .map(([id, { cause, problems }]) => {
-      problems.sort((a, b) => (ranks[a.kind] ?? 9) - (ranks[b.kind] ?? 9));
+      problems.sort((a, b) => problemTraits[a.kind].rank - problemTraits[b.kind].rank);
       return { id, ...rootOf(fleet, cause, problems), problems };
     });
 }
@@ -192,7 +153,8 @@ class RootCauses {
     ofGroup: readonly GroupProblem[],
   ): Cause | undefined {
     const { id, group, unknownNeed } = host.record;
-    if (outageKinds.includes(kind)) return this.#outageCause(id);
+    const { isOutage, mayBeUnpatched } = problemTraits[kind];
+    if (isOutage) return this.#outageCause(id);
     if (kind === 'outdated' && unknownNeed?.skipped?.length) {
       const paused = unknownNeed.skipped.filter((one) => this.#fleet.pausedVersions.has(one));
       const [version] = [...blocksSkippedBy(this.#fleet, host), ...paused];
@@ -201,7 +163,7 @@ class RootCauses {
     // Attribute a disconnected agent's problems to its outage, because its last report is out of
     // date.
     const isLost = host.alive === undefined && host.record.via === 'agent';
-    if (isLost && (kind === 'gave-back' || doubtKinds.includes(kind))) return this.#outageCause(id);
+    if (isLost && (kind === 'gave-back' || mayBeUnpatched)) return this.#outageCause(id);
     if (kind !== 'long-wait' && kind !== 'gave-back') return [kind, id];
     const [version] = blocksWaitedForBy(this.#fleet, host);
     if (kind === 'gave-back') {
