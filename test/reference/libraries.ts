@@ -60,7 +60,7 @@ export function libraryPages(): [string, string][] {
     const pages = new Map(
       names.map((name) => [
         basename(fileOf(name)),
-        exportsOf(name).filter((one) => !isInnerName(one)),
+        exportsOf(name).filter((one, _, all) => !isInnerName(one) && !isAlias(one, all)),
       ]),
     );
     return [
@@ -91,4 +91,11 @@ function innerNamesPage(entries: EntryPoints): string {
     `Entry points with ${code('internal')} in their path have no compatibility guarantee and may change in any release.`,
     ...sections,
   );
+}
+
+/** Whether this is the former name of something that is also exported under its current name. */
+function isAlias({ name, symbol }: DeclaredExport, all: readonly DeclaredExport[]): boolean {
+  const isCurrent = (one: DeclaredExport): boolean =>
+    one.symbol.id === symbol.id && one.name === symbol.name;
+  return name !== symbol.name && all.some(isCurrent);
 }
