@@ -6,7 +6,7 @@ export function readingsOf(member: Member): StoreReadings {
   const { counts } = member.machine;
   const { saved, sent, installed, saveSeconds } = member.snapshots;
   return {
-    leaderChanges: member.leadership.changes,
+    leaderChanges: member.leaderTracker.changes,
     proposalsPending: member.proposals.count,
     proposalsFailed: member.proposals.failed,
     slowReadIndexes: member.reads.slowRounds,
@@ -26,12 +26,12 @@ export function readingsOf(member: Member): StoreReadings {
     archiveBytes: member.machine.archive.bytes,
     diskFreeBytes: member.disk.freeBytes,
     earlyDiscards: member.background.compactions.discards.count,
-    diskLosses: member.losses.count,
+    diskLosses: member.lostEntryTracker.count,
     pendingVoters: member.machine.members.list().filter(({ promotion }) => promotion).length,
     snapshots: { saved, sent, installed, saveSeconds },
     logWriteSeconds: member.wal.writeSeconds,
-    watchStreams: member.hub.streams,
-    watchesBehind: member.hub.watchesBehind,
+    watchStreams: member.watchDispatcher.streams,
+    watchesBehind: member.watchDispatcher.watchesBehind,
     peers: member.links.peers().map(({ id: memberId, traffic }) => ({
       memberId,
       sentBytes: traffic.sentBytes,

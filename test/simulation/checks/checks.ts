@@ -146,8 +146,8 @@ export class Checks {
   }
 
   #lookAt(host: SimHost, life: Life): void {
-    const { raft, applying } = life.member;
-    if (applying.isHeldBack) {
+    const { raft, applyLoop } = life.member;
+    if (applyLoop.isHeldBack) {
       this.#coverage.reach('result held back until the leader had applied the command');
     }
     assert(raft.term >= life.term, `${host.name} lowered its term`);
@@ -261,7 +261,7 @@ export class Checks {
       host: 'the reference',
     });
     for (const { member, name } of hosts) {
-      if (member?.applying.isConsistent !== true) continue;
+      if (member?.applyLoop.isConsistent !== true) continue;
       const hash = member.machine.hash();
       const known = this.#hashByIndex.get(member.appliedIndex);
       if (known === undefined) this.#hashByIndex.set(member.appliedIndex, { hash, host: name });

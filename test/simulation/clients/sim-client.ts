@@ -127,7 +127,7 @@ export class SimClient {
   #read(ask: RangeOp, host: SimHost, member: Member, answered: (outcome: Outcome) => void): void {
     const read = (): void => {
       const { store } = member.machine;
-      if (!member.applying.isConsistent) {
+      if (!member.applyLoop.isConsistent) {
         this.#coverage.reach('read while a command was partially applied');
       }
       const outcome = finish(runTxn(store, readOnly(store), readOf(ask), Infinity));

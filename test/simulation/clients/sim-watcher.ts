@@ -99,7 +99,7 @@ export class SimWatcher {
       if (ids.includes(ownId)) items.push(item);
       return ids.includes(ownId);
     };
-    this.#stream = member.hub.open({
+    this.#stream = member.watchDispatcher.open({
       ready: () => !this.full,
       events: (ids, { revision, events }) => {
         if (life !== this.#life) return;

@@ -82,7 +82,7 @@ export const membershipBugs: readonly PlantedBug[] = [
     name: 'empty-learner-promoted',
     edits: [
       {
-        file: `${member}/member.ts`,
+        file: `${member}/membership/change-rules.ts`,
         find: 'if (match < 0.9 * raft.lastIndex) {',
         replace: 'if (match < 0) {',
       },

@@ -32,8 +32,8 @@ class Stage extends ScriptedCluster {
   async startDeleting(host: SimHost): Promise<void> {
     for (let at = 0; at < 50; at++) this.put(`k${at}`, 'v');
     this.follow('delete', this.store(host).run('kv.deleteRange', { ...all, prevKv: false }));
-    const { applying } = this.memberOf(this.leader);
-    this.until(() => !applying.isConsistent, 'the leader applies the command');
+    const { applyLoop } = this.memberOf(this.leader);
+    this.until(() => !applyLoop.isConsistent, 'the leader applies the command');
   }
 
   follow(name: string, promise: Promise<unknown>): void {
@@ -86,10 +86,10 @@ test('a deletion through a follower ends when the leader has applied it, too', a
   const [follower] = stage.cluster.hosts.filter((host) => host !== stage.leader);
   assert.ok(follower !== undefined);
   await stage.startDeleting(follower);
-  const { applying } = stage.memberOf(stage.leader);
+  const { applyLoop } = stage.memberOf(stage.leader);
   const later = stage.store(follower).waitForRevision(52);
   await stage.next(later);
-  assert.equal(applying.isConsistent, true);
+  assert.equal(applyLoop.isConsistent, true);
   const read = stage.store(stage.leader).run('kv.range', count, { serializable: false });
   assert.equal((await stage.next(read)).value.count, 0);
 });

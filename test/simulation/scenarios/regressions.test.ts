@@ -232,7 +232,7 @@ test('etcd 20221: a watch from a future revision gets no earlier events on a mem
   const sink: number[] = [];
   const member = script.memberOf(follower);
   assert.ok(member.machine.store.revision < revision, 'the member must lag behind');
-  const stream = member.hub.open({
+  const stream = member.watchDispatcher.open({
     ready: () => true,
     events: (_ids, batch) => sink.push(batch.revision),
     progress: () => {},

@@ -110,7 +110,7 @@ export class TestStore extends MemberStore {
   }
 
   get watchers(): number {
-    return this.#member.hub.watches;
+    return this.#member.watchDispatcher.watches;
   }
 
   get heldCalls(): number {
@@ -129,12 +129,12 @@ export class TestStore extends MemberStore {
   }
 
   endWatches(reason: WatchEndReason): void {
-    this.#member.hub.endAll(reason);
+    this.#member.watchDispatcher.endAll(reason);
   }
 
   /** Sends progress notifications to the watches that requested them. */
   progress(): void {
-    this.#member.hub.compacted();
+    this.#member.watchDispatcher.compacted();
   }
 
   raise(alarm: Alarm): void {

@@ -13,8 +13,8 @@ import { ReadProbe, type ReadProbeContext } from './read-probe.ts';
 interface HealthContext extends DiskMonitorContext, ReadProbeContext {
   readonly raft: Raft;
   readonly links: Links;
-  readonly hub: WatchDispatcher;
-  readonly leadership: LeaderTracker;
+  readonly watchDispatcher: WatchDispatcher;
+  readonly leaderTracker: LeaderTracker;
   readonly disk: DiskSpace;
   readonly isCorrupt: boolean;
   readonly isAwaitingData: boolean;
@@ -62,12 +62,12 @@ export class Health {
    * symptoms.
    */
   get reason(): UnhealthyReason | undefined {
-    const { isCorrupt, isAwaitingData, raft, leadership, disk, options } = this.#member;
+    const { isCorrupt, isAwaitingData, raft, leaderTracker, disk, options } = this.#member;
     if (isCorrupt) return 'corrupt';
     if (this.disk.isStalled) return 'disk_stalled';
     if (isAwaitingData) return 'no_data';
     if (this.#probe.isCatchingUp) return 'catching_up';
-    if (raft.leader === noMember && leadership.leaderlessTicks >= this.#graceTicks)
+    if (raft.leader === noMember && leaderTracker.leaderlessTicks >= this.#graceTicks)
       return 'no_leader';
     if (this.#unansweredTicks >= this.#graceTicks || this.#uncommittedTicks >= options.callTicks)
       return 'no_quorum';
@@ -122,7 +122,7 @@ export class Health {
     this.#trackQuorum();
     this.#probe.tick(this.#member.raft.leader !== noMember && this.#unansweredTicks === 0);
     const { reason } = this;
-    if (this.mayMissChanges) this.#member.hub.endAll('no_leader');
+    if (this.mayMissChanges) this.#member.watchDispatcher.endAll('no_leader');
     this.#report(reason);
     // Tell peers about health changes, but not right after startup, since every new member starts
     // without data.

@@ -8,7 +8,7 @@ export interface ReadProbeContext {
   readonly options: MemberOptions;
   readonly raft: Raft;
   readonly reads: LinearizableReads;
-  readonly applying: ApplyLoop;
+  readonly applyLoop: ApplyLoop;
   readonly snapshots: Snapshots;
   readonly appliedIndex: number;
 }
@@ -64,10 +64,10 @@ export class ReadProbe {
 
   /** @param isLeaderResponsive whether the member has a leader that answers its pings. */
   tick(isLeaderResponsive: boolean): void {
-    const { raft, applying, snapshots, appliedIndex } = this.#member;
+    const { raft, applyLoop, snapshots, appliedIndex } = this.#member;
     this.#tick++;
     const position = appliedIndex + snapshots.receivedChunks;
-    if (position !== this.#position || applying.isPaused) this.#progressAt = this.#tick;
+    if (position !== this.#position || applyLoop.isPaused) this.#progressAt = this.#tick;
     this.#position = position;
     if (snapshots.receivedChunks !== this.#receivedChunks) this.#hasCaughtUp = false;
     this.#receivedChunks = snapshots.receivedChunks;

@@ -1,7 +1,8 @@
 import type { ErrorCode, MemberId } from '@lockstep/client/protocol';
 import { promotionsSince } from '../../core/cluster/cluster-version.ts';
 import type { MemberRecord, Promotion } from '../../core/cluster/member-table.ts';
-import type { MemberChange } from '../../core/raft/membership.ts';
+import type { MemberChange, MembershipChange } from '../../core/raft/membership.ts';
+import type { Raft } from '../../core/raft/raft.ts';
 import type { Membership } from '../../core/raft/types.ts';
 import type { ChangeRequest } from './change-request.ts';
 
@@ -201,4 +202,20 @@ function recordOf({ members }: ClusterView, memberId: MemberId): MemberRecord | 
 
 export function quorumOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
+}
+
+/**
+ * Returns why a change must not be proposed yet, or undefined. A new voter raises the quorum but
+ * cannot acknowledge entries until it has caught up, so it must first be a learner with nine tenths
+ * of the log (etcd's rule).
+ */
+export function promotionRefusal(raft: Raft, change: MembershipChange): string | undefined {
+  for (const { action, member } of change.changes) {
+    if (action !== 'addVoter' || raft.membership.voters.includes(member)) continue;
+    const match = raft.progress?.get(member)?.match ?? 0;
+    if (match < 0.9 * raft.lastIndex) {
+      return 'can only promote a learner member which is in sync with leader';
+    }
+  }
+  return undefined;
 }

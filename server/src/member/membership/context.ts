@@ -17,7 +17,7 @@ export interface MembershipContext {
   readonly links: Links;
   readonly quota: Quota;
   readonly disk: DiskSpace;
-  readonly leadership: LeaderTracker;
+  readonly leaderTracker: LeaderTracker;
   readonly appliedIndex: number;
   readonly joined: boolean;
   readonly running: boolean;

@@ -155,7 +155,7 @@ class RemovalDetector {
   }
 
   tick(): void {
-    const { options, leadership, links, joined } = this.#member;
+    const { options, leaderTracker, links, joined } = this.#member;
     if (!joined) return;
     const { electionTicks } = options.raft;
     if (this.#isRemoved) {
@@ -167,7 +167,7 @@ class RemovalDetector {
       const sentence = `the cluster is waiting for a replacement for ${options.name} at this address`;
       return this.#member.fail(new ReplaceMemberError(`${sentence}; restart this member to join`));
     }
-    const { leaderlessTicks } = leadership;
+    const { leaderlessTicks } = leaderTracker;
     if (leaderlessTicks < 3 * electionTicks || leaderlessTicks % inquiryPauseTicks !== 0) return;
     for (const { peer } of links.up()) peer.send({ type: 'inquiry' });
   }
@@ -182,8 +182,8 @@ class RemovalDetector {
    * become that member. False while it may be behind, or the cluster needs its vote.
    */
   get #isReplacedInPlace(): boolean {
-    const { machine, raft, options, leadership, links, appliedIndex } = this.#member;
-    if (leadership.leaderlessTicks > 0 || appliedIndex < raft.lastIndex) return false;
+    const { machine, raft, options, leaderTracker, links, appliedIndex } = this.#member;
+    if (leaderTracker.leaderlessTicks > 0 || appliedIndex < raft.lastIndex) return false;
     const { voters } = raft.membership;
     if (voters.filter((id) => links.isUp(id)).length < quorumOf(voters.length)) return false;
     const own = machine.members.get(options.memberId);
