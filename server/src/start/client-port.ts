@@ -1,11 +1,6 @@
-import {
-  type Apis,
-  type ApisOptions,
-  type ClientPort,
-  defaultApiLimits,
-  openPort,
-  startApis,
-} from '../api/connections/start-apis.ts';
+import { defaultApiLimits } from '../api/connections/api-limits.ts';
+import { type ClientPort, openPort } from '../api/connections/client-port.ts';
+import { type Apis, type ApisOptions, startApis } from '../api/connections/start-apis.ts';
 import type { GatewayConfig, MemberConfig } from '../config/config.ts';
 import { connectionsPerPort } from '../io/file-descriptor-limit.ts';
 import { ProcessMeter } from '../io/process-metrics.ts';

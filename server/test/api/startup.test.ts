@@ -6,7 +6,7 @@ import { subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
 import { http, openApis } from '../../../test/support/members/apis.ts';
 import { turn } from '../../../test/support/time/turn.ts';
-import { openPort } from '../../src/api/connections/start-apis.ts';
+import { openPort } from '../../src/api/connections/client-port.ts';
 
 test('requests that arrive before the APIs open are answered once the APIs are open', async (t) => {
   const port = await openPort('127.0.0.1:0');

@@ -7,7 +7,8 @@ import { openIdentity, TestAuthority } from '../../../test/support/certificates.
 import { openApis } from '../../../test/support/members/apis.ts';
 import { onLinux } from '../../../test/support/processes/on-linux.ts';
 import { turn } from '../../../test/support/time/turn.ts';
-import { defaultApiLimits, openPort } from '../../src/api/connections/start-apis.ts';
+import { defaultApiLimits } from '../../src/api/connections/api-limits.ts';
+import { openPort } from '../../src/api/connections/client-port.ts';
 import { https } from '../support/tls-calls.ts';
 
 const hello = Buffer.from([22, 3, 1, 2, 0, 1, 0, 1]);

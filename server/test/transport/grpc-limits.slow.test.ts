@@ -8,7 +8,7 @@ import { http, openApis } from '../../../test/support/members/apis.ts';
 import { TcpProxy } from '../../../test/support/network/tcp-proxy.ts';
 import { turn } from '../../../test/support/time/turn.ts';
 import { ByteBudget } from '../../src/api/byte-budget.ts';
-import type { ApiLimits } from '../../src/api/connections/start-apis.ts';
+import type { ApiLimits } from '../../src/api/connections/api-limits.ts';
 import { CallCounts } from '../../src/api/etcd/grpc/call-counts.ts';
 import type { GrpcCall } from '../../src/api/etcd/grpc/grpc-call.ts';
 import { type Handlers, methodsOf } from '../../src/api/etcd/grpc/method-handlers.ts';

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { GrpcClient } from '../../../test/support/etcd/grpc-client.ts';
 import { connect as connectWire, openApis } from '../../../test/support/members/apis.ts';
 import { TcpProxy } from '../../../test/support/network/tcp-proxy.ts';
-import { openPort } from '../../src/api/connections/start-apis.ts';
+import { openPort } from '../../src/api/connections/client-port.ts';
 import { Health } from '../../src/etcd/gen/health_pb.ts';
 import { KV, Watch } from '../../src/etcd/gen/rpc_pb.ts';
 import { closeOf } from '../support/socket-close.ts';

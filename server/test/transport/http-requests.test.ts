@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { connect, http, open, openApis } from '../../../test/support/members/apis.ts';
 import { withPrograms } from '../../../test/support/processes/programs.ts';
-import { openPort } from '../../src/api/connections/start-apis.ts';
+import { openPort } from '../../src/api/connections/client-port.ts';
 
 /** As Java's HTTP client and `curl --http2` send it with each request. */
 const offer = {

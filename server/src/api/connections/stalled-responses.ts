@@ -1,0 +1,30 @@
+import type { ServerResponse } from 'node:http';
+
+interface ReadProgress {
+  unreadBytes: number;
+  since: number;
+}
+
+/** Tracks open HTTP responses to detect clients that have stopped reading. */
+export class StalledResponses {
+  readonly #open = new Map<ServerResponse, ReadProgress>();
+
+  add(response: ServerResponse): void {
+    this.#open.set(response, { unreadBytes: 0, since: 0 });
+    response.once('close', () => this.#open.delete(response));
+  }
+
+  /**
+   * Disconnects the clients whose unread bytes have been the same for `stallMs`. Call at intervals.
+   */
+  sweep(stallMs: number): void {
+    const now = performance.now();
+    for (const [response, progress] of this.#open) {
+      const { writableLength: unreadBytes } = response;
+      if (unreadBytes === 0 || unreadBytes !== progress.unreadBytes) {
+        progress.unreadBytes = unreadBytes;
+        progress.since = now;
+      } else if (now - progress.since >= stallMs) response.destroy();
+    }
+  }
+}
