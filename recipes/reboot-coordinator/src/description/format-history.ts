@@ -1,4 +1,4 @@
-import { failedText } from '../policy/diagnosis/host-text.ts';
+import { failedText } from '../policy/fleet/host-text.ts';
 import type { HistoryEntry, HistoryKind } from '../policy/records/record-types.ts';
 import { formatExplicitSettings } from './format-policy.ts';
 import { utcTime } from './format-time.ts';

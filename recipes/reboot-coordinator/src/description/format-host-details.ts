@@ -1,8 +1,8 @@
 import { localTimeText } from '../policy/calendar/format-time.ts';
 import { firstOf, hostProblems, problemText } from '../policy/diagnosis/host-problems.ts';
-import { hostWord } from '../policy/diagnosis/host-text.ts';
 import { decodeView } from '../policy/diagnosis/host-view.ts';
 import type { HostStatus } from '../policy/diagnosis/status.ts';
+import { hostWord } from '../policy/fleet/host-text.ts';
 import { isRun } from '../policy/records/host-phases.ts';
 import { showLabels } from '../policy/records/labels.ts';
 import { orderText } from '../policy/records/record-types.ts';

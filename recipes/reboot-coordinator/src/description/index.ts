@@ -3,8 +3,8 @@
  * names and reasons supplied by hosts, so callers must escape them.
  */
 
-export { failedText, hostWord, listText } from '../policy/diagnosis/host-text.ts';
 export { isDown } from '../policy/diagnosis/host-view.ts';
+export { failedText, hostWord, listText } from '../policy/fleet/host-text.ts';
 export {
   fleetRows,
   groupRows,

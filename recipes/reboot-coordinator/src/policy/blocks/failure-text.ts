@@ -1,8 +1,8 @@
 /** Explains why a rollout is halted or a version is blocked, and what to do about it. */
 
-import { failedText, listText } from '../diagnosis/host-text.ts';
 import { nameOf } from '../fleet/fleet-host.ts';
 import type { FleetState } from '../fleet/fleet-state.ts';
+import { failedText, listText } from '../fleet/host-text.ts';
 import { type FailureRecord, quoteVersion, type Stop } from '../records/record-types.ts';
 import { namesPackages } from '../records/update.ts';
 

@@ -1,6 +1,6 @@
-import { downSentence } from '../diagnosis/host-text.ts';
 import { hasLeft } from '../fleet/departed-hosts.ts';
 import { availabilityOf, type FleetHost, nameOf } from '../fleet/fleet-host.ts';
+import { downSentence } from '../fleet/host-text.ts';
 import { holdsSlot } from '../records/host-phases.ts';
 import { lastingReason, type WaitReason } from '../rules/wait-reason.ts';
 

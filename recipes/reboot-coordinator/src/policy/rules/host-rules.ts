@@ -2,7 +2,6 @@
 
 import { failuresText, newerVersionHint, retryRemedy } from '../blocks/failure-text.ts';
 import { displayTimeZone, localTimeText } from '../calendar/format-time.ts';
-import { hostWord, quarantineTexts } from '../diagnosis/host-text.ts';
 import { removalTimeOf } from '../fleet/departed-hosts.ts';
 import {
   availabilityOf,
@@ -14,6 +13,7 @@ import {
   notBeforeOf,
 } from '../fleet/fleet-host.ts';
 import type { FleetState } from '../fleet/fleet-state.ts';
+import { hostWord, quarantineTexts } from '../fleet/host-text.ts';
 import { supports } from '../records/agent-features.ts';
 import { blockedPackagesOf, isOnlyForNewKernel } from '../records/blocks-and-halts.ts';
 import { requestOf } from '../records/host-phases.ts';

@@ -1,9 +1,9 @@
 /** The rules that count unavailable hosts against the group, zone and fleet limits. */
 
-import { downSentence } from '../diagnosis/host-text.ts';
 import type { FleetGroup } from '../fleet/fleet-group.ts';
 import { type FleetHost, nameOf } from '../fleet/fleet-host.ts';
 import type { FleetState } from '../fleet/fleet-state.ts';
+import { downSentence } from '../fleet/host-text.ts';
 import type { IgnoredHosts, SlotUsage } from '../fleet/slot-usage.ts';
 import { holdsSlot, requestOf, slotOf } from '../records/host-phases.ts';
 import { showLimit } from '../records/limit.ts';

@@ -1,5 +1,5 @@
 import { localTimeText } from '../calendar/format-time.ts';
-import { waitersText } from '../diagnosis/host-text.ts';
+import { waitersText } from '../fleet/host-text.ts';
 import { type Order, orderText } from '../records/record-types.ts';
 
 /** The kind of a {@link WaitReason}. Also used as a metric label, so the set must stay small. */

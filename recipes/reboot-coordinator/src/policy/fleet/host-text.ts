@@ -1,9 +1,9 @@
 /** Describes what has happened to hosts in plain English. */
 
-import { type FleetHost, isUnproven, nameOf } from '../fleet/fleet-host.ts';
 import { holdsSlot } from '../records/host-phases.ts';
 import type { HostRecord } from '../records/record-types.ts';
 import { namesPackages } from '../records/update.ts';
+import { type FleetHost, isUnproven, nameOf } from './fleet-host.ts';
 
 const namesShownMax = 3;
 
