@@ -62,10 +62,8 @@ export const etcdSharedFlags = [
   'host-whitelist',
 ] as const;
 
-/** @deprecated The list of version 1.0. Its first two flags are now settings. */
-export const etcdFixedFlags = [
-  'max-txn-ops',
-  'max-request-bytes',
+/** Flags that support only one value or a limited range. */
+export const etcdFlagsWithFixedValue = [
   'strict-reconfig-check',
   'pre-vote',
   'initial-election-tick-advance',
@@ -78,8 +76,12 @@ export const etcdFixedFlags = [
   'bcrypt-cost',
 ] as const;
 
-/** Flags that support only one value or a limited range. */
-export const [, , ...etcdFlagsWithFixedValue] = etcdFixedFlags;
+/** @deprecated The list of version 1.0. Its first two flags are now settings. */
+export const etcdFixedFlags = [
+  'max-txn-ops',
+  'max-request-bytes',
+  ...etcdFlagsWithFixedValue,
+] as const;
 
 /**
  * Flags that have no effect. A member accepts them and logs a warning with the reason given here.
