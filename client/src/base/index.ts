@@ -22,6 +22,6 @@ export { isObject } from './is-object.ts';
 export { LinkedController, reasonBehind } from './linked-controller.ts';
 export { noLeaderProblem } from './no-leader-message.ts';
 export { metricHeader, metricLabels, metricSample, metricValue } from './prometheus-text.ts';
-export { shellQuoted } from './shell-quoted.ts';
+export { shellQuoted, singleQuoted } from './shell-quoted.ts';
 export { describeUnhealthy, type UnhealthyReason, unhealthyReasons } from './unhealthy-reasons.ts';
 export { findOffsetChange } from './utc-offset-change.ts';

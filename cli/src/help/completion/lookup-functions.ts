@@ -2,6 +2,7 @@
  * Shell functions for bash and zsh that look up commands and options. They return results in the
  * variable REPLY.
  */
+import { singleQuoted } from '@lockstep/client/internal/base';
 import type { CommandTree, KnownCommand, KnownOption, ValueCompletion } from './command-tree.ts';
 
 /**
@@ -31,12 +32,12 @@ _lockstep_runs() {
 }
 _lockstep_words() {
   case "$1" in
-${commands.map((command) => `    ${pathPattern(command)}) REPLY=${quoted(wordsAt(command).join(' '))} ;;`).join('\n')}
+${commands.map((command) => `    ${pathPattern(command)}) REPLY=${singleQuoted(wordsAt(command).join(' '))} ;;`).join('\n')}
   esac
 }
 _lockstep_options() {
   case "$1" in
-${commands.map((command) => `    ${pathPattern(command)}) REPLY=${quoted(flagsAt(command, globalOptions).join(' '))} ;;`).join('\n')}
+${commands.map((command) => `    ${pathPattern(command)}) REPLY=${singleQuoted(flagsAt(command, globalOptions).join(' '))} ;;`).join('\n')}
   esac
 }
 _lockstep_values() {
@@ -63,7 +64,7 @@ function pathOf({ path }: KnownCommand): string {
 }
 
 function pathPattern(command: KnownCommand): string {
-  return quoted(pathOf(command));
+  return singleQuoted(pathOf(command));
 }
 
 /**
@@ -72,14 +73,10 @@ function pathPattern(command: KnownCommand): string {
  */
 function valuesRow(prefix: string, { flags, values }: KnownOption): string[] {
   if (values === undefined) return [];
-  const patterns = flags.map((flag) => (prefix === '' ? `*:${flag}` : quoted(prefix + flag)));
-  return [`    ${patterns.join(' | ')}) REPLY=${quoted(valueKind(values))} ;;`];
+  const patterns = flags.map((flag) => (prefix === '' ? `*:${flag}` : singleQuoted(prefix + flag)));
+  return [`    ${patterns.join(' | ')}) REPLY=${singleQuoted(valueKind(values))} ;;`];
 }
 
 function valueKind(values: ValueCompletion): string {
   return values.kind === 'choices' ? `choices ${values.choices.join(' ')}` : values.kind;
-}
-
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -1,6 +1,7 @@
 /** Keeps GRUB from booting a failed or blocked kernel after trial boots are disabled. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { singleQuoted } from '@lockstep/client/internal/base';
 import { textOf } from '../system/host-files.ts';
 import { writeSmallFile } from '../system/small-file.ts';
 import { environmentPath, type GrubVariables, readEnvironment } from './grub-environment.ts';
@@ -47,9 +48,9 @@ export async function avoidKernel(root: string, bad: string | undefined): Promis
   const boot = join(root, 'boot');
   // Installing a newer kernel reruns this script, so the pin is lifted even without an agent.
   const script = `# Written by Lockstep when trial boots ended. It has no effect once a newer kernel is installed.
-if [ "$(ls ${quote(boot)}/vmlinuz-* | sort -V | tail -n 1)" = ${quote(`${boot}/vmlinuz-${bad}`)} ] &&
-  [ -e ${quote(`${boot}/vmlinuz-${good}`)} ]; then
-  GRUB_DEFAULT=${quote(entry)}
+if [ "$(ls ${singleQuoted(boot)}/vmlinuz-* | sort -V | tail -n 1)" = ${singleQuoted(`${boot}/vmlinuz-${bad}`)} ] &&
+  [ -e ${singleQuoted(`${boot}/vmlinuz-${good}`)} ]; then
+  GRUB_DEFAULT=${singleQuoted(entry)}
 fi
 `;
   await writeSmallFile(path, script, 0o644);
@@ -57,7 +58,7 @@ fi
 
 /** Returns whether `avoidKernel` has chosen this entry of the menu, and not an operator. */
 export async function isPinnedByUs(root: string, entry: string): Promise<boolean> {
-  return (await textOf(root, pinPath)).includes(`GRUB_DEFAULT=${quote(entry)}`);
+  return (await textOf(root, pinPath)).includes(`GRUB_DEFAULT=${singleQuoted(entry)}`);
 }
 
 /** Describes which kernel GRUB will boot now that trial boots are disabled. */
@@ -68,8 +69,4 @@ export async function trialsEndedText(root: string): Promise<string> {
   return next === undefined || next === bad
     ? `${fact}. GRUB will boot it anyway, so select another kernel with GRUB_DEFAULT before the next boot`
     : `${fact}. GRUB will boot ${next} until a newer kernel is installed, or until you remove ${pinPath} and run update-grub`;
-}
-
-function quote(text: string): string {
-  return `'${text.replaceAll("'", `'\\''`)}'`;
 }
