@@ -74,13 +74,22 @@ export const etcdFlagsWithFixedValue = [
   'log-outputs',
   'proxy',
   'bcrypt-cost',
-] as const;
+] as const satisfies string[];
 
-/** @deprecated The list of version 1.0. Its first two flags are now settings. */
+/** @deprecated The frozen list of version 1.0. Its first two flags are now settings. */
 export const etcdFixedFlags = [
   'max-txn-ops',
   'max-request-bytes',
-  ...etcdFlagsWithFixedValue,
+  'strict-reconfig-check',
+  'pre-vote',
+  'initial-election-tick-advance',
+  'unsafe-no-fsync',
+  'enable-v2',
+  'enable-grpc-gateway',
+  'metrics',
+  'log-outputs',
+  'proxy',
+  'bcrypt-cost',
 ] as const;
 
 /**
