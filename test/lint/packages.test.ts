@@ -91,8 +91,10 @@ test('every package has a README, a description and, if published, the license t
   }
 });
 
-test('the table of dependencies in ARCHITECTURE.md gives a reason for each dependency', () => {
-  const rows = packageTable(read('ARCHITECTURE.md'));
+test('the architecture overview or the testing guide gives a reason for each dependency', () => {
+  const rows = ['ARCHITECTURE.md', 'docs/internals/testing.md'].flatMap((file) =>
+    packageTable(read(file)),
+  );
   const named = rows.flatMap(({ names }) => names);
   assert.ok(npmPackages.size >= 10, `${npmPackages.size} dependencies`);
   assert.deepEqual(named.toSorted(), [...npmPackages].toSorted());
