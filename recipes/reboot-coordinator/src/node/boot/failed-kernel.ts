@@ -1,7 +1,7 @@
 /** Keeps GRUB from booting a failed or blocked kernel after trial boots are disabled. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { singleQuoted } from '@lockstep/client/internal/base';
+import { singleQuoted } from '@lockstep/client/internal';
 import { textOf } from '../system/host-files.ts';
 import { writeSmallFile } from '../system/small-file.ts';
 import { environmentPath, type GrubVariables, readEnvironment } from './grub-environment.ts';
