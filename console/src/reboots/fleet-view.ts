@@ -5,7 +5,7 @@ import {
   signText,
   withoutCure,
 } from '@lockstep/reboot-coordinator/internal/description';
-import type { Block, HostStatus } from '@lockstep/reboot-coordinator/policy';
+import type { HostStatus, WaitReason } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Action } from '../actions/action.ts';
@@ -117,12 +117,12 @@ function notices(app: ConsoleState, picture: FleetViewModel): TemplateResult {
   const { status, failures } = picture;
   const notice = (text: unknown, actions: readonly Action[], style = 'notice') => html`
     <div class="hold"><p class=${style}>${text}</p>${actionButtons(app, actions)}</div>`;
-  const fleetNotice = (reason: Block) =>
+  const fleetNotice = (reason: WaitReason) =>
     notice(
       html`All reboots are on hold: ${withHostLinks(withoutCure(reason), picture)}`,
       reason.kind === 'paused' ? fleetActions(status) : [],
     );
-  const versionNotice = (reason: Block) => {
+  const versionNotice = (reason: WaitReason) => {
     const text = withHostLinks(app.shownText(failureText(withoutCure(reason))), picture);
     const { version } = reason;
     return version === undefined

@@ -11,7 +11,7 @@ import {
   withoutCure,
 } from '@lockstep/reboot-coordinator/internal/description';
 import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
-import type { Block, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
+import type { GroupStatus, HostStatus, WaitReason } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
@@ -92,7 +92,7 @@ function groupNotices({ status, holds }: GroupViewModel): string[] {
   return heldBack === undefined ? texts : [...texts, heldBack];
 }
 
-function needsNotice({ kind }: Block): boolean {
+function needsNotice({ kind }: WaitReason): boolean {
   return kind === 'undeclared_group' || kind === 'clock';
 }
 

@@ -14,7 +14,7 @@ import {
   withoutCure,
 } from '@lockstep/reboot-coordinator/internal/description';
 import { firstOf, problemText } from '@lockstep/reboot-coordinator/internal/policy';
-import type { Block, HistoryEntry, HostStatus } from '@lockstep/reboot-coordinator/policy';
+import type { HistoryEntry, HostStatus, WaitReason } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
@@ -141,7 +141,7 @@ function problemSection(
 
 /** Returns a link to the failure behind a wait reason, if the reason would repeat its card. */
 function failureReason(
-  { kind, version }: Block,
+  { kind, version }: WaitReason,
   host: HostStatus,
   fleet: FleetBoard,
   { failures }: FleetViewModel,
@@ -162,10 +162,10 @@ function whyNot(
   host: HostStatus,
   picture: FleetViewModel,
 ): TemplateResult {
-  const reason = (block: Block) => {
-    const link = failureReason(block, host, fleet, picture);
+  const item = (reason: WaitReason) => {
+    const link = failureReason(reason, host, fleet, picture);
     if (link !== undefined) return html`<li>${link}</li>`;
-    const [{ kind, until }, message] = [block, withoutCure(block)];
+    const [{ kind, until }, message] = [reason, withoutCure(reason)];
     const sharesLimit = (other: HostStatus): boolean =>
       kind === 'fleet_full' ||
       (kind === 'full' && other.group === host.group) ||
@@ -184,7 +184,7 @@ function whyNot(
       <li><span>${withHostLinks(app.shownText(message), picture)}</span>${links.length === 0 ? nothing : html` (${links}${holders.length > holdersShown ? ', …' : ''})`}
         ${until === undefined ? nothing : html`<span class="quiet">until ${formatTime(until)}</span>`}</li>`;
   };
-  return html`<div class="why-not"><h3>Why it is waiting</h3><ul>${host.whyNot?.map(reason)}</ul></div>`;
+  return html`<div class="why-not"><h3>Why it is waiting</h3><ul>${host.whyNot?.map(item)}</ul></div>`;
 }
 
 function historyItem(app: ConsoleState, entry: HistoryEntry, isStated: IsStated): TemplateResult {
