@@ -325,7 +325,7 @@ describe('the manual', { concurrency: 2 }, () => {
     },
   );
 
-  const fleetLock = 'docs/extras/fleetlock.md';
+  const fleetLock = 'docs/reboots/fleetlock.md';
   scene(
     'grants a slot by FleetLock',
     [`${fleetLock}: Reboot Fedora CoreOS hosts with FleetLock`, `${fleetLock}: Try it`],
