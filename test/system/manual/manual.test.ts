@@ -48,6 +48,7 @@ test('only pages with a test of their own show the output of a console block', (
     );
   assert.deepEqual(files.filter((file) => file.endsWith('.md')).filter(showsOne), [
     'docs/operate/production.md',
+    'docs/reboots/canaries.md',
     'docs/reboots/rolling-reboots.md',
   ]);
 });

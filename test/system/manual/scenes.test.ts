@@ -349,6 +349,7 @@ const notTyped: readonly (readonly [section: RegExp, why: string])[] = [
     /^docs\/reboots\/(managing-hosts\.md|rolling-reboots\.md: (Set up a fleet|Try it))/,
     'the tests of the setup and the check on real kernels run these',
   ],
+  [/canaries\.md: When an update fails/, 'bad-kernel.test.ts types them'],
   [/^docs\/operate\/install\.md/, 'installs packages'],
   [/^docs\/operate\/containers\.md/, 'release/containers.test.ts types the Compose commands'],
   [
