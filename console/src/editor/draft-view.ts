@@ -8,7 +8,7 @@ import { formLabels } from '../values/value-format.ts';
 import { differenceBox, formatPicker } from '../values/value-view.ts';
 import { lineBreakWarning } from './line-break-warning.ts';
 import { type Draft, type OpenKey, valueIn } from './open-key.ts';
-import { schemaBoxes, validationLine } from './schema-view.ts';
+import { approval, objections, schemaBoxes } from './schema-view.ts';
 import { valueField } from './value-field.ts';
 
 const conflictLinesMax = 200;
@@ -32,6 +32,7 @@ export function draftForm(app: ConsoleState, open: OpenKey, draft: Draft): Templ
   };
   const { text, form } = draft;
   const validation = app.schemaCheck.validate({ key: open.key, text, form });
+  const verdict = open.refusal === undefined ? validation : undefined;
   const type = open.kv && app.types.of(open.kv);
   const isScalar = type === 'boolean' || type === 'number';
   const edited = (typed: string): void => open.type(typed);
@@ -46,7 +47,7 @@ export function draftForm(app: ConsoleState, open: OpenKey, draft: Draft): Templ
       ${valueField('draft', { text, isJson: form === 'json', label, edited })}
       <div role="alert">${lineBreakWarning({ id: 'draft', text, form, original: draft.model, edited })}</div>
       ${fault('draft-fault', open.refusal)}
-      ${validationLine(open.refusal === undefined ? validation : undefined)}
+      ${objections(verdict)}
       <div role="status">${validation?.problems?.length ? nothing : typeChangeWarning(app, open, draft)}</div>
       <div class="actions">
         <button class="primary" type="submit" ?disabled=${open.isBusy || open.hasConflict}
@@ -54,6 +55,7 @@ export function draftForm(app: ConsoleState, open: OpenKey, draft: Draft): Templ
         <button type="button" @click=${cancel}>Cancel</button>
         <span class="quiet hint"><kbd>Ctrl</kbd> <kbd>Enter</kbd> to save</span>
       </div>
+      ${approval(verdict)}
     </form>
     ${schemaBoxes(validation)}`;
 }

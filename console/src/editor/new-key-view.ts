@@ -7,7 +7,7 @@ import { formatPicker } from '../values/value-view.ts';
 import { submitOnCtrlEnter } from './draft-view.ts';
 import { lineBreakWarning } from './line-break-warning.ts';
 import type { NewKey } from './new-key.ts';
-import { schemaBoxes, validationLine } from './schema-view.ts';
+import { approval, objections, schemaBoxes } from './schema-view.ts';
 import { valueField } from './value-field.ts';
 
 export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
@@ -28,6 +28,7 @@ export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
   const validation = app.schemaCheck.validate({ key, text, form });
   const edited = (typed: string): void => made.type({ text: typed });
   const refusal = made.valueFault ?? made.fault;
+  const verdict = refusal === undefined ? validation : undefined;
   return html`
     <section class="panel side detail" aria-label="New key">
       <div class="title"><h2>New key</h2></div>
@@ -45,12 +46,13 @@ export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
         ${valueField('new-value', { text, isJson: form === 'json', label: 'Value', edited })}
         <div role="alert">${lineBreakWarning({ id: 'new-value', text, form, original: '', edited })}</div>
         ${fault('new-value-fault', refusal)}
-        ${validationLine(refusal === undefined ? validation : undefined)}
+        ${objections(verdict)}
         <div class="actions">
           <button class="primary" type="submit" ?disabled=${made.isBusy}>${made.isBusy ? 'Creating…' : 'Create'}</button>
           <button type="button" @click=${cancel}>Cancel</button>
           <span class="quiet hint">An existing key will not be overwritten.</span>
         </div>
+        ${approval(verdict)}
       </form>
       ${schemaBoxes(validation)}
     </section>`;

@@ -9,15 +9,19 @@ import type { SchemaScope, Validation } from './schema-check.ts';
 
 const problemsShown = 5;
 
-/** Says whether the typed value would be accepted. */
-export function validationLine(validation: Validation | undefined): TemplateResult {
+/** Says why the typed value would be rejected. */
+export function objections(validation: Validation | undefined): TemplateResult {
   const { fault, problems } = validation ?? {};
   const faults = fault === undefined ? (problems?.map((one) => failureText(one)) ?? []) : [fault];
   return html`
-    <div id="verdict" role="status">
-      ${faults.slice(0, problemsShown).map((text) => html`<p class="fault">${icon('alert')}${text}</p>`)}
-      ${problems?.length === 0 ? html`<p class="fits">${icon('check')}The value matches the schema.</p>` : nothing}
-    </div>`;
+    <div id="objections" class="verdict" role="status">${faults.slice(0, problemsShown).map((text) => html`<p class="fault">${icon('alert')}${text}</p>`)}</div>`;
+}
+
+/** Says that the typed value is valid. It goes below the buttons, so that it doesn't move them. */
+export function approval(validation: Validation | undefined): TemplateResult {
+  const isValid = validation?.problems?.length === 0;
+  return html`
+    <div id="approval" class="verdict" role="status">${isValid ? html`<p class="fits">${icon('check')}The value matches the schema.</p>` : nothing}</div>`;
 }
 
 /** Shows what the schemas say about a key. */

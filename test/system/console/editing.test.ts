@@ -166,14 +166,14 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     const page = await suite.open(t, 'keys/shop/db/pool');
     await page.getByRole('link', { name: 'schema', exact: true }).waitFor();
     await type(page, '500');
-    await shows(page.locator('#verdict'), ['shop/db/pool must be <= 50.']);
+    await shows(page.locator('.verdict p'), ['shop/db/pool must be <= 50.']);
     await shows(page.locator('.schema pre'), ['{ "type": "integer", "maximum": 50 }']);
     await editor(page).press('Backspace');
-    await shows(page.locator('#verdict'), ['The value matches the schema.']);
+    await shows(page.locator('.verdict p'), ['The value matches the schema.']);
     await page.keyboard.type('o');
-    await shows(page.locator('#verdict, #type-change'), [/^shop\/db\/pool must be integer/]);
+    await shows(page.locator('.verdict p, #type-change'), [/^shop\/db\/pool must be integer/]);
     const [field, objection, submit] = await Promise.all(
-      [editor(page), page.locator('#verdict'), button(page, 'Save')].map((one) =>
+      [editor(page), page.locator('#objections'), button(page, 'Save')].map((one) =>
         one.boundingBox(),
       ),
     );
@@ -182,7 +182,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await save(page);
     await button(page, 'New key').click();
     await page.getByRole('textbox', { name: 'Key' }).fill('shop/db/pol');
-    await shows(page.locator('#verdict'), ['shop/db/pol is not allowed (did you mean pool?).']);
+    await shows(page.locator('.verdict p'), ['shop/db/pol is not allowed (did you mean pool?).']);
   });
 
   test('takes a new value that begins like JSON for JSON, warns of a space, and undoes the key', async (t) => {
