@@ -41,7 +41,7 @@ export function concernRow(
       </div>
       ${notes ? html`<dl class="pairs">${notes.map(note)}</dl>` : nothing}
       <div class="actions">${actions.length === 0 ? link : actionButtons(app, actions)}</div>
-      ${override ? html`<p class="override">${actionButtons(app, [override.action])}<span>${override.warning}</span></p>` : nothing}
+      ${override ? html`<p class="override">${actionButtons(app, [override.action], 'danger')}<span>${override.warning}</span></p>` : nothing}
     </li>`;
 }
 

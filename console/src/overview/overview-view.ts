@@ -18,13 +18,17 @@ const concernsShown = 30;
 export function overviewPanel(app: ConsoleState): TemplateResult {
   const concerns = concernsOf(app);
   const gaps = uncheckedNotes(app);
+  const { riskNotes = [] } = app.fleet?.picture ?? {};
+  const allClear =
+    riskNotes.length === 0 ? 'Nothing needs attention.' : 'Nothing else needs attention.';
   const rest = concerns.length - concernsShown;
   const state = app.isChecking
     ? html`<p class="calm quiet">Loading…</p>`
-    : html`<p class="calm ${gaps.length === 0 ? 'good' : ''}">${icon('check')}${gaps.length === 0 ? 'Nothing needs attention.' : 'No problems found, but not everything could be checked.'}</p>`;
+    : html`<p class="calm ${gaps.length === 0 ? 'good' : ''}">${icon('check')}${gaps.length === 0 ? allClear : 'No problems found, but not everything could be checked.'}</p>`;
   return html`
     <section class="panel wide overview" aria-label="Overview">
       <div class="bar"><h2>Needs attention</h2></div>
+      ${riskNotes.map((text) => html`<p class="notice">${nameText(text)} <a href=${fragmentOf(viewAddress('fleet'))}>Show the fleet</a></p>`)}
       ${
         concerns.length === 0
           ? state

@@ -22,6 +22,9 @@ import { minorTitleOf } from './problem-titles.ts';
 
 type Headline = Pick<Concern, 'title' | 'address' | 'link' | 'detail' | 'actions'>;
 
+export const unblockWarning =
+  "Only if the update wasn't to blame: this releases it to the remaining hosts.";
+
 export function failureCard(failure: Failure, model: FleetViewModel): Concern {
   const { incident, blockedVersion } = failure;
   const [first] = incident.problems;
@@ -43,7 +46,7 @@ export function failureCard(failure: Failure, model: FleetViewModel): Concern {
     notes: notes.filter((note): note is ConcernNote => Boolean(note?.text)),
     override: unblock && {
       action: unblock,
-      warning: 'Releases the update that failed to the remaining hosts.',
+      warning: failure.fullDisks.length > 0 ? 'Retries the update on all hosts.' : unblockWarning,
     },
   };
 }
@@ -140,11 +143,12 @@ function nextStepsOf(failure: Failure, host: HostStatus | undefined): string[] {
   if (fullDisks.length > 0)
     return [`Free up disk space on ${listText(fullDisks)}, and unblock the update.`, ...then];
   if (blockedVersion !== undefined) {
+    const ownRemedy = host && !broken.includes(host) ? [remedyOf(incident.problems[0], host)] : [];
     // Nobody waits for the blocked version, so the fix may have been published already.
     if (resume && broken.length + failure.waiting.length === 0)
-      return [`Once a fixed version is published, ${resume}.`];
+      return [...ownRemedy, `Once a fixed version is published, ${resume}.`];
     const repair = broken.length === 0 ? 'Publish' : `Repair ${names} and publish`;
-    return [`${repair} a fixed version, which will roll out automatically.`, ...then];
+    return [...ownRemedy, `${repair} a fixed version, which will roll out automatically.`, ...then];
   }
   const pause = pauseAdvice === undefined ? [] : [sentenceWithCommand(pauseAdvice)];
   if (host !== undefined) return [remedyOf(incident.problems[0], host), ...then, ...pause];

@@ -40,7 +40,7 @@ export interface Failure {
   readonly blockedVersion: string | undefined;
   /** The failures behind it, including those of hosts that have since been repaired or removed. */
   readonly reports: readonly FailureReport[];
-  /** The hosts that are still out of service. */
+  /** The hosts that need to be repaired. */
   readonly broken: readonly HostStatus[];
   readonly atRisk: readonly HostStatus[];
   /** The hosts that wait because the version is blocked. */
@@ -57,14 +57,14 @@ export function isAtRisk(host: HostStatus, status: FleetStatus): boolean {
   return runsBlockedVersion(host, status) && !firstOf(host.problems, 'failed', 'overdue');
 }
 
-/** Returns the failures: those with hosts at risk first, then the earliest. */
+/** Returns the failures. Hosts that are down now come first, then hosts at risk, then age. */
 export function failuresOf(
   fleet: Fleet,
   status: FleetStatus,
   hosts: ReadonlyMap<string, HostStatus>,
 ): Failure[] {
-  const rank = ({ atRisk, blockedVersion }: Failure): number =>
-    atRisk.length > 0 ? 0 : blockedVersion === undefined ? 2 : 1;
+  const rank = ({ atRisk, incident }: Failure): number =>
+    (incident.problems[0].of === 'host' ? 0 : 2) + (atRisk.length > 0 ? 0 : 1);
   const since = ({ incident }: Failure): number => incident.problems[0].since ?? status.at;
   return (status.incidents ?? [])
     .filter(({ problems }) => problems.some(isFailure))
@@ -93,7 +93,7 @@ function failureOf(
     haltedGroups.flatMap((name) => haltFailuresOf(fleet, name)),
   ];
   const nameOf = (host: string): string => hostName(hosts.get(host) ?? { id: host });
-  const broken = [
+  const down = [
     ...new Set(problems.flatMap((one) => (isOutage(one) && hosts.get(one.host)) || [])),
   ];
   const recorded = [...ofBlock, ...ofHalts].map(
@@ -109,8 +109,8 @@ function failureOf(
     id,
     incident,
     blockedVersion: block?.version,
-    reports: withoutDuplicates([...broken.flatMap(currentReportOf), ...recorded]),
-    broken,
+    reports: withoutDuplicates([...down.flatMap(currentReportOf), ...recorded]),
+    broken: down.filter((host) => !isSoaking(host)),
     atRisk: affected.filter((host) => host.version === version && isAtRisk(host, status)),
     waiting: affected.filter((host) => awaitedBlockedVersion(host) === version),
     haltedGroups,
@@ -123,6 +123,11 @@ function failureOf(
 
 function isOutage(symptom: Symptom): symptom is Symptom & { readonly of: 'host' } {
   return symptom.of === 'host' && ['failed', 'overdue', 'absent', 'red'].includes(symptom.kind);
+}
+
+/** Returns whether an overdue host is back, and only has to keep passing its checks. */
+function isSoaking({ overdueIn, isAlive, problems }: HostStatus): boolean {
+  return overdueIn === 'verifying' && isAlive && !firstOf(problems, 'red');
 }
 
 function haltFailuresOf(fleet: Fleet, name: string): readonly FailureRecord[] {

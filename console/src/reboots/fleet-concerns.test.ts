@@ -121,7 +121,7 @@ test('one bad update is one card, which moves on to the next step and then clear
   for (const id of ['db-2', 'web-1'])
     writeHost(id, { ...waiting, request: { ...request, target: 'v3' } });
   assert.deepEqual(cardsOf(picture()), []);
-  assert.equal(picture().counts.get('at-risk'), 1);
+  assert.deepEqual(picture().riskNotes, ['At risk: web-2 still runs the blocked version v2.']);
 });
 
 test('a halt that outlasts the fix asks only for the group to be resumed', () => {
@@ -133,6 +133,27 @@ test('a halt that outlasts the fix asks only for the group to be resumed', () =>
     cardsOf(picture())[0][2],
     'Next: Once a fixed version is published, resume group db.',
   );
+});
+
+test('a host that is back and soaking needs no repair', () => {
+  const overdue = { ...holding, state: 'overdue', overdueIn: 'verifying', failure, version: 'v2' };
+  const { keys, write, writeHost, picture } = fleetWith({ 'db-1': overdue, 'db-2': waiting });
+  write(keys.versionPause('v2'), blockBy(ofDb1));
+  const nextStep = () => cardsOf(picture())[0].find((line) => line.startsWith('Next'));
+  assert.match(nextStep(), /^Next: It is back up, .* soak period\. Publish a fixed version/);
+  writeHost('db-1', { ...overdue, unfit: 'HTTP 500' });
+  assert.match(nextStep(), /^Next: Repair db-1 and publish/);
+});
+
+test('a host that is down now comes before a block whose host has been repaired', () => {
+  const { keys, write, picture } = fleetWith({
+    'api-1': { ...holding, state: 'failed', failure: { at: now, reason: 'no disk' } },
+    'db-1': waiting,
+    'web-1': { state: 'done', version: 'v2' },
+  });
+  write(keys.versionPause('v2'), blockBy({ ...ofDb1, at: now - 1 }));
+  const titles = cardsOf(picture()).map(([title]) => title);
+  assert.deepEqual(titles, ['Host api-1 has failed', 'Version v2 is blocked']);
 });
 
 test('unrelated failures get a card each, and the one with hosts at risk comes first', () => {

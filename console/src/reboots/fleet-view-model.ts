@@ -2,6 +2,7 @@ import {
   type HostSign,
   hostName,
   hostsByGroup,
+  listText,
   marksOf,
   runsBlockedVersion,
   signText,
@@ -68,6 +69,8 @@ export interface FleetViewModel {
   readonly failures: readonly Failure[];
   /** The failure that a host's problem is part of, by the host's ID. */
   readonly failureOfHost: ReadonlyMap<string, Failure>;
+  /** Names the hosts on each blocked version that has no card, because nothing waits for it. */
+  readonly riskNotes: readonly string[];
   readonly counts: ReadonlyMap<FleetSign, number>;
   /** All hosts, by ID. */
   readonly hosts: ReadonlyMap<string, HostStatus>;
@@ -106,10 +109,21 @@ export function viewModelOf(fleet: Fleet, status: FleetStatus): FleetViewModel {
     status,
     failures,
     failureOfHost,
+    riskNotes: riskNotesOf(status, failures),
     groups: ranked.sort((a, b) => a.rank - b.rank).map(({ group }) => group),
     counts,
     hosts,
   };
+}
+
+function riskNotesOf(status: FleetStatus, failures: readonly Failure[]): string[] {
+  return (status.stoppedVersions ?? []).flatMap(({ version }) => {
+    if (failures.some(({ blockedVersion }) => blockedVersion === version)) return [];
+    const hosts = status.hosts.filter((host) => host.version === version && isAtRisk(host, status));
+    if (hosts.length === 0) return [];
+    const names = listText(byName(hosts).map(hostName));
+    return `At risk: ${names} still ${hosts.length === 1 ? 'runs' : 'run'} the blocked version ${version}.`;
+  });
 }
 
 function rankOf({ status, hosts }: GroupViewModel, fleet: FleetStatus): number {

@@ -14,8 +14,8 @@ import type { ConsoleState } from '../console-state.ts';
 import { emptyPage } from '../page/empty-states.ts';
 import { countOf, countText, failureText, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
+import { unblockWarning } from './failure-card.ts';
 import { failureCards } from './failure-view.ts';
-import { isAtRisk } from './failures.ts';
 import { fleetActions, operatorModule, versionActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import {
@@ -39,6 +39,8 @@ operatorModule.load().catch(() => {});
 /** Maximum number of fleet-wide reasons to show; others are only counted. */
 const reasonsShown = 5;
 const hostsInOverview = 20;
+/** Leaves room for the hosts that are next. */
+const atRiskInOverview = 5;
 
 /** Failures lead, because a phone shows only the start of the legend. */
 const legendOrder = [
@@ -83,17 +85,22 @@ function emptyFleet(): TemplateResult {
 /** Lists the hosts that have failed, are at risk, reboot or wait, while no host is chosen. */
 function overview({ status }: FleetViewModel): TemplateResult {
   const { hosts, at } = status;
+  const isIdleAtRisk = (host: HostStatus): boolean => shownStateOf(host, status) === 'at-risk';
   const busy = hosts.filter((host) => !['idle', 'done'].includes(shownStateOf(host, status)));
   const rank = (host: HostStatus): number => {
     const { state, position = 0 } = host;
     if (state === 'failed' || state === 'overdue') return -2;
-    if (isAtRisk(host, status)) return -1;
-    return state === 'waiting' ? 1 + position : 0;
+    if (state === 'waiting') return 1 + position;
+    return isIdleAtRisk(host) ? 0 : -1;
   };
-  const inOrder = busy.toSorted((a, b) => rank(a) - rank(b));
+  const extraAtRisk = new Set(busy.filter(isIdleAtRisk).slice(atRiskInOverview));
+  const shown = busy
+    .filter((host) => !extraAtRisk.has(host))
+    .sort((a, b) => rank(a) - rank(b))
+    .slice(0, hostsInOverview);
   const doing = (host: HostStatus): string => {
     const [blocked, limit] = [awaitedBlockedVersion(host), limitOf(host)];
-    if (shownStateOf(host, status) === 'at-risk') return `at risk on ${host.version}`;
+    if (isIdleAtRisk(host)) return `at risk on ${host.version}`;
     if (blocked !== undefined) return `waiting: ${blocked} is blocked`;
     return limit
       ? `waiting ${secondsText((at - host.since) / 1000)} for ${limit}`
@@ -107,16 +114,16 @@ function overview({ status }: FleetViewModel): TemplateResult {
     </li>`;
   return html`
     <div class="bar"><h2>${busy.length === 0 ? 'No hosts are rebooting or waiting' : 'Now and next'}</h2></div>
-    <ol class="next">${inOrder.slice(0, hostsInOverview).map(line)}</ol>
-    ${busy.length > hostsInOverview ? html`<p class="quiet">${countText(busy.length - hostsInOverview)} more</p>` : nothing}
+    <ol class="next">${shown.map(line)}</ol>
+    ${busy.length > shown.length ? html`<p class="quiet">${countText(busy.length - shown.length)} more</p>` : nothing}
     <p class="quiet">Select a host to see its state and why it is waiting.</p>`;
 }
 
 /** Shows the fleet-wide wait reasons, and the paused or blocked versions that have no card. */
 function notices(app: ConsoleState, picture: FleetViewModel): TemplateResult {
   const { status, failures } = picture;
-  const notice = (text: unknown, actions: readonly Action[], style = 'notice') => html`
-    <div class="hold"><p class=${style}>${text}</p>${actionButtons(app, actions)}</div>`;
+  const notice = (text: unknown, actions: readonly Action[]) => html`
+    <div class="hold"><p class="notice">${text}</p>${actionButtons(app, actions)}</div>`;
   const fleetNotice = (reason: WaitReason) =>
     notice(
       html`All reboots are on hold: ${withHostLinks(withoutCure(reason), picture)}`,
@@ -127,7 +134,7 @@ function notices(app: ConsoleState, picture: FleetViewModel): TemplateResult {
     const { version } = reason;
     return version === undefined
       ? notice(text, [])
-      : notice(text, versionActions(version, status), 'quiet');
+      : html`<div class="hold dormant"><p class="quiet">${text}</p>${actionButtons(app, versionActions(version, status), 'danger')}<p class="quiet">${unblockWarning}</p></div>`;
   };
   // Routine waits for a slot aren't worth showing.
   const waitReasons = status.blocks.filter(
@@ -138,6 +145,7 @@ function notices(app: ConsoleState, picture: FleetViewModel): TemplateResult {
       version === undefined || !failures.some((one) => one.blockedVersion === version),
   );
   return html`
+    ${picture.riskNotes.map((text) => notice(withHostLinks(text, picture), []))}
     ${waitReasons.slice(0, reasonsShown).map(fleetNotice)}
     ${waitReasons.length > reasonsShown ? html`<p class="quiet">${countText(waitReasons.length - reasonsShown)} more reasons</p>` : nothing}
     ${versionReasons.slice(0, reasonsShown).map(versionNotice)}`;

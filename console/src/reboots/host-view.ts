@@ -112,7 +112,11 @@ export function hostDetail(
 function problemOf(host: HostStatus, picture: FleetViewModel): string | undefined {
   const { id, problems, unfit } = host;
   const departure = firstOf(problems, 'left');
-  const severe = picture.failureOfHost.has(id) ? undefined : firstOf(problems, ...severeKinds);
+  const [lead] = picture.failureOfHost.get(id)?.incident.problems ?? [];
+  const own = firstOf(problems, ...severeKinds);
+  const isInTitle = lead?.of === 'host' && lead.host === id && lead.kind === own?.kind;
+  const isStated = isInTitle || (own?.kind === 'failed' && isOnCard(picture.failures, id, own.why));
+  const severe = isStated ? undefined : own;
   const isCheckOnCard = unfit !== undefined && isOnCard(picture.failures, id, unfit);
   const delay = delayText(host, picture.status.at) ?? firstOf(problems, 'red')?.why;
   return (

@@ -48,10 +48,10 @@ function leftAtRisk({ host: id, version, end }: Reboot, picture: FleetViewModel)
 
 /** A large rollout scrolls, so the reboots that need attention must be at the top. */
 function rankOf({ reboot: { steps, end }, isAtRisk }: Row): number {
-  if (isAtRisk) return 1;
+  if (isAtRisk) return 2;
   if (end !== undefined) return 3;
   const kind = steps.at(-1)?.kind;
-  return kind === 'failed' || kind === 'overdue' ? 0 : 2;
+  return kind === 'failed' || kind === 'overdue' ? 0 : 1;
 }
 
 function lane(reboot: Reboot, { from, to }: TimeAxis, now: number): TemplateResult {

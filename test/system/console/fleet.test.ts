@@ -250,6 +250,51 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await shows(page.locator('.concern:focus .output'), ['error 4']);
   });
 
+  test('keeps the focus and the running reboots in view when many hosts turn out to be at risk', async (t) => {
+    const at = Date.now();
+    const request = { ...wish, target: '6.3' };
+    const grant = { id: 'grant-7', at, startBy: at + 300_000 };
+    await register(
+      hostOf('web-1', { state: 'rebooting', request, grant }),
+      hostOf('web-2', { state: 'waiting', request }),
+      ...Array.from({ length: 25 }, (_, index) =>
+        hostOf(`web-${index + 3}`, { version: index < 3 ? '6.1' : '6.2' }),
+      ),
+    );
+    const page = await suite.open(t, 'fleet');
+    // The reordering may move either the hosts at risk or the others.
+    for (const [id, isBlocked] of [
+      ['web-2', true],
+      ['web-2', false],
+      ['web-27', true],
+    ]) {
+      await page.locator(`[data-host=${id}]`).focus();
+      const stop = {
+        at,
+        reason: '1',
+        failures: [{ at, reason: 'no', version: '6.2', host: 'db-1', group: 'db' }],
+      };
+      if (isBlocked)
+        await client.put(
+          keys.versionPause('6.2'),
+          JSON.stringify({ by: 'coordinator', at, reason: '1', stop }),
+        );
+      else await client.delete(keys.versionPause('6.2'));
+      await shows(page.locator('.cell .name').first(), [isBlocked ? 'web-6' : 'web-1']);
+      assert.equal(await page.evaluate(() => document.activeElement.dataset.host), id);
+    }
+    await page.keyboard.press('Escape');
+    await shows(page.locator('.next li'), [
+      /^web-1 rebooting/,
+      ...Array.from({ length: 5 }, () => /at risk on 6.2$/),
+      /^web-2 waiting/,
+    ]);
+    await page.getByRole('link', { name: /^Overview/ }).click();
+    await page
+      .getByText('At risk: web-6, web-7, web-8 and 19 more still run the blocked')
+      .waitFor();
+  });
+
   test('works with the keyboard alone', async (t) => {
     await register(...Array.from({ length: 30 }, (_, at) => hostOf(`web-${at + 1}`)));
     await writeHost(hostOf('db-1', { group: 'db' }));
