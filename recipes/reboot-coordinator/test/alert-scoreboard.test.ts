@@ -98,7 +98,8 @@ canary group is late with a second kernel (!)                   |  1 | 3 v1, 1 v
 canary group is late, and the window passes (!)                 |  0 | 4 v1                           | 1 stands still @26d, 3 long wait @33d, 1 stands still @33d
 kernel never arrives                                            |  0 | 4 v1                           | 1 stands still @37h, 1 stands still @72h
 kernel never arrives, followers install it                      |  0 | 3 v1                           | 1 stands still @37h
-kernel never arrives, followers install other packages (!)      |  1 | 3 curl=48                      | 1 stands still @24h, 1 stands still @48h
+kernel never arrives, followers install newer ones (!)          |  1 | 3 v1                           | 1 stands still @37h, 1 stands still @48h
+kernel never arrives, followers install other packages (!)      |  1 | 3 curl=48                      | 2 stands still @48h
 kernel never arrives, new hosts join                            |  0 | 10 v1                          | 1 stands still @37h, 1 stands still @48h, 1 stands still @72h
 kernel never arrives, followers get newer ones                  |  0 | 4 v1                           | 1 stands still @37h, 1 stands still @48h, 1 stands still @72h
 kernel never arrives, new hosts bring newer ones                |  0 | 7 v1                           | 1 stands still @42h, 1 stands still @68h, 1 stands still @94h

@@ -64,7 +64,8 @@ export function withVersion(
     ? earlier
     : [{ version: was, ms: 0 }, ...earlier].slice(0, earlierVersionsMax);
   const installed = isOlder(host, version, was) ? withoutKernels(host) : host.installed;
-  return withClockRestarted({ ...host, version, earlier: all, installed, trying: undefined }, at);
+  const cleared = { trying: undefined, kernelInstalledAt: undefined };
+  return withClockRestarted({ ...host, version, earlier: all, installed, ...cleared }, at);
 }
 
 /** A host that has gone back to an older kernel no longer tests the packages of the newer one. */

@@ -194,6 +194,7 @@ const host: FieldsOf<HostRecord> = {
     }),
   ),
   newKernels: optional(texts),
+  kernelInstalledAt: optional(time),
   retesting: optional(record({ since: time, packages: texts })),
   services: optional(texts),
   earlier: optional(listOf(record({ version: text, ms: duration }))),

@@ -203,8 +203,9 @@ export function markInstalling(host: RegisteredHost, grant: string, at: number):
     { kind: 'installing' },
     at,
   );
-  const newKernels = kernelsAmong(packages) ?? host.newKernels;
-  return { host: { ...withAttempt(host), phase: next, newKernels }, kind: 'installing' };
+  const newKernels = kernelsAmong(packages);
+  const kernel = newKernels && { newKernels, kernelInstalledAt: host.kernelInstalledAt ?? at };
+  return { host: { ...withAttempt(host), ...kernel, phase: next }, kind: 'installing' };
 }
 
 /**

@@ -67,6 +67,18 @@ function installing(...hours: readonly number[]): Scenario {
   };
 }
 
+/** The followers install their own kernels, and their canary group gets none of them. */
+async function installingKernels(scene: Scene): Promise<void> {
+  await scene.site.addGroup('early', 1, { canary: 'early', canaryForMs: minute });
+  const web = await scene.site.addGroup('web', 2, { canary: 'early', canaryForMs: minute });
+  for (const [at, version] of ['v2', 'v3', 'v4'].entries()) {
+    await scene.hours(24 * at);
+    for (const server of web) server.offer('linux', version);
+    await scene.pass(12 * minute);
+    await scene.hours(24 * at + 13);
+  }
+}
+
 export const canaryLag: Record<string, Scenario> = {
   'canary group is 40 minutes late': lateBy(45 * minute),
   'canary group is 25 hours late': lateBy(25 * hour),
@@ -86,6 +98,7 @@ export const canaryLag: Record<string, Scenario> = {
   },
   'kernel never arrives': never(),
   'kernel never arrives, followers install it': installing(),
+  'kernel never arrives, followers install newer ones': installingKernels,
   'kernel never arrives, followers install other packages': installing(24, 48),
   'kernel never arrives, new hosts join': never((scene, hours) =>
     addHost(scene, `new-${hours}`, 'v2'),
