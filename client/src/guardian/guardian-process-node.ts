@@ -17,20 +17,26 @@ const shell = '/bin/sh';
  * - Signals are ignored rather than trapped, because a trap would interrupt `read`.
  * - Node doesn't inherit that, and systemd sends SIGTERM when the holder dies, so the script
  *   retries.
- * - `printf` is a builtin, so passwords never show up in the process list.
+ * - `printf` is usually a builtin, so passwords don't show up in the process list.
+ * - Linux limits an argument or environment variable to 128 KiB. The script is therefore never
+ *   exported, and arrives in several lines, which `printf` joins.
  * - Node gets no terminal, because it would reset the terminal modes on exit.
  */
 const script = `# guardian
 trap '' HUP INT QUIT TERM USR1 USR2 PIPE
+set +a -f
 unset name value script ${instructionNames.join(' ')}
+script= IFS='
+'
 [ -r "$GUARDIAN_NODE" ] && exec 4<"$GUARDIAN_NODE"
-[ -z "$GUARDIAN_HAS_SCRIPT" ] || script=$(cat <&3 2>/dev/null) || read -r script <&3
-while read -r name value; do eval "$name=\\$value"; done
+[ -z "$GUARDIAN_HAS_SCRIPT" ] || script=$(cat <&3 2>/dev/null) ||
+  while read -r value; do script=$script$value$IFS; done <&3
+while IFS=' ' read -r name value; do eval "$name=\\$value"; done
 [ "\${group:-0}" -gt 1 ] && kill -s KILL -- "-$group" 2>/dev/null
 [ -e "$GUARDIAN_NODE" ] || GUARDIAN_NODE=/proc/self/fd/4
 [ -d "$PWD" ] || cd /
 for attempt in 1 2 3; do
-  said=$(printf '%s\\n' \${script:+"$script"} ${instructionNames.map((name) => `"${name} $${name}"`).join(' ')} |
+  said=$(printf '%s' $script \${script:+"$IFS"} ${instructionNames.map((name) => `"${name} $${name}$IFS"`).join(' ')} |
     "$GUARDIAN_NODE" "$GUARDIAN_FIRST" \${GUARDIAN_SECOND:+"$GUARDIAN_SECOND"} 2>&1)
   [ $? -gt 128 ] || break
 done
@@ -111,7 +117,8 @@ function sendScript(
   const pipe = stdio[3] as Writable | undefined;
   if (pipe === undefined) return write(stdin, `${script}\n`);
   pipe.on('error', () => {}); // The callback of the write gets the error too.
-  return write(pipe, `${script}\n`).finally(() => pipe.destroy());
+  const lines = script.match(/.{1,16000}/gsu) ?? [];
+  return write(pipe, `${lines.join('\n')}\n`).finally(() => pipe.destroy());
 }
 
 /**
