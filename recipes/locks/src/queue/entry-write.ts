@@ -10,9 +10,12 @@ import {
   TooLargeError,
   UnavailableError,
 } from '@lockstep/client';
-import { onAbortWithoutEffect, type WriteCallOptions } from '@lockstep/client/internal';
+import type { onAbortWithoutEffect, WriteCallOptions } from '@lockstep/client/internal';
 import { LockLostError } from '../errors.ts';
 import { removeIfWritten } from './background-removal.ts';
+
+/** Not imported, because earlier versions of the client don't export it. */
+const abortCallbackKey = Symbol.for('lockstep.onAbortWithoutEffect') as typeof onAbortWithoutEffect;
 
 /** A write that fails with one of these errors has changed nothing. */
 const errorsWithoutEffect = [
@@ -38,7 +41,7 @@ export class EntryWrite {
     this.options = {
       signal,
       timeoutMs,
-      [onAbortWithoutEffect]: () => {
+      [abortCallbackKey]: () => {
         this.#wasAbortedWithoutEffect = true;
       },
     };
