@@ -22,7 +22,7 @@ import { minorTitleOf } from './problem-titles.ts';
 
 type Headline = Pick<Concern, 'title' | 'address' | 'link' | 'detail' | 'actions'>;
 
-export const unblockWarning =
+const unblockWarning =
   "Only if the update wasn't to blame: this releases it to the remaining hosts.";
 
 export function failureCard(failure: Failure, model: FleetViewModel): Concern {

@@ -12,7 +12,9 @@ import { culpritsOf, type Failure } from './failures.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import type { FleetViewModel } from './fleet-view-model.ts';
 
-const cardsShown = 3;
+/** These limits are separate, so that neither kind of failure can hide the other. */
+const blocksShown = 5;
+const othersShown = 3;
 
 /** Shows the first failures, and the one that the user has asked for through a link. */
 export function failureCards(
@@ -22,7 +24,11 @@ export function failureCards(
 ): TemplateResult | typeof nothing {
   const { failures, status } = picture;
   if (failures.length === 0) return nothing;
-  const shown = failures.filter(({ id }, at) => at < cardsShown || id === fleet.requestedFailure);
+  const first = [
+    ...failures.filter(({ blockedVersion }) => blockedVersion !== undefined).slice(0, blocksShown),
+    ...failures.filter(({ blockedVersion }) => blockedVersion === undefined).slice(0, othersShown),
+  ];
+  const shown = failures.filter((one) => first.includes(one) || one.id === fleet.requestedFailure);
   const rest = failures.length - shown.length;
   const card = (failure: Failure): TemplateResult =>
     concernRow(app, failureCard(failure, picture), { now: status.at, id: cardIdOf(failure) });

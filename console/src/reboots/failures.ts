@@ -57,14 +57,13 @@ export function isAtRisk(host: HostStatus, status: FleetStatus): boolean {
   return runsBlockedVersion(host, status) && !firstOf(host.problems, 'failed', 'overdue');
 }
 
-/** Returns the failures. Hosts that are down now come first, then hosts at risk, then age. */
+/** Returns the failures: those with hosts at risk first, then the earliest. */
 export function failuresOf(
   fleet: Fleet,
   status: FleetStatus,
   hosts: ReadonlyMap<string, HostStatus>,
 ): Failure[] {
-  const rank = ({ atRisk, incident }: Failure): number =>
-    (incident.problems[0].of === 'host' ? 0 : 2) + (atRisk.length > 0 ? 0 : 1);
+  const rank = ({ atRisk }: Failure): number => (atRisk.length > 0 ? 0 : 1);
   const since = ({ incident }: Failure): number => incident.problems[0].since ?? status.at;
   return (status.incidents ?? [])
     .filter(({ problems }) => problems.some(isFailure))

@@ -145,17 +145,6 @@ test('a host that is back and soaking needs no repair', () => {
   assert.match(nextStep(), /^Next: Repair db-1 and publish/);
 });
 
-test('a host that is down now comes before a block whose host has been repaired', () => {
-  const { keys, write, picture } = fleetWith({
-    'api-1': { ...holding, state: 'failed', failure: { at: now, reason: 'no disk' } },
-    'db-1': waiting,
-    'web-1': { state: 'done', version: 'v2' },
-  });
-  write(keys.versionPause('v2'), blockBy({ ...ofDb1, at: now - 1 }));
-  const titles = cardsOf(picture()).map(([title]) => title);
-  assert.deepEqual(titles, ['Host api-1 has failed', 'Version v2 is blocked']);
-});
-
 test('unrelated failures get a card each, and the one with hosts at risk comes first', () => {
   const earlier = { ...holding, state: 'failed', since: now - 1 };
   const { keys, write, picture } = fleetWith({
@@ -199,7 +188,7 @@ test('an update that only full disks have blocked needs space, not a fix', () =>
   assert.match(nextStep(), /^Next: Publish a fixed version/);
 });
 
-test('hosts at risk lead their group, their group leads the healthy ones, and none is done', () => {
+test('a group with hosts at risk leads the healthy ones, and those hosts are not done', () => {
   const { keys, write, picture } = fleetWith({
     'api-1': { state: 'done', version: 'v1' },
     'web-1': { state: 'done', version: 'v1' },
@@ -208,7 +197,7 @@ test('hosts at risk lead their group, their group leads the healthy ones, and no
   const order = () => picture().groups.flatMap(({ hosts }) => hosts.map(({ id }) => id));
   assert.deepEqual(order(), ['api-1', 'web-1', 'web-2']);
   write(keys.versionPause('v2'), blockBy(ofDb1));
-  assert.deepEqual(order(), ['web-2', 'web-1', 'api-1']);
+  assert.deepEqual(order(), ['web-1', 'web-2', 'api-1']);
   assert.deepEqual(Object.fromEntries(picture().counts), { done: 2, 'at-risk': 1 });
 });
 

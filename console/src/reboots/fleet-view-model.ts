@@ -4,7 +4,6 @@ import {
   hostsByGroup,
   listText,
   marksOf,
-  runsBlockedVersion,
   signText,
 } from '@lockstep/reboot-coordinator/internal/description';
 import {
@@ -52,10 +51,7 @@ export interface Hold {
 
 export interface GroupViewModel {
   readonly status: GroupStatus;
-  /**
-   * Hosts on a blocked version come first. The order is otherwise by name, so that a cell does not
-   * move when its state changes.
-   */
+  /** Sorted by name, so that a cell does not move when its state changes. */
   readonly hosts: readonly HostStatus[];
   /** Says how many slots are in use, and by what, if not by reboots. */
   readonly slots: string;
@@ -96,10 +92,9 @@ export function viewModelOf(fleet: Fleet, status: FleetStatus): FleetViewModel {
   const byGroup = hostsByGroup(status);
   const groups = status.groups.map((group): GroupViewModel => {
     const members = byName(byGroup.get(group.name) ?? []);
-    const isOnBlocked = (host: HostStatus): number => Number(runsBlockedVersion(host, status));
     return {
       status: group,
-      hosts: members.toSorted((a, b) => isOnBlocked(b) - isOnBlocked(a)),
+      hosts: members,
       slots: slotsText(group, members),
       holds: holdsOfGroup.get(group.name) ?? [],
     };

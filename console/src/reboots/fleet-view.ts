@@ -14,7 +14,6 @@ import type { ConsoleState } from '../console-state.ts';
 import { emptyPage } from '../page/empty-states.ts';
 import { countOf, countText, failureText, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
-import { unblockWarning } from './failure-card.ts';
 import { failureCards } from './failure-view.ts';
 import { fleetActions, operatorModule, versionActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
@@ -134,7 +133,7 @@ function notices(app: ConsoleState, picture: FleetViewModel): TemplateResult {
     const { version } = reason;
     return version === undefined
       ? notice(text, [])
-      : html`<div class="hold dormant"><p class="quiet">${text}</p>${actionButtons(app, versionActions(version, status), 'danger')}<p class="quiet">${unblockWarning}</p></div>`;
+      : html`<div class="hold dormant"><p class="quiet">${text}</p>${actionButtons(app, versionActions(version, status), 'danger')}<p class="quiet">Unblocking releases this version to the remaining hosts.</p></div>`;
   };
   // Routine waits for a slot aren't worth showing.
   const waitReasons = status.blocks.filter(

@@ -199,7 +199,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     ]);
     await details(page).getByRole('region', { name: 'History' }).waitFor();
     assert.equal(await timesShown(page, 'boom'), 1);
-    await shows(group(page, 'db').locator('.cell'), [/^db-2 at risk/, /^db-1 .* 6.2 is blocked$/]);
+    await shows(group(page, 'db').locator('.cell'), [/^db-1 .* 6.2 is blocked$/, /^db-2 at risk/]);
 
     await cell(page, 'web-2').click();
     await shows(details(page).locator('.why-not li'), [
@@ -231,7 +231,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     assert.deepEqual(await counts(), [1, 1]);
   });
 
-  test('shows the card of a fourth failure when its host links to it', async (t) => {
+  test('shows the card of a fourth failed host on request, and that of a blocked version regardless', async (t) => {
     const grant = { id: 'grant-7', at: Date.now(), startBy: Date.now() + 300_000 };
     const failed = (number: number) => {
       const failure = { at: Date.now(), reason: `error ${number}` };
@@ -248,6 +248,12 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await page.getByText('and 1 more failure').waitFor();
     await details(page).getByRole('link', { name: 'See what failed and what to do' }).click();
     await shows(page.locator('.concern:focus .output'), ['error 4']);
+    await writeHost(hostOf('web-5', { state: 'waiting', request: { ...wish, target: '6.2' } }));
+    const at = Date.now() + 10;
+    const failures = [{ at, reason: 'no', version: '6.2', host: 'db-1', group: 'db' }];
+    const block = { by: 'coordinator', at, reason: '1', stop: { at, reason: '1', failures } };
+    await client.put(keys.versionPause('6.2'), JSON.stringify(block));
+    await page.getByRole('heading', { name: 'Version 6.2 is blocked' }).waitFor();
   });
 
   test('keeps the focus and the running reboots in view when many hosts turn out to be at risk', async (t) => {
@@ -262,27 +268,11 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
       ),
     );
     const page = await suite.open(t, 'fleet');
-    // The reordering may move either the hosts at risk or the others.
-    for (const [id, isBlocked] of [
-      ['web-2', true],
-      ['web-2', false],
-      ['web-27', true],
-    ]) {
-      await page.locator(`[data-host=${id}]`).focus();
-      const stop = {
-        at,
-        reason: '1',
-        failures: [{ at, reason: 'no', version: '6.2', host: 'db-1', group: 'db' }],
-      };
-      if (isBlocked)
-        await client.put(
-          keys.versionPause('6.2'),
-          JSON.stringify({ by: 'coordinator', at, reason: '1', stop }),
-        );
-      else await client.delete(keys.versionPause('6.2'));
-      await shows(page.locator('.cell .name').first(), [isBlocked ? 'web-6' : 'web-1']);
-      assert.equal(await page.evaluate(() => document.activeElement.dataset.host), id);
-    }
+    await page.locator('[data-host=web-27]').focus();
+    const failures = [{ at, reason: 'no', version: '6.2', host: 'db-1', group: 'db' }];
+    const block = { by: 'coordinator', at, reason: '1', stop: { at, reason: '1', failures } };
+    await client.put(keys.versionPause('6.2'), JSON.stringify(block));
+    await page.locator('[data-host=web-27].at-risk:focus').waitFor();
     await page.keyboard.press('Escape');
     await shows(page.locator('.next li'), [
       /^web-1 rebooting/,
