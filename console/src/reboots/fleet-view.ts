@@ -7,6 +7,7 @@ import {
 } from '@lockstep/reboot-coordinator/internal/description';
 import type { HostStatus, WaitReason } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
+import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { Action } from '../actions/action.ts';
 import { actionButtons } from '../actions/action-view.ts';
@@ -170,11 +171,12 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
     active !== undefined && isShown(active)
       ? active.id
       : groups.find(({ hosts }) => hosts.length > 0)?.hosts[0]?.id;
-  const reboots = fleet.reboots.flatMap((reboot) => {
-    const host = picture.hosts.get(reboot.host);
-    if (only !== undefined && (host === undefined || !isShown(host))) return [];
-    return host?.grant ? reboot : asFinished(reboot);
-  });
+  const reboots = () =>
+    fleet.reboots.flatMap((reboot) => {
+      const host = picture.hosts.get(reboot.host);
+      if (only !== undefined && (host === undefined || !isShown(host))) return [];
+      return host?.grant ? reboot : asFinished(reboot);
+    });
   const choose = (event: Event) => {
     const cell = event.target instanceof Element ? event.target.closest('[data-host]') : null;
     if (!(cell instanceof HTMLElement)) return;
@@ -186,7 +188,7 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
   return html`
     ${failureCards(app, fleet, picture)}
     ${notices(app, picture)}
-    ${timeline(reboots, picture)}
+    ${guard([picture, fleet.reboots, only], () => timeline(reboots(), picture))}
     ${fleet.historyFault && html`<p class="quiet">The timeline is unavailable. ${fleet.historyFault}</p>`}
     <div class="groups" @focusin=${choose} @click=${choose} @keydown=${moveInGrid}>
       ${repeat(
