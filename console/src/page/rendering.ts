@@ -13,7 +13,11 @@ export function redraw(): void {
 export function drawNow(): void {
   if (frame !== undefined) cancelAnimationFrame(frame);
   frame = undefined;
+  const focused = document.activeElement;
   draw();
+  // Reordering a list moves its elements, which makes them lose the focus.
+  if (focused instanceof HTMLElement && document.activeElement === document.body)
+    focused.focus({ preventScroll: true });
 }
 
 /** Draws the page and focuses an element before the next keystroke arrives. */

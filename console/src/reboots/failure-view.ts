@@ -12,9 +12,12 @@ import { culpritsOf, type Failure } from './failures.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import type { FleetViewModel } from './fleet-view-model.ts';
 
-/** These limits are separate, so that neither kind of failure can hide the other. */
-const blocksShown = 5;
-const othersShown = 3;
+/** How many cards each kind of failure gets, so that many of one kind can't hide another. */
+const cardLimits: readonly (readonly [limit: number, isOfKind: (failure: Failure) => boolean])[] = [
+  [3, ({ incident }) => incident.problems[0].of === 'host'],
+  [5, ({ blockedVersion }) => blockedVersion !== undefined],
+  [3, ({ haltedGroups }) => haltedGroups.length > 0],
+];
 
 /** Shows the first failures, and the one that the user has asked for through a link. */
 export function failureCards(
@@ -24,10 +27,9 @@ export function failureCards(
 ): TemplateResult | typeof nothing {
   const { failures, status } = picture;
   if (failures.length === 0) return nothing;
-  const first = [
-    ...failures.filter(({ blockedVersion }) => blockedVersion !== undefined).slice(0, blocksShown),
-    ...failures.filter(({ blockedVersion }) => blockedVersion === undefined).slice(0, othersShown),
-  ];
+  const first = cardLimits.flatMap(([limit, isOfKind]) =>
+    failures.filter(isOfKind).slice(0, limit),
+  );
   const shown = failures.filter((one) => first.includes(one) || one.id === fleet.requestedFailure);
   const rest = failures.length - shown.length;
   const card = (failure: Failure): TemplateResult =>

@@ -285,6 +285,37 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
       .waitFor();
   });
 
+  test('keeps the focus when its group moves, and leaves a closed panel closed', async (t) => {
+    const [api, db] = ['api', 'db'].map((name) => hostOf(`${name}-1`, { group: name }));
+    await register(api, db, hostOf('web-1', { version: '6.2' }), hostOf('web-2'));
+    const page = await suite.open(t, 'fleet');
+    await cell(page, 'web-1').click();
+    await page.keyboard.press('Escape');
+    await page.getByText('Select a host to see').waitFor();
+    const at = Date.now();
+    const failures = [{ at, reason: 'no', version: '6.2', host: 'db-1', group: 'db' }];
+    const block = { by: 'coordinator', at, reason: '1', stop: { at, reason: '1', failures } };
+    await client.put(keys.versionPause('6.2'), JSON.stringify(block));
+    await shows(page.locator('.group h3'), ['web', 'api', 'db']);
+    assert.equal(new URL(page.url()).hash, '#fleet');
+    await page.keyboard.press('ArrowRight');
+    await details(page).getByRole('heading', { name: 'web-2' }).waitFor();
+  });
+
+  test('shows the card of a failed host beside many halted groups', async (t) => {
+    const at = Date.now() - 60_000;
+    for (const name of ['a', 'b', 'c', 'd']) {
+      await client.put(keys.group(name), '{"limit":{"count":1}}');
+      await client.put(keys.breaker(name), JSON.stringify({ at, reason: '2 failures' }));
+    }
+    const grant = { id: 'grant-7', at, startBy: at };
+    await register(
+      hostOf('web-1', { state: 'failed', request: wish, grant, failure: { at, reason: 'no' } }),
+    );
+    const page = await suite.open(t, 'fleet');
+    await shows(page.locator('.concern h3'), [/^Group a/, /^Group b/, /^Group c/, /^Host web-1/]);
+  });
+
   test('works with the keyboard alone', async (t) => {
     await register(...Array.from({ length: 30 }, (_, at) => hostOf(`web-${at + 1}`)));
     await writeHost(hostOf('db-1', { group: 'db' }));
