@@ -17,7 +17,15 @@ export function drawNow(): void {
   draw();
   // Reordering a list moves its elements, which makes them lose the focus.
   if (focused instanceof HTMLElement && document.activeElement === document.body)
-    focused.focus({ preventScroll: true });
+    restoreFocus(focused);
+}
+
+/** Hides the event, because a listener would mistake it for the user selecting the element. */
+function restoreFocus(element: HTMLElement): void {
+  const hide = (event: Event): void => event.stopPropagation();
+  addEventListener('focusin', hide, true);
+  element.focus({ preventScroll: true });
+  removeEventListener('focusin', hide, true);
 }
 
 /** Draws the page and focuses an element before the next keystroke arrives. */

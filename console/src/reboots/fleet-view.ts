@@ -180,9 +180,6 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
   const choose = (event: Event) => {
     const cell = event.target instanceof Element ? event.target.closest('[data-host]') : null;
     if (!(cell instanceof HTMLElement)) return;
-    // A cell that only gets its focus back, as after its group has moved, isn't being selected.
-    const isRefocus = event instanceof FocusEvent && event.relatedTarget === null;
-    if (isRefocus && cell.dataset.host === fleet.active) return;
     app.go(
       viewAddress('fleet', cell.dataset.host),
       fleet.chosen === undefined ? 'push' : 'replace',
