@@ -1,4 +1,4 @@
-/** The benchmark: `npm run bench -- --help`. See docs/internals/performance.md. */
+/** The benchmark: `npm run bench -- --help`. See README.md. */
 
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
