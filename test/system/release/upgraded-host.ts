@@ -18,12 +18,18 @@ export class Host {
   #isOver = false;
   readonly #running: Promise<void>;
 
-  constructor(name: string, endpoints: readonly string[], steps: string, command: string) {
+  constructor(
+    name: string,
+    endpoints: readonly string[],
+    steps: string,
+    command: string,
+    flags: readonly string[],
+  ) {
     this.command = command;
     const note = (step: string) => `echo ${step} ${name} >> ${steps}`;
     this.#deployCommand = note('deploy');
     this.#args = [
-      ...['reboot', 'agent', '--endpoints', endpoints.join(), '--group', 'web'],
+      ...['reboot', 'agent', '--endpoints', endpoints.join(), ...flags],
       ...['--id', name, '--name', name, '--state-dir', 'state', '--boot-id-file', 'boot-id'],
       ...['--source', `file:${this.#path('needed')}`, '--poll', '500ms'],
       ...['--drain', note('out'), '--undrain', note('in')],
@@ -46,13 +52,17 @@ export class Host {
     writeFileSync(this.#path('restart'), '');
   }
 
-  /** Deploys in a slot. Exit code 125 means that nothing ran, as when the host is rebooting. */
-  async deploy(): Promise<void> {
+  deploy(): Promise<void> {
+    return this.runInSlot(this.#deployCommand, 0);
+  }
+
+  /** Retries after exit code 125, which means that nothing ran, as when the host is rebooting. */
+  async runInSlot(script: string, exitCode: number): Promise<void> {
     const args = ['reboot', 'run', '--state-dir', this.#path('state'), '--'];
     const { code, stderr } = await until(
       'the deploy runs',
       async () => {
-        const program = new Program([...args, 'sh', '-c', this.#deployCommand], {
+        const program = new Program([...args, 'sh', '-c', script], {
           command: this.command,
         });
         const result = await program.ended(120_000);
@@ -60,7 +70,7 @@ export class Host {
       },
       { withinMs: 120_000, describe: this.describe },
     );
-    assert.equal(code, 0, stderr);
+    assert.equal(code, exitCode, stderr);
   }
 
   stop(): Promise<void> {

@@ -16,6 +16,7 @@ import { withVersions } from '../../released/with-versions.ts';
 import { lockstep, temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { startCluster } from '../../support/processes/real-cluster.ts';
 import { present } from '../../support/versions.ts';
+import { startAlertingHost } from './upgraded-alerts.ts';
 import { Host } from './upgraded-host.ts';
 
 const permits = 2;
@@ -109,11 +110,20 @@ async function upgrade(
   const steps = () => readFileSync(file, 'utf8').split('\n').slice(0, -1);
   const countOf = (kind: string) => steps().filter((step) => step.startsWith(kind)).length;
   const reboots = () => countOf('reboot');
-  const hosts = ['web-1', 'web-2', 'web-3'].map((name) => new Host(name, endpoints, file, command));
+  const hosts = ['web-1', 'web-2', 'web-3'].map(
+    (name) => new Host(name, endpoints, file, command, ['--group', 'web']),
+  );
+  const alerting = releasesSince('1.7.0').includes(released.name)
+    ? await startAlertingHost(t, endpoints, command)
+    : undefined;
   const work = new Work();
   const stops = hosts.map(() => startService(released, endpoints, work));
   const stopAll = () =>
-    Promise.all([...hosts.map((host) => host.stop()), ...stops.map((s) => s())]);
+    Promise.all([
+      ...hosts.map((host) => host.stop()),
+      alerting?.host.stop(),
+      ...stops.map((s) => s()),
+    ]);
   t.after(stopAll);
 
   const progress = () => [
@@ -143,6 +153,7 @@ async function upgrade(
     }
   };
   const switchClients = async (program?: string) => {
+    alerting?.host.install(program);
     for (const [at, host] of hosts.entries()) {
       host.install(program);
       // Version 1.0 drops a run if it is stopped while it records the start of that run.
@@ -153,10 +164,18 @@ async function upgrade(
     }
   };
 
+  const order =
+    first === 'members' ? [switchMembers, switchClients] : [switchClients, switchMembers];
+  const switchAll = (program?: string) => {
+    const change = async () => {
+      for (const step of order) await step(program);
+    };
+    return alerting ? alerting.keepAlertOpen(change) : change();
+  };
+
   await allWorkGoesOn();
-  const order = [switchMembers, switchClients];
-  for (const step of first === 'members' ? order : order.reverse()) await step();
-  if (releasesSince('1.3.0').includes(released.name)) for (const step of order) await step(command);
+  await switchAll();
+  if (releasesSince('1.3.0').includes(released.name)) await switchAll(command);
   await allWorkGoesOn();
   await stopAll();
 
@@ -185,9 +204,12 @@ async function checkWork(work: Work, endpoints: readonly string[]): Promise<void
   );
   await using reader = new Client({ endpoints });
   assert.equal((await reader.get('count'))?.value, String(tokens.length));
-  const { kvs } = await reader.range({ prefix: 'written/' });
+  const stored: [string, number][] = [];
+  for await (const { key, version } of reader.scan({ prefix: 'written/' })) {
+    stored.push([key, version]);
+  }
   assert.deepEqual(
-    kvs.map(({ key, version }) => [key, version]),
+    stored,
     written.sort().map((key) => [key, 1]),
   );
 }
@@ -206,7 +228,7 @@ export function testUpgradesFrom(releases: readonly Release[]): Promise<void> {
   return withVersions(releases, (versions) => {
     for (const released of versions) {
       for (const first of ['members', 'clients'] as const) {
-        const name = `an upgrade from ${released.name} that begins with the ${first} loses no write, lock, job run, deploy or reboot slot`;
+        const name = `an upgrade from ${released.name} that begins with the ${first} loses no write, lock, job run, deploy, alert or reboot slot`;
         test(name, { timeout: 600_000 }, (t) => upgrade(t, released, first));
       }
     }
