@@ -64,7 +64,7 @@ test('in a clean clone, npm run release writes the files that its notes and the 
   assert.doesNotMatch(notes, /\]\(/, 'links into the manual would not work');
   assert.ok(notes.split('\n').length <= 40, 'the notes fit one screen');
   const { version } = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8'));
-  const filesNamed = { 'dist/release/RELEASE-NOTES.md': 3, 'docs/operate/install.md': 8 };
+  const filesNamed = { 'dist/release/RELEASE-NOTES.md': 3, 'docs/operate/install.md': 9 };
   for (const [page, count] of Object.entries(filesNamed)) {
     const text = readFileSync(join(clone, page), 'utf8').replaceAll('VERSION', version);
     const named = text.match(/lockstep[\w.-]*\d[\w.-]*\.(tgz|deb|rpm|tar\.gz|json)\b/g) ?? [];
