@@ -4,9 +4,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { CoordinatorMonitor } from '../src/coordinator/coordinator-monitor.ts';
 import { historySentence, hostLines, patchLines, patchReport } from '../src/description/index.ts';
-import { Fleet, FleetKeys, FleetLock } from '../src/index.ts';
+import { FleetLock } from '../src/index.ts';
 import { fleetMetrics } from '../src/node/index.ts';
-import { applyRecord } from '../src/store/fleet-feed.ts';
 import { FleetView } from '../src/store/fleet-view.ts';
 import { type Machine, startFleet, type TestFleet } from './support/fleet.ts';
 import { slowly } from './support/operator-events.ts';
@@ -24,10 +23,7 @@ async function told(fleet: TestFleet, kind: string): Promise<string[]> {
 }
 
 async function metricsOf(fleet: TestFleet): Promise<string> {
-  const read = new Fleet(new FleetKeys());
-  for (const kv of (await fleet.run(fleet.client.range({ prefix: read.keys.root }))).kvs)
-    applyRecord(read, kv);
-  return fleetMetrics({ fleet: read, now: fleet.monitor.wallMs });
+  return fleetMetrics({ fleet: await fleet.records(), now: fleet.monitor.wallMs });
 }
 
 test('a broken source shows in the status, the history, a metric and the report, until it answers', async (t) => {

@@ -69,6 +69,17 @@ const troubles = {
   },
 };
 
+function cardLines({ title, detail, outputs = [], notes = [] }) {
+  const joined = (...parts) => parts.filter(Boolean).join(' ');
+  return [
+    joined(`${title}.`, detail),
+    ...outputs.map(({ caption, text }) => joined(caption, text)),
+    ...notes.map(({ label, links = [], text }) =>
+      joined(`${label}:`, links.map((link) => link.text).join(', '), text),
+    ),
+  ];
+}
+
 async function told(t, happen): Promise<string[]> {
   const fleet = await startFleet(t, { hostsCoordinate: true, heartbeatMs: 2_000 });
   const messages = new Map<string, string>();
@@ -99,9 +110,9 @@ async function told(t, happen): Promise<string[]> {
     ...statusLines(status, { colors, shownMax: 10 })
       .filter(Boolean)
       .map((line) => `status:  ${line}`),
-    ...fleetConcerns(viewModelOf(status)).map(
-      ({ title, detail }) => `console: ${title}. ${detail}`,
-    ),
+    ...fleetConcerns(viewModelOf(await fleet.records(), status))
+      .flatMap(cardLines)
+      .map((line) => `console: ${line}`),
     ...[...messages.values()].map((text) => `webhook: ${text}`),
   ];
   return lines.map((line) =>
