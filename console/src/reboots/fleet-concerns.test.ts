@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/internal/policy';
+import { cardBodyLines } from '../../../test/support/card-text.ts';
 import { fleetConcerns } from './fleet-concerns.ts';
 import { limitOf, viewModelOf } from './fleet-view-model.ts';
 
@@ -50,18 +51,14 @@ const waiting = { state: 'waiting', request };
 const holding = { request, grant: { id: '1', at: now, startBy: now } };
 
 function cardsOf(picture) {
-  return fleetConcerns(picture).map(
-    ({ title, detail, outputs = [], notes = [], actions, override }) =>
-      [
-        title,
-        detail,
-        ...outputs.map(({ caption = '', text }) => `${caption} ${text}`.trim()),
-        ...notes.map(({ label, links = [], text }) =>
-          [`${label}:`, ...links.map((link) => link.text), text].join(' '),
-        ),
-        ...actions.map((action) => `action: ${action.title}`),
-        override && `override: ${override.action.title}`,
-      ].filter(Boolean),
+  return fleetConcerns(picture).map((card) =>
+    [
+      card.title,
+      card.detail,
+      ...cardBodyLines(card),
+      ...card.actions.map((action) => `action: ${action.title}`),
+      card.override && `override: ${card.override.action.title}`,
+    ].filter(Boolean),
   );
 }
 

@@ -9,6 +9,7 @@ import { statusLines } from '../../../cli/src/reboots/status/status-lines.ts';
 import { fleetConcerns } from '../../../console/src/reboots/fleet-concerns.ts';
 import { viewModelOf } from '../../../console/src/reboots/fleet-view-model.ts';
 import { startFleet } from '../../../recipes/reboot-coordinator/test/support/fleet.ts';
+import { cardBodyLines } from '../../support/card-text.ts';
 
 const file = new URL('troubles.txt', import.meta.url);
 const minuteMs = 60_000;
@@ -69,17 +70,6 @@ const troubles = {
   },
 };
 
-function cardLines({ title, detail, outputs = [], notes = [] }) {
-  const joined = (...parts) => parts.filter(Boolean).join(' ');
-  return [
-    joined(`${title}.`, detail),
-    ...outputs.map(({ caption, text }) => joined(caption, text)),
-    ...notes.map(({ label, links = [], text }) =>
-      joined(`${label}:`, links.map((link) => link.text).join(', '), text),
-    ),
-  ];
-}
-
 async function told(t, happen): Promise<string[]> {
   const fleet = await startFleet(t, { hostsCoordinate: true, heartbeatMs: 2_000 });
   const messages = new Map<string, string>();
@@ -111,7 +101,7 @@ async function told(t, happen): Promise<string[]> {
       .filter(Boolean)
       .map((line) => `status:  ${line}`),
     ...fleetConcerns(viewModelOf(await fleet.records(), status))
-      .flatMap(cardLines)
+      .flatMap((card) => [`${card.title}. ${card.detail}`.trim(), ...cardBodyLines(card)])
       .map((line) => `console: ${line}`),
     ...[...messages.values()].map((text) => `webhook: ${text}`),
   ];
