@@ -14,7 +14,11 @@ import type { FleetViewModel } from './fleet-view-model.ts';
 
 /** How many cards each kind of failure gets, so that many of one kind can't hide another. */
 const cardLimits: readonly (readonly [limit: number, isOfKind: (failure: Failure) => boolean])[] = [
-  [3, ({ incident }) => incident.problems[0].of === 'host'],
+  [
+    3,
+    ({ incident, blockedVersion }) =>
+      incident.problems[0].of === 'host' && blockedVersion === undefined,
+  ],
   [5, ({ blockedVersion }) => blockedVersion !== undefined],
   [3, ({ haltedGroups }) => haltedGroups.length > 0],
 ];

@@ -6,11 +6,7 @@ import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { type FleetViewModel, stateTimeText } from './fleet-view-model.ts';
 import { type Reboot, type Step, stepKinds, type TimeAxis, timeAxisOf } from './timeline.ts';
 
-export function timeline(
-  reboots: readonly Reboot[],
-  picture: FleetViewModel,
-): TemplateResult | typeof nothing {
-  if (reboots.length === 0) return nothing;
+export function timeline(reboots: readonly Reboot[], picture: FleetViewModel): TemplateResult {
   const now = picture.status.at;
   const axis = timeAxisOf(reboots, now);
   const rows = reboots
@@ -25,8 +21,9 @@ export function timeline(
       ${isAtRisk ? html`<span class="result at-risk">at risk <span class="quiet">took ${durationOf(reboot)}</span></span>` : outcome(reboot, now)}
     </li>`;
   const kinds = new Set(reboots.flatMap(({ steps }) => steps.map(({ kind }) => kind)));
+  // An empty timeline is hidden instead of removed, so that it remembers whether it was collapsed.
   return html`
-    <details class="timeline" open>
+    <details class="timeline" open ?hidden=${reboots.length === 0}>
       <summary>Timeline <span class="quiet">${countOf(reboots.length, 'reboot')}</span>
         <span class="key" aria-hidden="true">${stepKinds.map((kind) => (kinds.has(kind) ? html`<span class=${kind}>${kind}</span>` : nothing))}</span></summary>
       <ol aria-label="Reboots">${rows.map(row)}</ol>
