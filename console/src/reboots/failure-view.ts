@@ -14,11 +14,7 @@ import type { FleetViewModel } from './fleet-view-model.ts';
 
 /** How many cards each kind of failure gets, so that many of one kind can't hide another. */
 const cardLimits: readonly (readonly [limit: number, isOfKind: (failure: Failure) => boolean])[] = [
-  [
-    3,
-    ({ incident, blockedVersion }) =>
-      incident.problems[0].of === 'host' && blockedVersion === undefined,
-  ],
+  [3, ({ incident }) => incident.problems[0].of === 'host'],
   [5, ({ blockedVersion }) => blockedVersion !== undefined],
   [3, ({ haltedGroups }) => haltedGroups.length > 0],
 ];

@@ -57,16 +57,13 @@ export function isAtRisk(host: HostStatus, status: FleetStatus): boolean {
   return runsBlockedVersion(host, status) && !firstOf(host.problems, 'failed', 'overdue');
 }
 
-/** Returns the failures: those with hosts at risk first, then those of hosts, each by age. */
+/** Returns the failures: those with hosts at risk first, then the earliest. */
 export function failuresOf(
   fleet: Fleet,
   status: FleetStatus,
   hosts: ReadonlyMap<string, HostStatus>,
 ): Failure[] {
-  const rank = ({ atRisk, incident }: Failure): number => {
-    if (atRisk.length > 0) return 0;
-    return incident.problems[0].of === 'host' ? 1 : 2;
-  };
+  const rank = ({ atRisk }: Failure): number => (atRisk.length > 0 ? 0 : 1);
   const since = ({ incident }: Failure): number => incident.problems[0].since ?? status.at;
   return (status.incidents ?? [])
     .filter(({ problems }) => problems.some(isFailure))

@@ -142,16 +142,6 @@ test('a host that is back and soaking needs no repair', () => {
   assert.match(nextStep(), /^Next: Repair db-1 and publish/);
 });
 
-test('a host that is down comes before an older block that puts no host at risk', () => {
-  const { keys, write, picture } = fleetWith({
-    'api-1': { ...holding, state: 'failed', failure: { at: now, reason: 'no disk' } },
-    'db-1': waiting,
-  });
-  write(keys.versionPause('v2'), { ...blockBy({ ...ofDb1, at: now - 1 }), at: now - 1 });
-  const titles = cardsOf(picture()).map(([title]) => title);
-  assert.deepEqual(titles, ['Host api-1 has failed', 'Version v2 is blocked']);
-});
-
 test('unrelated failures get a card each, and the one with hosts at risk comes first', () => {
   const earlier = { ...holding, state: 'failed', since: now - 1 };
   const { keys, write, picture } = fleetWith({

@@ -256,25 +256,6 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await page.getByRole('heading', { name: 'Version 6.2 is blocked' }).waitFor();
   });
 
-  test('shows the card of a failed host beside three blocked versions', async (t) => {
-    const at = Date.now();
-    const grant = { id: 'grant-7', at, startBy: at + 300_000 };
-    const failed = (id: string, failure: object) =>
-      hostOf(id, { state: 'failed', request: wish, grant, failure });
-    await register(failed('db-1', { at, reason: 'no disk' }));
-    for (const number of [1, 2, 3]) {
-      const [host, version] = [`web-${number}`, `7.${number}`];
-      const failure = { at, reason: 'no', version };
-      await writeHost(failed(host, failure));
-      await writeHost(hostOf(`web-1${number}`, { state: 'done', version }));
-      const stop = { at, reason: '1', failures: [{ ...failure, host, group: 'web' }] };
-      const block = { by: 'coordinator', at, reason: '1', stop };
-      await client.put(keys.versionPause(version), JSON.stringify(block));
-    }
-    const page = await suite.open(t, 'fleet');
-    await shows(page.locator('.concern h3'), [/web-1 /, /web-2 /, /web-3 /, /db-1 /]);
-  });
-
   test('keeps the timeline collapsed after a filter that matches no reboot', async (t) => {
     t.after(() => client.delete({ prefix: keys.history }));
     await stageBadUpdate('boom');
@@ -346,7 +327,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
       hostOf('web-1', { state: 'failed', request: wish, grant, failure: { at, reason: 'no' } }),
     );
     const page = await suite.open(t, 'fleet');
-    await shows(page.locator('.concern h3'), [/^Host web-1/, /^Group a/, /^Group b/, /^Group c/]);
+    await shows(page.locator('.concern h3'), [/^Group a/, /^Group b/, /^Group c/, /^Host web-1/]);
   });
 
   test('works with the keyboard alone', async (t) => {
