@@ -33,7 +33,7 @@ export interface WireKeyValue {
   readonly lease?: LeaseId | undefined;
   /**
    * When this version was written, in Unix seconds, according to the member that received the
-   * write. Absent if the store is etcd, or if some members ran an older version at the time.
+   * write. Absent if the store is etcd, or if the cluster version was below 5 at the time.
    */
   readonly writtenAt?: number | undefined;
   /** The user who wrote this version; absent while auth was disabled. */

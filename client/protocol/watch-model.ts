@@ -144,8 +144,8 @@ export interface HeartbeatParams {
    */
   readonly mayBeReplaced?: boolean | undefined;
   /**
-   * True if the member supports the `turn` parameter and the `watch.turn` method. 1.0 members do
-   * not.
+   * Always true: the member supports the `turn` parameter and the `watch.turn` method. The client
+   * rejects a server that omits it.
    */
   readonly offersTurns?: boolean | undefined;
   /** True if the member supports the `handoff` and `handoffAfter` parameters [W-48]. */

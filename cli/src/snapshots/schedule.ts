@@ -140,10 +140,7 @@ async function newestComplete(files: readonly string[]): Promise<string | undefi
   return undefined;
 }
 
-/**
- * Throws if there is no space for a backup as large as the last one. This avoids a doomed transfer,
- * which a version 1.1 member would count as a backup.
- */
+/** Throws if there is no space for a backup as large as the last one, to avoid a doomed transfer. */
 async function checkDiskSpace(directory: string): Promise<void> {
   const newest = (await scheduledBackups(directory)).at(-1);
   const needed = newest === undefined ? 1 : (await stat(newest)).size;

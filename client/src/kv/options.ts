@@ -43,10 +43,7 @@ export interface RangeOptions
 export interface ScanOptions extends ReadOptions {
   readonly limit?: number | undefined;
   readonly keysOnly?: boolean | undefined;
-  /**
-   * Read only the queue entries of the lock or election with this prefix. Members running version
-   * 1.0 reject this option.
-   */
+  /** Read only the queue entries of the lock or election with this prefix. */
   readonly queueOnly?: boolean | undefined;
 }
 

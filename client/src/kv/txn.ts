@@ -231,7 +231,7 @@ export interface TxnRequest<Success extends Operations, Failure extends Operatio
   readonly failure?: Failure | undefined;
   /**
    * Allows up to 10,240 single-key puts and deletes in `success`, in a request of up to 4 MiB. No
-   * other operations are allowed. Gateways and members running version 1.0 reject this option.
+   * other operations are allowed. Gateways reject this option.
    */
   readonly large?: boolean | undefined;
 }

@@ -78,7 +78,7 @@ export const rule = {
     return { must, accepts: (value) => words.includes(value as string) };
   },
   required: (given: OptionRule): OptionRule => ({ ...given, isRequired: true }),
-  /** Extends a rule to accept numeric strings, such as from an environment variable, as 1.0 did. */
+  /** Extends a rule to accept numeric strings, such as from an environment variable. */
   orText: (given: OptionRule): OptionRule => ({
     ...given,
     convert: (value) =>

@@ -21,7 +21,7 @@ export interface PeerReading {
   /** Messages that were dropped because the link was down or its queue was full. */
   readonly sendFailures: number;
   readonly roundTripSeconds: HistogramReading;
-  /** The peer's request totals, from its last ping. Undefined for early 0.1 members. */
+  /** The peer's request totals, from its last ping. Undefined until it serves requests. */
   readonly requests: RequestTotals | undefined;
 }
 

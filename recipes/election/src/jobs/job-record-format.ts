@@ -40,7 +40,7 @@ export function encodeJobRecord(record: JobRecord): string {
   const { progress, phase, pause, unreported, lastMissedAt, results, clusterId } = record;
   const run = lastAttemptOf(record);
   return JSON.stringify({
-    // Version 1.1 uses these first two fields to distinguish a record from a setting.
+    // `export` and `import` use these first two fields to tell a record from a setting.
     number: run?.number ?? 0,
     startedAt: progress.kind === 'period' ? progress.startedAt : (run?.startedAt ?? 0),
     lastStartedAt: run?.lastStartedAt,
@@ -73,11 +73,11 @@ function phaseFields(phase: Phase): Fields {
   if (phase.kind === 'new' || phase.kind === 'untracked') return {};
   const { scheduledAt, startedAt, stops } = phase.run;
   const run = { scheduledAt, startedAt, ...attemptFields(phase.run), stops: stops || undefined };
-  // Keep `runningUnder`, so that earlier versions report a stopped run as one whose leader died.
+  // The decoder takes a stopped run's token from `runningUnder`.
   if (phase.kind === 'stopped')
     return { runningUnder: phase.token, lastRun: { ...run, wasStopped: true } };
   if (phase.kind === 'running') {
-    // With `retryAt`, a leader of version 1.1 also retries the run after a crash.
+    // `retryAt` tells the next leader to retry the run after a crash.
     const retryAt = phase.hasRetry ? startedAt : undefined;
     return { runningUnder: phase.token, lastRun: { ...run, retryAt } };
   }

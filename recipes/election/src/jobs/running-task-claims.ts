@@ -3,8 +3,8 @@ import { recordsSuffix } from '@lockstep/locks/internal';
 
 /**
  * Returns the key prefix for claims, which mark tasks that are still running after losing their
- * lease. No run starts while a claim exists, although leaders before 1.3 ignore them. The prefix is
- * under the candidate records, which every job role can access.
+ * lease. No run starts while a claim exists. The prefix is under the candidate records, which
+ * every job role can access.
  */
 export function claimsPrefixOf(name: string): string {
   return `${name}${recordsSuffix}/claims/`;

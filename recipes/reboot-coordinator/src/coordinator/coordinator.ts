@@ -300,7 +300,7 @@ async function removeDepartedHosts(
     const { lostAt, via } = host.record;
     const isLost = via === 'agent' && host.alive === undefined;
     if (!isLost || holdsSlot(host.phase)) {
-      // Clear a stale `lostAt`, which a 0.1.0 agent leaves in place when it reconnects.
+      // The time counts only while the host is disconnected and holds no slot.
       if (lostAt !== undefined) lostAtUpdates.set(host, undefined);
       continue;
     }

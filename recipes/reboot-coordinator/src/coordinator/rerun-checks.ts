@@ -1,8 +1,7 @@
 /**
  * Asks hosts to rerun their health checks, so that no decision relies on a host that has just
  * failed. The coordinator does this by clearing the last result in the host's record, so an
- * unresponsive host is never mistaken for a healthy one. No new key or permission is needed, so 1.0
- * agents respond too.
+ * unresponsive host is never mistaken for a healthy one.
  */
 import { type CallOptions, compare } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet/fleet.ts';
@@ -34,7 +33,7 @@ export async function requestReruns(
   const ids = new Set(hosts.flatMap((host) => neighborsOf(fleet, host)));
   const writes = [...ids].flatMap((id) => {
     const { decoded: host, revision = 0, alive } = fleet.hosts.get(id) ?? {};
-    // Skip hosts that can't respond because they have no agent, or a 0.1.0 agent.
+    // Skip hosts that can't respond because they have no agent session.
     if (host === undefined || alive?.session === undefined) return [];
     const step = withQueuePlace(host.phase, revision, requestRerun(host, alive.session));
     const isUnchanged = compare.modRevision(keys.host(id), '=', revision);

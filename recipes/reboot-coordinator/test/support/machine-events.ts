@@ -48,7 +48,6 @@ export function machineEvents(scene: StormScene): StormEvents {
       scene.machine.habits.drains = () => new Promise(() => {});
     },
     'a failed drain': () => {
-      // A 1.0 coordinator retries a manual reboot immediately, so each attempt must take time.
       scene.machine.habits.drains = async () => {
         await pause(cluster.clock, 5_000);
         return { isDone: false, why: 'a migration' };

@@ -1,6 +1,6 @@
 /**
  * The encoding of requests, replies and keys in the log and in snapshots. It must not change,
- * because older members read it.
+ * because stored data and members of 1.8 use it.
  */
 import { DecodeError, type Reader, type Writer } from '../base/codec.ts';
 import type { Message } from './message-schema.ts';

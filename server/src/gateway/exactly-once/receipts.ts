@@ -5,9 +5,8 @@
  * - `<prefix><client id>`: the client's `ackedBelow`. It exists as long as the client does.
  * - `<prefix><client id>/<sequence>`: the receipt of a write that ran, at the same revision as the
  *   write.
- * - `<prefix><client id>/user`: the user who registered the client. Version 0.1 gateways neither
- *   write nor read it, so their clients belong to the first user who writes through another
- *   gateway.
+ * - `<prefix><client id>/user`: the user who registered the client. A client that registered
+ *   while authentication was disabled belongs to the first user who writes with it.
  */
 
 import type { ByteString, LeaseId, Once } from '@lockstep/client/protocol';

@@ -40,7 +40,7 @@ export async function readBackends(
 
 /**
  * Checks, before the drain starts, that every backend can do without this host and the hosts with
- * earlier slots. Coordinators before 1.4 grant slots regardless of backends.
+ * earlier slots. The report behind the grant may be out of date by then.
  */
 export async function checkBeforeDrain(
   own: SlotHolder,

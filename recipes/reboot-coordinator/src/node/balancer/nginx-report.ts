@@ -15,7 +15,7 @@ export interface NginxReport {
   /** Distinguishes pollers that share an address. */
   readonly id: string;
   readonly applied: AppliedState;
-  /** The default ID of the poller's host in a fleet. Pollers before 1.6 don't send it. */
+  /** The default ID of the poller's host in a fleet. */
   readonly host?: string | undefined;
 }
 

@@ -34,7 +34,7 @@ export interface ProcessId {
 export interface RunFile {
   readonly label: string;
   readonly caller: ProcessId;
-  /** On the clock of {@link monotonicMs}, like `exitedAt`. Both were added in 1.6. */
+  /** On the clock of {@link monotonicMs}, like `exitedAt`. */
   readonly submittedAt?: number | undefined;
   readonly exitedAt?: number | undefined;
   /** Written before the command is allowed to start. */

@@ -33,16 +33,14 @@ function healthySince(host: FleetHost): number | undefined {
   if (record.via !== 'agent' && record.updatedAt !== undefined) return record.updatedAt;
   if (record.running !== undefined && record.running.version === record.version)
     return record.running.since;
-  // Fall back to the end of the last reboot, because 0.1.0 agents update `version` but not
-  // `running`.
+  // Fall back to the end of the last reboot, because a record from 0.1.0 has no `running`.
   return phase.kind === 'done' ? phase.since : undefined;
 }
 
 /** Returns each update that a host has been testing, with its healthy time so far. */
 function evidenceOf(host: FleetHost, now: number): CanaryPass[] {
   const { version, updatedAt, installed, retesting, earlier = [] } = host.record;
-  // Start with the healthy time on previous versions, which agents up to 1.3 keep in the host's
-  // record.
+  // Start with the healthy time on previous versions, which records from 1.3 and earlier contain.
   const evidence: CanaryPass[] = earlier
     .filter(({ ms }) => ms > 0)
     .map((one) => ({ version: one.version, updatedAt: 0, healthyMs: one.ms }));

@@ -32,10 +32,7 @@ export function withClockPaused(host: RegisteredHost, at: number): RegisteredHos
   return running === undefined ? host : { ...host, running: { pausedAt: at, ...running } };
 }
 
-/**
- * Resumes the healthy time by moving its start times forward by the length of the pause, a form
- * that older coordinators understand too.
- */
+/** Resumes the healthy time by moving its start times forward by the length of the pause. */
 export function withClockResumed(host: RegisteredHost, at: number): RegisteredHost {
   const { running, installed, retesting } = host;
   if (running?.pausedAt === undefined) return host;

@@ -21,7 +21,7 @@ export type Symptom = (
 
 /** Problems with a common cause. An incident ends as soon as none of them needs an operator. */
 export interface Incident {
-  /** Identifies the cause, and stays the same while it lasts. Added in 1.7. */
+  /** Identifies the cause, and stays the same while it lasts. */
   readonly id?: string | undefined;
   /**
    * The root cause. A stuck canary counts as `stands-still`, and so does a host that is down while

@@ -1,8 +1,7 @@
 /**
  * Failures halt a group's rollout or block a version, and a `Stop` represents either. It takes
  * effect as soon as the failures are stored, and the coordinator then records it so that it
- * outlasts them. A blocked version is stored as an indefinite pause, which 1.0 and 1.1 coordinators
- * also obey.
+ * outlasts them. A blocked version is stored as an indefinite pause.
  */
 
 import { ifValid } from '../policy-error.ts';

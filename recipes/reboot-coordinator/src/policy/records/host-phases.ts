@@ -89,8 +89,8 @@ export type Health =
   | (HealthFailure & {
       readonly kind: 'unhealthy';
       /**
-       * When the checks started failing. Unknown for agents before 1.1, and for checks that ran
-       * during a slot.
+       * When the checks started failing. Unknown for checks that ran during a slot, and in records
+       * from before 1.1.
        */
       readonly since: number | undefined;
       readonly soak: SoakState;

@@ -55,7 +55,7 @@ export class FleetKeys {
   get allUndelivered(): string {
     return `${this.root}undelivered/`;
   }
-  /** Exists while the messages to a webhook do not arrive. Versions before 1.3 ignore this key. */
+  /** Exists while the messages to a webhook do not arrive. */
   undelivered(webhook: string): string {
     return this.allUndelivered + encodePart(webhook);
   }
@@ -107,7 +107,7 @@ export class FleetKeys {
   hostPause(id: string): string {
     return `${this.pauses}hosts/${encodePart(id)}`;
   }
-  /** The prefix for paused and blocked versions. Version 0.1.0 coordinators ignore these keys. */
+  /** The prefix for paused and blocked versions. */
   get versionPauses(): string {
     return `${this.pauses}versions/`;
   }
@@ -123,10 +123,7 @@ export class FleetKeys {
   passes(group: string): string {
     return `${this.root}paces/passes/${encodePart(group)}`;
   }
-  /**
-   * Exists while a condition of the fleet is not met. Coordinators of version 0.1.0 ignore this
-   * key.
-   */
+  /** Exists while a condition of the fleet is not met. */
   get fleetConditions(): string {
     return `${this.root}conditions/fleet`;
   }

@@ -59,8 +59,7 @@ function mayLeave(
 ): boolean {
   if (!holdsSlot(phase)) return false;
   const isInBackend = phase.slot.backends?.includes(backend.name);
-  // Guess if the slot lists no backends: 1.3 agents report them only when they start to drain, and
-  // older ones never do.
+  // Guess if the slot lists no backends, because its host may not read a stats page.
   if (phase.kind === 'granted') return isInBackend ?? true;
   if (phase.kind === 'draining') return isInBackend ?? record.group === own.group;
   const hasLeftSince = phase.slot.at >= (own.readAt ?? Infinity) && !('failure' in phase);

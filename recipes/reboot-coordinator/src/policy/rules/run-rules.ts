@@ -27,8 +27,8 @@ export interface RunObjection {
 }
 
 /**
- * Returns why a run must not start because of the other runs in its group. Agents apply this rule
- * themselves, so it also holds under an older coordinator.
+ * Returns why a run must not start because of the other runs in its group. Agents also apply this
+ * rule themselves.
  * @param hosts all hosts in the run's group.
  */
 export function runObjection(

@@ -37,13 +37,11 @@ export interface WaitReason {
   readonly until?: number | undefined;
   /** Whether the wait lasts until an operator intervenes. Not set for a pause. */
   readonly isLasting?: true | undefined;
-  /** The blocked version, if that is the reason. Added in 1.4. */
+  /** The blocked version, if that is the reason. */
   readonly version?: string | undefined;
-  /** The ID of the canary that is down, if that is the reason. Added in 1.4. */
+  /** The ID of the canary that is down, if that is the reason. */
   readonly canary?: string | undefined;
-  /**
-   * The end of `message`, if that is a command for which the console has a button. Added in 1.4.
-   */
+  /** The end of `message`, if that is a command for which the console has a button. */
   readonly cure?: string | undefined;
 }
 
