@@ -43,6 +43,6 @@ async function runCommands() {
       if (process.exitCode !== 0) throw new Error(`"lockstep ${args.join(' ')}" failed`);
     }
   } finally {
-    await member.stop();
+    await member.close();
   }
 }

@@ -91,7 +91,7 @@ async function notesOf(values, files) {
   const commit = currentCommit();
   const uncommitted = hasUncommittedChanges() ? ' with uncommitted changes' : '';
   const source = commit === undefined ? 'a copy of the sources' : `commit ${commit}${uncommitted}`;
-  const known = { ...values, source, arch: process.arch, changes: await changesOf(values.version) };
+  const known = { ...values, source, arch: process.arch, changes: await latestChanges() };
   const textOf = (name) =>
     name[0] === '*' ? files.find((file) => file.endsWith(name.slice(1))) : known[name];
   const template = await readFile(join(root, 'packaging/release-notes.md'), 'utf8');
@@ -103,13 +103,10 @@ async function notesOf(values, files) {
     .join('\n');
 }
 
-/** Returns the section of the manual about the upgrade to this version, without its links. */
-async function changesOf(version) {
-  const page = 'docs/operate/upgrade.md';
-  const minor = version.split('.').slice(0, 2).join('.');
-  const sections = (await readFile(join(root, page), 'utf8')).split(/^(?=## )/m);
-  const section = sections.find((one) => /^## From \S+ to (\S+)/.exec(one)?.[1] === minor);
-  if (section === undefined) throw new Error(`${page} has no section "From ... to ${minor}"`);
+/** Returns the changelog's newest section, without its heading and links. */
+async function latestChanges() {
+  const changelog = await readFile(join(root, 'docs/changelog.md'), 'utf8');
+  const [, section] = changelog.split(/^## .*$/m);
   return section.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').trim();
 }
 

@@ -65,7 +65,7 @@ export const modules: readonly ModuleRule[] = [
     libraries: ['croner'],
   },
   // A Redis client is handed to it, and known by its shape alone.
-  { name: 'recipes/redis', files: ['recipes/redis'], modules: ['client', 'recipes/locks'] },
+  { name: 'recipes/redis', files: ['recipes/redis'], modules: ['client'] },
   {
     name: 'recipes/rendezvous',
     files: ['recipes/rendezvous'],

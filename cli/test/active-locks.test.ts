@@ -37,7 +37,7 @@ async function startStore(t: TestContext): Promise<Store> {
   const client = new Client({ endpoints, tls: { ca, cert, key } });
   t.after(async () => {
     await client.close({ drainMs: 0 });
-    await member.stop();
+    await member.close();
     rmSync(dataDir, { recursive: true });
   });
   await client.leases.grant({ ttl: 600, id: '7' });

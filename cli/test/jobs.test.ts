@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { describe, type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
-import { inspectJob, type JobTask, PeriodicJob } from '@lockstep/election';
+import { inspectJob, PeriodicJob, type PeriodicJobOptions } from '@lockstep/election';
 import { lockstep } from '../../test/support/command.ts';
 import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 import { rowsOf } from './support/outcomes.ts';
@@ -26,7 +26,11 @@ describe('jobs', () => {
   }
 
   /** Runs a job until the end of the test. Resolves when its first run has ended. */
-  async function start(t: TestContext, name: string, task: JobTask): Promise<PeriodicJob> {
+  async function start(
+    t: TestContext,
+    name: string,
+    task: PeriodicJobOptions['task'],
+  ): Promise<PeriodicJob> {
     const options = { everyMs: 3_600_000, identity: 'host-1', task };
     const job = new PeriodicJob(member.client, name, options);
     const running = job.run({ onError: () => {} });
@@ -108,7 +112,7 @@ describe('jobs', () => {
   });
 
   test('jobs shows the schedule and the history for a whole name, and --check exits with 5', async (t) => {
-    const job = await start(t, 'sync', (_, { number, stop }) => {
+    const job = await start(t, 'sync', ({ number, signal: stop }) => {
       if (number === 1) throw new Error('fetch failed', { cause: new Error('no route') });
       return new Promise((resolve) => stop.addEventListener('abort', () => resolve()));
     });

@@ -15,7 +15,7 @@ async function start(t: TestContext, settings: StartOptions = {}): Promise<At> {
   const place = { name: 'a', dataDir, listen: '127.0.0.1:0', walSegmentBytes: 1024 * 1024 };
   const member = await startMember({ ...place, ...settings });
   t.after(async () => {
-    await member.stop();
+    await member.close();
     rmSync(dataDir, { recursive: true });
   });
   await member.ready;

@@ -249,7 +249,7 @@ test('history and revert say what a store without an archive lacks', async (t) =
     stderr,
     /no timestamp or author: .* by etcd, .* new cluster is still starting\n.* up to revision 3 may no longer be available/,
   );
-  for (let count = 0; count < 100; count++) member.failNext('kv.recall', 'unknown_method');
+  for (let count = 0; count < 100; count++) member.failNext('kv.recall', 'unsupported');
   const revert = (...words: string[]): Promise<Outcome> => {
     return run('revert', 'a', '--dry-run', ...words);
   };

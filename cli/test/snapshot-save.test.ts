@@ -14,7 +14,7 @@ import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { lockstep } from '../../test/support/command.ts';
 import { openApis } from '../../test/support/members/apis.ts';
 import { backupOf, openSecuredApis } from '../../test/support/members/secured-apis.ts';

@@ -183,8 +183,7 @@ export interface ErrorDetails {
  * API converts it to its own format.
  */
 export class RequestError extends Error {
-  /** The class's former name, which programs may compare with. */
-  override readonly name = 'TableError';
+  override readonly name = 'RequestError';
   readonly code: ErrorCode;
   readonly compactRevision: number | undefined;
   readonly revision: number | undefined;
@@ -215,6 +214,3 @@ export class RequestError extends Error {
     };
   }
 }
-
-/** `TableError` is the former name of {@link RequestError}. */
-export { RequestError as TableError };

@@ -3,7 +3,7 @@
 export * from './base/index.ts';
 export * from './base/time-zones.ts';
 export * from './cache/follow-keys.ts';
-export type { onAbortWithoutEffect, WriteCallOptions } from './calls/call.ts';
+export { onAbortWithoutEffect, type WriteCallOptions } from './calls/call.ts';
 export * from './documents/assemble-document.ts';
 export * from './documents/document.ts';
 export * from './documents/layered-defaults.ts';

@@ -10,6 +10,7 @@ import { Client, Session } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 const endpoints = 'ws://user:secret@${member.address}/v1/ws?token=secret';
 const client = new Client({ endpoints, learnEndpoints: false, auth: { name: 'ada', password: 'secret' } });
+await client.watch('a').started;
 const [one, two] = [await Session.open(client), await Session.open(client)];
 const held = await new Mutex(one, 'nightly').acquire();
 const waiting = new Mutex(two, 'nightly').acquire({ onQueued: () => held.release() });

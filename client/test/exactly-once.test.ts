@@ -6,7 +6,7 @@ import {
   EvictedReplyError,
   type LockstepError,
 } from '@lockstep/client';
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import { connect, startMember, startPair } from '../../test/support/members/clients.ts';
 import type { FakeMember } from '../../test/support/members/fake-member.ts';
 import { FakeClock } from './support/fake-clock.ts';

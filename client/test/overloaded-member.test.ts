@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import { connect, startMember } from '../../test/support/members/clients.ts';
 import { FakeClock } from './support/fake-clock.ts';
 

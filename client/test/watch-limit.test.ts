@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LiveCache } from '@lockstep/client';
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import { createTestCluster } from '@lockstep/server/testing';
 
 test('a watch or a cache beyond the limit of a connection ends with the refusal', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client, WatchCompactedError } from '@lockstep/client';
-import { formatNotification, limits } from '@lockstep/client/protocol';
+import { formatNotification, limits } from '@lockstep/client/internal/protocol';
 import { createTestCluster } from '@lockstep/server/testing';
 import { openApis } from '../../test/support/members/apis.ts';
 import {

@@ -1,6 +1,6 @@
 import { Client, type ConnectionStatus } from '@lockstep/client';
 import { pause, systemClock } from '@lockstep/client/internal';
-import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
+import { type ByteString, emptyBytes } from '@lockstep/client/internal/protocol';
 import { ActionLog, actionKey } from './actions/action-log.ts';
 import { KeyWriter } from './editor/key-writer.ts';
 import { NewKey } from './editor/new-key.ts';

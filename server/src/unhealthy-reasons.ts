@@ -1,5 +1,5 @@
 import { describeUnhealthy, type UnhealthyReason } from '@lockstep/client/internal/base';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 
 /** Returns true if calls may wait indefinitely on a member that is unhealthy for this reason. */
 export function blocksProgress(reason: string | undefined): boolean {

@@ -1,4 +1,4 @@
-import { isMethodName, type MethodName } from '@lockstep/client/protocol';
+import { isMethodName, type MethodName } from '@lockstep/client/internal/protocol';
 
 export interface Reply {
   readonly member: string;

@@ -1,4 +1,4 @@
-import { formatNotification, limits } from '@lockstep/client/protocol';
+import { formatNotification, limits } from '@lockstep/client/internal/protocol';
 import type { JsonApi } from '../src/api/json/json-api.ts';
 import { ProtocolConnection } from '../src/api/json/ws/protocol-connection.ts';
 import { UnhealthyNotifier } from '../src/api/json/ws/unhealthy-notifier.ts';

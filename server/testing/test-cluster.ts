@@ -1,5 +1,5 @@
 import { Client, type ClientOptions, type Clock } from '@lockstep/client';
-import { isIdempotent } from '@lockstep/client/protocol';
+import { isIdempotent } from '@lockstep/client/internal/protocol';
 import { Random } from '../src/core/base/random.ts';
 import { ClientNetwork, type CutKind } from './client-network.ts';
 import { ClusterClock } from './cluster-clock.ts';

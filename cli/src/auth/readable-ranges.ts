@@ -5,7 +5,7 @@ import {
   bytesFromWire,
   emptyBytes,
   type WireBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { Context } from '../framework/index.ts';
 
 /**

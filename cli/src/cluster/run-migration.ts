@@ -1,5 +1,5 @@
 import { Maintenance } from '@lockstep/client';
-import { type ByteString, bytesFromText, errorTable } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromText, errorTable } from '@lockstep/client/internal/protocol';
 import {
   type EtcdClientOptions,
   hasOtherKeys,

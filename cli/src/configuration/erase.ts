@@ -109,9 +109,9 @@ async function refuseAmbiguousPrefix(history: KeyHistory, prefix: string): Promi
 async function explainUnsupported(error: unknown): Promise<never> {
   const { LockstepError } = await import('@lockstep/client');
   const code = error instanceof LockstepError ? error.code : undefined;
-  if (code !== 'unknown_method' && code !== 'cluster_too_old') throw error;
+  if (code !== 'cluster_too_old') throw error;
   throw new Error(
-    'nothing was erased: this requires version 1.1 or later on all members and gateways, and cluster version 6',
+    'nothing was erased: this requires cluster version 6; remove --cluster-version-max from the members',
   );
 }
 

@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs';
 import type { Client } from '@lockstep/client';
-import { DocumentError, folderPrefix, foldersAbove } from '@lockstep/client/internal';
-import { noLease } from '@lockstep/client/protocol';
-import { type Comparison, readLimits, shortList, withValues } from '@lockstep/editing';
+import { DocumentError, folderPrefix, foldersAbove, limitsOf } from '@lockstep/client/internal';
+import { noLease } from '@lockstep/client/internal/protocol';
+import { type Comparison, shortList, withValues } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { DocumentFile, fileBytesMax } from '@lockstep/editing/read';
 import {
@@ -117,7 +117,7 @@ export async function importDirectory(
   return apply(context, options, async (client, note) => {
     const directory = new ImportDirectory(path, prefix, {
       ...reading,
-      capacity: await readLimits(client),
+      capacity: await limitsOf(client),
     });
     if (directory.skipped.length > 0) {
       const names = directory.skipped.map(printableText);

@@ -80,7 +80,7 @@ lockstep schema get flags/`,
       description: 'Prints the prefixes that have a JSON Schema.',
       examples: 'lockstep schema list',
       async run(context) {
-        const { schemaKeyStart } = await import('@lockstep/client/protocol');
+        const { schemaKeyStart } = await import('@lockstep/client/internal/protocol');
         const { kvs } = await withClient(context, (client) =>
           client.range({ prefix: schemaKeyStart }, { keysOnly: true }),
         );
@@ -130,14 +130,14 @@ export async function requireSchemas(client: Client): Promise<void> {
   const { clusterVersion = 0 } = await new Maintenance(client).status();
   if (clusterVersion >= schemasClusterVersion) return;
   throw new Error(
-    'this store cannot enforce schemas: it is either etcd or has members older than version 1.0',
+    'this store cannot enforce schemas: it is etcd, or its cluster version is below 5',
   );
 }
 
 /** Returns the folder, and the key of its schema. */
 async function schemaLocationOf(given: string): Promise<{ prefix: string; key: string }> {
   if (given === '') throw new UsageError('a schema requires a prefix, such as config/');
-  const { schemaKeyStart } = await import('@lockstep/client/protocol');
+  const { schemaKeyStart } = await import('@lockstep/client/internal/protocol');
   const { folderPrefix } = await import('@lockstep/client/internal');
   const prefix = folderPrefix(given);
   return { prefix, key: schemaKeyStart + prefix };

@@ -1,4 +1,4 @@
-import type { JobPause, JobResult, JobRunStatus, JobSchedule, JobStatus } from '@lockstep/election';
+import type { JobResult, JobRunStatus, JobSchedule, JobStatus } from '@lockstep/election';
 import {
   claimText,
   isRun,
@@ -71,12 +71,6 @@ function remainingProblems(job: JobStatus): readonly JobProblem[] {
   return jobProblems(job).filter(({ kind }) => !shownKinds.includes(kind));
 }
 
-/** Returns the warning for a pause that replicas ignore. */
-export function ignoredPauseWarning({ ignoredBy }: JobPause): string | undefined {
-  if (ignoredBy.length === 0) return undefined;
-  return `replicas on version 1.0 ignore the pause and will run the job if they become leader: ${ignoredBy.map(holderName).join(', ')}`;
-}
-
 function jobToJson(job: JobStatus): object {
   const { name, nextAt, lastRun, leader, ...others } = job;
   return {
@@ -109,14 +103,13 @@ function leaderOf({ leader, schedule }: JobStatus): string | undefined {
 }
 
 function jobLines(job: JobStatus): string[] {
-  const { lastRun, lastMissedAt, pause, blockedBy } = job;
+  const { lastRun, lastMissedAt, blockedBy } = job;
   const run =
     lastRun === undefined
       ? 'never'
       : `${lastRun.startedAt.toISOString()}, run ${lastRun.number}, ${resultOf(lastRun)}`;
   const lines = [
     `next run: ${nextRunText(job)}`,
-    pause && ignoredPauseWarning(pause),
     `last run: ${run}`,
     lastMissedAt && `last missed: ${lastMissedAt.toISOString()}`,
     `leader: ${leaderOf(job) ?? 'none, so no runs will start'}`,

@@ -6,7 +6,6 @@ import {
   defineCommand,
   printableText,
   UsageError,
-  warn,
   withClient,
 } from '../framework/index.ts';
 
@@ -77,12 +76,9 @@ const jobActions: Readonly<Record<string, JobAction>> = {
     });
     return { line: `run ${run.number} started`, facts: run };
   },
-  async pause(client, name, { io }) {
+  async pause(client, name) {
     const { pauseJob } = await import('@lockstep/election');
     const pause = await pauseJob(client, name);
-    const { ignoredPauseWarning } = await import('./format-job-status.ts');
-    const ignored = ignoredPauseWarning(pause);
-    if (ignored !== undefined) warn(io, ignored);
     return { line: 'paused', facts: { pause } };
   },
   async resume(client, name) {

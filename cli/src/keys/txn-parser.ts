@@ -8,7 +8,7 @@ import {
   type PutOutcome,
   type RangeOutcome,
 } from '@lockstep/client';
-import { arrayFromBytes, type ByteString } from '@lockstep/client/protocol';
+import { arrayFromBytes, type ByteString } from '@lockstep/client/internal/protocol';
 import { Command, CommanderError } from 'commander';
 import { addOptions, UsageError } from '../framework/index.ts';
 import { parseLeaseId } from '../leases/lease-id.ts';

@@ -1,4 +1,8 @@
-import { arrayFromBytes, type ByteString, bytesFromArray } from '@lockstep/client/protocol';
+import {
+  arrayFromBytes,
+  type ByteString,
+  bytesFromArray,
+} from '@lockstep/client/internal/protocol';
 import { UsageError } from '../framework/index.ts';
 
 const escapes: Readonly<Record<string, string>> = {

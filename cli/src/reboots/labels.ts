@@ -1,6 +1,6 @@
 import type { HostStatus } from '@lockstep/reboot-coordinator';
+import type { Labels } from '@lockstep/reboot-coordinator/internal/policy';
 import { hasLabels, parseLabels, showLabels } from '@lockstep/reboot-coordinator/internal/policy';
-import type { Labels } from '@lockstep/reboot-coordinator/policy';
 import { orUsageError } from './usage-errors.ts';
 
 /** Parses the values of --label. */

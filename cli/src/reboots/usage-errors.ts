@@ -1,4 +1,4 @@
-import { PolicyError } from '@lockstep/reboot-coordinator/policy';
+import { PolicyError } from '@lockstep/reboot-coordinator/internal/policy';
 import { UsageError } from '../framework/index.ts';
 
 /** Converts a PolicyError to a UsageError. */

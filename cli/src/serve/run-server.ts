@@ -64,7 +64,7 @@ interface RunningServer {
   readonly ready: Promise<void>;
   readonly failed: Promise<Error>;
   reloadCertificates(): Promise<void>;
-  stop(): Promise<void>;
+  close(): Promise<void>;
 }
 
 interface ServerPlan<Server extends RunningServer> {
@@ -106,7 +106,7 @@ async function runUntilStopped<Server extends RunningServer>(
       const reason = await Promise.race([stopped, server.failed]);
       if (reason === 'stop') {
         systemd.stopping();
-        await withShutdownTimeout(kind, server.stop());
+        await withShutdownTimeout(kind, server.close());
         return exitCodes.ok;
       }
       if (reason.name === 'SuccessorError') continue;

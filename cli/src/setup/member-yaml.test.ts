@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { rawFromYaml } from '@lockstep/server/internal/config';
+import { rawFromYaml } from '../../../server/test/support/yaml-settings.ts';
 import { parseMemberAddress } from './member-address.ts';
 import { addressIn, hasCustomSettings, settingsFile } from './member-yaml.ts';
 import { pathsBelow } from './paths.ts';

@@ -71,8 +71,6 @@ export async function confirmSaved(context: Context, { endpoint }: SavedSnapshot
       endpoints: [endpoint],
     });
   } catch (error) {
-    // Older members lack this call, and count a backup as soon as they send it.
-    if (codeOf(error) === 'unknown_method') return;
     warn(
       context.io,
       `the backup was saved, but could not be recorded in the metrics on ${endpoint}: ${messageOf(error)}`,

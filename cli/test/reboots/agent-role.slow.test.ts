@@ -4,15 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { Auth, Client, DeniedError, InvalidError } from '@lockstep/client';
-import {
-  Coordinator,
-  FleetKeys,
-  type HostState,
-  type HostStatus,
-  Operator,
-} from '@lockstep/reboot-coordinator';
+import { type HostState, type HostStatus, Operator } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { type Running, startLockstep } from '../../../test/support/command.ts';
 import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
+import { present } from '../../../test/support/versions.ts';
 import { stateDirDefault } from '../../src/reboots/agent/agent-options.ts';
 
 const steps = [
@@ -62,7 +58,7 @@ describe('the role for the agent of one host', () => {
     for (const user of ['root', 'a']) await permissions.addUser(user, 'secret');
     await permissions.grantRole('root', 'root');
     await permissions.enable();
-    coordinating = new Coordinator(root).run(over.signal);
+    coordinating = new present.rebootCoordinator.Coordinator(root).run(over.signal);
   });
   after(async () => {
     over.abort();

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { Maintenance } from '@lockstep/client';
-import { FleetKeys, type FleetStatus, type HistoryEntry } from '@lockstep/reboot-coordinator';
+import type { FleetStatus, HistoryEntry } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import {
   holding,
   readHost,

@@ -18,7 +18,7 @@ export {
 export { GuardedWrite, readNewValues } from './diff/guarded-write.ts';
 export { planOf, summarizePlan } from './diff/plan.ts';
 export { StoredKeys } from './diff/stored-keys.ts';
-export { mayWrite, readLimits, valueBytesMax } from './diff/transactions.ts';
+export { mayWrite, valueBytesMax } from './diff/transactions.ts';
 export {
   byAge,
   isValue,

@@ -3,7 +3,7 @@ import {
   type MethodName,
   type ParamsOf,
   type ResultOf,
-} from '@lockstep/client/protocol';
+} from '../../protocol/index.ts';
 import type { CallOptions } from '../calls/call.ts';
 import { wireOf } from '../core/client-internals.ts';
 

@@ -4,7 +4,7 @@ import {
   type KeySelector,
   type RecallResult,
   type WireBytes,
-} from '@lockstep/client/protocol';
+} from '../../protocol/index.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { invalid, LockstepError, nullOptions, WatchCompactedError } from '../errors/errors.ts';
@@ -47,8 +47,8 @@ export interface PastChunk {
 
 /**
  * Reads previous values of keys, including values older than the last compaction:
- * `new KeyHistory(client)`. With etcd or older members, only revisions since the last compaction
- * are available. `timeoutMs` applies to each request.
+ * `new KeyHistory(client)`. With etcd, or below cluster version 5, only revisions since the last
+ * compaction are available. `timeoutMs` applies to each request.
  */
 export class KeyHistory {
   readonly #client: Client;
@@ -91,8 +91,8 @@ export class KeyHistory {
    * Permanently erases the previous values of the selected keys, including deleted keys. Current
    * values are kept. This compacts the store, and each member then purges the values from disk; see
    * {@link EraseResult.index}.
-   * @throws LockstepError `cluster_too_old` or `unknown_method` if any member runs version 1.0, or
-   * `unsupported` on etcd; DeniedError unless the user is an administrator.
+   * @throws LockstepError `cluster_too_old` below cluster version 6, or `unsupported` on etcd;
+   * DeniedError unless the user is an administrator.
    */
   erase(selector: Selector, options: CallOptions = {}): Promise<EraseResult> {
     return this.#call('maintenance.erase', wireSelector(selector), options);
@@ -132,8 +132,8 @@ export class KeyHistory {
   /**
    * Yields the keys as they were at a revision, or at a time as measured by the members' clocks.
    * Always yields at least one chunk.
-   * @throws on etcd or with older members: LockstepError `unsupported` if `moment` is a time, or
-   * CompactedError if it is a compacted revision.
+   * @throws on etcd or below cluster version 5: LockstepError `unsupported` if `moment` is a time,
+   * or CompactedError if it is a compacted revision.
    */
   async *at(
     selector: Selector,
@@ -165,7 +165,7 @@ export class KeyHistory {
     options: CallOptions,
   ): AsyncGenerator<PastChunk, void, undefined> {
     if (moment instanceof Date) {
-      const cause = 'it is an etcd cluster, or some members run an older version';
+      const cause = 'it is an etcd cluster, or its cluster version is below 5';
       throw new LockstepError('unsupported', `the store does not record write times: ${cause}`);
     }
     const scan = this.#client.scan(selector, { ...options, revision: moment });
@@ -175,7 +175,7 @@ export class KeyHistory {
 }
 
 export function isUnsupported(error: unknown): boolean {
-  const codes = ['unknown_method', 'unsupported', 'cluster_too_old'];
+  const codes = ['unsupported', 'cluster_too_old'];
   return error instanceof LockstepError && codes.includes(error.code);
 }
 

@@ -1,5 +1,5 @@
-import { bytesFromArray } from '@lockstep/client/protocol';
 import { httpGet } from '#platform';
+import { bytesFromArray } from '../../protocol/index.ts';
 import { type Clock, onAbort } from '../base/clock.ts';
 import { messageOf } from '../base/error-message.ts';
 import { isObject } from '../base/is-object.ts';
@@ -60,11 +60,7 @@ export async function fetchSnapshot(
   } catch (error) {
     forget();
     signal?.throwIfAborted();
-    if (error instanceof LockstepError) {
-      if (!confirms || error.code !== 'invalid_params') throw error;
-      // Retry without `confirms`, which members up to version 1.1 reject.
-      return fetchSnapshot(wire, endpoint, { ...options, confirms: false });
-    }
+    if (error instanceof LockstepError) throw error;
     if (giveUp.signal.aborted) {
       throw new DeadlineError(`${endpoint} did not start a snapshot within ${timeoutMs} ms`);
     }

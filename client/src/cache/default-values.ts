@@ -3,7 +3,7 @@ import {
   bytesFromWire,
   type WireBytes,
   wireFromBytes,
-} from '@lockstep/client/protocol';
+} from '../../protocol/index.ts';
 import { invalid } from '../errors/errors.ts';
 import { type KeyValue, keyId, type Selector, toWireBytes } from '../kv/key-value.ts';
 import { WatchEvent } from '../watch/watch.ts';

@@ -3,7 +3,7 @@ import {
   type HeartbeatParams,
   type MethodName,
   type ParamsOf,
-} from '@lockstep/client/protocol';
+} from '../../protocol/index.ts';
 import type { Deadline } from '../base/timeout.ts';
 import type { LockstepError } from '../errors/errors.ts';
 import type { RequestNumber } from './exactly-once.ts';
@@ -25,7 +25,8 @@ export interface CallOptions {
 
 /**
  * The key of an option for recipes. An aborted call rejects with the signal's reason, which doesn't
- * say whether a write needs to be undone. Earlier versions of the client ignore the option.
+ * say whether a write needs to be undone. The symbol is registered, because the recipe may use
+ * another copy of this package than the client does.
  */
 export const onAbortWithoutEffect: unique symbol = Symbol.for('lockstep.onAbortWithoutEffect');
 
@@ -45,10 +46,7 @@ export interface Call extends Deadline {
   readonly reject: (reason: unknown) => void;
   attempts: number;
   ticket: RequestNumber | undefined;
-  /**
-   * The `turn` parameter of a lock request, as JSON. A retry on a 1.0 member sends the same put
-   * without it, so the put is still applied only once.
-   */
+  /** The `turn` parameter of a lock request, as JSON. */
   turn: string | undefined;
   /**
    * The call's parameter for an early handoff, as JSON. It is sent only to a member that offers it.
@@ -95,9 +93,9 @@ export function newCall<Name extends MethodName>(
 /** Returns the request frame, adding the params that vary by attempt and member. */
 export function frameOf(
   { frame, ticket, turn, handoff }: Call,
-  { offersTurns, offersHandoff }: Partial<HeartbeatParams>,
+  { offersHandoff }: Partial<HeartbeatParams>,
 ): string {
-  let more = turn !== undefined && offersTurns ? `,"turn":${turn}` : '';
+  let more = turn === undefined ? '' : `,"turn":${turn}`;
   if (handoff && offersHandoff) more += `,${handoff}`;
   if (ticket !== undefined) more += `,"once":${ticket.ledger.once(ticket)}`;
   if (more === '') return frame;

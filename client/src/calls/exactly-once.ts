@@ -1,4 +1,4 @@
-import { requestLimits } from '@lockstep/client/protocol';
+import { requestLimits } from '../../protocol/index.ts';
 import { TransientMap } from '../base/transient-map.ts';
 
 /** The request number of a write, for a client id assigned by the cluster. */

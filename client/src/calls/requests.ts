@@ -1,3 +1,4 @@
+import { callFault, traceCall, traceEnd } from '#platform';
 import {
   changesStore,
   type HeartbeatParams,
@@ -8,8 +9,7 @@ import {
   type ParamsOf,
   type ResultOf,
   requestLimits,
-} from '@lockstep/client/protocol';
-import { callFault, traceCall, traceEnd } from '#platform';
+} from '../../protocol/index.ts';
 import { type Clock, inMicrotask, onAbort } from '../base/clock.ts';
 import { backoffMs } from '../base/durations.ts';
 import { checkDeadline, DeadlineTimers } from '../base/timeout.ts';

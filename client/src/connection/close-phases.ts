@@ -127,7 +127,7 @@ export function refusesCalls({ state }: LifeCycle): boolean {
   return state.phase === 'closed' || state.phase === 'ending';
 }
 
-export function isFinishing({ state }: LifeCycle): boolean {
+function isFinishing({ state }: LifeCycle): boolean {
   return state.phase !== 'open' && state.phase !== 'draining';
 }
 

@@ -1,4 +1,4 @@
-import { formatRequest } from '@lockstep/client/protocol';
+import { formatRequest } from '../../protocol/index.ts';
 import type { Clock } from '../base/clock.ts';
 import { isObject } from '../base/is-object.ts';
 

@@ -1,4 +1,4 @@
-import { type Epoch, type HeartbeatParams, SeenEpochs } from '@lockstep/client/protocol';
+import { type Epoch, type HeartbeatParams, SeenEpochs } from '../../protocol/index.ts';
 
 /**
  * Identifies a store's lineage, or *history*. A store that loses its data or is restored from a

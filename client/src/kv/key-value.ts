@@ -8,7 +8,7 @@ import {
   type WireBytes,
   type WireKeyValue,
   wireFromBytes,
-} from '@lockstep/client/protocol';
+} from '../../protocol/index.ts';
 import { invalid, LockstepError } from '../errors/errors.ts';
 
 export type Bytes = string | Uint8Array;
@@ -74,7 +74,7 @@ export class KeyValue {
 
   /**
    * When this version was written, according to a member's clock. Undefined if the store is etcd,
-   * or if some members ran an older version at the time.
+   * or if the cluster version was below 5 at the time.
    */
   get writtenAt(): Date | undefined {
     const seconds = this.#writtenAt;

@@ -1,5 +1,6 @@
 /** Conversions between call options and wire parameters. Unset options are omitted. */
 
+import { checkParams } from '#platform';
 import {
   type DeleteRangeParams,
   type DeleteRangeResult,
@@ -9,8 +10,7 @@ import {
   type PutResult,
   type RangeParams,
   type RangeResult,
-} from '@lockstep/client/protocol';
-import { checkParams } from '#platform';
+} from '../../protocol/index.ts';
 import { invalid } from '../errors/errors.ts';
 import { type Bytes, KeyValue, type Selector, toWireBytes, wireSelector } from './key-value.ts';
 import type {

@@ -1,4 +1,4 @@
-import { nearest } from '@lockstep/client/protocol';
+import { nearest } from '../../protocol/index.ts';
 import { warnOnce } from './warnings.ts';
 
 /**

@@ -5,15 +5,13 @@ const warned = new Set<string>();
 /**
  * Emits a process warning, or logs to the console in a browser. An error keeps its identity, and
  * also its own code if it has one, because listeners may rely on them.
- * @param code optional only because released versions exported this function without it.
  */
-export function warn(warning: unknown, code?: WarningCode): void {
-  if (globalThis.process?.emitWarning === undefined) console.warn(warning, code ?? '');
+export function warn(warning: unknown, code: WarningCode): void {
+  if (globalThis.process?.emitWarning === undefined) console.warn(warning, code);
   else if (!(warning instanceof Error)) process.emitWarning(String(warning), { code });
   else {
     // Modify the error, because a copy would lack its private fields. A frozen one gets no code.
-    if (code !== undefined && Reflect.get(warning, 'code') === undefined)
-      Reflect.set(warning, 'code', code);
+    if (Reflect.get(warning, 'code') === undefined) Reflect.set(warning, 'code', code);
     process.emitWarning(warning);
   }
 }
@@ -23,7 +21,7 @@ export function warnWithCause(text: string, code: WarningCode, cause: Error): vo
   warn(Object.assign(new Error(text, { cause }), { name: 'Warning' }), code);
 }
 
-export function warnOnce(id: string, text: string, code?: WarningCode): void {
+export function warnOnce(id: string, text: string, code: WarningCode): void {
   if (warned.has(id)) return;
   warned.add(id);
   warn(text, code);

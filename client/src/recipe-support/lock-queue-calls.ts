@@ -11,7 +11,6 @@ import { TransientMap } from '../base/transient-map.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { type Wire, wireOf } from '../core/client-internals.ts';
-import { LockstepError } from '../errors/errors.ts';
 
 const acceptHandoff = '"handoff":true';
 
@@ -49,8 +48,6 @@ export class Turns {
    * notification may be handled before the response.
    */
   readonly #expected = new TransientMap<unknown, Turn>();
-  /** False once the member of this connection has refused `kv.countQueue`. */
-  #supportsCount = true;
 
   private constructor(wire: Wire) {
     this.#wire = wire;
@@ -61,9 +58,7 @@ export class Turns {
       if (notice === undefined) this.#invalidateAll();
       else this.#onNotice(notice);
     };
-    // `whenReplaced` is missing on a 1.0 client, which receives no `watch.turn` notifications
-    // anyway.
-    wire.whenReplaced?.add(() => this.#invalidateAll());
+    wire.whenReplaced.add(() => this.#invalidateAll());
   }
 
   static of(client: Client): Turns {
@@ -72,14 +67,6 @@ export class Turns {
     const made = new Turns(wireOf(client));
     Turns.#byClient.set(client, made);
     return made;
-  }
-
-  /**
-   * Whether the member supports server-side lock waits. False for a 1.0 member, and before the
-   * first connection.
-   */
-  get isOffered(): boolean {
-    return this.#wire.greeting.offersTurns === true;
   }
 
   /**
@@ -140,19 +127,9 @@ export class Turns {
     );
   }
 
-  /**
-   * Counts a queue's entries on the member. Returns undefined if the member is older than 1.2.
-   * @throws any read error.
-   */
-  async count(params: CountQueueParams, call: CallOptions): Promise<CountQueueResult | undefined> {
-    if (!this.#supportsCount) return undefined;
-    try {
-      return await this.#wire.requests.call('kv.countQueue', params, call);
-    } catch (error) {
-      if (!(error instanceof LockstepError) || error.code !== 'unknown_method') throw error;
-      this.#supportsCount = false;
-      return undefined;
-    }
+  /** Counts a queue's entries on the member. @throws any read error. */
+  count(params: CountQueueParams, call: CallOptions): Promise<CountQueueResult> {
+    return this.#wire.requests.call('kv.countQueue', params, call);
   }
 
   #expect(key: unknown, result: Promise<ResultOf<'kv.put'>>): Promise<Turn> {
@@ -184,7 +161,6 @@ export class Turns {
   }
 
   #invalidateAll(): void {
-    this.#supportsCount = true;
     for (const key of [...this.#expected.keys()]) this.#onNotice({ key: key as string });
   }
 }

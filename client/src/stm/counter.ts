@@ -1,4 +1,4 @@
-import { bytesFromText } from '@lockstep/client/protocol';
+import { bytesFromText } from '../../protocol/index.ts';
 import { startTimeout } from '../base/timeout.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';

@@ -1,4 +1,4 @@
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '../../protocol/index.ts';
 import type { Clock } from '../base/clock.ts';
 import { backoffMs } from '../base/durations.ts';
 import { startTimeout, type Timeout } from '../base/timeout.ts';

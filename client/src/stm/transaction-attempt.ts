@@ -1,4 +1,4 @@
-import { bytesFromArray, bytesFromText } from '@lockstep/client/protocol';
+import { bytesFromArray, bytesFromText } from '../../protocol/index.ts';
 import type { CallOptions } from '../calls/call.ts';
 import { InvalidError, invalid } from '../errors/errors.ts';
 import { KeyValue } from '../kv/key-value.ts';

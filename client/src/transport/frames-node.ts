@@ -1,7 +1,7 @@
 /** Encodes and decodes WebSocket messages where `ws` is too slow or doesn't know the format. */
 import { isUtf8 } from 'node:buffer';
 import { randomFillSync } from 'node:crypto';
-import { applyMask, type WireBytes } from '@lockstep/client/protocol';
+import { applyMask, type WireBytes } from '../../protocol/index.ts';
 
 /** RFC 6455, 5.2. */
 const finalTextFrame = 0x81;

@@ -1,4 +1,4 @@
-import { subprotocol } from '@lockstep/client/protocol';
+import { subprotocol } from '../../protocol/index.ts';
 import { invalid } from '../errors/errors.ts';
 import {
   abnormalEnd,

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { bytesSubprotocol, subprotocol } from '@lockstep/client/protocol';
 import { WebSocket } from 'ws';
+import { bytesSubprotocol, subprotocol } from '../../protocol/index.ts';
 import { isObject } from '../base/is-object.ts';
 import { encodeTextFrames, parseBinaryMessage } from './frames-node.ts';
 import { routeTo } from './proxy-node.ts';

@@ -1,4 +1,4 @@
-import { defaultClientPort, webSocketPath } from '@lockstep/client/protocol';
+import { defaultClientPort, webSocketPath } from '../../protocol/index.ts';
 import { invalid } from '../errors/errors.ts';
 import type { ConnectionFailure, ConnectionFault } from './connection-failures.ts';
 

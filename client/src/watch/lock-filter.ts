@@ -1,4 +1,4 @@
-import { isQueueKeyOf } from '@lockstep/client/protocol';
+import { isQueueKeyOf } from '../../protocol/index.ts';
 import { keyId } from '../kv/key-value.ts';
 import type { WatchEvent } from './watch.ts';
 

@@ -6,8 +6,8 @@ import type {
   WatchEventsParams,
   WatchProgressParams,
 } from '@lockstep/client/protocol';
-import { requestLimits } from '@lockstep/client/protocol';
 import { watchChannel } from '#platform';
+import { requestLimits } from '../../protocol/index.ts';
 import { type Clock, onAbort } from '../base/clock.ts';
 import type { Requests } from '../calls/requests.ts';
 import { type LifeCycle, refusesCalls } from '../connection/close-phases.ts';
@@ -349,7 +349,7 @@ export class WatchRegistry {
 
   /**
    * Creates the watch on the member. If it has an observer and the member looks unhealthy, a
-   * linearizable read must succeed first. Gateways and members before 1.5 accept a watch without a
+   * linearizable read must succeed first. Unlike a member, a gateway accepts a watch without a
    * leader, which would wrongly tell the observer that changes are arriving.
    */
   #requestWatch(

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { type Dial, LiveDocument, op } from '@lockstep/client';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { createTestCluster } from '@lockstep/server/testing';
 
 /** Starts a one-member cluster with these keys in `app/`, and a directory for cache files. */

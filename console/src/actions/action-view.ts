@@ -1,4 +1,4 @@
-import { type ByteString, bytesFromText, emptyBytes } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromText, emptyBytes } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
 import type { Dialog } from '../page/dialog.ts';

@@ -1,5 +1,10 @@
 import type { KeyValue } from '@lockstep/client';
-import { type ByteString, emptyBytes, noLease, textFromBytes } from '@lockstep/client/protocol';
+import {
+  type ByteString,
+  emptyBytes,
+  noLease,
+  textFromBytes,
+} from '@lockstep/client/internal/protocol';
 import { queueOfEntry } from '@lockstep/locks/internal/name';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';

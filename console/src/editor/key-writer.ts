@@ -1,5 +1,5 @@
 import { type Client, ConflictError, compare, type KeyValue, op } from '@lockstep/client';
-import { arrayFromBytes, type ByteString, noLease } from '@lockstep/client/protocol';
+import { arrayFromBytes, type ByteString, noLease } from '@lockstep/client/internal/protocol';
 import { bytesOf, failureText } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
 import type { Toast } from '../page/toast.ts';

@@ -1,4 +1,4 @@
-import { bytesFromText, emptyBytes } from '@lockstep/client/protocol';
+import { bytesFromText, emptyBytes } from '@lockstep/client/internal/protocol';
 import { html, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
 import { focus } from '../page/rendering.ts';

@@ -1,5 +1,5 @@
 import { ConflictError } from '@lockstep/client';
-import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/internal/protocol';
 import { failureText } from '../page/format.ts';
 import { parseValue, type ValueFormat } from '../values/value-format.ts';
 import type { KeyWriter } from './key-writer.ts';

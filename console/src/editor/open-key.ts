@@ -1,6 +1,11 @@
 import { type Client, ConflictError, type KeyValue, type WatchEvent } from '@lockstep/client';
 import { follow } from '@lockstep/client/internal';
-import { arrayFromBytes, type ByteString, emptyBytes, noLease } from '@lockstep/client/protocol';
+import {
+  arrayFromBytes,
+  type ByteString,
+  emptyBytes,
+  noLease,
+} from '@lockstep/client/internal/protocol';
 import { KeyVersions } from '../history/key-versions.ts';
 import { bytesOf, failureText } from '../page/format.ts';
 import { normalizeLineBreaks } from '../values/line-breaks.ts';

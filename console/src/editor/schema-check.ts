@@ -6,7 +6,7 @@ import {
   limits,
   schemaKeyStart,
   shapeName,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { bytesOf } from '../page/format.ts';
 import { folderOf, pathTo } from '../page/url-fragment.ts';
 import { parseValue, type ValueFormat } from '../values/value-format.ts';

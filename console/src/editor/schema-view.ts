@@ -1,4 +1,4 @@
-import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { failureText } from '../page/format.ts';

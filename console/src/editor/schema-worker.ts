@@ -3,7 +3,7 @@
  * allowed to compile code, and a pattern can be slow.
  */
 import { messageOf } from '@lockstep/client/internal';
-import { arrayFromBytes, type ByteString, textFromBytes } from '@lockstep/client/protocol';
+import { arrayFromBytes, type ByteString, textFromBytes } from '@lockstep/client/internal/protocol';
 import { Schema } from '@lockstep/editing/schema';
 import type { SchemaRequest, SchemaResponse, SchemaScope } from './schema-check.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { KeyHistory, op } from '@lockstep/client';
-import { emptyBytes } from '@lockstep/client/protocol';
+import { emptyBytes } from '@lockstep/client/internal/protocol';
 import { createTestCluster } from '@lockstep/server/testing';
 import { CurrentUser } from '../login/current-user.ts';
 import { RecentChanges } from './recent-changes.ts';

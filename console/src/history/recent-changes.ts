@@ -1,6 +1,6 @@
 import { type Client, KeyHistory, type Selector, type WatchEvent } from '@lockstep/client';
 import { LinkedController, systemClock } from '@lockstep/client/internal';
-import { type ByteString, textFromBytes, type WireBytes } from '@lockstep/client/protocol';
+import { type ByteString, textFromBytes, type WireBytes } from '@lockstep/client/internal/protocol';
 import { isInternal, lengthOf } from '../keys/key-index.ts';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';

@@ -54,9 +54,8 @@ function pause({ name }: JobStatus): Action {
     key: `${name}.job-pause`,
     deed: `paused the job ${name}`,
     async run({ client, by }) {
-      const { ignoredBy } = await (await recipes.load()).pauseJob(client, name, { by });
-      if (ignoredBy.length === 0) return `${name} is paused.`;
-      return `${name} is paused, but these replicas run version 1.0 and will ignore the pause: ${ignoredBy.map(clientText).join(', ')}.`;
+      await (await recipes.load()).pauseJob(client, name, { by });
+      return `${name} is paused.`;
     },
   };
 }

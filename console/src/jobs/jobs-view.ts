@@ -112,10 +112,8 @@ function lastRun(app: ConsoleState, job: JobStatus): TemplateResult {
 function nextRun(job: JobStatus, now: number): TemplateResult {
   const { pause, lastRun: run, nextAt, blockedBy } = job;
   if (pause !== undefined) {
-    const ignored =
-      pause.ignoredBy.length === 0 ? '' : '; replicas running version 1.0 ignore the pause';
     return html`<span class="tag warn">paused</span> ${pause.at && agoText(now - pause.at.getTime())}
-      <span class="sub">${pause.by && `by ${nameText(pause.by)}`}${ignored}</span>`;
+      <span class="sub">${pause.by && `by ${nameText(pause.by)}`}</span>`;
   }
   const time = (run?.retryAt ?? nextAt)?.getTime();
   const kinds = problemsOf(job, now).map(({ kind }) => kind);

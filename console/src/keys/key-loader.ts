@@ -6,7 +6,7 @@ import {
   emptyBytes,
   fromKeyEnd,
   prefixEnd,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { KeyChange } from '../history/key-change.ts';
 import type { CurrentUser } from '../login/current-user.ts';
 import { bytesOf, failureText } from '../page/format.ts';

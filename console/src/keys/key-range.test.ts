@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ByteString, fromKeyEnd } from '@lockstep/client/protocol';
+import { type ByteString, fromKeyEnd } from '@lockstep/client/internal/protocol';
 import fc from 'fast-check';
 import { intersectRanges, type KeyRange, rangeOf } from './key-range.ts';
 

@@ -1,5 +1,10 @@
 import type { WatchSelector } from '@lockstep/client';
-import { arrayFromBytes, type ByteString, fromKeyEnd, prefixEnd } from '@lockstep/client/protocol';
+import {
+  arrayFromBytes,
+  type ByteString,
+  fromKeyEnd,
+  prefixEnd,
+} from '@lockstep/client/internal/protocol';
 
 /**
  * The keys from `from` (inclusive) to `to` (exclusive). `to` is `fromKeyEnd` for an unbounded

@@ -4,7 +4,7 @@ import {
   type ByteString,
   isQueueKeyOf,
   type LeaseId,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { queueOfEntry } from '@lockstep/locks/internal/name';
 import { clientText, type LockState, lockStateOf } from '../locks/lock-state.ts';
 import { bytesOf, failureText, shortId, textPreview } from '../page/format.ts';

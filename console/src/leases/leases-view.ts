@@ -1,4 +1,4 @@
-import { textFromBytes } from '@lockstep/client/protocol';
+import { textFromBytes } from '@lockstep/client/internal/protocol';
 import { queueOfEntry } from '@lockstep/locks/internal/name';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';

@@ -1,6 +1,6 @@
 import type { Client, LeaseInfo } from '@lockstep/client';
 import { follow, type KeySource, pause, systemClock } from '@lockstep/client/internal';
-import { emptyBytes, type LeaseId } from '@lockstep/client/protocol';
+import { emptyBytes, type LeaseId } from '@lockstep/client/internal/protocol';
 import { LockQueues } from '@lockstep/locks/internal/lock-queues';
 import type { QueueId } from '@lockstep/locks/internal/name';
 import { selectorOf } from '../keys/key-range.ts';

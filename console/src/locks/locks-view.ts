@@ -1,4 +1,4 @@
-import { bytesFromText } from '@lockstep/client/protocol';
+import { bytesFromText } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';

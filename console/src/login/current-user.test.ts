@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
-import { emptyBytes } from '@lockstep/client/protocol';
+import { emptyBytes } from '@lockstep/client/internal/protocol';
 import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 import { CurrentUser } from './current-user.ts';
 

@@ -1,6 +1,6 @@
 import { Auth, type Client, type Permission, UnauthenticatedError } from '@lockstep/client';
 import { reservedStart } from '@lockstep/client/internal';
-import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
+import { type ByteString, emptyBytes } from '@lockstep/client/internal/protocol';
 import { intersectRanges, type KeyRange, keyAfter, rangeOf } from '../keys/key-range.ts';
 import { bytesOf } from '../page/format.ts';
 import { folderOf } from '../page/url-fragment.ts';

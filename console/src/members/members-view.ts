@@ -78,7 +78,7 @@ function memberRequestRate(
 ): TemplateResult {
   const rate = samples.at(-1)?.members.find((one) => one.memberId === memberId);
   if (rate === undefined)
-    return html`<p class="quiet">No request statistics, because the member has just started or runs an older version.</p>`;
+    return html`<p class="quiet">No request statistics, because the member has just started.</p>`;
   const median = rate.medianMs === undefined ? '' : `, median ${millisecondsText(rate.medianMs)}`;
   return html`<p class="quiet">${countText(rate.perSecond)} requests per second${median}</p>`;
 }

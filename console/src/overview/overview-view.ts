@@ -1,4 +1,4 @@
-import { emptyBytes } from '@lockstep/client/protocol';
+import { emptyBytes } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { ConsoleState } from '../console-state.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ByteString, bytesFromText } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromText } from '@lockstep/client/internal/protocol';
 import {
   agoText,
   bytesText,

@@ -6,7 +6,7 @@ import {
   emptyBytes,
   textFromBytes,
   type WireBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 
 /**
  * Decodes a key or value from its wire format. Those that come from the client are always valid.
@@ -144,7 +144,7 @@ export function shortId(id: string): string {
  */
 export function failureText(error: unknown, action?: string): string {
   if (action !== undefined && error instanceof DeniedError && error.code === 'permission_denied') {
-    // Members running 1.0 or 1.1 don't name the missing permission.
+    // An etcd behind a gateway doesn't name the missing permission.
     const [, why = 'none of your roles permit it'] = error.message.split('denied; ');
     return `You are not allowed to ${action}: ${why.replace('the user lacks', 'you need')}.`;
   }

@@ -1,4 +1,4 @@
-import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
+import { type ByteString, emptyBytes } from '@lockstep/client/internal/protocol';
 import { html, type TemplateResult } from 'lit-html';
 import { keyText } from './key-text.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ByteString, bytesFromArray, bytesFromText } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromArray, bytesFromText } from '@lockstep/client/internal/protocol';
 import { keyText } from './key-text.ts';
 
 const bytes = (text: string): ByteString => bytesFromText(text) ?? assert.fail();

@@ -1,5 +1,5 @@
 /** Spells out keys so that different keys have different text. */
-import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/internal/protocol';
 import { escapeCharacters, hex, nameText } from './format.ts';
 
 /** Literal text that could be mistaken for one of the escapes below. */

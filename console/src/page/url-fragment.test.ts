@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ByteString, bytesFromArray } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromArray } from '@lockstep/client/internal/protocol';
 import fc from 'fast-check';
 import { addressOf, folderOf, fragmentOf, keyAddress, viewAddress } from './url-fragment.ts';
 

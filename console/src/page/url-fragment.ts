@@ -3,7 +3,7 @@ import {
   bytesFromText,
   emptyBytes,
   textFromBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 
 export const views = [
   'overview',

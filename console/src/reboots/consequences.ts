@@ -1,6 +1,5 @@
 import { hostName, listText } from '@lockstep/reboot-coordinator/internal/description';
-import type { Incident, Symptom } from '@lockstep/reboot-coordinator/internal/policy';
-import type { FleetStatus } from '@lockstep/reboot-coordinator/policy';
+import type { FleetStatus, Incident, Symptom } from '@lockstep/reboot-coordinator/internal/policy';
 
 /**
  * Returns sentences about the groups and hosts that an incident holds back.

@@ -5,12 +5,12 @@ import {
   listText,
   refusalTexts,
 } from '@lockstep/reboot-coordinator/internal/description';
+import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import {
   firstOf,
   type HostProblem,
   type Symptom,
 } from '@lockstep/reboot-coordinator/internal/policy';
-import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import type { Concern, ConcernNote, RawOutput } from '../overview/concern.ts';
 import { failureText } from '../page/format.ts';
 import { viewAddress } from '../page/url-fragment.ts';

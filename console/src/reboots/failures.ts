@@ -4,6 +4,11 @@ import {
   hostName,
   runsBlockedVersion,
 } from '@lockstep/reboot-coordinator/internal/description';
+import type {
+  FailureRecord,
+  FleetStatus,
+  HostStatus,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import {
   type Fleet,
   firstOf,
@@ -12,7 +17,6 @@ import {
   pauseRemedy,
   type Symptom,
 } from '@lockstep/reboot-coordinator/internal/policy';
-import type { FailureRecord, FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 
 /** The host problems that make an incident a failure. */
 export const severeKinds: readonly HostProblem['kind'][] = [

@@ -1,8 +1,12 @@
 /** The `lockstep reboot` operator requests that the console offers. */
 import type { Operator } from '@lockstep/reboot-coordinator';
 import { hostName, orderText, redCheckOf } from '@lockstep/reboot-coordinator/internal/description';
+import type {
+  FleetStatus,
+  GroupStatus,
+  HostStatus,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
-import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { type Action, withRecheck } from '../actions/action.ts';
 import { LazyModule } from '../page/lazy-module.ts';
 

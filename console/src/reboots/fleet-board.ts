@@ -1,12 +1,12 @@
 import type { Client } from '@lockstep/client';
 import { FleetFeed } from '@lockstep/reboot-coordinator/internal/feed';
+import type { HistoryEntry } from '@lockstep/reboot-coordinator/internal/policy';
 import {
   type Fleet,
   FleetKeys,
   statusOf,
   voterFault,
 } from '@lockstep/reboot-coordinator/internal/policy';
-import type { HistoryEntry } from '@lockstep/reboot-coordinator/policy';
 import type { ClusterModel } from '../members/cluster-model.ts';
 import type { Concern } from '../overview/concern.ts';
 import { failureText } from '../page/format.ts';

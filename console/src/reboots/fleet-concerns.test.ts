@@ -2,17 +2,26 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/internal/policy';
 import { cardBodyLines } from '../../../test/support/card-text.ts';
+import { connectedAgent, soaked } from '../../../test/support/connected-agent.ts';
 import { fleetConcerns } from './fleet-concerns.ts';
 import { limitOf, viewModelOf } from './fleet-view-model.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
 
-const agent = '{"bootId":"b","instance":"i","tellsFaults":true}';
+const agent = JSON.stringify(connectedAgent);
 
 function titlesFor(cause: string, ageMs: number): string[] {
   const fleet = new Fleet(new FleetKeys());
   const unknownNeed = { since: now - ageMs, why: 'it says so', cause };
-  const host = { id: 'a', group: 'web', via: 'agent', state: 'idle', since: now, unknownNeed };
+  const host = {
+    id: 'a',
+    group: 'web',
+    via: 'agent',
+    state: 'idle',
+    since: now,
+    unknownNeed,
+    ...soaked,
+  };
   fleet.apply(fleet.keys.group('web'), '{"limit":{"count":1}}', 1);
   fleet.apply(fleet.keys.host('a'), JSON.stringify(host), 1);
   fleet.apply(fleet.keys.alive('a'), agent, 1);
@@ -39,7 +48,15 @@ function fleetWith(hosts: Readonly<Record<string, object>>) {
   const writeHost = (id: string, fields: object) => {
     const group = id.split('-')[0] ?? '';
     write(keys.group(group), { limit: { count: 1 } });
-    write(keys.host(id), { id, group, via: 'agent', state: 'idle', since: now, ...fields });
+    write(keys.host(id), {
+      id,
+      group,
+      via: 'agent',
+      state: 'idle',
+      since: now,
+      ...soaked,
+      ...fields,
+    });
     fleet.apply(keys.alive(id), agent, 1);
   };
   for (const [id, fields] of Object.entries(hosts)) writeHost(id, fields);

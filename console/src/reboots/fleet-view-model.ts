@@ -6,17 +6,17 @@ import {
   marksOf,
   signText,
 } from '@lockstep/reboot-coordinator/internal/description';
-import {
-  type Fleet,
-  firstOf,
-  type GroupProblem,
-} from '@lockstep/reboot-coordinator/internal/policy';
 import type {
   BlockKind,
   FleetStatus,
   GroupStatus,
   HostStatus,
-} from '@lockstep/reboot-coordinator/policy';
+} from '@lockstep/reboot-coordinator/internal/policy';
+import {
+  type Fleet,
+  firstOf,
+  type GroupProblem,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import { countOf, countText, secondsText } from '../page/format.ts';
 import { type Failure, failuresOf, isAtRisk, severeKinds } from './failures.ts';
 

@@ -5,7 +5,7 @@ import {
   signText,
   withoutCure,
 } from '@lockstep/reboot-coordinator/internal/description';
-import type { HostStatus, WaitReason } from '@lockstep/reboot-coordinator/policy';
+import type { HostStatus, WaitReason } from '@lockstep/reboot-coordinator/internal/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';

@@ -10,8 +10,12 @@ import {
   signText,
   withoutCure,
 } from '@lockstep/reboot-coordinator/internal/description';
+import type {
+  GroupStatus,
+  HostStatus,
+  WaitReason,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
-import type { GroupStatus, HostStatus, WaitReason } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { repeat } from 'lit-html/directives/repeat.js';

@@ -1,4 +1,4 @@
-import { bytesFromText } from '@lockstep/client/protocol';
+import { bytesFromText } from '@lockstep/client/internal/protocol';
 import {
   cureText,
   delayText,
@@ -13,8 +13,12 @@ import {
   unknownNeedText,
   withoutCure,
 } from '@lockstep/reboot-coordinator/internal/description';
+import type {
+  HistoryEntry,
+  HostStatus,
+  WaitReason,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import { firstOf, problemText } from '@lockstep/reboot-coordinator/internal/policy';
-import type { HistoryEntry, HostStatus, WaitReason } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';

@@ -1,7 +1,7 @@
 /** The progress of a group's rollout. */
 import { runsBlockedVersion } from '@lockstep/reboot-coordinator/internal/description';
+import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
-import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { countText } from '../page/format.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { HistoryKind } from '@lockstep/reboot-coordinator/policy';
+import type { HistoryKind } from '@lockstep/reboot-coordinator/internal/policy';
 import { rolloutsIn, timeAxisOf } from './timeline.ts';
 
 const entry = (minute: number, kind: HistoryKind, host: string) => ({

@@ -1,4 +1,4 @@
-import type { HistoryEntry, HistoryKind } from '@lockstep/reboot-coordinator/policy';
+import type { HistoryEntry, HistoryKind } from '@lockstep/reboot-coordinator/internal/policy';
 
 /** A longer pause between two reboots of a group ends a rollout. */
 const rolloutGapMs = 6 * 3_600_000;

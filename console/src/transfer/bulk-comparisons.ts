@@ -5,7 +5,7 @@
 
 import type { Client } from '@lockstep/client';
 import { isReserved } from '@lockstep/client/internal';
-import { bytesFromArray, noLease, textFromBytes } from '@lockstep/client/protocol';
+import { bytesFromArray, noLease, textFromBytes } from '@lockstep/client/internal/protocol';
 import {
   bytesOfText,
   type Change,

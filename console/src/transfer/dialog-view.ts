@@ -3,7 +3,7 @@ import {
   bytesFromArray,
   bytesFromText,
   emptyBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import {
   type Difference,
   isMetadataChange,

@@ -1,5 +1,5 @@
 import type { KeyValue } from '@lockstep/client';
-import { noLease, textFromBytes } from '@lockstep/client/protocol';
+import { noLease, textFromBytes } from '@lockstep/client/internal/protocol';
 import type { ConsoleState } from '../console-state.ts';
 import { type OpenKey, valueIn } from '../editor/open-key.ts';
 import type { LoggedEvent } from '../history/event-log.ts';

@@ -2,7 +2,7 @@
  * Masks text that looks like a secret. This keeps secrets off a shared screen, but is not access
  * control.
  */
-import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/internal/protocol';
 
 /** Shown in place of every secret, regardless of its length. */
 export const dots = '••••••••';

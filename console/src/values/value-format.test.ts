@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ByteString, bytesFromArray, bytesFromText } from '@lockstep/client/protocol';
+import { type ByteString, bytesFromArray, bytesFromText } from '@lockstep/client/internal/protocol';
 import fc from 'fast-check';
 import { compactJson, indentJson } from './format-json.ts';
 import { normalizeLineBreaks } from './line-breaks.ts';

@@ -5,7 +5,7 @@ import {
   bytesFromText,
   bytesFromWire,
   textFromBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { indentJson, isJson, jsonFault, toSingleLine } from './format-json.ts';
 import { restoreLineBreaks } from './line-breaks.ts';
 

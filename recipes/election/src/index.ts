@@ -24,15 +24,7 @@ export {
 } from './jobs/periodic-job.ts';
 export { type RunNowOptions, runJobNow } from './jobs/run-now.ts';
 export type { StartedRun } from './jobs/run-requests.ts';
-export type {
-  CronRun,
-  CronTask,
-  JobContext,
-  JobRun,
-  JobTask,
-  ScheduledRun,
-  ScheduledTask,
-} from './jobs/task-types.ts';
+export type { JobContext } from './jobs/task-types.ts';
 export type { Leader } from './leader.ts';
 export type { LeaderTask, RunOptions } from './leader-loop.ts';
 export type { LeaderCallbacks } from './leader-task.ts';

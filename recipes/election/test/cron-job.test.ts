@@ -3,8 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { type Client, DeadlineError, InvalidError, pause } from '@lockstep/client';
 import {
   type CronJobOptions,
-  type CronRun,
-  type CronTask,
+  type JobContext,
   MissedRunError,
   PeriodicJob,
   runJobNow,
@@ -14,12 +13,13 @@ import { cuttableClient, startCluster } from '../../../test/support/contests/con
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { HostClock } from '../../../test/support/time/host-clock.ts';
 import { present } from '../../../test/support/versions.ts';
+import type { ContextTask } from '../src/jobs/task-types.ts';
 
 const minuteMs = 60_000;
 const startMs = Date.UTC(2030, 0, 1); // The wall clock of a new test cluster.
 
 interface Log {
-  readonly runs: { readonly by: string; readonly at: number; readonly run: CronRun }[];
+  readonly runs: { readonly by: string; readonly at: number; readonly run: JobContext }[];
   readonly errors: unknown[];
 }
 
@@ -50,9 +50,9 @@ function startReplica(
   const nightly = new PeriodicJob(client, 'nightly', {
     cron: '* * * * *',
     ...job,
-    task: async (term, run) => {
+    task: async (run) => {
       log.runs.push({ by, at: cluster.now, run });
-      await task?.(term, run);
+      await task?.(run);
     },
   });
   const end = new AbortController();
@@ -157,7 +157,7 @@ test('after a slow run, a cron job starts one run for all that were due', async 
   const cluster = await startCluster(t, 1);
   const log = newLog();
   const { clock } = cluster.clientOptions();
-  const task: CronTask = (_, { number }) =>
+  const task: ContextTask = ({ number }) =>
     number === 2 ? pause(clock, 5.5 * minuteMs) : undefined;
   startReplica(t, cluster, log, { task });
   await cluster.advance(10 * minuteMs + 1_000);
@@ -202,7 +202,7 @@ test('a missed cron run is reported once if the leader is disconnected at that m
 test('the next leader reports an interrupted cron run, and does not repeat it', async (t) => {
   const cluster = await startCluster(t, 1);
   const log = newLog();
-  const long: CronTask = (_, { stop }) =>
+  const long: ContextTask = ({ signal: stop }) =>
     new Promise((resolve) => stop.addEventListener('abort', () => resolve()));
   const first = startReplica(t, cluster, log, { task: long });
   await cluster.advance(minuteMs + 1_000);
@@ -221,7 +221,7 @@ test('a cron run that finishes after SIGTERM is not reported; one that throws th
   for (const isComplete of [true, false]) {
     const cluster = await startCluster(t, 1);
     const log = newLog();
-    const task: CronTask = async (_, { stop }) => {
+    const task: ContextTask = async ({ signal: stop }) => {
       await new Promise<void>((resolve) => stop.addEventListener('abort', () => resolve()));
       if (!isComplete) stop.throwIfAborted();
     };
@@ -311,7 +311,7 @@ for (const seed of seedsToRun([1, 2, 3])) {
     const finished: string[] = [];
     const options = { startWithinMs: 2 * minuteMs, missed: 'each' } as const;
     const start = (by: string): Replica => {
-      const task: CronTask = async (_, { stop, scheduledAt }) => {
+      const task: ContextTask = async ({ signal: stop, scheduledAt }) => {
         await pause(clock, upTo(15_000), stop);
         stop.throwIfAborted();
         finished.push(scheduledAt.toISOString());

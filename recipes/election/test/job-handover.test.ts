@@ -23,8 +23,8 @@ async function attemptsOf(t, replicas): Promise<string> {
       retryDelayMs: 100,
       maxMs: 2_000,
       ...options,
-      task: (context, { number }) => {
-        attempts.push(`${name}${number}`);
+      task: (context) => {
+        attempts.push(`${name}${context.number}`);
         return task(context);
       },
     });

@@ -9,7 +9,6 @@ import {
   PeriodicJob,
   type PeriodicJobOptions,
   removeJob,
-  type ScheduledTask,
 } from '@lockstep/election';
 import { CommandRuns, jobProblems, remarkOn } from '@lockstep/election/internal';
 import { Mutex } from '@lockstep/locks';
@@ -17,6 +16,7 @@ import type { TestCluster } from '@lockstep/server/testing';
 import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
 import { NodeProcess } from '../../../test/support/contests/node-process.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
+import type { ContextTask } from '../src/jobs/task-types.ts';
 import { gate } from './support/elections.ts';
 
 const daily = { everyMs: 86_400_000, retries: 3 };
@@ -54,8 +54,7 @@ for (const [how, result] of [
   test(`a task that ${how} in a deploy has the result "${result}", and alarms nobody`, async (t) => {
     const cluster = await startCluster(t, 1);
     const errors: unknown[] = [];
-    const task: ScheduledTask = async ({ signal }, { stop }) => {
-      assert.equal(signal, stop);
+    const task: ContextTask = async ({ signal }) => {
       await pause(cluster.clock, 10_000, signal);
       if (how === 'throws') signal.throwIfAborted();
     };
@@ -107,7 +106,7 @@ test('the history keeps 20 results with their causes, in a record of bounded siz
 
 test('a failure needs attention during the next run and after a pause, until a run succeeds', async (t) => {
   const cluster = await startCluster(t, 1);
-  const task: ScheduledTask = async (_, { number }) => {
+  const task: ContextTask = async ({ number }) => {
     await pause(cluster.clock, 5_000);
     if (number === 1) throw new Error('timeout');
   };
@@ -150,7 +149,7 @@ test('a job is removed with its pause, but only when no process runs it', async 
   await job.stop();
   assert.deepEqual(await problemsIn(cluster), ['no-process']);
   await client.put('job.job-pause', '{"pausedAt":1798000000000000000}');
-  assert.deepEqual((await listJobs(client))[0]?.pause, { by: '', at: undefined, ignoredBy: [] });
+  assert.deepEqual((await listJobs(client))[0]?.pause, { by: '', at: undefined });
   await removeJob(client, 'job');
   assert.deepEqual((await client.range({ prefix: 'job' })).kvs, []);
   await assert.rejects(removeJob(client, 'job'), /there is no job "job"/);
@@ -309,7 +308,7 @@ test('synchronous work beyond maxMs has failed, and is not repeated', async (t) 
 
 test('a failed attempt still needs attention after a deploy has interrupted its retry', async (t) => {
   const cluster = await startCluster(t, 1);
-  const task: ScheduledTask = async ({ signal }, { attempt }) => {
+  const task: ContextTask = async ({ signal, attempt }) => {
     if (attempt === 1) throw new Error('refused');
     await pause(cluster.clock, 60_000, signal);
     signal.throwIfAborted();

@@ -51,9 +51,9 @@ class Service {
     const job = new PeriodicJob(client, name, {
       cron: '* * * * *',
       ...options,
-      task: (term, run) => {
+      task: (run) => {
         this.runs.push(minuteOf(run.scheduledAt));
-        return task?.(term, run);
+        return task?.(run);
       },
     });
     const end = new AbortController();
@@ -91,7 +91,7 @@ test('after maxMs a run is told to stop, and has failed', async (t) => {
   const [cluster, service] = await serviceOf(t);
   const job = service.start({
     maxMs: 5_000,
-    task: (_, { stop }) => pause(cluster.clock, minuteMs, stop),
+    task: ({ signal: stop }) => pause(cluster.clock, minuteMs, stop),
   });
   await cluster.advance(minuteMs + 6_000);
   assert.deepEqual(service.errors.map(String), [
@@ -146,7 +146,7 @@ test('a failed run is retried as often as asked for, also by the next leader', a
   const options: Partial<CronJobOptions> = {
     retries: 2,
     retryDelayMs: 10_000,
-    task: (_, { number, attempt, startedAt }) => {
+    task: ({ number, attempt, startedAt }) => {
       calls.push(`${number}.${attempt} at ${Math.round(minuteOf(startedAt) * 60)}`);
       if (number === 1 || attempt === 1) throw new Error('refused');
     },
@@ -169,7 +169,7 @@ test('a paused job starts only requested runs on all replicas, and reports the t
   const first = service.start({ missed: 'each' });
   await cluster.advance(1.5 * minuteMs);
   service.start({ missed: 'each' });
-  assert.deepEqual((await pauseJob(client, 'job')).ignoredBy, []);
+  await pauseJob(client, 'job');
   await cluster.advance(2 * minuteMs);
   await first.stop();
   await cluster.advance(3 * minuteMs);

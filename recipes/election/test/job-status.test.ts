@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pause } from '@lockstep/client';
-import { inspectJob, type JobRunStatus, type JobTask, PeriodicJob } from '@lockstep/election';
+import { inspectJob, type JobRunStatus, PeriodicJob } from '@lockstep/election';
 import type { TestCluster } from '@lockstep/server/testing';
 import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
+import type { ContextTask } from '../src/jobs/task-types.ts';
 import { gate } from './support/elections.ts';
 import { join } from './support/periodic-jobs.ts';
 
@@ -31,7 +32,7 @@ test('any process can read the next time, the last run and the leader of a cron 
   assert.deepEqual(await statusIn(cluster), { next: undefined, last: [], leader: undefined });
   const { clock } = cluster.clientOptions();
   const end = new AbortController();
-  const task: JobTask = async (_, { number }) => {
+  const task: ContextTask = async ({ number }) => {
     await pause(clock, 10_000);
     if (number === 2) throw new Error('smtp is down');
   };

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidError, op, pause } from '@lockstep/client';
-import { type JobTask, MissedRunError, PeriodicJob } from '@lockstep/election';
+import { MissedRunError, PeriodicJob } from '@lockstep/election';
 import { Lock } from '@lockstep/locks';
 import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
+import type { ContextTask } from '../src/jobs/task-types.ts';
 import { gate } from './support/elections.ts';
 import { gaps, join, type Start } from './support/periodic-jobs.ts';
 
@@ -59,9 +60,9 @@ test('the job forgets the listeners that finished runs have left on their signal
   const cluster = await startCluster(t, 1);
   const end = new AbortController();
   let [runs, told] = [0, 0];
-  const task: JobTask = ({ signal, lost }, { stop }) => {
+  const task: ContextTask = ({ signal, lost }) => {
     runs++;
-    for (const one of [signal, lost, stop]) one.addEventListener('abort', () => told++);
+    for (const one of [signal, lost]) one.addEventListener('abort', () => told++);
   };
   const jobs = [
     new PeriodicJob(cluster.client(), 'a', { everyMs: 60_000, task }),
@@ -73,6 +74,22 @@ test('the job forgets the listeners that finished runs have left on their signal
   await cluster.advanceUntil(Promise.all(running));
   assert.deepEqual([told, warnings], [0, []]);
 });
+
+for (const [use, task] of Object.entries({
+  reads: (_, run) => run?.stop,
+  copies: (_, run = {}) => ({ ...run }),
+  forwards: (...given) => given[1].number,
+})) {
+  test(`a task that ${use} its second argument fails, and names the remedy`, async (t) => {
+    const cluster = await startCluster(t, 1);
+    const errors: unknown[] = [];
+    const job = new PeriodicJob(cluster.client(), 'a', { everyMs: 60_000, task });
+    const running = job.run({ onError: (error) => errors.push(error) });
+    await cluster.advance(1_000);
+    await cluster.advanceUntil(Promise.all([job.stop(), running]));
+    assert.match(errors.join(), /use the fields of the first, with signal instead of stop/);
+  });
+}
 
 test('a task gets one object that works as the term, and whose spread has the facts of the run', async (t) => {
   const cluster = await startCluster(t, 1);
@@ -103,7 +120,7 @@ test('the next leader reports an interrupted run, and does not repeat it', async
   const starts: Start[] = [];
   const { client, cutOff } = cuttableClient(cluster);
   const stops: boolean[] = [];
-  const task: JobTask = async (_, { stop }) => {
+  const task: ContextTask = async ({ signal: stop }) => {
     await new Promise<void>((resolve) => stop.addEventListener('abort', () => resolve()));
     stops.push(stop.aborted);
   };
@@ -131,7 +148,7 @@ test('PeriodicJob delays the next run if the task takes longer than a period', a
   join(t, cluster, {
     by: 'a',
     starts,
-    task: (_, { number }) => (number === 1 ? long.opened : undefined),
+    task: ({ number }) => (number === 1 ? long.opened : undefined),
   });
   await cluster.advance(150_000);
   assert.equal(starts.length, 1);
@@ -149,7 +166,7 @@ for (const everyMs of [1_000, 60_000]) {
     const cluster = await startCluster(t, 1);
     const { clock } = cluster.clientOptions();
     const starts: number[] = [];
-    const task: JobTask = async () => {
+    const task: ContextTask = async () => {
       starts.push(Math.floor(cluster.now / 1_000));
       if (starts.length === 2) await pause(clock, 10.5 * everyMs);
     };
@@ -174,7 +191,7 @@ test('PeriodicJob calls onError when the task throws, and continues the schedule
     by: 'a',
     starts,
     errors,
-    task: (_, { number }) => {
+    task: ({ number }) => {
       if (number < 3) throw failure;
     },
   });
@@ -212,7 +229,7 @@ test('stop ends run when the task has finished, also if the task calls it, and t
   const work = gate();
   const job = new PeriodicJob(cluster.client(), 'nightly', {
     everyMs: 60_000,
-    task: async (_, { number, stop }) => {
+    task: async ({ number, signal: stop }) => {
       if (number === 1) await work.opened;
       else await job.stop();
       log.push(`run ${number}, ${stop.aborted}`);
@@ -237,7 +254,7 @@ test('the default warning for an error names the job', async (t) => {
   const warnings: unknown[] = [];
   t.mock.method(process, 'emitWarning', (warning: unknown) => void warnings.push(warning));
   const cluster = await startCluster(t, 1);
-  const task: JobTask = (_, { number }) => {
+  const task: ContextTask = ({ number }) => {
     if (number === 1) throw new TypeError('smtp is down');
     throw new Error('the disk of "mails" is full');
   };
@@ -315,7 +332,7 @@ test('PeriodicJob refuses invalid options', async (t) => {
       (error) => error instanceof InvalidError && /everyMs is/.test(error.message),
     );
   }
-  const none = 'echo' as unknown as JobTask;
+  const none = 'echo' as unknown as ContextTask;
   assert.throws(
     () => new PeriodicJob(client, 'n', { everyMs: 1, task: none }),
     /task is "echo"; it must be a function/,

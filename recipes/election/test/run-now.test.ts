@@ -24,7 +24,7 @@ for (const schedule of [{ everyMs: 60_000 }, { cron: '* * * * *' }] as const) {
     t.after(() => end.abort());
     const job = new PeriodicJob(cluster.client(), 'nightly', {
       ...(schedule as { everyMs: number }),
-      task: (_, { number }) => {
+      task: ({ number }) => {
         at.push(Math.round(cluster.now / 1_000));
         runs.push(number);
       },

@@ -1,6 +1,5 @@
 /** Distributed locks over a session. */
 export { AllOf, acquireAll } from './acquire-all.ts';
-export * from './deprecated-exports.ts';
 export {
   DeadlockError,
   LimitMismatchError,

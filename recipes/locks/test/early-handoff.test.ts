@@ -55,7 +55,7 @@ test('several locks, and a lock behind a gateway, change hands after the commit'
   assert.equal(await handsOffEarly(() => {}, { create: gateways.createTestCluster }), false);
 });
 
-test('a release succeeds if its delete is overtaken, as when a 1.6 member repeats it', async () => {
+test('a slow release reports a key that was deleted in the meantime', async () => {
   await using cluster = await createTestCluster({ networkDelayMs: 1 });
   const slow = cluster.members.find(({ isLeader }) => !isLeader);
   const held = await cluster.advanceUntil(
@@ -67,7 +67,7 @@ test('a release succeeds if its delete is overtaken, as when a 1.6 member repeat
   const other = cluster.client({ endpoints: cluster.leader.address });
   assert.equal((await cluster.advanceUntil(other.delete({ prefix: 'a/' }))).deleted, 1);
   cluster.resume(slow.name);
-  assert.equal(await cluster.advanceUntil(released), true);
+  assert.equal(await cluster.advanceUntil(released), false);
 });
 
 test('a release reports a key that was deleted just before', async () => {

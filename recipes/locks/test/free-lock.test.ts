@@ -37,7 +37,7 @@ for (const [kind, [lockOf, holderOf]] of Object.entries(kinds)) {
       const cluster = await startCluster(t, 1);
       const [one, two, operator] = [cluster.client(), cluster.client(), cluster.client()];
       let toldAt = 0;
-      const stuck = lockOf(one).run(async (_, stop) => {
+      const stuck = lockOf(one).run(async ({ signal: stop }) => {
         await pause(one.clock, Number.POSITIVE_INFINITY, stop);
         toldAt = cluster.now;
         await pause(one.clock, stopMs);

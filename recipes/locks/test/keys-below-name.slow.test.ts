@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Client, op, type ScanOptions, type Selector } from '@lockstep/client';
-import { invalid } from '@lockstep/client/internal';
+import { type Client, op } from '@lockstep/client';
 import { Election, PeriodicJob } from '@lockstep/election';
 import { inspectMutex, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
@@ -18,23 +17,12 @@ async function fill(client: Client, keys: number): Promise<void> {
   }
 }
 
-for (const [keys, isOld] of [
-  [5_000, false],
-  [10, false],
-  [5_000, true],
-] as const) {
-  test(`locks, elections and jobs work with 5 MB in ${keys} keys below their name${isOld ? ', at a member of 1.0' : ''}`, async (t) => {
+for (const keys of [5_000, 10]) {
+  test(`locks, elections and jobs work with 5 MB in ${keys} keys below their name`, async (t) => {
     const cluster = await startCluster(t, 1);
     await fill(cluster.client(), keys);
     const process = new NodeProcess(cluster);
     const { client } = process;
-    if (isOld) {
-      const scan = client.scan.bind(client);
-      t.mock.method(client, 'scan', (selector: Selector, options: ScanOptions) => {
-        if (options.queueOnly) throw invalid('params has no field queueOnly');
-        return scan(selector, options);
-      });
-    }
     for (const lockable of [new Mutex(client, 'users'), new RwLock(client, 'users').write]) {
       const before = process.calls;
       const first = await lockable.tryAcquire();
@@ -43,7 +31,7 @@ for (const [keys, isOld] of [
       await cluster.advance(50);
       await first?.release();
       assert.equal(await cluster.advanceUntil(waiting), 'second');
-      assert.ok(isOld || process.calls - before <= 20, `${process.calls - before} calls`);
+      assert.ok(process.calls - before <= 20, `${process.calls - before} calls`);
     }
     assert.deepEqual(await inspectMutex(client, 'users'), { holder: undefined, waiting: [] });
     const election = new Election(client, 'users', { identity: 'a' });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
+import { inspect } from 'node:util';
 import { ClosedError, DeadlineError, op, pause, Session } from '@lockstep/client';
 import { acquireAll, LockLostError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
@@ -14,8 +15,7 @@ function warningsOf(t: TestContext): readonly string[] {
 test('a task can take signal, token, txn and assertHeld out of its lock', async () => {
   await using cluster = await createTestCluster();
   const client = cluster.client();
-  const running = new Mutex(client, 'a').run(async ({ signal, token, txn, assertHeld }, stop) => {
-    assert.equal(signal, stop);
+  const running = new Mutex(client, 'a').run(async ({ signal, token, txn, assertHeld }) => {
     await txn()
       .do(op.put('by', `${token}`))
       .commit();
@@ -123,12 +123,49 @@ test('a plain close aborts lost before it frees a lock from acquire, and names t
   assert.match(warnings.join(), /is releasing "catalog", which this process still holds/);
 });
 
-test('isHeld still returns the conditions, with a warning', async (t) => {
-  const warnings = warningsOf(t);
+test('a task that uses its second parameter as a signal fails, and names the remedy', async () => {
   await using cluster = await createTestCluster();
-  const lock = await new Mutex(cluster.client(), 'a').acquire();
-  assert.equal(lock.isHeld, lock.conditions);
-  assert.match(warnings.join(), /^lock.isHeld .* truthy even after the lock is lost/);
+  const client = cluster.client();
+  const mutex = new Mutex(client, 'a');
+  const uses: ((stop: AbortSignal) => unknown)[] = [
+    (stop) => stop.aborted,
+    (stop) => stop.reason,
+    (stop) => stop.throwIfAborted(),
+    (stop) => stop.addEventListener('abort', () => {}),
+    (stop) => Object.assign(stop, { onabort: () => {} }),
+    (stop) => once(new EventTarget(), 'never', { signal: stop }),
+    (stop) => client.get('k', { signal: stop }),
+  ];
+  for (const use of uses) {
+    const task = (_lock: unknown, stop: AbortSignal): unknown => use(stop);
+    await assert.rejects(mutex.run(task), /use the signal in the first/, String(use));
+    await assert.rejects(mutex.tryRun(task), /use the signal in the first/, String(use));
+    const withDefault = (_lock: unknown, stop = new AbortController().signal): unknown => use(stop);
+    for (const hidden of [withDefault, (...given) => task(...given)])
+      await assert.rejects(mutex.run(hidden), /use the signal in the first/, String(use));
+  }
+});
+
+test('a task may have unrelated options as its second parameter', async () => {
+  await using cluster = await createTestCluster();
+  const mutex = new Mutex(cluster.client(), 'a');
+  const task = (_lock: unknown, options?: { dryRun?: boolean }): object => ({ ...options });
+  assert.deepEqual(await mutex.run(task), {});
+  for (const batch of [5, 7])
+    assert.equal(await mutex.run((_lock, options = {}) => (options.batch ??= batch)), batch);
+});
+
+test('reading isHeld throws, so that it never leaves a write unguarded', async () => {
+  await using cluster = await createTestCluster();
+  const client = cluster.client();
+  const lock = await new Mutex(client, 'a').acquire();
+  assert.throws(() => client.txn({ compare: lock.isHeld, success: [op.put('k', 'v')] }), {
+    name: 'InvalidError',
+    message: /^lock\.isHeld was removed; .*lock\.conditions/,
+  });
+  // Code that copies or logs a lock doesn't read the property.
+  assert.equal({ ...lock }.token, lock.token);
+  assert.match(inspect(lock, { getters: true }), /token/);
 });
 
 test('maxMs gives a DeadlineError, also if a function of Node has wrapped it', async (t) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Client, pause } from '@lockstep/client';
 import { type Lockable, Mutex, RwLock, Semaphore } from '@lockstep/locks';
-import { Run } from '@lockstep/locks/queueing';
+import { Run } from '@lockstep/locks/internal';
 import { startCluster } from '../../../test/support/contests/contenders.ts';
 import { NodeProcess } from '../../../test/support/contests/node-process.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';

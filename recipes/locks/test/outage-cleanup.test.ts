@@ -3,10 +3,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Session } from '@lockstep/client';
 import { AllOf, Mutex } from '@lockstep/locks';
-import { QueueEntry } from '@lockstep/locks/queueing';
+import { QueueEntry, waitsBehind } from '@lockstep/locks/internal';
 import { createTestCluster } from '@lockstep/server/testing';
 
-const rules = { prefix: 'a/', scope: 'a/', value: () => '', judge: () => 'blocks' };
+const rules = {
+  prefix: 'a/',
+  scope: 'a/',
+  value: () => '',
+  ...waitsBehind({ queues: ['a/'], kind: 'mutex' }),
+};
 
 /** Returns a session on the leader, and the puts and deletes that its client sends from now on. */
 async function observedSession(cluster, options = {}) {

@@ -1,10 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Session } from '@lockstep/client';
-import { leave, QueueEntry, type QueueRules } from '@lockstep/locks/queueing';
 import { startCluster } from '../../../test/support/contests/contenders.ts';
+import { leave, QueueEntry } from '../src/queue/queue-entry.ts';
+import { type QueueRules, waitsBehind } from '../src/queue/queue-rules.ts';
 
-const rules: QueueRules = { prefix: 'q/', scope: 'q/', value: () => '', judge: () => 'blocks' };
+const rules: QueueRules = {
+  prefix: 'q/',
+  scope: 'q/',
+  value: () => '',
+  ...waitsBehind({ queues: ['q/'], kind: 'mutex' }),
+};
 
 test('an entry whose put is overtaken by its removal is removed soon', async (t) => {
   const cluster = await startCluster(t, 1);
@@ -16,7 +22,7 @@ test('an entry whose put is overtaken by its removal is removed soon', async (t)
     client.clock.after(50, () => send(request));
     throw new Error('given up');
   });
-  await assert.rejects(QueueEntry.take(session, [rules], {}), /given up/);
+  await assert.rejects(QueueEntry.takeIf(session, [rules], [], {}), /given up/);
   const count = async () => (await client.range({ prefix: 'q/' })).count;
   await cluster.advance(75);
   assert.equal(await count(), 1);

@@ -37,7 +37,6 @@ export type {
   PolicyOptions,
   PolicyPreview,
 } from './coordinator/policy-writer.ts';
-export * from './deprecated-exports.ts';
 export * from './policy/index.ts';
 export type { HostFacts } from './policy/steps/registration.ts';
 export { HostRefusedError } from './store/errors.ts';

@@ -14,7 +14,9 @@ const times = { verifyWithinMs, pollMs: 30_000, ttl: 60, checkEveryMs: 10_000 };
 
 function add(fleet: TestFleet, id: string, group: string): Machine {
   const machine = fleet.add(id, { group, ...times, decommissionOnStop: true });
-  return Object.assign(machine, { target: async () => machine.habits.installed });
+  return Object.assign(machine, {
+    nextVersion: async () => ({ target: machine.habits.installed }),
+  });
 }
 
 /** `a` is the canary of `b`. */

@@ -33,7 +33,7 @@ test('hosts reboot into a version after the canary group has run it for the set 
   await fleet.pass(50 * minuteMs);
   assert.equal(await whyNot(fleet, 'web-1'), 'canary group early is still testing v2');
   // A host that reboots into the version that it runs does not wait behind it.
-  Object.assign(second, { target: async () => 'v1' });
+  Object.assign(second, { nextVersion: async () => ({ target: 'v1' }) });
   await fleet.run(fleet.operator.now('web-2'));
   await fleet.inState('web-2', 'done');
   assert.equal(first.running, 'v1');
@@ -125,7 +125,7 @@ test('hosts wait while a canary is down with their version, even if its failure 
 
 test('a manual reboot need not wait for a canary that has never run the current version of the host', async (t) => {
   const { fleet, first } = await startGroups(t);
-  Object.assign(first, { running: 'v0', target: async () => 'v0' });
+  Object.assign(first, { running: 'v0', nextVersion: async () => ({ target: 'v0' }) });
   first.habits.installed = 'v0';
   first.crash();
   await fleet.pass(2 * minuteMs);

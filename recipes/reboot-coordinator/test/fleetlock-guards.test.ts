@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FleetLock } from '@lockstep/reboot-coordinator';
 import { skipTime } from '../../../test/support/time/skip-time.ts';
+import { FleetLock } from '../src/fleetlock/fleet-lock.ts';
 import { startFleet } from './support/fleet.ts';
 
 const { signal } = new AbortController();

@@ -1,7 +1,7 @@
 /** Jobs that take a FleetLock slot in a group of agents that is its own canary. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FleetLock } from '@lockstep/reboot-coordinator';
+import { FleetLock } from '../src/fleetlock/fleet-lock.ts';
 import { startFleet } from './support/fleet.ts';
 
 const minuteMs = 60_000;
@@ -11,7 +11,8 @@ async function start(t, agents = 2) {
   const times = { canaryForMs: 5 * minuteMs, overdueAfterMs: 2 * minuteMs };
   await fleet.group('web', { limit: { count: 1 }, canary: 'web', ...times });
   const machines = fleet.addGroup('web', agents, { verifyWithinMs: 30_000 });
-  for (const machine of machines) machine.target = async () => machine.habits.installed;
+  for (const machine of machines)
+    machine.nextVersion = async () => ({ target: machine.habits.installed });
   await fleet.pass(minuteMs);
   const lock = new FleetLock(fleet.cluster.client());
   const job = async (ms = 0, id = 'deploy') => {

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Client } from '@lockstep/client';
+import type { HostRecord } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
+import { cuttableClient } from '../../../test/support/contests/contenders.ts';
 import {
-  FleetKeys,
   FleetLock,
   type FleetLockAnswer,
   type FleetLockOptions,
-  type HostRecord,
-} from '@lockstep/reboot-coordinator';
-import { cuttableClient } from '../../../test/support/contests/contenders.ts';
+} from '../src/fleetlock/fleet-lock.ts';
 import { startFleet, type TestFleet } from './support/fleet.ts';
 
 const keys = new FleetKeys();

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { op } from '@lockstep/client';
-import { FleetKeys, Operator } from '@lockstep/reboot-coordinator';
+import { Operator } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 import { startFleet } from './support/fleet.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pause } from '@lockstep/client';
 import { Agent, type FleetStatus } from '@lockstep/reboot-coordinator';
-import { delayText, hostLines } from '@lockstep/reboot-coordinator/description';
+import { delayText, hostLines } from '@lockstep/reboot-coordinator/internal/description';
 import { startFleet, type TestFleet } from './support/fleet.ts';
 
 const hourMs = 3_600_000;
@@ -657,13 +657,26 @@ test('an agent refuses texts that would make its record unreadable', async (t) =
   );
 });
 
+test('an agent rejects a host that names its next version only with target()', async (t) => {
+  const fleet = await startFleet(t);
+  const agentOf = (host: object): Agent => new Agent(fleet.client, { id: 'a', group: 'web', host });
+  const target = async (): Promise<string> => 'v2';
+  assert.throws(() => agentOf({ target }), {
+    name: 'InvalidError',
+    message: /rename it to nextVersion\(\)/,
+  });
+  agentOf({ target, nextVersion: async () => ({ target: 'v2' }) });
+  agentOf({ target: 'web-1.example.com' });
+  agentOf({});
+});
+
 test('a version that is installed between the request and the reboot is no failure', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, breakAfter: 1 });
   const [machine] = fleet.addGroup('web', 1);
   assert.ok(machine);
   const { habits } = machine;
-  Object.assign(machine, { target: async () => habits.installed });
+  Object.assign(machine, { nextVersion: async () => ({ target: habits.installed }) });
   await ready(fleet, 1);
   habits.goesDown = () => {
     habits.installed = 'v3';

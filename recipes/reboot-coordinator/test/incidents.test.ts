@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Client } from '@lockstep/client';
+import { connectedAgent, soaked } from '../../../test/support/connected-agent.ts';
 import { AlertRecorder } from '../src/coordinator/alert-recorder.ts';
 import { patchReport } from '../src/description/patch-report.ts';
 import { fleetMetrics } from '../src/node/server/metrics.ts';
@@ -26,10 +27,9 @@ function fleetOf(hosts: readonly Host[], ...others: readonly Records[]): Fleet {
   for (const group of ['web', 'db']) write(keys.group(group), { limit: { count: 1 } });
   for (const [at, { alive, ...fields }] of hosts.entries()) {
     const id = `h${at}`;
-    const usual = { id, group: 'web', via: 'agent', state: 'idle', since: now, provenIn: 's' };
+    const usual = { id, group: 'web', via: 'agent', state: 'idle', since: now, ...soaked };
     write(keys.host(id), { ...usual, version: 'v1', ...fields });
-    const agent = { bootId: 'b', instance: 'i', session: 's', tellsFaults: true };
-    if (alive !== null) write(keys.alive(id), { ...agent, ...alive });
+    if (alive !== null) write(keys.alive(id), { ...connectedAgent, ...alive });
   }
   for (const [key, value] of others.flatMap((one) => Object.entries(one))) write(key, value);
   return fleet;
@@ -66,10 +66,7 @@ const cases: readonly (readonly [string, Fleet, incidents: string[], messages: s
   ],
   [
     'a block that spares a host which already runs the kernel',
-    fleetOf(
-      [{}, { ...wants({ target: 'v2' }), version: 'v2', alive: { knowsNewKernel: true } }],
-      blocked,
-    ),
+    fleetOf([{}, { ...wants({ target: 'v2' }), version: 'v2' }], blocked),
     [],
     ['version blocked'],
   ],

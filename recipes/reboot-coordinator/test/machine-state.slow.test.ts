@@ -5,7 +5,11 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Obstacle } from '@lockstep/reboot-coordinator';
-import { hostLines, patchLines, patchReport } from '@lockstep/reboot-coordinator/description';
+import {
+  hostLines,
+  patchLines,
+  patchReport,
+} from '@lockstep/reboot-coordinator/internal/description';
 import { startFleet, type TestFleet } from './support/fleet.ts';
 import { writeHost } from './support/written-fleet.ts';
 
@@ -271,7 +275,7 @@ for (const [runs, state] of [
 ] as const) {
   test(`a host that goes down for v2 and has ${runs} as its running and next version is ${state}`, async (t) => {
     const { fleet, a } = await twoHosts(t);
-    Object.assign(a, { target: async () => a.habits.installed });
+    Object.assign(a, { nextVersion: async () => ({ target: a.habits.installed }) });
     a.habits.installed = 'v2';
     a.habits.goesDown = () => Object.assign(a.habits, { installed: runs });
     assert.equal((await fleet.inState(a.id, state)).version, runs);

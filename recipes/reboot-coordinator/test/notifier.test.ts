@@ -7,21 +7,15 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { Client, op } from '@lockstep/client';
 import { systemClock } from '@lockstep/client/internal';
-import {
-  Coordinator,
-  FleetKeys,
-  type HistoryEntry,
-  type HistoryKind,
-  historyKinds,
-} from '@lockstep/reboot-coordinator';
-import {
-  type Notification,
-  Notifier,
-  type NotifierOptions,
-  notifiedKinds,
-} from '@lockstep/reboot-coordinator/node';
+import type { HistoryEntry, HistoryKind } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
+import type { Notification } from '@lockstep/reboot-coordinator/node';
 import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 import { setProxyVariables, startProxy } from '../../../test/support/network/proxy.ts';
+import { Coordinator } from '../src/coordinator/coordinator.ts';
+import { Notifier, type NotifierOptions } from '../src/node/webhooks/notifier.ts';
+import { notifiedKinds } from '../src/policy/alerts/history-kinds.ts';
+import { historyKinds } from '../src/policy/records/record-types.ts';
 
 /** A webhook receiver that records the requests and responds with the given statuses. */
 class Receiver {

@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { CoordinatorMonitor } from '../src/coordinator/coordinator-monitor.ts';
-import { historySentence, hostLines, patchLines, patchReport } from '../src/description/index.ts';
-import { FleetLock } from '../src/index.ts';
-import { fleetMetrics } from '../src/node/index.ts';
+import { historySentence } from '../src/description/format-history.ts';
+import { hostLines, patchLines, patchReport } from '../src/description/index.ts';
+import { FleetLock } from '../src/fleetlock/fleet-lock.ts';
+import { fleetMetrics } from '../src/node/server/metrics.ts';
 import { FleetView } from '../src/store/fleet-view.ts';
 import { type Machine, startFleet, type TestFleet } from './support/fleet.ts';
 import { slowly } from './support/operator-events.ts';
@@ -263,7 +264,8 @@ test('a manual reboot of a host with an unknown target waits while a version is 
 
 test('a manual reboot does not boot a host into a paused version', async (t) => {
   const { fleet, machines } = await startWeb(t);
-  for (const machine of machines) Object.assign(machine, { target: async () => 'v2' });
+  for (const machine of machines)
+    Object.assign(machine, { nextVersion: async () => ({ target: 'v2' }) });
   await fleet.run(fleet.operator.pause({ version: 'v2' }, 'it is broken'));
   await fleet.run(fleet.operator.now('web-1', ''));
   await fleet.run(fleet.operator.nowInGroup('web', ''));

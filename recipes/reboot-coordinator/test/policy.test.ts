@@ -535,3 +535,15 @@ test('a group gets no command as a check while one of its agents would refuse it
   await fleet.group('web', { checks: ['tcp:127.0.0.1:80'] });
   await fleet.group('db', { checks });
 });
+
+test('an unconfirmed limit is stored with a past limit of 1 that never ends', async (t) => {
+  const fleet = await startFleet(t);
+  await fleet.group('web', { limit: { count: 1 } });
+  fleet.addGroup('web', 3);
+  await ready(fleet, 3);
+  for (const change of [{ limit: { count: 3 } }, { soakMs: 1_000 }]) {
+    await fleet.run(fleet.operator.setGroup('web', change, { holdBackMs: 100_000 }));
+    const { past } = JSON.parse((await fleet.run(fleet.client.get('reboot/groups/web'))).value);
+    assert.deepEqual([past.limit, new Date(past.until).getUTCFullYear()], [{ count: 1 }, 9998]);
+  }
+});

@@ -16,6 +16,6 @@ for (const seed of seedsToRun([12, 5, 199, 414])) {
 for (const seed of seedsToRun([3, 6, 12, 27, 93, 147])) {
   test(`in a whole fleet, one host tests each kernel first (seed ${seed})`, async (t) => {
     noUnhandledRejections(t);
-    assert.deepEqual((await rollouts(seed, new Random(seed), undefined, true)).violations, []);
+    assert.deepEqual((await rollouts(seed, new Random(seed), true)).violations, []);
   });
 }

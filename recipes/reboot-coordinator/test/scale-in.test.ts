@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Client } from '@lockstep/client';
+import { connectedAgent, soaked } from '../../../test/support/connected-agent.ts';
 import { AlertRecorder } from '../src/coordinator/alert-recorder.ts';
 import { hostLines, patchReport } from '../src/description/index.ts';
 import { fleetMetrics } from '../src/node/server/metrics.ts';
@@ -19,8 +20,8 @@ function fleetOf(gone: object, next: object = waiting): Fleet {
   const host = { group: 'web', via: 'agent', state: 'idle', since: now };
   write(keys.group('web'), { limit: { count: 1 }, overdueAfterMs: 20 * minuteMs });
   write(keys.host('gone'), { ...host, id: 'gone', ...gone });
-  write(keys.host('next'), { ...host, id: 'next', ...next });
-  write(keys.alive('next'), { bootId: 'b', instance: 'i', tellsFaults: true });
+  write(keys.host('next'), { ...host, id: 'next', ...soaked, ...next });
+  write(keys.alive('next'), connectedAgent);
   return fleet;
 }
 

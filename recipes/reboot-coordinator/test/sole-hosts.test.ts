@@ -1,7 +1,11 @@
 /** A group's only host leaves the first test of an update to a group with spare hosts. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Fleet, FleetKeys, whyNot } from '../src/policy/index.ts';
+import { connectedAgent, soaked } from '../../../test/support/connected-agent.ts';
+import { Fleet } from '../src/policy/fleet/fleet.ts';
+import { FleetKeys } from '../src/policy/records/keys.ts';
+import { whyNot } from '../src/policy/rules/decide-grants.ts';
 
 const minuteMs = 60_000;
 const now = Date.UTC(2027, 0, 4, 12);
@@ -38,8 +42,8 @@ function reasonOf({ db, web = {}, records = {}, hosts = ['web-1', 'web-2'] }) {
       since: 0,
       version: 'v1',
     };
-    all[keys.host(id)] = { ...host, ...fields };
-    all[keys.alive(id)] = { bootId: '1', instance: '1' };
+    all[keys.host(id)] = { ...host, ...soaked, ...fields };
+    all[keys.alive(id)] = connectedAgent;
   }
   for (const [key, value] of Object.entries(all)) fleet.apply(key, JSON.stringify(value), 1);
   return whyNot(fleet, 'db-1', { now })[0].message;

@@ -1,7 +1,8 @@
 /** One record that cannot be read ends no process, and hides no other record. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Agent, coordinate, FleetKeys, Operator } from '@lockstep/reboot-coordinator';
+import { Agent, coordinate, Operator } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { Messenger } from '@lockstep/reboot-coordinator/node';
 import { createTestCluster } from '@lockstep/server/testing';
 import fc from 'fast-check';

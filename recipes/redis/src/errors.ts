@@ -33,14 +33,3 @@ export class MirrorMismatchError extends LockstepError {
     );
   }
 }
-
-/**
- * The lock could not be acquired or extended; see `cause`. Compatible with Redlock's error of the
- * same name.
- */
-export class ExecutionError extends LockstepError {
-  override readonly name = 'ExecutionError';
-  constructor(message: string, cause: unknown) {
-    super('conflict', message, { cause });
-  }
-}

@@ -1,5 +1,5 @@
-/** Using Redis with Lockstep: fenced writes. `Mirror` and the deprecated `Redlock` are extras. */
-export { ExecutionError, MirrorMismatchError, StaleTokenError } from './errors.ts';
+/** Using Redis with Lockstep: fenced writes. `Mirror` is an extra. */
+export { MirrorMismatchError, StaleTokenError } from './errors.ts';
 export {
   Fence,
   type FencedCommand,
@@ -15,5 +15,3 @@ export type {
   RedisConnection,
   ScriptRedis,
 } from './redis-client-types.ts';
-export { Redlock, type RedlockAbortSignal, type RedlockSettings } from './redlock.ts';
-export { RedlockLock } from './redlock-lock.ts';

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { applyMask } from '@lockstep/client/protocol';
+import { applyMask } from '@lockstep/client/internal/protocol';
 import type { WebSocket } from 'ws';
 import type { ReceiveBudget } from './receive-budget.ts';
 

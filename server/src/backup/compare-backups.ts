@@ -2,7 +2,7 @@
  * Determines whether one backup contains all the writes of another, reading only the start of each.
  */
 import { createReadStream } from 'node:fs';
-import { SeenEpochs } from '@lockstep/client/protocol';
+import { SeenEpochs } from '@lockstep/client/internal/protocol';
 import { epochsMax } from '../core/cluster/store-lineage.ts';
 import type { History } from '../core/model.ts';
 import { Machine } from '../core/state-machine.ts';

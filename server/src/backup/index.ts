@@ -8,7 +8,6 @@ import { nodeLatin1 } from '../io/node-latin1.ts';
  * running member.
  */
 export { type BackupStatus, backupStatus } from './backup-file.ts';
-export * from './deprecated-exports.ts';
 export type { RevisionBump } from './new-cluster.ts';
 export { type RecoverOptions, type Recovery, recoverMember } from './recover.ts';
 export { type Restored, type RestoreOptions, restoreBackup } from './restore.ts';

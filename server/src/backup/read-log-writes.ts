@@ -1,4 +1,4 @@
-import { type WireKeyValue, wireFromBytes } from '@lockstep/client/protocol';
+import { type WireKeyValue, wireFromBytes } from '@lockstep/client/internal/protocol';
 import { isTombstone, type KeyValue } from '../core/model.ts';
 import { decodeChange } from '../core/raft/membership.ts';
 import { lockDirectory } from '../io/directory-lock.ts';

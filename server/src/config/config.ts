@@ -7,7 +7,6 @@
 export { ConfigError } from './config-error.ts';
 export {
   type GatewayConfig,
-  type GatewaySources,
   resolveGatewayConfig,
   type UpstreamTls,
 } from './gateway-config.ts';
@@ -15,10 +14,8 @@ export { type MemberConfig, resolveConfig } from './member.ts';
 export { type ClusterEntry, splitAddress } from './setting-kinds.ts';
 export {
   type AutoCompactionMode,
-  autoCompactionModes,
   defaults,
   type InitialClusterState,
-  initialClusterStates,
   type LogLevel,
   logLevels,
   type RawConfig,
@@ -35,4 +32,4 @@ export {
   rawFromOptions,
   rawFromSettings,
 } from './sources.ts';
-export { type FileSettings, rawFromYaml, readYaml } from './yaml-file.ts';
+export { type FileSettings, readYaml } from './yaml-file.ts';

@@ -76,22 +76,6 @@ export const etcdFlagsWithFixedValue = [
   'bcrypt-cost',
 ] as const satisfies string[];
 
-/** @deprecated The frozen list of version 1.0. Its first two flags are now settings. */
-export const etcdFixedFlags = [
-  'max-txn-ops',
-  'max-request-bytes',
-  'strict-reconfig-check',
-  'pre-vote',
-  'initial-election-tick-advance',
-  'unsafe-no-fsync',
-  'enable-v2',
-  'enable-grpc-gateway',
-  'metrics',
-  'log-outputs',
-  'proxy',
-  'bcrypt-cost',
-] as const;
-
 /**
  * Flags that have no effect. A member accepts them and logs a warning with the reason given here.
  */

@@ -7,13 +7,13 @@ import {
   etcdFromEnvironment,
   etcdVariable,
   mergeSources,
-  rawFromEtcd,
+  readEtcd,
 } from './etcd-settings.ts';
 
 test('all problems with etcd flags are reported together', () => {
   const wrong = { 'corrupt-check-time': 'x', proxy: 'on', 'snapshot-count': '5' };
   assert.throws(
-    () => rawFromEtcd(wrong),
+    () => readEtcd(wrong),
     (error: unknown) => error instanceof ConfigError && error.problems.length === 2,
   );
 });
@@ -92,7 +92,7 @@ test('the mode determines the unit of the retention, even if they come from diff
 
 test('a single address is chosen from several URLs: one for other hosts if possible', () => {
   const chosen = (...urls: string[]) =>
-    rawFromEtcd({ 'listen-peer-urls': urls.map((host) => `http://${host}:1`).join() }).raw;
+    readEtcd({ 'listen-peer-urls': urls.map((host) => `http://${host}:1`).join() }).raw;
   assert.deepEqual(chosen('127.0.0.1', '0.0.0.0'), { peerListen: 'http://0.0.0.0:1' });
   assert.deepEqual(chosen('0.0.0.0', '10.0.0.5'), { peerListen: 'http://10.0.0.5:1' });
   assert.deepEqual(chosen('localhost', '[::1]'), { peerListen: 'http://localhost:1' });

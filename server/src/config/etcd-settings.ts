@@ -3,7 +3,7 @@
  * configuration file. `etcd-flags.ts` lists the flags, and `translate-etcd-flags.ts` translates
  * their values.
  */
-import { nearest } from '@lockstep/client/protocol';
+import { nearest } from '@lockstep/client/internal/protocol';
 import { plaintextUrl } from './address-schemes.ts';
 import { ConfigError } from './config-error.ts';
 import {
@@ -271,7 +271,7 @@ function misspelledVariables(environment: Environment): string[] {
 /**
  * Returns the etcd flags on a parsed command line, including flags that etcd and Lockstep share.
  */
-export function etcdFromOptions(options: Options): EtcdGiven {
+function etcdFromOptions(options: Options): EtcdGiven {
   const given: Record<string, string> = {};
   for (const name of etcdReaders.keys()) {
     const value = options[optionName(name)];
@@ -314,14 +314,9 @@ export interface EtcdReading {
  * Translates etcd flags to settings.
  * @throws ConfigError with each unsupported flag and the reason.
  */
-export function rawFromEtcd(given: EtcdGiven, reading: EtcdReading = {}): EtcdSettings {
-  const { raw, warnings } = readEtcd(given, reading);
-  return { raw, warnings };
-}
-
-function readEtcd(
+export function readEtcd(
   given: EtcdGiven,
-  { say = formatFlag, mode = given[modeFlag] }: EtcdReading,
+  { say = formatFlag, mode = given[modeFlag] }: EtcdReading = {},
 ): EtcdSettings & Pick<Source, 'nameOf'> {
   const raw: { [Key in SettingKey]?: unknown } = {};
   const names = new Map<string, string>();

@@ -1,5 +1,5 @@
 /** The configuration of a member. */
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import { schemeProblems, tlsMetricsAddresses } from './address-schemes.ts';
 import {
   hostPart,

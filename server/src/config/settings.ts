@@ -1,6 +1,6 @@
 /** The settings of a member and a gateway with their types and defaults. */
 
-import { defaultClientPort } from '@lockstep/client/protocol';
+import { defaultClientPort } from '@lockstep/client/internal/protocol';
 import * as z from 'zod';
 import { ConfigError } from './config-error.ts';
 import {
@@ -39,10 +39,10 @@ const authSettings = {
 export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
 export type LogLevel = (typeof logLevels)[number];
 
-export const initialClusterStates = ['new', 'existing'] as const;
+const initialClusterStates = ['new', 'existing'] as const;
 export type InitialClusterState = (typeof initialClusterStates)[number];
 
-export const autoCompactionModes = ['periodic', 'revision', 'off'] as const;
+const autoCompactionModes = ['periodic', 'revision', 'off'] as const;
 export type AutoCompactionMode = (typeof autoCompactionModes)[number];
 
 const mebibyte = 1024 * 1024;

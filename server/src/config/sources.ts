@@ -1,5 +1,5 @@
 /** Reads and merges settings from programmatic options, flags and environment variables. */
-import { nearest } from '@lockstep/client/protocol';
+import { nearest } from '@lockstep/client/internal/protocol';
 import { ConfigError } from './config-error.ts';
 import {
   type RawConfig,

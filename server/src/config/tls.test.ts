@@ -1,12 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  ConfigError,
-  type RawConfig,
-  rawFromEnvironment,
-  rawFromYaml,
-  resolveConfig,
-} from './config.ts';
+import { rawFromYaml } from '../../test/support/yaml-settings.ts';
+import { ConfigError, type RawConfig, rawFromEnvironment, resolveConfig } from './config.ts';
 
 function problemsOf(raw: RawConfig): readonly string[] {
   try {

@@ -9,12 +9,12 @@ import {
   etcdSettingFlags,
   etcdSharedFlags,
 } from './etcd-flags.ts';
-import { rawFromEtcd } from './etcd-settings.ts';
+import { readEtcd } from './etcd-settings.ts';
 
 /** Returns the settings, warnings or problem that a flag causes, on one line. */
 function outcome(name: string, value: string, others: Record<string, string> = {}): string {
   try {
-    const { raw, warnings } = rawFromEtcd({ ...others, [name]: value });
+    const { raw, warnings } = readEtcd({ ...others, [name]: value });
     return JSON.stringify(raw) + warnings.map((warning) => ` warns: ${warning}`).join('');
   } catch (error) {
     assert.ok(error instanceof ConfigError, String(error));

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { rawFromYaml, readYaml, resolveConfig } from './config.ts';
+import { rawFromYaml } from '../../test/support/yaml-settings.ts';
+import { readYaml, resolveConfig } from './config.ts';
 import { mergeSources } from './etcd-settings.ts';
 
 const where = 'member.yaml';

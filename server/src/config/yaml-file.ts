@@ -1,10 +1,9 @@
 /** Reads the YAML configuration file, which may use Lockstep's setting names or etcd's. */
 import { isObject, messageOf } from '@lockstep/client/internal/base';
-import { nearest } from '@lockstep/client/protocol';
+import { nearest } from '@lockstep/client/internal/protocol';
 import { ConfigError } from './config-error.ts';
-import { type EtcdGiven, rawFromEtcd } from './etcd-settings.ts';
+import type { EtcdGiven } from './etcd-settings.ts';
 import { type RawConfig, type SettingKey, settingKeys, settingName } from './settings.ts';
-import { mergeRaw } from './sources.ts';
 import { etcdReaders } from './translate-etcd-flags.ts';
 
 export interface FileSettings {
@@ -21,19 +20,9 @@ const groups: Readonly<Record<string, (name: string) => string>> = {
 };
 
 /**
- * Returns the settings in YAML text.
+ * Returns the settings in YAML text or in the bytes of a file, without translating those of etcd.
  * @param where name of the file for messages.
  * @throws ConfigError if the text is not YAML or not a map, or has an unknown name.
- */
-export async function rawFromYaml(source: string, where: string): Promise<RawConfig> {
-  const { raw, etcd } = await readYaml(source, where);
-  const mode = etcd['auto-compaction-mode'] ?? raw.autoCompactionMode;
-  return mergeRaw(raw, rawFromEtcd(etcd, { mode }).raw);
-}
-
-/**
- * Like {@link rawFromYaml}, but does not translate the settings of etcd. Also accepts the bytes of
- * a file.
  */
 export async function readYaml(source: string | Uint8Array, where: string): Promise<FileSettings> {
   const document = await parse(

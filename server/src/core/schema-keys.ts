@@ -6,7 +6,7 @@ import type {
   ByteString,
   shapeName as protocolName,
   schemaKeyStart as protocolStart,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { spanOf } from './key-spans.ts';
 import type { KeyRange, TxnOperation, TxnRequest } from './model.ts';
 

@@ -1,5 +1,5 @@
 import type { DescMethod } from '@bufbuild/protobuf';
-import { type Alarm, type MemberInfo, RequestError } from '@lockstep/client/protocol';
+import { type Alarm, type MemberInfo, RequestError } from '@lockstep/client/internal/protocol';
 import {
   AlarmRequest_AlarmAction as Action,
   type AlarmResponse,

@@ -6,7 +6,7 @@ import {
   type MessageInitShape,
   type MessageShape,
 } from '@bufbuild/protobuf';
-import { type ErrorCode, RequestError } from '@lockstep/client/protocol';
+import { type ErrorCode, RequestError } from '@lockstep/client/internal/protocol';
 import type { UpstreamUser } from '../service/caller.ts';
 import { anyone } from '../service/caller.ts';
 import { UpstreamAuthentication } from './authentication.ts';

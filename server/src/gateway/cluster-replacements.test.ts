@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import {
   ClusterReplacements,
   noReplacements,

@@ -4,7 +4,7 @@ import {
   type MemberId,
   type MemberInfo,
   RequestError,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { ClientPorts, EtcdTls } from '../etcd/client/dialing.ts';
 import { EtcdClient } from '../etcd/client/etcd-client.ts';
 import { Cluster, Maintenance, type Member, type StatusResponse } from '../etcd/gen/rpc_pb.ts';

@@ -1,5 +1,5 @@
 /** Converts errors of etcd's API to the errors of the store. */
-import { type ErrorCode, errorTable, RequestError } from '@lockstep/client/protocol';
+import { type ErrorCode, errorTable, RequestError } from '@lockstep/client/internal/protocol';
 import { AnswerTooLargeError, NotSentError } from '../etcd/client/call-status.ts';
 import { GrpcError, grpcCodes } from '../etcd/messages/grpc-status.ts';
 

@@ -2,7 +2,7 @@
  * Probes etcd's request limits, which no API reports. The probes have empty keys, so etcd rejects
  * them before it checks permissions or writes to its log.
  */
-import { limits, RequestError } from '@lockstep/client/protocol';
+import { limits, RequestError } from '@lockstep/client/internal/protocol';
 import { KV } from '../etcd/gen/rpc_pb.ts';
 import type { RequestLimits } from '../service/request-validation.ts';
 import type { EtcdUser } from './upstream-types.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { emptyBytes, noLease } from '../core/model.ts';
 import type { RangeReply, RangeRequest, TxnOperationReply } from '../store.ts';
 import { ReadBatches, type ReadBatchesOptions } from './read-batches.ts';

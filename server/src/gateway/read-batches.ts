@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import type { RangeReply, RangeRequest, Stamped, TxnReply } from '../store.ts';
 
 /** Maximum reads per batch, well below etcd's limit of 128 operations per transaction. */

@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import type { KeyValue } from '../core/model.ts';
 import type { KeyValue as KeyValueMessage } from '../etcd/gen/kv_pb.ts';
 import { KV } from '../etcd/gen/rpc_pb.ts';

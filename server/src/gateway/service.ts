@@ -3,7 +3,7 @@ import {
   RequestError,
   type ResultOf,
   type UnaryMethodName,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
 import { type AccessRule, accessRules, attemptsMax } from '../service/access-rules.ts';
 import type { Authenticator } from '../service/auth/authenticator.ts';

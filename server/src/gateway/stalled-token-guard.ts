@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 
 /** An etcd simple token: random letters, then the log index at which it was issued. */
 const simpleToken = /^[A-Za-z]{16}\.(\d+)$/;

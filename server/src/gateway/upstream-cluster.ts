@@ -1,5 +1,5 @@
 import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
-import { type ClusterId, emptyBytes, RequestError } from '@lockstep/client/protocol';
+import { type ClusterId, emptyBytes, RequestError } from '@lockstep/client/internal/protocol';
 import type { ClientPorts, EtcdTls } from '../etcd/client/dialing.ts';
 import { EtcdClient } from '../etcd/client/etcd-client.ts';
 import type { EtcdStream } from '../etcd/client/etcd-stream.ts';

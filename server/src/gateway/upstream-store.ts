@@ -1,4 +1,3 @@
-import type { Epoch } from '@lockstep/client/protocol';
 import {
   type Alarm,
   type MemberId,
@@ -7,7 +6,8 @@ import {
   RequestError,
   type ResultOf,
   type UnaryMethodName,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
+import type { Epoch } from '@lockstep/client/protocol';
 import { unhealthyReasonIn } from '../etcd/messages/member-health.ts';
 import type { Clock } from '../io-interfaces.ts';
 import { Histogram } from '../metrics/histogram.ts';

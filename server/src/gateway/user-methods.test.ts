@@ -6,7 +6,7 @@ import {
   type MessageInitShape,
   type MessageShape,
 } from '@bufbuild/protobuf';
-import { type ByteString, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, RequestError } from '@lockstep/client/internal/protocol';
 import type { RequestOf } from '../store.ts';
 import type { EtcdUser } from './upstream-types.ts';
 import { userMethods } from './user-methods.ts';

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { type ByteString, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, RequestError } from '@lockstep/client/internal/protocol';
 import { Permission_Type as Kind, type Permission } from '../etcd/gen/auth_pb.ts';
 import { Auth, Maintenance, type ResponseHeader } from '../etcd/gen/rpc_pb.ts';
 import { bytesOf } from '../etcd/messages/scalars.ts';

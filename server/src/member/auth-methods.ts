@@ -1,4 +1,4 @@
-import { emptyBytes, fromKeyEnd, limits, RequestError } from '@lockstep/client/protocol';
+import { emptyBytes, fromKeyEnd, limits, RequestError } from '@lockstep/client/internal/protocol';
 import { assert } from '../core/base/assert.ts';
 import type {
   AuthChange,

@@ -3,7 +3,7 @@
  * entry is still being replicated, and every member tells the waiter directly behind that entry.
  * Announcements are only hints, and are kept in memory until the entry is gone.
  */
-import { type ByteString, emptyBytes, prefixEnd } from '@lockstep/client/protocol';
+import { type ByteString, emptyBytes, prefixEnd } from '@lockstep/client/internal/protocol';
 import { type KeyValue, noLease } from '../core/model.ts';
 import type { Machine } from '../core/state-machine.ts';
 import type { Handoffs } from '../store.ts';

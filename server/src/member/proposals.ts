@@ -14,11 +14,8 @@ import type { MemberOptions } from './options.ts';
 import { firstRequestNumber } from './request-numbering.ts';
 import { SequenceQueue } from './sequence-queue.ts';
 
-/**
- * The command size limit while version 1.0 members may be present, since they can't read a snapshot
- * with a larger value.
- */
-const legacyBytesMax = 7 * 1024 * 1024;
+/** The command size limit below cluster version 6, whose snapshots can't hold a larger value. */
+const smallValueBytesMax = 7 * 1024 * 1024;
 
 /**
  * The outcome of a proposal. After an `ambiguous` error code, the command may have been applied or
@@ -163,7 +160,7 @@ export class Proposals {
       this.#seconds(),
       checkedRevision,
     );
-    if (payload.length > legacyBytesMax && clusterVersion < largeValuesSince) {
+    if (payload.length > smallValueBytesMax && clusterVersion < largeValuesSince) {
       this.failed++;
       return done({ ok: false, code: 'cluster_too_old' });
     }

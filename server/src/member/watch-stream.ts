@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import type { ConnectionWatches } from '../core/watch/watch-dispatcher.ts';
 import type { WatchRequest, WatchStream } from '../store.ts';
 import type { Member } from './member.ts';

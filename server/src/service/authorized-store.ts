@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import type {
   AuthInfo,
   AuthView,

@@ -1,4 +1,4 @@
-import { type ByteString, type LeaseId, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, type LeaseId, RequestError } from '@lockstep/client/internal/protocol';
 import { folderRange, schemaPrefixOf } from '../core/schema-keys.ts';
 import { type AuthInfo, type KeyRange, type PutRequest, requiresExistingKey } from '../store.ts';
 import { keysDenied, leaseDenied, rootDenied } from './permission-errors.ts';

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { RequestError, type TxnOperation, type TxnParams } from '@lockstep/client/protocol';
+import {
+  RequestError,
+  type TxnOperation,
+  type TxnParams,
+} from '@lockstep/client/internal/protocol';
 import { txnRequest } from '../api/json/txn-request.ts';
 import { checkDuplicateKeys } from './duplicate-keys.ts';
 

@@ -3,7 +3,7 @@
  * and a delete that covers the key. Unlike etcd, we also check unbounded ranges (ending in "\0"),
  * where a put with ignoreValue crashes etcd's members.
  */
-import { type ByteString, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, RequestError } from '@lockstep/client/internal/protocol';
 import { type KeySpan, mergeSpans, spanAt, spanOf } from '../core/key-spans.ts';
 import type { TxnOperation, TxnRequest } from '../store.ts';
 

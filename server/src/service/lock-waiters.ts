@@ -1,4 +1,4 @@
-import { type ByteString, emptyBytes } from '@lockstep/client/protocol';
+import { type ByteString, emptyBytes } from '@lockstep/client/internal/protocol';
 import { watchMessage } from '../core/messages/requests.ts';
 import { isTombstone } from '../core/model.ts';
 import type { Place, QueuePosition } from '../core/queue-position.ts';

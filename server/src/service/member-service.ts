@@ -1,4 +1,4 @@
-import { emptyBytes, type ParamsOf, RequestError } from '@lockstep/client/protocol';
+import { emptyBytes, type ParamsOf, RequestError } from '@lockstep/client/internal/protocol';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { Credentials } from '../io-interfaces.ts';
 import type { Stamped, Store, WatchSink } from '../store.ts';

@@ -7,7 +7,7 @@ import {
   type LeaseId,
   prefixEnd,
   RequestError,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { goQuoted } from '@lockstep/editing/printable';
 import type { KeyRange } from '../store.ts';
 

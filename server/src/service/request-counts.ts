@@ -1,4 +1,4 @@
-import { type MethodName, RequestError } from '@lockstep/client/protocol';
+import { type MethodName, RequestError } from '@lockstep/client/internal/protocol';
 import { exponentialBuckets, Histogram } from '../metrics/histogram.ts';
 import type { RequestReading, RequestTotals } from '../metrics/metric-types.ts';
 

@@ -1,5 +1,5 @@
 /** Authorizes whole requests. For a transaction, both branches are checked. */
-import { noLease } from '@lockstep/client/protocol';
+import { noLease } from '@lockstep/client/internal/protocol';
 import type { DeleteRangeRequest, LeaseRequest, PutRequest, Store, TxnRequest } from '../store.ts';
 import { authorize, authorizePut, type Caller } from './caller.ts';
 import { leaseDenied } from './permission-errors.ts';

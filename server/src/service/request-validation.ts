@@ -3,7 +3,7 @@
  * (server/etcdserver/api/v3rpc).
  */
 
-import { limits, noLease, RequestError } from '@lockstep/client/protocol';
+import { limits, noLease, RequestError } from '@lockstep/client/internal/protocol';
 import { rangeMessage } from '../core/messages/requests.ts';
 import type {
   CompactRequest,

@@ -1,4 +1,4 @@
-import { emptyBytes, limits } from '@lockstep/client/protocol';
+import { emptyBytes, limits } from '@lockstep/client/internal/protocol';
 import type { KeyRange, KeyValue, Stamp } from '../store.ts';
 import type { CallerStore } from './service.ts';
 

@@ -6,7 +6,7 @@ import {
   type RequestSample,
   type ResultOf,
   type UnaryMethodName,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { ServiceReadings, StoreReadings } from '../metrics/metric-types.ts';
 import type {

@@ -8,7 +8,7 @@ import {
   type ResultOf,
   shapeName,
   textFromBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { visibleShape } from '@lockstep/editing';
 import type { AuthView, KeyValue, Stamped, Store } from '../store.ts';
 import type { Caller } from './caller.ts';

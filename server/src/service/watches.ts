@@ -1,4 +1,4 @@
-import { limits, RequestError, type WatchEndReason } from '@lockstep/client/protocol';
+import { limits, RequestError, type WatchEndReason } from '@lockstep/client/internal/protocol';
 import type {
   AuthView,
   KeyRange,

@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import pRetry from 'p-retry';
 import type { MemberService } from '../service/member-service.ts';
 

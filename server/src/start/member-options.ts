@@ -1,4 +1,4 @@
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import type { MemberConfig } from '../config/config.ts';
 import type { Clock, Disk, PeerNetwork } from '../io-interfaces.ts';
 import { type BootstrapOptions, existingMember, type Recovered } from '../member/bootstrap.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import test, { type TestContext } from 'node:test';
-import { methodNames, paramNames } from '@lockstep/client/protocol';
+import { methodNames, paramNames } from '@lockstep/client/internal/protocol';
 import {
   connect,
   type OpenApis,

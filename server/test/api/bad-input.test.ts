@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
 import test, { type TestContext } from 'node:test';
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import { connect, http, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
 import { TestStore } from '../../../test/support/members/test-store.ts';
 import { startApis } from '../../src/api/connections/start-apis.ts';

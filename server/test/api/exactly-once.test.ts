@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { limits, type MethodName } from '@lockstep/client/protocol';
+import { limits, type MethodName } from '@lockstep/client/internal/protocol';
 import { connect, http, openApis } from '../../../test/support/members/apis.ts';
 import { refuses, throughEveryApi } from '../support/every-api.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import test from 'node:test';
 import { promisify } from 'node:util';
-import { isUnaryMethodName, methodNames } from '@lockstep/client/protocol';
+import { isUnaryMethodName, methodNames } from '@lockstep/client/internal/protocol';
 import {
   connect,
   http,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { bytesSubprotocol, subprotocol } from '@lockstep/client/protocol';
+import { bytesSubprotocol, subprotocol } from '@lockstep/client/internal/protocol';
 import { WebSocket } from 'ws';
 import { connect, openApis } from '../../../test/support/members/apis.ts';
 

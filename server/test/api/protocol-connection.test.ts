@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { type ByteString, limits } from '@lockstep/client/protocol';
+import { type ByteString, limits } from '@lockstep/client/internal/protocol';
 import type { Frame } from '../../../test/support/members/apis.ts';
 import { TestStore } from '../../../test/support/members/test-store.ts';
 import { JsonApi } from '../../src/api/json/json-api.ts';

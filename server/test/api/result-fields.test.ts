@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { isUnaryMethodName, type MethodName, methodNames } from '@lockstep/client/protocol';
+import {
+  isUnaryMethodName,
+  type MethodName,
+  methodNames,
+} from '@lockstep/client/internal/protocol';
 import { AuthRig } from '../support/auth-rig.ts';
 import { sampleCalls } from '../support/fuzz/calls.ts';
 

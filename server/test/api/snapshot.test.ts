@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { Client, Maintenance, UnavailableError } from '@lockstep/client';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { http, open, openApis } from '../../../test/support/members/apis.ts';
 
 const parts = ['one', 'two', 'three'].map((text) => new TextEncoder().encode(text));

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { subprotocol } from '@lockstep/client/protocol';
+import { subprotocol } from '@lockstep/client/internal/protocol';
 import { WebSocket } from 'ws';
 import { http, openApis } from '../../../test/support/members/apis.ts';
 import { turn } from '../../../test/support/time/turn.ts';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import { refuses, throughEveryApi } from '../support/every-api.ts';
 
 throughEveryApi((scenario) => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { http } from '../../../test/support/members/apis.ts';
 import { readMetrics } from '../../../test/support/members/metrics-text.ts';
 import { refuses, throughEveryApi } from '../support/every-api.ts';

@@ -7,7 +7,7 @@ import {
   type TxnParams,
   type UnaryMethodName,
   type WatchEndReason,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { anyone, type Caller } from '../../src/service/caller.ts';
 import { AuthRig } from '../support/auth-rig.ts';
 

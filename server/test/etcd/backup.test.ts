@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { GrpcClient } from '../../../test/support/etcd/grpc-client.ts';
 import { openApis } from '../../../test/support/members/apis.ts';
 import { Maintenance } from '../../src/etcd/gen/rpc_pb.ts';

@@ -1,7 +1,7 @@
 /** Details of etcd's behavior that a comparison with etcd found, tested here without etcd. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { errorTable } from '@lockstep/client/protocol';
+import { errorTable } from '@lockstep/client/internal/protocol';
 import { GrpcClient, type GrpcStream } from '../../../test/support/etcd/grpc-client.ts';
 import { openApis } from '../../../test/support/members/apis.ts';
 import {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { errorTable } from '@lockstep/client/protocol';
+import { errorTable } from '@lockstep/client/internal/protocol';
 import { EtcdClient } from '../../src/etcd/client/etcd-client.ts';
 import { KV, Watch } from '../../src/etcd/gen/rpc_pb.ts';
 import { GrpcError } from '../../src/etcd/messages/grpc-status.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { type DescMessage, type MessageShape, toJson } from '@bufbuild/protobuf';
-import { type ErrorCode, errorTable } from '@lockstep/client/protocol';
+import { type ErrorCode, errorTable } from '@lockstep/client/internal/protocol';
 import { GrpcClient, type GrpcStream } from '../../../test/support/etcd/grpc-client.ts';
 import { connect, openApis, type WireClient } from '../../../test/support/members/apis.ts';
 import { Watch as WatchService } from '../../src/etcd/gen/rpc_pb.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
 import { test } from 'node:test';
-import { errorTable, methodNames } from '@lockstep/client/protocol';
+import { errorTable, methodNames } from '@lockstep/client/internal/protocol';
 import fc from 'fast-check';
 import { http, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
 import { sampleCalls } from '../support/fuzz/calls.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
 import { describe, test } from 'node:test';
-import { jsonRefusal, limits } from '@lockstep/client/protocol';
+import { jsonRefusal, limits } from '@lockstep/client/internal/protocol';
 import fc from 'fast-check';
 import { connect, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
 import { createTestCluster, type TestCluster } from '../../testing/index.ts';

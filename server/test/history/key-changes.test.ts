@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { type ErrorCode, RequestError } from '@lockstep/client/protocol';
+import { type ErrorCode, RequestError } from '@lockstep/client/internal/protocol';
 import { http, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
 import { enforcePermissions } from '../../../test/support/members/secured-apis.ts';
 import { TestStore } from '../../../test/support/members/test-store.ts';

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { withLinuxPrograms } from '../../../test/support/processes/programs.ts';
 
 const start = `
-import { standardOutput } from '@lockstep/server/process-output';
+import { standardOutput } from '@lockstep/server/internal/process-output';
 const report = ({ count, reason }) => standardOutput.write('lost ' + count + ' ' + reason + '\\n', report);
 `;
 const writesMuch = `${start}

@@ -90,9 +90,9 @@ test('a failed start is logged with its reason', async (t) => {
   assert.match(lines.join(), /^[^,]+ is in use by another member/);
 });
 
-test('close() and stop() may be called more than once', async (t) => {
+test('close() may be called more than once', async (t) => {
   const member = await startMember(settings(t));
-  await Promise.all([member.close(), member.close(), member.stop(), member[Symbol.asyncDispose]()]);
+  await Promise.all([member.close(), member.close(), member[Symbol.asyncDispose]()]);
   await using again = await startMember({ ...settings(t), dataDir: member.config.dataDir });
   assert.notEqual(again.clientAddress, '');
 });
@@ -176,7 +176,7 @@ test('a founding member keeps its data when its address or --initial-cluster cha
 test('a founding member whose cluster never started can start with a corrected --initial-cluster', async (t) => {
   const founder = { ...settings(t), name: 'a', peerAdvertise: 'here.test:1' };
   const mistyped = { a: 'here.test:1', b: 'typo.test:1', c: 'c.test:1' };
-  await (await startMember({ ...founder, initialCluster: mistyped })).stop();
+  await (await startMember({ ...founder, initialCluster: mistyped })).close();
   assert.deepEqual(await keep(founder), { warnings: '' });
   assert.equal((await keep(founder)).revision, 2);
 });

@@ -1,5 +1,5 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
-import { type ByteString, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, RequestError } from '@lockstep/client/internal/protocol';
 import type { KeyValue, WatchBatch, WatchEvent } from '../../src/core/model.ts';
 import { MvccStore } from '../../src/core/mvcc/store.ts';
 import { type ConnectionWatches, WatchDispatcher } from '../../src/core/watch/watch-dispatcher.ts';

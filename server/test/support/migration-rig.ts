@@ -5,15 +5,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { Client, type KeyValue } from '@lockstep/client';
-import { bytesFromText } from '@lockstep/client/protocol';
+import { bytesFromText } from '@lockstep/client/internal/protocol';
 import { type StartOptions, startMember } from '@lockstep/server';
 import {
   Migration,
   type MigrationEvent,
-  type MigrationOptions,
   type MigrationResult,
-} from '@lockstep/server/migration';
+} from '@lockstep/server/internal/migration';
 import { TcpProxy } from '../../../test/support/network/tcp-proxy.ts';
+import type { MigrationOptions } from '../../src/etcd/migration/migration.ts';
 
 /** A cluster of one member, which migrations reach through a proxy. */
 export class MigrationSide {
@@ -41,7 +41,7 @@ export class MigrationSide {
       }
       proxy.close();
       await client.close();
-      await member.stop();
+      await member.close();
       rmSync(dataDir, { recursive: true, force: true });
     });
     return side;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { errorTable, isErrorCode } from '@lockstep/client/protocol';
+import { errorTable, isErrorCode } from '@lockstep/client/internal/protocol';
 
 /** Error codes for faults of the member, which no request may cause. */
 const memberFaults = ['internal', 'corrupt'];

@@ -262,7 +262,7 @@ test('three members form a cluster over TLS, and a client learns their https add
       }),
     ),
   );
-  t.after(() => Promise.all(members.map((member) => member.stop())));
+  t.after(() => Promise.all(members.map((member) => member.close())));
   const [first] = members;
   assert.ok(first);
   const tls = { ca: authority.ca, cert, key };
@@ -295,6 +295,6 @@ test('three members form a cluster over TLS, and a client learns their https add
     new Set(members.map(({ clientAddress }) => `https://${clientAddress}`)),
   );
   for (const { peerURLs } of listed) assert.match(peerURLs.join(), /^https:\/\//);
-  await first.stop();
+  await first.close();
   assert.equal((await client.get('over'))?.value, 'tls');
 });

@@ -1,14 +1,14 @@
 /** Previews a policy change against the current fleet before it is written. */
 
-import { nearest } from '@lockstep/client/protocol';
+import { nearest } from '@lockstep/client/internal/protocol';
 import type { PolicyOptions, PolicyPreview } from '@lockstep/reboot-coordinator';
 import {
   durationOption,
   hostName,
   reasonText,
 } from '@lockstep/reboot-coordinator/internal/description';
+import type { FleetPolicy, GroupPolicy, Limit } from '@lockstep/reboot-coordinator/internal/policy';
 import { showLimit } from '@lockstep/reboot-coordinator/internal/policy';
-import type { FleetPolicy, GroupPolicy, Limit } from '@lockstep/reboot-coordinator/policy';
 import { askYesNo, type Io, printableText, warn } from '../../framework/index.ts';
 
 const holdBackMs = 5 * 60_000;

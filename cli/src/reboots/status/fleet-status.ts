@@ -19,8 +19,8 @@ import {
   utcTime,
   versionText,
 } from '@lockstep/reboot-coordinator/internal/description';
+import type { Labels } from '@lockstep/reboot-coordinator/internal/policy';
 import { showLimit } from '@lockstep/reboot-coordinator/internal/policy';
-import type { Labels } from '@lockstep/reboot-coordinator/policy';
 import {
   type Answer,
   type Context,

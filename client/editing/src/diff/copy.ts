@@ -1,5 +1,5 @@
 import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
-import { noLease, schemaKeyStart } from '@lockstep/client/protocol';
+import { noLease, schemaKeyStart } from '@lockstep/client/internal/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { byName, type FolderContent, mergeEntries } from '../entries/entries.ts';
 import {

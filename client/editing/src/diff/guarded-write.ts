@@ -8,7 +8,11 @@ import {
   type Selector,
 } from '@lockstep/client';
 import { describedFolder, historyOf } from '@lockstep/client/internal';
-import { arrayFromBytes, type ByteString, bytesFromArray } from '@lockstep/client/protocol';
+import {
+  arrayFromBytes,
+  type ByteString,
+  bytesFromArray,
+} from '@lockstep/client/internal/protocol';
 import { bytesOfText } from '../bytes.ts';
 import { printable, shortList } from '../printable.ts';
 import { type Change, type Plan, recordFilterFor, scanAll, writeOf } from './diff.ts';

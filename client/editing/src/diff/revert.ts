@@ -21,7 +21,7 @@ import {
   bytesFromArray,
   noLease,
   schemaKeyStart,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import {
   byName,

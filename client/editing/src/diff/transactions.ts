@@ -9,7 +9,7 @@ import {
   op,
 } from '@lockstep/client';
 import { limitsOf } from '@lockstep/client/internal';
-import { bytesFromArray, limits, schemaKeyStart } from '@lockstep/client/protocol';
+import { bytesFromArray, limits, schemaKeyStart } from '@lockstep/client/internal/protocol';
 import { TypeMetadataSteps } from '../entries/type-metadata-steps.ts';
 import { printable } from '../printable.ts';
 import {
@@ -21,22 +21,10 @@ import {
 } from './diff.ts';
 
 /**
- * The limits to assume if the server reports none. They leave a margin because a gateway adds
- * operations of its own.
- */
-const defaultLimits: RequestLimits = {
-  requestBytesMax: limits.requestBytesMax,
-  txnOperationsMax: 120,
-};
-/**
  * The maximum encoded size of a `large` transaction's writes. The rest of the frame is for its
  * conditions, which can grow sixfold when encoded.
  */
 const largeBytesMax = limits.frameBytesMax - 256 * 1024;
-
-export async function readLimits(client: Client): Promise<RequestLimits> {
-  return (await limitsOf(client)) ?? defaultLimits;
-}
 
 /**
  * Returns the byte budget for one batch, leaving space in the request for conditions on other keys.
@@ -71,7 +59,7 @@ export async function transactionsFor(
   changes: readonly Change[],
   metadataDiffs: readonly Difference[],
 ): Promise<Pick<Plan, 'transactions' | 'capacity'>> {
-  let capacity = await readLimits(client);
+  const capacity = await limitsOf(client);
   for (const change of changes) refuseTooLarge(change, capacity);
   const ranked = changes
     .map((change) => ({ change, rank: writeOrderOf(change) }))
@@ -95,11 +83,6 @@ export async function transactionsFor(
     changes.reduce((sum, { wireBytes }) => sum + wireBytes, 0) <= largeBytesMax;
   if (fitsLargeTransaction && (await accepts({ success, large: true })))
     return { transactions: [ranked], capacity };
-  const reads = ranked
-    .slice(1, limits.txnOperationsMax)
-    .map(({ key }) => op.get(key, { keysOnly: true }));
-  if (capacity === defaultLimits && (await accepts({ success: [...success, ...reads] })))
-    capacity = limits;
   return { transactions: batchesOf(ranked, capacity, metadataDiffs), capacity };
 }
 
@@ -115,12 +98,8 @@ function refuseTooLarge({ key, bytes }: Change, capacity: RequestLimits): void {
 const splitFileAdvice =
   'this key lists every name in the file, so import each section separately into its own folder';
 
-/** The error codes that gateways and 1.0 members return for transactions they don't support. */
-const unsupportedCodes: readonly string[] = [
-  'too_many_operations',
-  'unsupported',
-  'invalid_params',
-];
+/** The error codes that a gateway returns for a `large` transaction. */
+const unsupportedCodes: readonly string[] = ['too_many_operations', 'unsupported'];
 
 interface DryRun {
   readonly success: readonly Operation<unknown>[];
@@ -137,7 +116,7 @@ async function dryRun(client: Client, key: Uint8Array | string, request: DryRun)
 
 /** Returns whether the user may write these keys, without changing one. */
 export async function mayWrite(client: Client, keys: readonly Uint8Array[]): Promise<boolean> {
-  const most = keys.length > 1 ? (await readLimits(client)).txnOperationsMax : 1;
+  const most = keys.length > 1 ? (await limitsOf(client)).txnOperationsMax : 1;
   try {
     for (let at = 0; at < keys.length; at += most) {
       const some = keys.slice(at, at + most);

@@ -1,6 +1,6 @@
 import type { Client, KeyValue } from '@lockstep/client';
 import { isReserved, outerShape, recordFilter, type Shape } from '@lockstep/client/internal';
-import { noLease } from '@lockstep/client/protocol';
+import { noLease } from '@lockstep/client/internal/protocol';
 import { readParentMetadata, shapesAt } from '../entries/read-entries.ts';
 import { textOf } from '../printable.ts';
 import { type NamedValue, namedValue, typeWarning } from './named-value.ts';

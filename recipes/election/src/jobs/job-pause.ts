@@ -1,8 +1,7 @@
 import { type CallOptions, type Client, compare, type KeyValue, op } from '@lockstep/client';
 import { checkedClient, invalid, processName } from '@lockstep/client/internal';
 import { objectIn } from '@lockstep/locks/internal';
-import type { ElectionCandidate } from '../candidate.ts';
-import { type CandidateQueue, electionStateOf, readCandidates } from '../candidate-queue.ts';
+import { readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
 import { encodeResumedRecord, numberIn, recordSuffix } from './job-record-format.ts';
 
@@ -14,10 +13,6 @@ export interface JobPause {
    * wrote the key.
    */
   readonly at: Date | undefined;
-  /**
-   * Candidates running Lockstep 1.0 or earlier, which ignore the pause when they are the leader.
-   */
-  readonly ignoredBy: readonly ElectionCandidate[];
 }
 
 /** Appended to a job's name to form the key that exists while it is paused. */
@@ -37,7 +32,7 @@ export async function pauseJob(
 ): Promise<JobPause> {
   checkedClient('pauseJob()', client);
   const { by = processName(), ...call } = options ?? {};
-  const queue = await readExistingJob(client, name, call);
+  await requireJob(client, name, call);
   const key = name + pauseSuffix;
   const value = JSON.stringify({ pausedBy: by, pausedAt: client.clock.wall() });
   const { results } = await client.txn(
@@ -49,7 +44,7 @@ export async function pauseJob(
     },
     call,
   );
-  return pauseIn(results[1]?.kv, queue);
+  return pauseIn(results[1]?.kv);
 }
 
 /**
@@ -63,7 +58,7 @@ export async function resumeJob(
   call: CallOptions = {},
 ): Promise<boolean> {
   checkedClient('resumeJob()', client);
-  await readExistingJob(client, name, call);
+  await requireJob(client, name, call);
   const [pauseKey, recordKey] = [name + pauseSuffix, name + recordSuffix];
   for (;;) {
     const { results } = await client.txn({ success: [op.get(pauseKey), op.get(recordKey)] }, call);
@@ -84,16 +79,12 @@ export async function resumeJob(
   }
 }
 
-async function readExistingJob(
-  client: Client,
-  name: string,
-  call: CallOptions,
-): ReturnType<typeof readCandidates> {
+async function requireJob(client: Client, name: string, call: CallOptions): Promise<void> {
   const queue = await readCandidates(client, new ElectionKeys(name, 'job'), call, [
     name + recordSuffix,
     name + pauseSuffix,
   ]);
-  if (queue.candidates.length > 0 || queue.also.some(Boolean)) return queue;
+  if (queue.candidates.length > 0 || queue.also.some(Boolean)) return;
   throw invalid(`there is no job ${JSON.stringify(name)}`);
 }
 
@@ -102,14 +93,11 @@ export function startOfPause(kv: KeyValue): number {
   return numberIn(objectIn(kv).pausedAt) ?? 0;
 }
 
-export function pauseIn(kv: KeyValue | undefined, queue: CandidateQueue): JobPause {
+export function pauseIn(kv: KeyValue | undefined): JobPause {
   const { pausedBy, pausedAt } = kv === undefined ? {} : objectIn(kv);
-  const { leader, waiting } = electionStateOf(queue);
-  const candidates = leader === undefined ? waiting : [leader, ...waiting];
   const at = numberIn(pausedAt);
   return {
     by: typeof pausedBy === 'string' ? pausedBy : '',
     at: at === undefined ? undefined : new Date(at),
-    ignoredBy: candidates.filter(({ process }) => process === undefined),
   };
 }

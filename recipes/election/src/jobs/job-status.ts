@@ -173,7 +173,7 @@ export async function readPeriodicStatus(
     ...runsOf(record, leader?.token),
     leader,
     ...(blockedBy !== undefined && { blockedBy }),
-    ...(pause && { pause: pauseIn(pause, queue) }),
+    ...(pause && { pause: pauseIn(pause) }),
   };
 }
 

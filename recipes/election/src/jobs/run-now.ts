@@ -33,7 +33,7 @@ const optionRules: OptionRules<RunNowOptions> = {
  * If a failed run is waiting to be retried, that retry starts immediately instead. If a scheduled
  * run directly follows the run in progress, it takes the place of the extra run.
  * @throws DeadlineError if the run could not start in time because there is no leader, another run
- * is in progress, or the leader is an older version. The request is then canceled.
+ * is in progress, or the leader doesn't respond. The request is then canceled.
  * @throws AmbiguousError if it is unknown whether the run started.
  * @throws InvalidError, the signal's reason, or any write error.
  */
@@ -116,5 +116,5 @@ async function explainNoStart(client: Client, name: string): Promise<string> {
   if (leader === undefined) return 'no process is running this job';
   if (lastRun?.state === 'running') return `run ${lastRun.number} is still in progress`;
   const by = leader.identity === '' ? '' : ` ${JSON.stringify(leader.identity)}`;
-  return `the leader${by} did not respond; older versions of Lockstep run jobs only on schedule`;
+  return `the leader${by} did not respond`;
 }

@@ -22,41 +22,15 @@ export interface JobContext extends Term {
   readonly scheduledAt: Date;
   /** Starts at 1 and increases each time the same run is retried. */
   readonly attempt: number;
-}
-
-/** The second argument passed to a task. Most tasks need only the first, {@link JobContext}. */
-export interface JobRun {
-  /** The run number, counting from 1 across all replicas. */
+  /** The run number, counting from 1 across all replicas. Retries keep it. */
   readonly number: number;
-  /** According to this replica's wall clock. */
+  /** When this attempt started, according to this replica's wall clock. */
   readonly startedAt: Date;
   /**
    * When the previous run started, according to the wall clock of the replica that ran it.
    * Undefined for the first run.
    */
   readonly lastStartedAt: Date | undefined;
-  /** The same as `signal` in the first argument. */
-  readonly stop: AbortSignal;
 }
 
-/** A task that does not need a {@link JobContext}. */
-export type JobTask = (term: Term, run: JobRun) => Promise<void> | void;
-
-export interface CronRun extends JobRun {
-  /** The time the run was due, which identifies the run. */
-  readonly scheduledAt: Date;
-}
-
-export type CronTask = (term: Term, run: CronRun) => Promise<void> | void;
-
-export interface ScheduledRun extends CronRun {
-  /**
-   * Starts at 1 and increases with each retry. Retries keep the run's number and scheduled time.
-   */
-  readonly attempt: number;
-}
-
-/** With `everyMs`, `scheduledAt` is when the run started. The return value is ignored. */
-export type ScheduledTask = (term: Term, run: ScheduledRun) => unknown;
-
-export type ContextTask = (context: JobContext, run: ScheduledRun) => unknown;
+export type ContextTask = (context: JobContext) => unknown;

@@ -77,7 +77,8 @@ function start(
     priority,
     ttl: 5,
   });
-  const lead = async (term: Term, stop: AbortSignal): Promise<void> => {
+  const lead = async (term: Term): Promise<void> => {
+    const { signal: stop } = term;
     elections.exclusion.enter({
       who: `${version.name} ${identity}`,
       lock: term,
@@ -94,8 +95,8 @@ function start(
       await within(cluster, 500, stop);
     }
   };
-  // Released versions lack the option, and one candidate covers the default.
-  const restartOnError = version === present && identity !== 'e';
+  // One candidate covers the default.
+  const restartOnError = identity !== 'e';
   const onError = (error: unknown): void => {
     if (error instanceof assert.AssertionError) elections.failures.push(error);
     if (error === databaseDown && restartOnError) elections.restarts++;

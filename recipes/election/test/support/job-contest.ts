@@ -2,18 +2,17 @@ import assert from 'node:assert/strict';
 import { pause } from '@lockstep/client';
 import {
   inspectJob,
-  type JobRun,
+  type JobContext,
   type PeriodicJob,
   type PeriodicJobOptions,
   runJobNow,
-  type Term,
 } from '@lockstep/election';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import type { Ends } from '../../../../test/support/contests/contest.ts';
 import type { NodeProcess } from '../../../../test/support/contests/node-process.ts';
 import { type Replica, Replicas } from '../../../../test/support/contests/replicas.ts';
 import { Random } from '../../../../test/support/random.ts';
-import { present, type Version } from '../../../../test/support/versions.ts';
+import { jobTaskOf, present, type Version } from '../../../../test/support/versions.ts';
 import { JobMonitor, type JobRules, promptMs } from './job-monitor.ts';
 
 const ttlSeconds = 5;
@@ -47,14 +46,12 @@ class JobContest {
   readonly random: Random;
   readonly replicas: Replicas;
   readonly monitors: readonly JobMonitor[];
-  readonly #isPresent: boolean;
   readonly #jobs = new Map<Replica, PeriodicJob[]>();
 
   constructor(cluster: TestCluster, seed: number, versions: readonly Version[]) {
     this.cluster = cluster;
     const random = new Random(seed);
     this.random = random;
-    this.#isPresent = versions.every((version) => version === present);
     this.replicas = new Replicas({
       cluster,
       random,
@@ -67,8 +64,8 @@ class JobContest {
         for (const monitor of this.monitors) monitor.closed(process);
       },
       finish: async (replica) => {
-        // Closing the client also stops the jobs. Version 0.1 has no `stop`.
-        if (random.oneIn(2) || !this.#isPresent) return;
+        // Closing the client also stops the jobs.
+        if (random.oneIn(2)) return;
         await Promise.all((this.#jobs.get(replica) ?? []).map((job) => job.stop()));
       },
     });
@@ -96,13 +93,11 @@ class JobContest {
     const { process, identity } = replica;
     const { violations } = this.replicas;
     const { name, isCron, everyMs, missed, startWithinMs, replaceOwn } = monitor.rules;
-    const task = (term: Term, run: JobRun): Promise<void> =>
-      this.#work(monitor, process, term, run);
+    const task = jobTaskOf((run) => this.#work(monitor, process, run));
     const common = { identity, replaceOwn, ttl: ttlSeconds, task };
     const schedule = isCron
       ? { cron: this.random.pick(expressions), startWithinMs, ...common }
       : { everyMs, ...common };
-    // Earlier versions warn of the options that they do not know.
     const options = { ...schedule, missed, maxMs };
     const { PeriodicJob } = process.version.election;
     const job = new PeriodicJob(process.client, name, options as PeriodicJobOptions);
@@ -120,19 +115,19 @@ class JobContest {
    * Runs a task, which may take longer than the interval, fail, hang, or end early when it must
    * stop.
    */
-  async #work(monitor: JobMonitor, process: NodeProcess, term: Term, run: JobRun): Promise<void> {
+  async #work(monitor: JobMonitor, process: NodeProcess, run: JobContext): Promise<void> {
     const { random } = this;
-    const observed = monitor.began(process, term, run);
-    if (this.#isPresent && random.oneIn(40)) {
+    const observed = monitor.began(process, run);
+    if (random.oneIn(40)) {
       monitor.hangs(observed);
       return new Promise(() => {});
     }
     const ms = random.oneIn(5) ? random.below(longestMs) : random.below(2_000);
     const isObedient = random.oneIn(2);
-    await pause(process, ms, isObedient ? run.stop : undefined);
-    if (isObedient && run.stop.aborted && random.oneIn(2)) {
+    await pause(process, ms, isObedient ? run.signal : undefined);
+    if (isObedient && run.signal.aborted && random.oneIn(2)) {
       monitor.ended(observed, 'interrupted');
-      throw run.stop.reason;
+      throw run.signal.reason;
     }
     const hasFailed = random.oneIn(8);
     monitor.ended(observed, hasFailed ? 'failed' : 'succeeded');
@@ -165,7 +160,7 @@ class JobContest {
   async request(): Promise<void> {
     const monitor = this.random.pick(this.monitors);
     const isIdle = monitor.settled()?.endedAt !== undefined;
-    if (!isIdle || !this.replicas.isQuiet || !this.#isPresent) return;
+    if (!isIdle || !this.replicas.isQuiet) return;
     // A scheduled run may begin first.
     const call = { timeoutMs: 2 * longestMs };
     const requested = runJobNow(this.cluster.client(), monitor.rules.name, call);

@@ -3,16 +3,16 @@ import { type Client, pause } from '@lockstep/client';
 import { announceStop } from '@lockstep/client/internal';
 import {
   inspectJob,
+  type JobContext,
   type JobStatus,
   pauseJob,
   resumeJob,
-  type ScheduledRun,
 } from '@lockstep/election';
 import { jobProblems } from '@lockstep/election/internal';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import { NodeProcess } from '../../../../test/support/contests/node-process.ts';
 import { Random } from '../../../../test/support/random.ts';
-import { present, type Version } from '../../../../test/support/versions.ts';
+import { jobTaskOf, present, type Version } from '../../../../test/support/versions.ts';
 import { type Host, intervalMs, JobLedger, type TaskCall } from './job-ledger.ts';
 
 const name = 'report';
@@ -68,7 +68,7 @@ class Service {
     this.#random = random;
     this.#second = second;
     const wallAtStart = cluster.clock.wall() - cluster.now;
-    this.#ledger = new JobLedger(random.pick([0, 1, 3]), second !== present, wallAtStart);
+    this.#ledger = new JobLedger(random.pick([0, 1, 3]), wallAtStart);
     this.#missed = random.pick(['latest', 'each', 'skip']);
   }
 
@@ -79,9 +79,7 @@ class Service {
     for (let step = 0; step < 6; step++) {
       if (random.oneIn(2)) await this.#untilCall();
       await cluster.advance(random.below(8_000));
-      const event = random.pick(events);
-      // Earlier versions notice a restore only while they run.
-      await this.#happen(event === 'restore' && this.#second !== present ? 'deploy' : event);
+      await this.#happen(random.pick(events));
       ledger.read(await this.#status());
     }
     this.#mood = 'succeeds';
@@ -151,7 +149,7 @@ class Service {
     assert.ok(client !== undefined && host !== undefined);
     await this.#untilUnblocked();
     host.stoppedAt = cluster.now;
-    if (host.isPresent) announceStop(client, drainMs);
+    announceStop(client, drainMs);
     await cluster.advance(beforeMs);
     await this.#untilUnblocked();
     await cluster.advanceUntil(client.close({ drainMs }), 2 * intervalMs);
@@ -211,7 +209,7 @@ class Service {
     const process = new NodeProcess(this.#cluster, { version, aheadMs });
     this.#replicas[at] = process;
     const identity = `host-${++this.#started}`;
-    const host: Host = { identity, aheadMs, isPresent: version === present };
+    const host: Host = { identity, aheadMs };
     this.#hosts[at] = host;
     const job = new version.election.PeriodicJob(process.client, name, {
       cron: `*/${intervalMs / 1_000} * * * * *`,
@@ -219,15 +217,15 @@ class Service {
       retries: ledger.retries,
       ttl,
       identity,
-      task: (_, run) => {
+      task: jobTaskOf((run) => {
         this.#worker = at;
         return this.#work(process, run, ledger.called(host, run, this.#cluster.now));
-      },
+      }),
     });
     job.run({ onError: (error) => ledger.errors.push(error) }).catch(() => {});
   }
 
-  async #work(process: NodeProcess, { stop }: ScheduledRun, call: TaskCall): Promise<void> {
+  async #work(process: NodeProcess, { signal: stop }: JobContext, call: TaskCall): Promise<void> {
     const [random, mood] = [this.#random, this.#mood];
     if (mood === 'hangs') return new Promise(() => {});
     const ms = {
@@ -238,8 +236,7 @@ class Service {
       'fails slowly': intervalMs + 1_000,
     }[mood];
     const isObedient = mood === 'takes long' || (mood !== 'outlasts deploys' && !random.oneIn(3));
-    // Earlier versions would lose the job.
-    const blocks = mood === 'mixed' && process.version === present && random.oneIn(5);
+    const blocks = mood === 'mixed' && random.oneIn(5);
     if (blocks) await this.#block(process, ms);
     else await pause(process, ms, isObedient ? stop : undefined);
     call.overAt = this.#cluster.now;

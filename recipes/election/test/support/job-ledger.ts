@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import type {
+  JobContext,
   JobResult,
   JobStatus,
   MissedRunError,
   RunResult,
-  ScheduledRun,
 } from '@lockstep/election';
 import { type Period, touches } from '../../../../test/support/time/periods.ts';
 
@@ -15,7 +15,6 @@ const closeMs = 100;
 /** A process of the service. Times are those of the cluster. */
 export interface Host {
   readonly identity: string;
-  readonly isPresent: boolean;
   /** The error of its wall clock. */
   readonly aheadMs: number;
   /** When it got the signal to stop. */
@@ -56,18 +55,16 @@ export class JobLedger {
   readonly separations: Period[] = [];
   /** The wall clock of the cluster at its time 0. */
   readonly #wallAtStart: number;
-  readonly #hasOldReplica: boolean;
   readonly #results = new Map<number, JobResult>();
   /** A restore may have lost what happened to the times until this one. */
   #restoredAt = 0;
 
-  constructor(retries: number, hasOldReplica: boolean, wallAtStart: number) {
+  constructor(retries: number, wallAtStart: number) {
     this.#wallAtStart = wallAtStart;
     this.retries = retries;
-    this.#hasOldReplica = hasOldReplica;
   }
 
-  called(host: Host, { scheduledAt, attempt }: ScheduledRun, beganAt: number): TaskCall {
+  called(host: Host, { scheduledAt, attempt }: JobContext, beganAt: number): TaskCall {
     const call = { host, scheduledAt: scheduledAt.getTime(), attempt, beganAt };
     this.calls.push(call);
     return call;
@@ -126,7 +123,7 @@ export class JobLedger {
     for (const [at, { attempt, beganAt, end, host }] of calls.entries()) {
       const free = calls.slice(0, at).filter((call) => this.#earnsFreeRetry(call) !== 'no').length;
       assert.ok(attempt - free <= 1 + this.retries, `too many attempts for ${what}`);
-      const isLate = host.isPresent && beganAt > (host.stoppedAt ?? Infinity);
+      const isLate = beganAt > (host.stoppedAt ?? Infinity);
       assert.ok(!isLate, `a stopping process has started ${what}`);
       const next = calls[at + 1];
       if (next === undefined) continue;
@@ -145,17 +142,11 @@ export class JobLedger {
     } = calls.find(({ attempt }) => attempt === result.attempt) ?? {};
     if (result.state === 'succeeded') {
       assert.ok(end !== undefined && end.error === undefined, `no work was done for ${what}`);
-      if (this.#hasOldReplica) return;
       assert.deepEqual([result.host, result.wasStopped], [host?.identity, end.wasStopped], what);
       return;
     }
-    // Version 1.1 does not retry a run of its own that was interrupted.
-    const mayBeDropped =
-      time <= this.#restoredAt || (this.#hasOldReplica && result.state === 'interrupted');
-    // Earlier versions count every attempt, and forget the stops.
-    const free = this.#hasOldReplica
-      ? []
-      : calls.filter((call) => this.#earnsFreeRetry(call) === 'certainly');
+    const mayBeDropped = time <= this.#restoredAt;
+    const free = calls.filter((call) => this.#earnsFreeRetry(call) === 'certainly');
     assert.ok(
       result.attempt - free.length > this.retries || mayBeDropped,
       `a retry is left for ${what}`,
@@ -183,7 +174,7 @@ export class JobLedger {
     overAt,
     end,
   }: TaskCall): 'certainly' | 'perhaps' | 'no' {
-    const { isPresent, stoppedAt = Infinity, aheadMs } = host;
+    const { stoppedAt = Infinity, aheadMs } = host;
     const isDone = end !== undefined && end.error === undefined;
     if (this.retries === 0 || stoppedAt === Infinity) return 'no';
     // For a task that was cut off, the time of the signal counts.
@@ -192,8 +183,7 @@ export class JobLedger {
     const leftMs = (time: number): number =>
       scheduledAt + intervalMs - (this.#wallAtStart + time + aheadMs);
     // A fault may hide the end of the task, which then looks as if it was cut off.
-    // Of the earlier versions, only some know free stops.
-    if (!isPresent || touches(this.faults, beganAt, at + 1_000))
+    if (touches(this.faults, beganAt, at + 1_000))
       return leftMs(Math.min(at, stoppedAt)) < -closeMs ? 'no' : 'perhaps';
     if (isDone || leftMs(at) < -closeMs) return 'no';
     return at >= stoppedAt && leftMs(at) > closeMs ? 'certainly' : 'perhaps';
@@ -205,14 +195,14 @@ export class JobLedger {
     for (const [at, call] of this.calls.entries()) {
       const { host, beganAt, overAt = host.killedAt ?? Infinity } = call;
       const next = this.calls[at + 1];
-      if (next === undefined || next.beganAt >= overAt || !host.isPresent) continue;
+      if (next === undefined || next.beganAt >= overAt) continue;
       count++;
       const what = JSON.stringify({ call, next });
       assert.ok(
         touches(this.separations, beganAt, next.beganAt),
         `two tasks work at once: ${what}`,
       );
-      // The old process writes the mark, and compares two clocks. Earlier versions drop the mark.
+      // The old process writes the mark, and compares two clocks.
       const end = Math.max(
         overAt,
         ...this.faults.filter(({ from }) => from <= overAt).map(({ to }) => to),
@@ -223,7 +213,7 @@ export class JobLedger {
         this.calls
           .filter((one) => one.beganAt > beganAt && one.beganAt < overAt)
           .every((one) => one.beganAt + one.host.aheadMs < overAt + host.aheadMs);
-      if (!canMark || this.#hasOldReplica || call.scheduledAt <= this.#restoredAt) continue;
+      if (!canMark || call.scheduledAt <= this.#restoredAt) continue;
       const result = this.#results.get(call.scheduledAt) ?? {};
       assert.ok('hasOverlapped' in result, `the history hides an overlap: ${what}`);
     }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { CronRun, JobStatus, MissedRunError, Term } from '@lockstep/election';
+import type { JobContext, JobStatus, MissedRunError, Term } from '@lockstep/election';
 import type { NodeProcess } from '../../../../test/support/contests/node-process.ts';
 import {
   clockDifferenceMs,
@@ -7,7 +7,6 @@ import {
   recoveryMs,
 } from '../../../../test/support/contests/replicas.ts';
 import { outsideMs, touches } from '../../../../test/support/time/periods.ts';
-import { present } from '../../../../test/support/versions.ts';
 
 /**
  * The rules of a job, whose runs are due every `everyMs`: with `isCron` at multiples of it,
@@ -87,13 +86,12 @@ export class JobMonitor {
     this.#replicas = replicas;
   }
 
-  began(process: NodeProcess, term: Term, run: Pick<CronRun, 'number' | 'startedAt'>): ObservedRun {
-    const { scheduledAt = run.startedAt } = run as Partial<CronRun>;
+  began(process: NodeProcess, run: JobContext): ObservedRun {
     const observed: ObservedRun = {
       process,
-      term,
+      term: run,
       number: run.number,
-      scheduledAt: scheduledAt.getTime(),
+      scheduledAt: run.scheduledAt.getTime(),
       startedAt: run.startedAt.getTime(),
       beganAt: this.#replicas.now,
     };
@@ -166,8 +164,6 @@ export class JobMonitor {
 
   /** Compares the state in the store with the last run. */
   checkState(run: ObservedRun, { lastRun, nextAt }: JobStatus): void {
-    // Leaders of 0.1 do not record all of it.
-    if (run.process.version !== present) return;
     const { everyMs, isCron, name } = this.rules;
     const what = `the state of run ${run.number} of ${name}`;
     assert.equal(lastRun?.number, run.number, what);

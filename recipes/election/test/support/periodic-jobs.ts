@@ -1,13 +1,14 @@
 import type { Client } from '@lockstep/client';
-import type { JobRun, JobTask, PeriodicJob } from '@lockstep/election';
+import type { JobContext, PeriodicJob } from '@lockstep/election';
 import type { TestCluster } from '@lockstep/server/testing';
 import type { Ends } from '../../../../test/support/contests/contest.ts';
-import { clientOf, present, type Version } from '../../../../test/support/versions.ts';
+import { clientOf, jobTaskOf, present, type Version } from '../../../../test/support/versions.ts';
+import type { ContextTask } from '../../src/jobs/task-types.ts';
 
 export interface Start {
   readonly by: string;
   readonly at: number;
-  readonly run: JobRun;
+  readonly run: JobContext;
 }
 
 /** Joins a periodic job and records each start. */
@@ -21,7 +22,7 @@ export function join(
     readonly client?: Client;
     readonly everyMs?: number;
     readonly errors?: unknown[];
-    readonly task?: JobTask;
+    readonly task?: ContextTask;
   },
 ): { readonly job: PeriodicJob; readonly running: Promise<void>; stop(): void } {
   const { by, starts, version = present, everyMs = 60_000, errors = [], task } = made;
@@ -29,10 +30,10 @@ export function join(
   const job = new version.election.PeriodicJob(client, 'nightly', {
     everyMs,
     identity: by,
-    task: async (term, run) => {
+    task: jobTaskOf(async (run) => {
       starts.push({ by, at: cluster.now, run });
-      await task?.(term, run);
-    },
+      await task?.(run);
+    }),
   });
   const end = new AbortController();
   ends.after(() => end.abort());

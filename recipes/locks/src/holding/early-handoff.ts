@@ -31,12 +31,3 @@ export class EarlyHandoff {
     return !this.#isExposed && this.#turns.hasSettledWrites(this.#writesMarker);
   }
 }
-
-/**
- * Returns whether a member may have overtaken an announced delete that took this long. Members
- * of 1.6 repeat it after about a second, so finding the entry gone doesn't mean that the lock was
- * lost.
- */
-export function mayBeRepeated(deleteMs: number): boolean {
-  return deleteMs >= 500;
-}

@@ -10,12 +10,9 @@ import {
   TooLargeError,
   UnavailableError,
 } from '@lockstep/client';
-import type { onAbortWithoutEffect, WriteCallOptions } from '@lockstep/client/internal';
+import { onAbortWithoutEffect, type WriteCallOptions } from '@lockstep/client/internal';
 import { LockLostError } from '../errors.ts';
 import { removeIfWritten } from './background-removal.ts';
-
-/** Not imported, because earlier versions of the client don't export it. */
-const abortCallbackKey = Symbol.for('lockstep.onAbortWithoutEffect') as typeof onAbortWithoutEffect;
 
 /** A write that fails with one of these errors has changed nothing. */
 const errorsWithoutEffect = [
@@ -41,7 +38,7 @@ export class EntryWrite {
     this.options = {
       signal,
       timeoutMs,
-      [abortCallbackKey]: () => {
+      [onAbortWithoutEffect]: () => {
         this.#wasAbortedWithoutEffect = true;
       },
     };

@@ -1,10 +1,5 @@
 import type { Client, KeyValue } from '@lockstep/client';
-import {
-  checkedValues,
-  type OptionRules,
-  processName,
-  optionRule as rule,
-} from '@lockstep/client/internal';
+import { type OptionRules, processName, optionRule as rule } from '@lockstep/client/internal';
 import type { LockLeaseOptions } from './session-source.ts';
 
 /** Stored in the client's queue entries and returned by `inspect`. */
@@ -74,11 +69,6 @@ export function holderRecord(
   { clock }: Client,
 ): Description & { readonly process: string; readonly since: number } {
   return { identity, metadata, process: processName(), since: clock.wall() };
-}
-
-/** @throws InvalidError if an option has the wrong type. */
-export function checkedHolder(options: HolderOptions): HolderOptions {
-  return checkedValues('a lock', options, holderRules);
 }
 
 export function holderOf(kv: KeyValue): LockHolder {

@@ -9,21 +9,14 @@ import {
   type Session,
 } from '@lockstep/client';
 import { lockChannel, Turns, toWireBytes } from '@lockstep/client/internal';
-import { entryGone, LockLostError } from '../errors.ts';
+import { LockLostError } from '../errors.ts';
 import { removeUntilGone } from './background-removal.ts';
 import { EntryWrite } from './entry-write.ts';
 import { newEntryId } from './name.ts';
 import { noDeadline } from './no-deadline.ts';
 import { countQueue } from './queue-count.ts';
-import {
-  atTheHead,
-  findPredecessor,
-  firstView,
-  type QueueView,
-  viewFromTurn,
-} from './queue-predecessor.ts';
+import { atTheHead, findPredecessor, type QueueView, viewFromTurn } from './queue-predecessor.ts';
 import type { QueueRules } from './queue-rules.ts';
-import { type Queues, type QueuesRequest, readQueues } from './read-queues.ts';
 
 export interface TurnOptions {
   readonly signal: AbortSignal;
@@ -82,16 +75,6 @@ export class QueueEntry {
     return compare.createRevision(this.key, '=', this.token);
   }
 
-  /** The old name of {@link rules}. */
-  get spot(): QueueRules {
-    return this.rules;
-  }
-
-  /** The old name of {@link condition}. */
-  get isTaken(): Compare {
-    return this.condition;
-  }
-
   /**
    * Adds an entry at the end of each queue in one transaction, so that the order of two clients is
    * the same in all queues. If the outcome is unknown, the keys are deleted in the background.
@@ -106,7 +89,7 @@ export class QueueEntry {
   ): Promise<readonly QueueEntry[]> {
     const rules = queues[0];
     const isOnePut = queues.length === 1 && rules?.beside === undefined && insteadOf === undefined;
-    if (!isOnePut || rules?.turn === undefined || !Turns.of(session.client).isOffered)
+    if (!isOnePut || rules === undefined)
       return QueueEntry.#takeInTxn(session, queues, call, insteadOf);
     const { client, leaseId: lease } = session;
     const id = newEntryId(lease, rules.kind);
@@ -131,7 +114,7 @@ export class QueueEntry {
   ): Promise<readonly QueueEntry[]> {
     return withNewIds(session, queues, options, async (ids, call) => {
       const replaced = insteadOf === undefined ? [] : keysOf(insteadOf.rules, insteadOf.id);
-      const limit = 2 + replaced.length;
+      const limit = 1 + replaced.length;
       const newest = queues.map(({ scope }) =>
         op
           .range({ prefix: scope }, { sortTarget: 'create', sortOrder: 'descend', limit })
@@ -148,9 +131,12 @@ export class QueueEntry {
       const { revision: token } = reply.header;
       return queues.map((rules, at) => {
         const [id = '', value = '', kvs = []] = [ids[at], values[at], reply.results[at]];
-        const others = kvs.filter(({ wireKey }) => !replaced.some((key) => key === wireKey));
-        const made = { session, rules, id, token, value };
-        return new QueueEntry(made, firstView(made, others));
+        const ahead = kvs.find(({ wireKey }) => !replaced.some((key) => key === wireKey));
+        const hasTurn = ahead === undefined || rules.judge(ahead) === 'clears';
+        return new QueueEntry(
+          { session, rules, id, token, value },
+          hasTurn ? atTheHead : undefined,
+        );
       });
     });
   }
@@ -224,11 +210,7 @@ export class QueueEntry {
         if (position > 0 && position !== reported) onQueued(position);
         reported = position;
       }
-      const hasTurn = await traceWait(
-        this.rules.prefix,
-        view.ahead,
-        view.untilChange(this, signal),
-      );
+      const hasTurn = await traceWait(this.rules.prefix, view.ahead, view.untilChange(signal));
       this.#view = hasTurn ? atTheHead : undefined;
     }
   }
@@ -236,8 +218,6 @@ export class QueueEntry {
   /** Returns the number of older entries that block. */
   async #position(signal: AbortSignal): Promise<number> {
     const { session, rules, token } = this;
-    if (rules.turn === undefined)
-      return (await this.older({ signal })).kvs.filter((kv) => rules.judge(kv) === 'blocks').length;
     const call = { signal, timeoutMs: noDeadline };
     return (await countQueue(session.client, rules.turn.rule, token, call)).blocking;
   }
@@ -249,58 +229,6 @@ export class QueueEntry {
   async isNext(signal: AbortSignal): Promise<boolean> {
     this.#view ??= await findPredecessor(this, signal);
     return this.hasTurn;
-  }
-
-  /** The old name of {@link waitForTurn}. */
-  turn(options: TurnOptions): Promise<void> {
-    return this.waitForTurn(options);
-  }
-
-  /**
-   * Reads the keys of the scope that are older than this entry, newest first, and the key `also` at
-   * the same revision.
-   * @throws LockLostError if this entry no longer exists.
-   */
-  async older(options: {
-    readonly signal: AbortSignal;
-    readonly limit?: number | undefined;
-    readonly also?: string | undefined;
-  }): Promise<{
-    readonly kvs: readonly KeyValue[];
-    readonly also: KeyValue | undefined;
-    readonly revision: number;
-  }> {
-    const { signal, limit = 0 } = options;
-    const { scope, queues } = this.rules;
-    const also = options.also === undefined ? [this.key] : [this.key, options.also];
-    const request = { also, maxCreateRevision: this.token - 1, signal, timeoutMs: noDeadline };
-    const queueOnly = queues !== undefined;
-    const read =
-      limit > 0
-        ? await this.#newest(limit, request)
-        : await readQueues(this.session.client, queues ?? [scope], { ...request, queueOnly });
-    const [own, other] = read.also;
-    if (own?.createRevision !== this.token) throw entryGone(this.key);
-    return { kvs: read.kvs.toReversed(), also: other, revision: read.revision };
-  }
-
-  async #newest(
-    limit: number,
-    { also = [], maxCreateRevision, signal, timeoutMs }: QueuesRequest,
-  ): Promise<Queues> {
-    const newest = {
-      maxCreateRevision,
-      sortTarget: 'create',
-      sortOrder: 'descend',
-      limit,
-    } as const;
-    const success = [
-      op.range({ prefix: this.rules.scope }, newest),
-      ...also.map((key) => op.range(key)),
-    ];
-    const { header, results } = await this.session.client.txn({ success }, { signal, timeoutMs });
-    const [kvs = [], ...singles] = results.map((result) => result.kvs);
-    return { kvs: kvs.toReversed(), also: singles.map(([kv]) => kv), revision: header.revision };
   }
 }
 

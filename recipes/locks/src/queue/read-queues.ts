@@ -4,7 +4,6 @@ import {
   CompactedError,
   type Compare,
   compare,
-  InvalidError,
   type KeyValue,
   op,
   type ScanOptions,
@@ -22,8 +21,6 @@ export interface QueuesRequest extends CallOptions {
   readonly maxCreateRevision?: number | undefined;
   /** Returns true if a queue's newest keys make it unnecessary to read the rest. */
   readonly isEnough?: ((newest: readonly KeyValue[]) => boolean) | undefined;
-  /** False if keys other than queue entries are needed too. */
-  readonly queueOnly?: boolean | undefined;
 }
 
 export interface Queues {
@@ -56,7 +53,7 @@ export async function readQueues(
 async function readOnce(
   client: Client,
   prefixes: readonly string[],
-  { also = [], maxCreateRevision, isEnough, queueOnly = true, signal, timeoutMs }: QueuesRequest,
+  { also = [], maxCreateRevision, isEnough, signal, timeoutMs }: QueuesRequest,
 ): Promise<Queues> {
   const call = { signal, timeoutMs };
   const newest = {
@@ -77,7 +74,7 @@ async function readOnce(
   const queues = prefixes.map(async (prefix, at) => {
     const found = results[singles.length + at];
     if (found !== undefined && (!found.more || isEnough?.(found.kvs) === true)) return found.kvs;
-    return scanQueue(client, prefix, { ...call, revision, queueOnly });
+    return scanQueue(client, prefix, { ...call, revision, queueOnly: true });
   });
   const kvs = (await Promise.all(queues))
     .flat()
@@ -92,26 +89,7 @@ async function scanQueue(
   options: ScanOptions,
 ): Promise<KeyValue[]> {
   const kvs: KeyValue[] = [];
-  try {
-    for await (const kv of client.scan({ prefix }, options)) if (kv.lease !== noLease) kvs.push(kv);
-    return kvs;
-  } catch (error) {
-    // Retry without `queueOnly`, which 1.0 members reject.
-    if (!(error instanceof InvalidError) || options.queueOnly !== true) throw error;
-    return scanQueue(client, prefix, { ...options, queueOnly: false });
-  }
-}
-
-/** Returns all keys with a prefix by create revision, oldest first. */
-export async function readQueue(
-  client: Client,
-  prefix: string,
-  call: CallOptions = {},
-): Promise<readonly KeyValue[]> {
-  const { kvs } = await client.range(
-    { prefix },
-    { sortTarget: 'create', sortOrder: 'ascend', ...call },
-  );
+  for await (const kv of client.scan({ prefix }, options)) if (kv.lease !== noLease) kvs.push(kv);
   return kvs;
 }
 

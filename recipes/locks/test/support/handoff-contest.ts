@@ -59,15 +59,14 @@ class HandoffContest {
     if (this.#holder !== undefined) this.violations.push(`${token} overlaps ${this.#holder.token}`);
     if (token <= (this.starts.at(-1)?.token ?? 0)) this.violations.push(`${token} came too late`);
     this.#holder = lock;
-    // Released clients aren't always told the revision at which their turn came.
-    const revision = worker.version === present ? worker.client.seenRevision : Infinity;
+    const revision = worker.client.seenRevision;
     if (this.#removed.has(token)) this.violations.push(`${token} started after its removal`);
     if (revision < this.#acknowledged) this.violations.push(`${token} can read stale data`);
     this.starts.push({ token, revision });
     const afterRelease = await this.#use(worker, lock).catch(() => () => {});
     this.#holder = undefined;
     const { onRelease } = this;
-    if (onRelease !== undefined && afterRelease === undefined && worker.version === present) {
+    if (onRelease !== undefined && afterRelease === undefined) {
       this.onRelease = undefined;
       return await onRelease(worker, lock);
     }
@@ -83,7 +82,7 @@ class HandoffContest {
       lock.txn().do(version.client.op.put(key, '')).commit({ signal });
     const writeElsewhere = (conditions: Lock['conditions']) =>
       this.#bystander.txn({ compare: conditions, success: [op.put(key, '')] }).catch(() => {});
-    switch (version === present ? this.#random.below(17) : 0) {
+    switch (this.#random.below(17)) {
       case 1:
         write().catch(() => {});
         return () => {};

@@ -95,11 +95,10 @@ class LockService {
       }
     };
     // Without a session, the locks of a client share one.
-    const isShared = process.version === present && this.random.oneIn(2);
-    let session = isShared ? undefined : await open();
+    const isShared = this.random.oneIn(2);
+    const session = isShared ? undefined : await open();
     while (this.#isOpen && !replica.isStopping) {
       await process.pause(this.random.below(6_000));
-      if (process.version !== present && session?.lost.aborted) session = await open();
       if (this.monitor.of(replica).length >= flowsMax) continue;
       this.#start(replica, 'request', session ?? process.client);
     }

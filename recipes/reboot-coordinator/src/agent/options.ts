@@ -1,4 +1,9 @@
-import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client/internal';
+import {
+  checkedOptions,
+  invalid,
+  type OptionRules,
+  optionRule as rule,
+} from '@lockstep/client/internal';
 import type { Labels } from '../policy/records/labels.ts';
 import { checkedGroup, checkedId } from '../store/validate-names.ts';
 import { CompleteHost, type Host } from './host.ts';
@@ -90,6 +95,7 @@ export function agentSettings(given: AgentOptions): AgentSettings {
   const options = checkedOptions('new Agent()', given, optionRules);
   checkedId(options.id);
   checkedGroup(options.group);
+  rejectTargetMethod(options.host);
   return {
     ...options,
     pollMs: options.pollMs ?? 60_000,
@@ -100,4 +106,12 @@ export function agentSettings(given: AgentOptions): AgentSettings {
     onEvent: options.onEvent ?? (() => {}),
     host: new CompleteHost(options.host),
   };
+}
+
+/** Ignoring the removed method would let the host reboot into a blocked version. */
+function rejectTargetMethod(host: Host): void {
+  if (host.nextVersion !== undefined || typeof Reflect.get(host, 'target') !== 'function') return;
+  throw invalid(
+    "the host's target() method is no longer called; rename it to nextVersion() and return { target }",
+  );
 }

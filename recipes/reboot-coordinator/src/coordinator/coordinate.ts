@@ -72,28 +72,12 @@ export async function coordinate(client: Client, options: CoordinateOptions): Pr
 const clockErrorKey = 'clockError';
 /**
  * Candidate metadata that advertises which settings and operator requests it supports. Increase
- * `level` when adding new ones. Version 1.0 requires `rules` to be 1.
+ * `level` when adding new ones.
  */
-const capabilities = { rules: '1', level: '4' };
-/**
- * The `level` that version 1.2 advertises. It is the first version in which a group can be its own
- * canary.
- */
-const ownCanaryLevel = 3;
+const capabilities = { level: '5' };
 
-function isOutdated({ metadata }: ElectionCandidate, level = Number(capabilities.level)): boolean {
-  return Number(metadata.level ?? 0) < level;
-}
-
-/** Returns the names of the candidates that run a version before 1.2. @throws any client error. */
-export async function outdatedCandidates(
-  { client, keys }: Pick<FleetStore, 'client' | 'keys'>,
-  call: CallOptions,
-): Promise<string[]> {
-  const candidates = await new Election(client, keys.coordinator).candidates(call);
-  return candidates
-    .filter((one) => isOutdated(one, ownCanaryLevel))
-    .map(({ identity }) => identity);
+function isOutdated({ metadata }: ElectionCandidate): boolean {
+  return Number(metadata.level ?? 0) < Number(capabilities.level);
 }
 
 export interface CoordinatorState {

@@ -14,17 +14,15 @@ import {
 import { backoffMs } from '@lockstep/client/internal';
 import { Election } from '@lockstep/election';
 
-/** Added to every priority to outrank coordinators from 1.3 and earlier, which lack some rules. */
+/**
+ * Added to every priority, as in 1.8. With another value, the priorities that users give to
+ * processes of the two versions would no longer be comparable.
+ */
 export const priorityBoost = 2;
 /**
  * A process campaigns only if fewer than this many candidates have the same or a higher priority.
  */
 const candidatesMax = 5;
-/**
- * The largest election in which the candidates' priorities are read. Agents before 1.1 all
- * campaign, so they can exceed this.
- */
-const candidatesReadMax = 20;
 /**
  * How often, on average, a process that isn't a candidate checks whether the election needs another
  * one.
@@ -78,7 +76,6 @@ async function needsCandidate(
 ): Promise<boolean> {
   const { count, priority, signal } = what;
   if (count < candidatesMax) return true;
-  if (count > candidatesReadMax) return priority > priorityBoost;
   const candidates = await new Election(client, name).candidates({ signal });
   return candidates.filter((other) => other.priority >= priority).length < candidatesMax;
 }

@@ -1,10 +1,10 @@
 import { type HostStatus, statusOf } from '../policy/diagnosis/status.ts';
 import type { Fleet } from '../policy/fleet/fleet.ts';
 import { PolicyError } from '../policy/policy-error.ts';
-import type { RebootRequest } from '../policy/records/record-types.ts';
+import type { AliveRecord, RebootRequest } from '../policy/records/record-types.ts';
 import { encodeHost } from '../policy/records/stored-host.ts';
 import type { Circumstances } from '../policy/rules/decision-inputs.ts';
-import { recordCheck } from '../policy/steps/health.ts';
+import { recordCheck, withSoakState } from '../policy/steps/health.ts';
 import { type PatchIssue, setPatchIssue } from '../policy/steps/patch-issues.ts';
 import { requestReboot, withQueuePlace } from '../policy/steps/reboot-requests.ts';
 import { type HostFacts, registerHost } from '../policy/steps/registration.ts';
@@ -41,12 +41,13 @@ export function previewHost(
     const known = setPatchIssue(seen.host, obstacle, context.now) ?? seen;
     const place = host?.revision ?? revision;
     const next = wish && requestReboot(known.host, { ...wish, origin: 'source' }, context.now);
-    const record = encodeHost(
-      (next === undefined ? known : withQueuePlace(host?.phase, place, next)).host,
-    );
+    const { host: queued } = next === undefined ? known : withQueuePlace(host?.phase, place, next);
+    const session = 'preview';
+    const record = encodeHost(withSoakState(queued, { kind: 'healthy', session }));
     const key = fleet.keys.host(id);
     fleet.apply(key, JSON.stringify(record), next === undefined ? place : revision);
-    const alive = { bootId: facts.bootId ?? 'unknown', instance: 'preview', tellsFaults: true };
+    const bootId = facts.bootId ?? 'unknown';
+    const alive: AliveRecord = { bootId, instance: session, session, knowsNewKernel: true };
     fleet.apply(fleet.keys.alive(id), JSON.stringify(alive), revision);
   } catch (error) {
     throw error instanceof PolicyError ? new HostRefusedError(error.message) : error;

@@ -1,18 +1,12 @@
 import { type Compare, compare, op } from '@lockstep/client';
 import type { Fleet } from '../policy/fleet/fleet.ts';
 import type { FleetHost } from '../policy/fleet/fleet-host.ts';
-import { supports } from '../policy/records/agent-features.ts';
-import { isRun, type RegisteredHost, slotOf, stateOf } from '../policy/records/host-phases.ts';
+import { isRun, type RegisteredHost } from '../policy/records/host-phases.ts';
 import { backendNamesOf } from '../policy/rules/backends.ts';
 import type { Granting } from '../policy/rules/decide-grants.ts';
 import type { Circumstances } from '../policy/rules/decision-inputs.ts';
 import { recheckAfterDrain, recheckDuringDrain } from '../policy/rules/recheck.ts';
-import {
-  grantSlot,
-  markCanceled,
-  markRechecked,
-  requireRecheck,
-} from '../policy/steps/slot-transitions.ts';
+import { grantSlot, markCanceled, markRechecked } from '../policy/steps/slot-transitions.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { type ConditionCheck, Conditions } from './conditions.ts';
@@ -93,11 +87,6 @@ export class DecisionWriter {
   async recheck(context: Circumstances, seen: DecisionInput): Promise<number | undefined> {
     const { fleet, revision, signal } = seen;
     const { holders } = fleet;
-    const unaware = holders.find(drainsWithoutRecheck);
-    if (unaware !== undefined) {
-      const outcome = await this.#store.writeAsCoordinator(unaware, requireRecheck, { signal });
-      return outcome.isWritten ? outcome.revision : revision + 1;
-    }
     for (const host of holders) {
       const verdict = recheckDuringDrain(fleet, host, context);
       if (verdict === undefined) continue;
@@ -198,12 +187,6 @@ export class DecisionWriter {
  */
 function drainIdOf({ phase }: FleetHost): string {
   return phase.kind === 'drained' ? `${phase.slot.id} ${phase.drain.at}` : '';
-}
-
-/** Returns whether a 1.0 coordinator granted the slot to an agent that supports rechecks. */
-function drainsWithoutRecheck({ phase, alive }: FleetHost): boolean {
-  const isUnmarked = slotOf(phase)?.needsVerdict !== true;
-  return stateOf(phase) === 'draining' && isUnmarked && supports(alive, 'awaitsRecheck');
 }
 
 /** Returns the groups whose conditions must be checked. Conditions don't apply to runs. */

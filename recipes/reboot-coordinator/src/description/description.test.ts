@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connectedAgent } from '../../../../test/support/connected-agent.ts';
 import { type FleetStatus, statusOf } from '../policy/diagnosis/status.ts';
 import { Fleet } from '../policy/fleet/fleet.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
@@ -9,7 +10,7 @@ import { historyLine, historySentence, logLine } from './format-history.ts';
 import { reasonText } from './format-host.ts';
 import { hostLines } from './format-host-details.ts';
 import { durationOption, roundedDuration, utcTime } from './format-time.ts';
-import { signsOf } from './host-badges.ts';
+import { marksOf } from './host-badges.ts';
 import { StatusChanges } from './status-changes.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
@@ -30,7 +31,7 @@ function statusFrom(
   return statusOf(fleet, { now });
 }
 
-test('signsOf returns the state of a host, and whether it is absent, paused or quarantined', () => {
+test('marksOf returns whether a host is absent, paused or quarantined', () => {
   const grant = { id: '1', at: now, startBy: now };
   const { hosts } = statusFrom(
     [
@@ -40,10 +41,10 @@ test('signsOf returns the state of a host, and whether it is absent, paused or q
       { id: 'd', via: 'agent', state: 'rebooting', request, grant },
       { id: 'e', via: 'agent', state: 'overdue', request, grant },
     ],
-    { [keys.hostPause('a')]: pause, [keys.alive('b')]: '{"bootId":"1","instance":"i"}' },
+    { [keys.hostPause('a')]: pause, [keys.alive('b')]: JSON.stringify(connectedAgent) },
   );
   assert.deepEqual(
-    hosts.map((host) => [host.id, ...signsOf(host)]),
+    hosts.map((host) => [host.id, host.state, ...marksOf(host)]),
     [
       ['d', 'rebooting'],
       ['e', 'overdue', 'absent'],
@@ -147,14 +148,14 @@ test('hostLines suggests only the command that helps a waiting host', () => {
   const open = { [keys.group('web')]: '{"limit":{"count":1}}' };
   const later = { ...request, notBefore: now + 600_000 };
   assert.equal(linesOf({ request: later }, open).at(-1), retry);
-  const started = { [keys.alive('a')]: '{"bootId":"1","instance":"i","session":"s"}' };
+  const started = { [keys.alive('a')]: JSON.stringify(connectedAgent) };
   const lines = linesOf({ via: 'agent' }, { ...open, ...started });
   assert.match(lines.join('\n'), /its agent has just started/);
   assert.ok(!lines.includes(retry), 'it has not tried');
 });
 
 test('hostLines describes a host that is late, and one whose agent has just started', () => {
-  const alive = { bootId: '2', instance: 'i', session: 's' };
+  const alive = { ...connectedAgent, bootId: '2' };
   const grant = { id: '7', at: now, startBy: now, rebootBy: now + 60_000 };
   const linesOf = (host: Partial<HostRecord>) => {
     const others = { [keys.alive('a')]: JSON.stringify(alive) };

@@ -15,10 +15,6 @@ export function signText(sign: HostSign): string {
   return sign === 'absent' ? 'agent not connected' : sign;
 }
 
-export function signsOf(host: HostStatus): readonly HostSign[] {
-  return [host.state, ...marksOf(host)];
-}
-
 export function marksOf(host: HostStatus): readonly HostMark[] {
   const { state, paused, isQuarantined } = host;
   // A rebooting host is expected to be away until it becomes overdue.

@@ -17,7 +17,7 @@ export {
 export { orderText } from '../policy/records/record-types.ts';
 export { withoutCure } from '../policy/rules/wait-reason.ts';
 export { hostsByGroup, openingText, unknownGroupText } from './format-group.ts';
-export { entryReason, historyLine, historySentence, logLine } from './format-history.ts';
+export { entryReason, historyLine, logLine } from './format-history.ts';
 export {
   awaitedBlockedVersion,
   blockText,
@@ -47,12 +47,10 @@ export {
 } from './format-policy.ts';
 export { durationOption, roundedDuration, utcTime } from './format-time.ts';
 export {
-  type HostMark,
   type HostSign,
   hostSigns,
   marksOf,
-  signsOf,
   signText,
 } from './host-badges.ts';
-export { type PatchReport, patchLines, patchReport } from './patch-report.ts';
+export { patchLines, patchReport } from './patch-report.ts';
 export { StatusChanges } from './status-changes.ts';

@@ -4,7 +4,6 @@ export { AgentCheck, type AgentCheckOptions } from './balancer/haproxy-agent-che
 export { switchTrialsOff, switchTrialsOn } from './boot/grub-settings.ts';
 export { conditionCheck } from './checks/conditions.ts';
 export { type KeyCheck, storeKeyCheck } from './checks/health-checks.ts';
-export * from './deprecated-exports.ts';
 export type { LinuxHostOptions } from './host/host-options.ts';
 export { LinuxHost } from './host/linux-host.ts';
 export {

@@ -1,10 +1,9 @@
 /**
- * Decides which hosts may reboot, from the records of a fleet and the time. Has no I/O, so it also
- * runs in browsers.
+ * The public part of the policy, which decides which hosts may reboot from the records of a fleet
+ * and the time. It has no I/O, so it also runs in browsers.
  */
 
 export type { Opening } from './calendar/schedule.ts';
-export * from './deprecated-exports.ts';
 export type { Standstill } from './diagnosis/stalled-rollout.ts';
 export type { FleetStatus, GroupStatus, HostStatus, StoppedVersion } from './diagnosis/status.ts';
 export { PolicyError } from './policy-error.ts';
@@ -27,5 +26,4 @@ export type {
 export type {
   BlockKind,
   WaitReason,
-  /** @deprecated Use `WaitReason`. */ WaitReason as Block,
 } from './rules/wait-reason.ts';

@@ -4,13 +4,14 @@ export { pauseRemedy } from './blocks/failure-text.ts';
 export { zonesOf } from './calendar/format-time.ts';
 export { storedCalendar } from './calendar/normalize-window.ts';
 export { Schedule } from './calendar/schedule.ts';
-export type { FleetProblem, GroupProblem } from './diagnosis/group-and-fleet-problems.ts';
+export type { GroupProblem } from './diagnosis/group-and-fleet-problems.ts';
 export { missingCanaryOf } from './diagnosis/group-and-fleet-problems.ts';
 export { firstOf, type HostProblem, problemText } from './diagnosis/host-problems.ts';
 export type { Incident, Symptom } from './diagnosis/incidents.ts';
 export { doubtKinds } from './diagnosis/problem-kinds.ts';
 export { statusOf } from './diagnosis/status.ts';
 export { Fleet } from './fleet/fleet.ts';
+export * from './index.ts';
 export {
   type GroupElsewhere,
   type OtherCoordinator,

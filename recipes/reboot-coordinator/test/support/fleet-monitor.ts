@@ -11,8 +11,6 @@ export interface ObservedMachine {
   readonly isContainer: boolean;
   readonly currentBoot: string;
   readonly bootedAt: number;
-  /** The last time at which the machine, its checks or its agent changed. */
-  readonly changedAt: number;
   /** Since when the machine is not in service, whatever changed in between; undefined if it is. */
   readonly outSince: number | undefined;
   /** Returns whether nothing but the time of its boot distinguishes the other machine. */
@@ -20,11 +18,6 @@ export interface ObservedMachine {
 }
 
 export interface ObservedFleet<Machine extends ObservedMachine> {
-  /**
-   * Whether processes of a release run. Agents of 0.1 count a host as up as soon as they are
-   * connected.
-   */
-  readonly isMixed: boolean;
   readonly machines: () => readonly Machine[];
 }
 
@@ -187,9 +180,6 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
     const was = what?.kind === 'host' ? this.recorded.hosts.get(what.host) : undefined;
     this.recorded.apply(key, value, this.wallMs);
     if (what?.kind === 'host') this.#see(what.host, was, this.recorded.hosts.get(what.host));
-    // A coordinator of 0.1 ends the pause of a host that it removes.
-    if (what?.kind === 'hostPause' && value === undefined && this.#observed.isMixed)
-      this.#paused.delete(what.host);
   }
 
   #see(id: string, before: HostRecord | undefined, record: HostRecord | undefined): void {
@@ -256,8 +246,7 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
     const isOut = this.#machinesOf(id).some(({ isInService }) => !isInService);
     for (const limit of this.recorded.limitsOf(record, this.wallMs)) {
       const { scope, hosts, downMax } = limit;
-      // Coordinators of 0.1 do not know this rule.
-      const slowed = this.checksRaises && !this.#observed.isMixed ? limit.slowed : undefined;
+      const slowed = this.checksRaises ? limit.slowed : undefined;
       const ids = hosts.map((host) => host.id);
       const holders = ids.filter((one) => this.#held.has(one)).length;
       const out = isOut ? [] : ids.filter((one) => this.#isKnownToBeOut(one));
@@ -303,9 +292,7 @@ export class FleetMonitor<Machine extends ObservedMachine = ObservedMachine> {
     if (machines.length === 0 || this.#held.has(id)) return false;
     const since = Math.max(
       this.#releasedAt.get(id) ?? 0,
-      ...machines.map(({ changedAt, outSince = this.#cluster.now }) =>
-        this.#observed.isMixed ? changedAt : outSince,
-      ),
+      ...machines.map(({ outSince = this.#cluster.now }) => outSince),
     );
     if (this.#cluster.now - since < knownAfterMs) return false;
     return machines.every(({ isInService }) => !isInService);

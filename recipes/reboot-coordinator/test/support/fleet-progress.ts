@@ -1,4 +1,5 @@
-import { type HostRecord, withCoordinator } from '@lockstep/reboot-coordinator';
+import type { HostRecord } from '@lockstep/reboot-coordinator';
+import { withCoordinator } from '@lockstep/reboot-coordinator/internal';
 import type { Machine, TestFleet } from './fleet.ts';
 import { textsOf } from './status-reader.ts';
 

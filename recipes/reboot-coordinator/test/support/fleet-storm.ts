@@ -1,5 +1,5 @@
 import type { FleetStatus } from '@lockstep/reboot-coordinator';
-import { hostLines } from '@lockstep/reboot-coordinator/description';
+import { hostLines } from '@lockstep/reboot-coordinator/internal/description';
 import type { Version } from '../../../../test/support/versions.ts';
 import { absenceEvents } from './absence-events.ts';
 import { clockEvents, setWrongClockOfCoordinator } from './clock-events.ts';
@@ -141,7 +141,7 @@ class Storm {
 
   async #pass(ms: number): Promise<void> {
     await this.#fleet.pass(ms);
-    if (!this.#fleet.hostsCoordinate || this.#fleet.isMixed) return;
+    if (!this.#fleet.hostsCoordinate) return;
     const isWhole = !this.#isCutMember && this.#fleet.cluster.members.every(({ isUp }) => isUp);
     await this.#progress.check(isWhole);
   }
@@ -300,11 +300,9 @@ class Storm {
   }
 
   async #healClocks(): Promise<void> {
-    const { cluster, monitor, isMixed } = this.#fleet;
+    const { cluster, monitor } = this.#fleet;
     cluster.jumpWallClock(monitor.wallMs - cluster.clock.wall());
-    // A coordinator of 0.1 with a wrong clock stays elected.
-    if (isMixed) for (const { clock } of this.#machines) clock.aheadMs = 0;
-    else if (this.#chance.oneIn(2)) await setWrongClockOfCoordinator(this.#scene);
+    if (this.#chance.oneIn(2)) await setWrongClockOfCoordinator(this.#scene);
   }
 
   async #correctPolicies(): Promise<void> {

@@ -1,3 +1,4 @@
+import { connectedAgent, soaked } from '../../../../test/support/connected-agent.ts';
 import type { Command } from '../../../../test/support/golden.ts';
 import { statusOf } from '../../src/policy/diagnosis/status.ts';
 import { Fleet } from '../../src/policy/fleet/fleet.ts';
@@ -64,8 +65,12 @@ export class RebootScript {
           ...(member && { member }),
         } as const;
         this.#write(registerHost(undefined, facts, this.#now));
-        if (via === 'agent') this.#put(`reboot/alive/${id}`, { bootId: '1', instance: '1' });
+        if (via === 'agent') this.#put(`reboot/alive/${id}`, connectedAgent);
       }
+    },
+    'old-agent': (command) => {
+      for (const id of command.words())
+        this.#put(this.#keys.alive(id), { ...connectedAgent, knowsNewKernel: undefined });
     },
     silent: (command) => {
       for (const id of command.words())
@@ -223,7 +228,8 @@ export class RebootScript {
     const { id } = taken.host;
     const was = this.#fleet.hosts.get(id);
     const step = withQueuePlace(was?.phase, was?.revision ?? 0, taken);
-    const record = encodeHost(step.host);
+    // Scripts have no soak period.
+    const record = { ...encodeHost(step.host), ...soaked };
     this.#put(this.#keys.host(id), record);
     const { failure, releases } = step;
     if (failure !== undefined) {

@@ -1,13 +1,13 @@
-import {
-  type Calendar,
-  type FailureRecord,
-  FleetKeys,
-  type FleetPolicy,
-  type GroupPolicy,
-  type HostRecord,
-  type Limit,
-  type Order,
+import type {
+  Calendar,
+  FailureRecord,
+  FleetPolicy,
+  GroupPolicy,
+  HostRecord,
+  Limit,
+  Order,
 } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 
 /** Hosts that share a limit: a group, a zone or the fleet. */
 export interface SharedLimit {

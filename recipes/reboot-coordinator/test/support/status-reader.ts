@@ -1,5 +1,5 @@
 import type { FleetStatus, Operator } from '@lockstep/reboot-coordinator';
-import { hostLines } from '@lockstep/reboot-coordinator/description';
+import { hostLines } from '@lockstep/reboot-coordinator/internal/description';
 
 /** A command that the status names, for example `lockstep reboot resume --group web`. */
 const commandPattern =

@@ -1,5 +1,7 @@
 import type { Client } from '@lockstep/client';
-import { FleetKeys, type HostRecord } from '@lockstep/reboot-coordinator';
+import type { HostRecord } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
+import { connectedAgent, soaked } from '../../../../test/support/connected-agent.ts';
 
 /** Writes the record of a host as if its agent had written the record a minute ago. */
 export async function writeHost(
@@ -10,8 +12,8 @@ export async function writeHost(
   const keys = new FleetKeys();
   const since = Date.now() - 60_000;
   const whole: HostRecord = { via: 'agent', state: 'idle', since, bootId: 'boot-1', ...record };
-  await client.put(keys.host(record.id), JSON.stringify(whole));
-  const alive = JSON.stringify({ bootId: 'boot-1', instance: 'test', tellsFaults: true });
+  await client.put(keys.host(record.id), JSON.stringify({ ...soaked, ...whole }));
+  const alive = JSON.stringify(connectedAgent);
   if (isAlive) await client.put(keys.alive(record.id), alive);
 }
 

@@ -1,4 +1,4 @@
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 
 /** Timeouts (in milliseconds) and connection limits for the client port. */
 export interface ApiLimits {

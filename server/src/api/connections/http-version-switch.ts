@@ -1,6 +1,6 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { preface } from '../../etcd/http2/frames.ts';
 import type { FirstRequestTimers } from './first-request-timers.ts';
 import { refuseSocket } from './refuse-socket.ts';

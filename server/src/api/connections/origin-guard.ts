@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { formatAddress } from '@lockstep/client/internal/base';
-import { defaultClientPort, RequestError } from '@lockstep/client/protocol';
+import { defaultClientPort, RequestError } from '@lockstep/client/internal/protocol';
 
 export interface OriginGuardOptions {
   /** The bound client address, host:port. */

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import type { RequestError } from '@lockstep/client/protocol';
+import type { RequestError } from '@lockstep/client/internal/protocol';
 
 /**
  * Sends an error response on a socket for which Node has no ServerResponse, and closes the socket.

@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { getHeapStatistics } from 'node:v8';
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import type { ApiReadings, ProcessReadings } from '../../metrics/metric-types.ts';
 import type { Service } from '../../service/service.ts';
 import { type ConsoleFile, consoleHandler } from '../console/static-files.ts';

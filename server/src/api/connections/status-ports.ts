@@ -1,6 +1,6 @@
 import { createServer, type RequestListener, type Server, type ServerOptions } from 'node:http';
 import type { Server as Listener } from 'node:net';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { sendError } from '../json/http/send-response.ts';
 import { acceptAbsoluteTarget } from './http-request.ts';
 import { bind } from './listeners.ts';

@@ -2,7 +2,7 @@ import type { Server as HttpServer, ServerOptions } from 'node:http';
 import { createServer, Server } from 'node:https';
 import type { Socket } from 'node:net';
 import type { SecureContextOptions, TLSSocket } from 'node:tls';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { clientRefusal, looksLikeTls } from '../../io/tls/handshake-failure.ts';
 import { refuseSocket } from './refuse-socket.ts';
 

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { limits, RequestError } from '@lockstep/client/protocol';
+import { limits, RequestError } from '@lockstep/client/internal/protocol';
 import { Watch } from '../../etcd/gen/rpc_pb.ts';
 import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
 import { grpcErrorOf } from '../../etcd/messages/grpc-status.ts';

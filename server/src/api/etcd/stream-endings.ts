@@ -1,5 +1,5 @@
 /** How watch and keep-alive streams end, so that etcd's clients come back if they should. */
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { GrpcError, grpcCodes, grpcErrorOf } from '../../etcd/messages/grpc-status.ts';
 import type { StoreStatus } from '../../store.ts';
 import type { Call } from './grpc/method-handlers.ts';

@@ -5,7 +5,7 @@ import {
   RequestError,
   type ResultOf,
   type UnaryMethodName,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { Forward, Service } from '../../service/service.ts';
 import { SendBudget } from '../send-budget.ts';
 import { deriveMethods } from './methods/admin-methods.ts';

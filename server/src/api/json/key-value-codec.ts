@@ -13,7 +13,7 @@ import {
   type WireEvent,
   type WireKeyValue,
   wireFromBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { KeyRange, KeyValue, WatchEvent } from '../../store.ts';
 
 /**

@@ -10,7 +10,7 @@ import {
   type WatchTurnParams,
   type WatchTurnResult,
   wireFromBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { Place, QueuePosition } from '../../core/queue-position.ts';
 import type { Caller } from '../../service/caller.ts';
 import { LockWaiters } from '../../service/lock-waiters.ts';

@@ -6,7 +6,7 @@ import {
   type PutParams,
   type RangeParams,
   RequestError,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { deleteRangeMessage, putMessage, rangeMessage } from '../../core/messages/requests.ts';
 import type { DeleteRangeRequest, PutRequest, RangeRequest, ReadOptions } from '../../store.ts';
 import { decodeBytes, decodeKey, decodeRange } from './key-value-codec.ts';

@@ -4,7 +4,7 @@ import {
   limits,
   RequestError,
   type TxnOperationResult,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import {
   type OperationType,
   operations,

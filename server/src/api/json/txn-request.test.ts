@@ -6,7 +6,7 @@ import {
   RequestError,
   type TxnOperation,
   type TxnParams,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { checkTxn } from '../../service/request-validation.ts';
 import { txnRequest } from './txn-request.ts';
 

@@ -4,7 +4,7 @@ import {
   type TxnOperation as OperationParams,
   RequestError,
   type TxnParams,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { Compare, TxnOperation, TxnRequest } from '../../store.ts';
 import { decodeBytes, decodeRange } from './key-value-codec.ts';
 import { deleteRangeRequest, putRequest, rangeRequest } from './requests.ts';

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { type ByteString, limits, type WatchEventsParams } from '@lockstep/client/protocol';
+import {
+  type ByteString,
+  limits,
+  type WatchEventsParams,
+} from '@lockstep/client/internal/protocol';
 import type { WatchBatch } from '../../store.ts';
 import { batchFragments, batchJson } from './watch-events-json.ts';
 

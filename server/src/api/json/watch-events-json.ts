@@ -1,4 +1,4 @@
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import type { WatchBatch } from '../../store.ts';
 import { wireEvent } from './key-value-codec.ts';
 

@@ -8,7 +8,7 @@ import {
   type WatchCreditParams,
   type WatchCreditResult,
   type WatchProgressResult,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { watchMessage } from '../../core/messages/requests.ts';
 import type { Caller } from '../../service/caller.ts';
 import type { Service } from '../../service/service.ts';

@@ -5,7 +5,7 @@
  * range therefore covers only a few keys, and one transaction carries many ranges.
  */
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { type ByteString, noLease } from '@lockstep/client/protocol';
+import { type ByteString, noLease } from '@lockstep/client/internal/protocol';
 import {
   RangeRequest_SortTarget,
   type RangeRequestSchema,

@@ -1,4 +1,4 @@
-import type { RequestError } from '@lockstep/client/protocol';
+import type { RequestError } from '@lockstep/client/internal/protocol';
 
 /** Status codes of gRPC (grpc/doc/statuscodes.md). */
 export const grpcCodes = {

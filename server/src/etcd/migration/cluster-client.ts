@@ -1,7 +1,7 @@
 import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
 import { pause, systemClock } from '@lockstep/client/internal/base';
+import { prefixEnd } from '@lockstep/client/internal/protocol';
 import type { ByteString } from '@lockstep/client/protocol';
-import { prefixEnd } from '@lockstep/client/protocol';
 import pRetry from 'p-retry';
 import type { KeyRange } from '../../core/model.ts';
 import { isTransient } from '../client/endpoint-faults.ts';

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { type ByteString, isQueueKeyOf } from '@lockstep/client/protocol';
+import { type ByteString, isQueueKeyOf } from '@lockstep/client/internal/protocol';
 import type { KeyRange } from '../../core/model.ts';
 import { EtcdClient, type EtcdClientOptions } from '../client/etcd-client.ts';
 import { inBatches } from './batches.ts';

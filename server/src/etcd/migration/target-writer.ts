@@ -1,4 +1,4 @@
-import { type ByteString, errorTable } from '@lockstep/client/protocol';
+import { type ByteString, errorTable } from '@lockstep/client/internal/protocol';
 import { KV } from '../gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../messages/grpc-status.ts';
 import { arrayOf } from '../messages/scalars.ts';

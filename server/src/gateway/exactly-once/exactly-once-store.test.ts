@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ByteString, type Once, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, type Once, RequestError } from '@lockstep/client/internal/protocol';
 import { storeWith } from '../../../../test/support/members/store-with.ts';
 import { TestStore } from '../../../../test/support/members/test-store.ts';
 import type { PutRequest, RangeRequest, Store, TxnOperation, TxnRequest } from '../../store.ts';
@@ -333,7 +333,7 @@ test('[W-101] the numbers of a client belong to the user who registered it', asy
   assert.equal((await ada.run('kv.range', all)).kvs[0]?.version, 1);
 });
 
-test('the client of a released gateway belongs to the first user who writes with it', async () => {
+test('a client that registered without a user belongs to the first user who writes with it', async () => {
   const { store, first, once } = await setUp();
   const ada = gatewayFor(store, 'ada');
   await ada.run('kv.put', put('a'), { once: once(1) });
@@ -341,7 +341,7 @@ test('the client of a released gateway belongs to the first user who writes with
     gatewayFor(store, 'bob').run('kv.put', put('a'), { once: once(2) }),
     code('client_expired'),
   );
-  // Gateways of 0.1 do not look at the user, also after they have deleted receipts.
+  // The owner outlasts writes without a user, which delete receipts.
   await first.run('kv.put', put('a'), { once: once(2) });
   for (let sequence = 3; sequence <= 100; sequence++)
     await first.run('kv.put', put('a'), { once: once(sequence, sequence) });

@@ -1,4 +1,4 @@
-import { type ByteString, type Once, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, type Once, RequestError } from '@lockstep/client/internal/protocol';
 import type {
   KeyValue,
   ReplyOf,

@@ -5,7 +5,7 @@ import {
   noLease,
   type Once,
   RequestError,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type {
   KeyValue,
   Stamp,

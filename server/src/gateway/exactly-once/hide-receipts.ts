@@ -2,7 +2,7 @@
  * Separates user keys from the receipts of exactly-once writes, which live in the same cluster. The
  * byte 0xFF never occurs in valid UTF-8 and sorts after all text.
  */
-import { type ByteString, type LeaseId, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, type LeaseId, RequestError } from '@lockstep/client/internal/protocol';
 import type { KeyRange, PutRequest, TxnOperation, TxnRequest } from '../../store.ts';
 import { isClientId } from './client-records.ts';
 

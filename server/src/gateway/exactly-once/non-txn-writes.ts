@@ -7,7 +7,7 @@ import {
   noLease,
   type Once,
   RequestError,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { deleteRangeMessage } from '../../core/messages/requests.ts';
 import type {
   CompactRequest,

@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { type KeySpan, singleKeySpan, spanOf } from '../../core/key-spans.ts';
 import { putReplyMessage, rangeMessage } from '../../core/messages/requests.ts';
 import { emptyBytes } from '../../core/model.ts';

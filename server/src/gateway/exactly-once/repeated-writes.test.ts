@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ByteString, type Once, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, type Once, RequestError } from '@lockstep/client/internal/protocol';
 import fc from 'fast-check';
 import { TestStore } from '../../../../test/support/members/test-store.ts';
 import { checkTxn } from '../../service/request-validation.ts';

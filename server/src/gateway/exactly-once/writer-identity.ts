@@ -1,4 +1,4 @@
-import { type ByteString, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, RequestError } from '@lockstep/client/internal/protocol';
 import { Auth } from '../../etcd/gen/rpc_pb.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { UpstreamCalls } from '../upstream-types.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { formatNotification, RequestError } from '@lockstep/client/protocol';
+import { formatNotification, RequestError } from '@lockstep/client/internal/protocol';
 import { WebSocketServer } from 'ws';
 import { SteppedClock } from '../../../test/support/stepped-clock.ts';
 import { CallForwarder, type CallForwarderOptions } from './call-forwarder.ts';

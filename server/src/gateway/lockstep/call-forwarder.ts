@@ -1,5 +1,4 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import { type StoreHistory, StoreIdentity } from '@lockstep/client/internal/store-identity';
 import {
   type Epoch,
   type HeartbeatParams,
@@ -10,7 +9,8 @@ import {
   RequestError,
   type ResultOf,
   type UnaryMethodName,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
+import { type StoreHistory, StoreIdentity } from '@lockstep/client/internal/store-identity';
 import type { EtcdTls } from '../../etcd/client/dialing.ts';
 import type { Clock } from '../../io-interfaces.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
@@ -81,8 +81,7 @@ export class CallForwarder {
   }
 
   /**
-   * The store's lineage, by which clients detect a restore. Undefined until a member reports it;
-   * early 0.1 members never do.
+   * The store's lineage, by which clients detect a restore. Undefined until a member reports it.
    */
   get history(): History | undefined {
     const { historyId: id = '' } = this.#servedHistory;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { errorOf, rewriteMemberList } from './convert-responses.ts';
 
 test('the error of a member keeps its code, message and details', () => {

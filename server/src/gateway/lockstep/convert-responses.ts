@@ -6,7 +6,7 @@ import {
   type MemberInfo,
   RequestError,
   type UnaryMethodName,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { withHealth } from '../direct-member-clients.ts';
 
 /** Converts a non-200 response to a RequestError. */

@@ -7,7 +7,7 @@ import {
 } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { messageOf } from '@lockstep/client/internal/base';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { type EtcdTls, secureOptions } from '../../etcd/client/dialing.ts';
 import type { SnapshotStream, Stamp } from '../../store.ts';
 

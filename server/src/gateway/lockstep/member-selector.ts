@@ -1,4 +1,4 @@
-import { type HeartbeatParams, RequestError } from '@lockstep/client/protocol';
+import { type HeartbeatParams, RequestError } from '@lockstep/client/internal/protocol';
 import type { EtcdTls } from '../../etcd/client/dialing.ts';
 import type { Cancel, Clock } from '../../io-interfaces.ts';
 import { MemberLink } from './monitoring-link.ts';

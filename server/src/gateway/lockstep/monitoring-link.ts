@@ -5,7 +5,7 @@ import {
   limits,
   type StatusResult,
   subprotocol,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { WebSocket } from 'ws';
 import { type EtcdTls, secureOptions } from '../../etcd/client/dialing.ts';
 import type { Cancel, Clock } from '../../io-interfaces.ts';

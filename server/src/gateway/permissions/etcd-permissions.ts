@@ -1,4 +1,4 @@
-import { errorTable, type LeaseId } from '@lockstep/client/protocol';
+import { errorTable, type LeaseId } from '@lockstep/client/internal/protocol';
 import type { Clock } from '../../io-interfaces.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import { keysDenied, leaseDenied, rootDenied } from '../../service/permission-errors.ts';

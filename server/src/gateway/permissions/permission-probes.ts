@@ -4,7 +4,7 @@ import {
   fromKeyEnd,
   type LeaseId,
   limits,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { deleteRangeMessage, rangeMessage } from '../../core/messages/requests.ts';
 import type { Store, TxnOperation } from '../../store.ts';
 import { hasCode, isDenied } from '../errors.ts';

@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import type { WatchEnd, WatchRequest, WatchSink } from '../../core/model.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import type { WatchStream } from '../../store.ts';

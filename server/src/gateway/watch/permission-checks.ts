@@ -1,4 +1,4 @@
-import { emptyBytes, RequestError } from '@lockstep/client/protocol';
+import { emptyBytes, RequestError } from '@lockstep/client/internal/protocol';
 import type { KeyRange } from '../../core/model.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
 import { withoutPassword } from '../reauthenticate.ts';

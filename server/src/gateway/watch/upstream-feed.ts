@@ -1,5 +1,5 @@
 import { backoffMs } from '@lockstep/client/internal/base';
-import { RequestError, type WatchEndReason } from '@lockstep/client/protocol';
+import { RequestError, type WatchEndReason } from '@lockstep/client/internal/protocol';
 import type { WatchBatch } from '../../core/model.ts';
 import { GrpcError } from '../../etcd/messages/grpc-status.ts';
 import type { Clock } from '../../io-interfaces.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { bytes } from '../../../test/support/fake-etcd.ts';
 import { UpstreamWatchRig as Rig } from '../../../test/support/upstream-watch-rig.ts';
 import { noLease, type WatchBatch } from '../../core/model.ts';

@@ -1,4 +1,4 @@
-import { type ByteString, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, RequestError } from '@lockstep/client/internal/protocol';
 import { type KeySpan, mergeSpans, spanOf } from '../../core/key-spans.ts';
 import { watchMessage } from '../../core/messages/requests.ts';
 import type { KeyRange, WatchRequest, WatchSink } from '../../core/model.ts';

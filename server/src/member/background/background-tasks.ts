@@ -1,4 +1,4 @@
-import { type Alarm, errorTable, RequestError } from '@lockstep/client/protocol';
+import { type Alarm, errorTable, RequestError } from '@lockstep/client/internal/protocol';
 import type { AuthState } from '../../core/auth/auth-state.ts';
 import { erasureSince, historyVersion } from '../../core/cluster/cluster-version.ts';
 import type { Command } from '../../core/commands/command.ts';
@@ -156,7 +156,7 @@ export class BackgroundTasks {
     return this.#awaitsQuota || this.#awaitsDisk;
   }
 
-  /** A leader with other settings or an older version may have raised the alarm instead. */
+  /** A leader with other settings may have raised the alarm instead. */
   get #awaitsQuota(): boolean {
     return this.#quotaStatus === 'reclaiming' && !this.#events.machine().alarms.has('nospace');
   }

@@ -3,13 +3,7 @@ import { test } from 'node:test';
 import { type CompactionEvents, CompactionProposer } from './compaction-proposer.ts';
 
 /** Lets history grow under a quota of 100 bytes, and returns its size at the first compaction. */
-function compactsAt({
-  leads = true,
-  isUnknownToLeader = false,
-  liveBytes = 0,
-  leaseBytes = 0,
-  diskBytes = Infinity,
-}) {
+function compactsAt({ leads = true, liveBytes = 0, leaseBytes = 0, diskBytes = Infinity }) {
   const store = {
     revision: 0,
     compactRevision: 0,
@@ -20,7 +14,7 @@ function compactsAt({
   };
   const proposedAt: number[] = [];
   const events: unknown = {
-    disk: { headroom: diskBytes, isUnknownToLeader, limits: [] },
+    disk: { headroom: diskBytes, limits: [] },
     quota: { historyBytes: 100, limits: [], overflowBytes: () => 0 },
     machine: () => ({
       store,
@@ -55,8 +49,7 @@ test('history is not given up for a quota that is full without it', () => {
   assert.equal(compactsAt({ liveBytes: 100 }), undefined);
 });
 
-test('a follower compacts only for disks that its leader does not know', () => {
+test('only the leader compacts for a lack of disk space', () => {
   assert.equal(compactsAt({ leads: false, diskBytes: 140 }), undefined);
-  assert.equal(compactsAt({ leads: false, isUnknownToLeader: true }), undefined);
-  assert.equal(compactsAt({ leads: false, isUnknownToLeader: true, diskBytes: 140 }), 71);
+  assert.equal(compactsAt({ diskBytes: 80 }), 41);
 });

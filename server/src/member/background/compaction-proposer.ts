@@ -73,18 +73,6 @@ export class CompactionProposer {
     return bytes > 0 ? bytes : Infinity;
   }
 
-  /**
-   * True if this member may propose compactions. A follower may only if a majority is low on disk
-   * space and the leader's version can't detect that.
-   */
-  get #mayPropose(): boolean {
-    if (this.#events.leads()) return true;
-    if (!this.#events.disk.isUnknownToLeader) return false;
-    const { store, archive } = this.#events.machine();
-    const historyBytes = store.stateBytes - store.liveBytes + archive.bytes;
-    return historyBytes > this.#events.disk.headroom / 2;
-  }
-
   tick(): void {
     const { store, archive } = this.#events.machine();
     const bytesMax = this.#headroom / 2 - Math.min(archive.bytes, this.#headroom / 4);
@@ -95,9 +83,9 @@ export class CompactionProposer {
       historyBytes: store.stateBytes - store.liveBytes,
       // Disable the size limit if this member can't propose, or the schedule would wait for a
       // compaction that never comes.
-      historyBytesMax: this.#mayPropose ? bytesMax : Infinity,
+      historyBytesMax: this.#events.leads() ? bytesMax : Infinity,
     });
-    this.#target = this.#mayPropose ? Math.max(this.#target, due ?? 0) : 0;
+    this.#target = this.#events.leads() ? Math.max(this.#target, due ?? 0) : 0;
     if (due !== undefined && this.#schedule.isEarly(due)) this.#timing = 'early';
     this.#proposeNext(0);
     this.#expire();
@@ -177,7 +165,7 @@ export class CompactionProposer {
   }
 
   #nextCommand(stepsMax: number): Command | undefined {
-    if (!this.#mayPropose) return undefined;
+    if (!this.#events.leads()) return undefined;
     const { store, archive } = this.#events.machine();
     const isDue = this.#target > store.compactRevision || archive.exceeds(this.#bytesMax);
     return isDue ? this.commandFor(this.#target, stepsMax) : undefined;

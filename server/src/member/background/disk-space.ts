@@ -123,18 +123,12 @@ export class DiskSpace {
 
   /**
    * Returns the largest snapshot that a member's disk allows, or Infinity if unknown, which is no
-   * reason to discard history. Version 1.2 members trigger compaction for their own disks.
+   * reason to discard history.
    */
   #limitOf(memberId: MemberId): number {
     const { options, links } = this.#member;
     if (memberId === options.memberId) return this.snapshotBytesMax;
     return links.peer(memberId)?.diskBytes ?? Infinity;
-  }
-
-  /** True if the leader is older than version 1.3, and so doesn't know its peers' disk sizes. */
-  get isUnknownToLeader(): boolean {
-    const leader = this.#member.links.peer(this.#member.raft.leader);
-    return leader?.isUp === true && leader.diskBytes === undefined;
   }
 
   /**

@@ -1,4 +1,4 @@
-import { errorTable, type MemberId } from '@lockstep/client/protocol';
+import { errorTable, type MemberId } from '@lockstep/client/internal/protocol';
 import type { LeaseTable } from '../../core/lease/lease-table.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { MemberOptions } from '../options.ts';

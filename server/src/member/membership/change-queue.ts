@@ -11,8 +11,6 @@ import { highestCommonVersion } from './cluster-upgrade.ts';
 import type { MembershipContext } from './context.ts';
 
 const waitingMax = 64;
-/** The first cluster version in which all members can decode forwarded requests. */
-const forwardableSince = 2;
 
 interface PendingChange {
   readonly number: number;
@@ -243,12 +241,6 @@ export class MembershipChanges {
     for (const waiting of [...this.#waiting]) {
       if (waiting.isForwarded) this.#settle(waiting, failed('not_leader'));
       else if (waiting.sentTo === noMember && raft.leader !== noMember) {
-        const versions = links.introduction(raft.leader)?.versions;
-        if (versions === undefined) continue;
-        if (versions.highest < forwardableSince) {
-          this.#settle(waiting, failed('cluster_too_old'));
-          continue;
-        }
         const { number, request } = waiting;
         const text = encodeRequest(request);
         const isSent = links.peer(raft.leader)?.send({ type: 'changeRequest', number, text });

@@ -3,7 +3,7 @@ import {
   isErrorCode,
   type MemberId,
   type MemberInfo,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { DecodeError } from '../../core/base/codec.ts';
 import { fieldsOf } from '../../core/base/fields-of.ts';
 

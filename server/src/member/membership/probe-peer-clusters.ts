@@ -40,11 +40,8 @@ export function probePeerInfo(
 function peerInfoFrom(frame: PeerFrame | undefined, address: string): PeerInfo | undefined {
   if (frame?.type === 'surveyReply') return { ...frame.self, address };
   if (frame?.type !== 'lookupReply') return undefined;
-  // Versions up to 1.1 treat the probe as a lookup, which they answer only if they have a leader.
-  const { clusterId, members } = frame;
-  const name = members.find(({ peerAddress }) => peerAddress === address)?.name ?? '';
-  const awaited = members.filter(({ isBound }) => !isBound).map(({ peerAddress }) => peerAddress);
-  return { ...peerInfoDefaults, name, address, clusterId, stage: 'led', awaited };
+  // A running cluster of 1.1 or earlier answers like this. Ignoring it would cause split brain.
+  return { ...peerInfoDefaults, name: '', address, clusterId: frame.clusterId, stage: 'led' };
 }
 
 export const peerInfoDefaults = { historyId: '', formerClusterIds: [], awaited: [] } as const;

@@ -27,12 +27,3 @@ test('hello and welcome frames carry the supported cluster versions', () => {
     assert.deepEqual(decodeFrame(encodeFrame(frame)), frame);
   }
 });
-
-test('a welcome frame without cluster versions comes from a build that supports only version 1', () => {
-  const bytes = encodeFrame({ type: 'welcome', self });
-  // Older builds do not send the last three numbers, which take one byte each.
-  assert.deepEqual(decodeFrame(bytes.subarray(0, -3)), {
-    type: 'welcome',
-    self: { ...self, versions: { lowest: 1, highest: 1 }, clusterVersion: 0 },
-  });
-});

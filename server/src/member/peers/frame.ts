@@ -82,14 +82,11 @@ export type PeerFrame =
       readonly type: 'welcome';
       readonly self: HandshakeInfo;
       readonly wallMs?: number;
-      /**
-       * The sender's quota; requires `wallMs` to be set. Members before version 1.2 neither send
-       * nor read it.
-       */
+      /** The sender's quota; requires `wallMs` to be set. */
       readonly quotaBytes?: number;
       /**
-       * The largest snapshot that the disk allows. Sent only after `quotaBytes`, and since version
-       * 1.3.
+       * The largest snapshot that the disk allows. Sent only after `quotaBytes`. A member that
+       * omits it is too old to join.
        */
       readonly diskBytes?: number;
     }
@@ -106,14 +103,14 @@ export type PeerFrame =
   /** Sent periodically by the dialer to detect a dead link. Carries the sender's request counts. */
   | { readonly type: 'ping'; readonly requests: RequestTotals | undefined }
   /**
-   * Carries the sender's time and disk limit, like `welcome`. Version 1.0 neither sends nor reads
-   * them. Also sent unprompted when the disk limit or health changes.
+   * Carries the sender's time and disk limit, like `welcome`. Also sent unprompted when the disk
+   * limit or health changes.
    */
   | {
       readonly type: 'pong';
       readonly wallMs?: number;
       readonly diskBytes?: number;
-      /** Why the sender is unhealthy. Sent only after `diskBytes`, and since version 1.5. */
+      /** Why the sender is unhealthy. Sent only after `diskBytes`. */
       readonly unhealthy?: string | undefined;
     }
   /**
@@ -188,10 +185,10 @@ const tags = {
   lookupReply: 14,
   changeRequest: 15,
   changeReply: 16,
-  // Shares the `lookup` tag and only appends fields, so that older builds answer it too.
+  // The wire format that 1.8 shares: a `lookup` frame with more fields.
   survey: 13,
   surveyReply: 17,
-  // Appends its fields to an empty `messages` frame, which builds before 1.6 ignore.
+  // Likewise, an empty `messages` frame with more fields.
   handoff: 6,
 } as const satisfies Record<PeerFrame['type'], number>;
 
@@ -258,7 +255,7 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       writer.number(frame.number).text(frame.text);
       break;
     case 'ping':
-      // Append the request counts, which early 0.1 builds ignore.
+      // A member has no counts until it serves requests.
       if (frame.requests !== undefined) writeTotals(writer, frame.requests);
       break;
     case 'inquiry':
@@ -303,9 +300,8 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
       return {
         type: 'inquiryReply',
         registeredDirectory: reader.text(),
-        // Older builds omit the last two fields, because they do not report removals.
-        isMember: reader.atEnd || reader.flag(),
-        asOf: reader.atEnd ? 0 : reader.number(),
+        isMember: reader.flag(),
+        asOf: reader.number(),
       };
     case tags.lookup:
       return reader.atEnd ? { type: 'lookup' } : { type: 'survey', self: readPeerInfo(reader) };
@@ -418,7 +414,6 @@ function writeHandshakeInfo(writer: Writer, self: HandshakeInfo): void {
   writer.text(self.clusterId).text(self.initialCluster).text(self.memberId);
   writer.text(self.directoryId).text(self.name);
   writer.text(self.peerAddress).text(self.clientAddress).flag(self.fresh);
-  // Builds without cluster versions ignore the rest.
   writer.number(self.versions.lowest).number(self.versions.highest).number(self.clusterVersion);
 }
 
@@ -433,15 +428,9 @@ function readHandshakeInfo(reader: Reader): HandshakeInfo {
     peerAddress: reader.text(),
     clientAddress: reader.text(),
     fresh: reader.flag(),
-    ...readVersions(reader),
+    versions: { lowest: reader.number(), highest: reader.number() },
+    clusterVersion: reader.number(),
   };
-}
-
-/** Older builds omit the versions and support only the first one. */
-function readVersions(reader: Reader): Pick<HandshakeInfo, 'versions' | 'clusterVersion'> {
-  if (reader.atEnd) return { versions: { lowest: 1, highest: 1 }, clusterVersion: 0 };
-  const versions = { lowest: reader.number(), highest: reader.number() };
-  return { versions, clusterVersion: reader.number() };
 }
 
 export function handshakeInfoOf(

@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import type { StoreContent } from '../../core/mvcc/store-view.ts';
 import type { SnapshotMeta } from '../../core/raft/types.ts';
 import type { Machine } from '../../core/state-machine.ts';

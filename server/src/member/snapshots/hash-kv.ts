@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { Writer } from '../../core/base/codec.ts';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { writeMessage } from '../../core/messages/log-codec.ts';

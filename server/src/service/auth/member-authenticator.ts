@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import type { Credentials, TokenClaims } from '../../io-interfaces.ts';
 import type { AuthView, Store } from '../../store.ts';
 import { unavailableError } from '../../unhealthy-reasons.ts';

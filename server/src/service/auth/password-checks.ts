@@ -1,4 +1,4 @@
-import { limits, RequestError } from '@lockstep/client/protocol';
+import { limits, RequestError } from '@lockstep/client/internal/protocol';
 import type { Credentials } from '../../io-interfaces.ts';
 import type { AuthUser } from '../../store.ts';
 

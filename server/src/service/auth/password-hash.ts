@@ -1,4 +1,4 @@
-import { limits, RequestError } from '@lockstep/client/protocol';
+import { limits, RequestError } from '@lockstep/client/internal/protocol';
 
 /** The bcrypt cost of passwords hashed here, and the minimum for hashes from other systems. */
 const costMin = 10;

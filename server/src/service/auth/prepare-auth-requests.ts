@@ -1,5 +1,5 @@
 /** Validates and completes admin requests for a store that manages its own users. */
-import { limits, RequestError } from '@lockstep/client/protocol';
+import { limits, RequestError } from '@lockstep/client/internal/protocol';
 import type { NewPassword, RequestOf } from '../../store.ts';
 import { checkRange } from '../request-validation.ts';
 import type { UserSecrets } from './authenticator.ts';

@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 
 /** A write that has waited longer is rejected, because its client may have given up. */
 const waitMsMax = 3_000;

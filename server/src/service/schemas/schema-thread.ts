@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { parentPort, Worker } from 'node:worker_threads';
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import { printableText } from '@lockstep/editing/printable';
 import { embeddedFile } from '../../io/embedded-files.ts';
 import type { AsyncSchemaValidator, SchemaJob, ValidationResult } from './validate-folder.ts';

@@ -1,4 +1,9 @@
-import { type ByteString, bytesFromText, limits, RequestError } from '@lockstep/client/protocol';
+import {
+  type ByteString,
+  bytesFromText,
+  limits,
+  RequestError,
+} from '@lockstep/client/internal/protocol';
 import { rangeMessage } from '../../core/messages/requests.ts';
 import {
   allOperations,

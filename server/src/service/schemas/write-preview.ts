@@ -1,6 +1,11 @@
 /** Computes what the prefixes that have a schema would contain after a write. */
 
-import { type ByteString, limits, RequestError, textFromBytes } from '@lockstep/client/protocol';
+import {
+  type ByteString,
+  limits,
+  RequestError,
+  textFromBytes,
+} from '@lockstep/client/internal/protocol';
 import { mergeSpans, spanAt, spanOf } from '../../core/key-spans.ts';
 import { rangeMessage } from '../../core/messages/requests.ts';
 import {

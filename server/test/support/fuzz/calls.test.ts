@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { methodNames, paramNames } from '@lockstep/client/protocol';
+import { methodNames, paramNames } from '@lockstep/client/internal/protocol';
 import { samples } from './calls.ts';
 
 test('the samples have every method, and every parameter of each', () => {

@@ -67,7 +67,9 @@ export class FuzzedCluster {
       opened: () => {},
       frame: (bytes) => {
         if (decodeFrame(bytes).type !== 'hello') return;
-        link.send(encodeFrame({ type: 'welcome', self: this.introduction(nonMemberId) }));
+        const self = this.introduction(nonMemberId);
+        const limits = { quotaBytes: 2 ** 40, diskBytes: 2 ** 40 };
+        link.send(encodeFrame({ type: 'welcome', self, wallMs: 0, ...limits }));
         for (const reply of this.replies) link.send(reply);
       },
       drained: () => {},

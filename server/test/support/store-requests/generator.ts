@@ -1,4 +1,4 @@
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import { Random } from '../../../src/core/base/random.ts';
 import { randomKeys, wideRanges } from './key-space.ts';
 import { type History, leaseIds, randomDelete, randomPut, randomRange } from './operations.ts';

@@ -1,7 +1,7 @@
 /**
  * Converts answers of Lockstep's JSON API to those of etcd's gRPC API, in protobuf's JSON mapping.
  */
-import { bytesFromWire, type WireBytes } from '@lockstep/client/protocol';
+import { bytesFromWire, type WireBytes } from '@lockstep/client/internal/protocol';
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 export interface JsonObject {

@@ -9,7 +9,7 @@ import {
   type UnaryMethodName,
   type WatchCreateParams,
   wireFromBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { Call, Condition, Keys, Operation, Put, Range, Txn, Watch } from './requests.ts';
 
 const methods = {

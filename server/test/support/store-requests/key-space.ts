@@ -1,7 +1,7 @@
 /**
  * Keys, ranges and values of generated requests. They are few, so that requests affect each other.
  */
-import { type ByteString, fromKeyEnd, prefixEnd } from '@lockstep/client/protocol';
+import { type ByteString, fromKeyEnd, prefixEnd } from '@lockstep/client/internal/protocol';
 import type { Random } from '../../../src/core/base/random.ts';
 import type { Keys } from './requests.ts';
 

@@ -1,4 +1,4 @@
-import { type ByteString, fromKeyEnd, limits } from '@lockstep/client/protocol';
+import { type ByteString, fromKeyEnd, limits } from '@lockstep/client/internal/protocol';
 import type { Random } from '../../../src/core/base/random.ts';
 import {
   holds,

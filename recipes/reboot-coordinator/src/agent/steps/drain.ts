@@ -29,6 +29,9 @@ import { workOf } from './slot-work.ts';
  */
 const recheckMsMax = 2 * 60_000;
 
+const grantedByOldCoordinator =
+  'it was granted by a coordinator of Lockstep 1.0 or earlier, which does not recheck a reboot; upgrade and restart the coordinator that "lockstep reboot status" names';
+
 type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
 
 /**
@@ -44,6 +47,9 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
     await advance(own, context, expireUnusedSlot);
     return;
   }
+  // Don't drain for a recheck that will never come.
+  if (own.phase.slot.needsVerdict !== true)
+    return giveUp(own, { cause: 'fault', reason: grantedByOldCoordinator }, context);
   if (await workOf(own).postpone(own, context)) return;
   const services = await settings.host.services(until);
   const { report, fault, shortage } = await checkBeforeDrain(own, context);
@@ -124,7 +130,7 @@ async function drainAndRecheck(
   }
   const { whyNot: reason, suspects } = await recheck(own, context);
   if (reason !== undefined) return { cause: 'objection', reason, suspects };
-  const { fault, shortage = fault } = await checkLastServer(own, context, until);
+  const shortage = await whyBackendNeedsHost(own, context);
   return shortage === undefined ? undefined : { cause: 'objection', reason: shortage };
 }
 
@@ -132,13 +138,8 @@ async function whyBackendNeedsHost(
   own: SlotHolder,
   context: AgentContext,
 ): Promise<string | undefined> {
-  const { slot, request } = own.phase;
-  // Repeat the pre-drain check if a 1.3 agent made the request. Those agents wait for earlier slots
-  // in this phase, and may be upgraded while waiting.
-  const isInherited = slot.backends !== undefined && request.backends === undefined;
-  const inherited = isInherited ? await checkBeforeDrain(own, context) : {};
   const { fault, shortage = fault } = await checkLastServer(own, context, context.until);
-  return inherited.shortage ?? shortage;
+  return shortage;
 }
 
 /** Drains the host, and cancels the drain if the last other server of a backend fails. */
@@ -195,15 +196,11 @@ async function hasFailingCheck(own: SlotHolder, context: AgentContext): Promise<
 
 /** Checks that the reboot is still allowed, because the drain may have taken a long time. */
 async function recheck(own: SlotHolder, context: AgentContext): Promise<Objection> {
-  const { store, until, record } = context;
+  const { store, until } = context;
   let whyNot = await workOf(own).objection(own, context);
   if (own.member !== undefined)
     whyNot ??= await memberFaultOf(store.client, { signal: until }, own.member);
   if (whyNot !== undefined) return { whyNot };
-  // Read the slot again to see whether it requires a recheck, because the coordinator may have been
-  // upgraded since the grant.
-  const currentSlot = slotOf((await record.read()).phase);
-  if (currentSlot?.needsVerdict !== true && own.phase.slot.needsVerdict !== true) return {};
   const verdict = await requestRecheck(own, context);
   if (verdict.whyNot === undefined) return {};
   return { ...verdict, whyNot: `after draining, ${notPermitted}: ${verdict.whyNot}` };

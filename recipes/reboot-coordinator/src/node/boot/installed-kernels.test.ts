@@ -13,7 +13,7 @@ function machine(t: TestContext, running: string, installed: readonly string[]) 
   for (const kernel of installed) root.write(`boot/vmlinuz-${kernel}`);
   const host = (options: LinuxHostOptions = {}) =>
     new LinuxHost({ root: root.path, env: root.env, ...options });
-  return { root, host, next: () => host().target(signal) };
+  return { root, host, next: async () => (await host().nextVersion(signal)).target };
 }
 
 /** Returns a configuration in the form that `update-grub` writes. */
@@ -113,7 +113,10 @@ test('on RHEL, the saved entry selects a boot entry by its id, its title or its 
 
 test('a target command overrides the kernel, and a version command alone has no target', async (t) => {
   const { host } = machine(t, old, [old, newest]);
-  assert.equal(await host({ targetCommand: 'echo image-2' }).target(signal), 'image-2');
+  assert.equal(
+    (await host({ targetCommand: 'echo image-2' }).nextVersion(signal)).target,
+    'image-2',
+  );
   const ofImage = host({ versionCommand: 'echo image-1' });
   assert.deepEqual(await ofImage.nextVersion(signal), {});
   assert.equal((await ofImage.abilities()).knowsTarget, false);

@@ -78,7 +78,7 @@ test(
     for (const _ of [next, old]) {
       await host.trialBoot?.keep();
       await host.reboot(facts, t.signal);
-      assert.deepEqual([await host.target(t.signal), await boot()], [old, old]);
+      assert.deepEqual([(await host.nextVersion(t.signal)).target, await boot()], [old, old]);
     }
     const quiet = new LinuxHost({ ...system, trialBoot: true, sources: [commandSource('exit 1')] });
     assert.match(JSON.stringify(await quiet.needsReboot(t.signal)), /boot loader defaults to/);

@@ -128,7 +128,7 @@ describe('on Flatcar', { skip }, () => {
     assert.equal((await withTarget.needsReboot(signal)).target, '6.6.70');
     const withVersion = start({ versionCommand: 'echo own' });
     assert.deepEqual(
-      [await withVersion.version(), await withVersion.target(signal)],
+      [await withVersion.version(), (await withVersion.nextVersion(signal)).target],
       ['own', undefined],
     );
   });
@@ -175,7 +175,7 @@ describe('with bootc', { skip }, () => {
     const { start, deploy } = bootc(t);
     deploy({ booted: image('a', null), staged: image('b', 'web = 2/x') });
     assert.equal(await start().version(), 'aaaaaaaaaaaa');
-    assert.equal(await start().target(signal), 'web_2_x-bbbbbbbbbbbb');
+    assert.equal((await start().nextVersion(signal)).target, 'web_2_x-bbbbbbbbbbbb');
   });
 
   test('an image that a reboot would discard requests none, but another program may', async (t) => {
@@ -193,9 +193,9 @@ describe('with bootc', { skip }, () => {
   test('after the boot loader has fallen back, the failed image is the next one', async (t) => {
     const { start, deploy } = bootc(t);
     deploy({ rollback: image('b'), rollbackQueued: false });
-    assert.equal(await start().target(signal), a);
+    assert.equal((await start().nextVersion(signal)).target, a);
     deploy({ rollback: image('b'), rollbackQueued: true });
-    assert.equal(await start().target(signal), b);
+    assert.equal((await start().nextVersion(signal)).target, b);
   });
 
   test('a pull, which locks the status, disturbs neither a running agent nor a new one', async (t) => {

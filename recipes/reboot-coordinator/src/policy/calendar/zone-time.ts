@@ -37,16 +37,6 @@ const dstZones: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Returns a warning for a valid name, such as `EST`, that unexpectedly doesn't observe daylight
- * saving time.
- */
-export function summerTimeWarning(name: string): string | undefined {
-  const better = dstZones.get(name.toUpperCase());
-  if (better === undefined) return undefined;
-  return `time zone ${name} does not observe daylight saving time; use ${better} to follow local time`;
-}
-
-/**
  * Converts between local time and UTC. A local time that is skipped when daylight saving time
  * begins is converted to the end of the gap. A repeated local time has a first and a last
  * occurrence.

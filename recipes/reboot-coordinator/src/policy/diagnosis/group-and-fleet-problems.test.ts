@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connectedAgent, soaked } from '../../../../../test/support/connected-agent.ts';
 import { Fleet } from '../fleet/fleet.ts';
 import { availabilityOf } from '../fleet/fleet-host.ts';
 import { FleetKeys } from '../records/keys.ts';
@@ -30,10 +31,9 @@ function fleetOf(hosts: readonly Host[], others: Readonly<Record<string, object>
   write(keys.group('web'), { limit: { count: 1 } });
   for (const [at, { alive, ...fields }] of hosts.entries()) {
     const id = `h${at}`;
-    const usual = { id, group: 'web', via: 'agent', state: 'idle', since: now, provenIn: 's' };
+    const usual = { id, group: 'web', via: 'agent', state: 'idle', since: now, ...soaked };
     write(keys.host(id), { ...usual, ...fields });
-    const agent = { bootId: 'b', instance: 'i', session: 's', tellsFaults: true };
-    if (alive !== null) write(keys.alive(id), { ...agent, ...alive });
+    if (alive !== null) write(keys.alive(id), { ...connectedAgent, ...alive });
   }
   for (const [key, value] of Object.entries(others)) write(key, value);
   return fleet;
@@ -70,7 +70,8 @@ const ofHosts: readonly (readonly [string, Host, kinds: string, 'down'?])[] = [
   ['is about to leave', { leftAt: now }, ''],
   ['has a red check', { unfit: 'x' }, 'red!', 'down'],
   ['has a new agent', starting, 'starting', 'down'],
-  ['has an agent of 0.1', { alive: { session: undefined, tellsFaults: undefined } }, 'old-agent!'],
+  ['has an agent of 0.1', { alive: { session: undefined } }, 'old-agent!', 'down'],
+  ['has an agent of 1.3', { alive: { knowsNewKernel: undefined } }, 'old-agent!', 'down'],
   ['has no checks', { alive: { hasChecks: false } }, 'no-checks'],
   ['only checks a supervisor', { alive: { supervisor: 'docker.service' } }, 'no-checks'],
   ['reboots in a loop', { loop: { cause: 'kernel', boots: 3 } }, 'quarantined!'],

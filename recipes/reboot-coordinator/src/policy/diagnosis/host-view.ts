@@ -1,11 +1,16 @@
 /** A host as `status` reports it, and the conversions to and from that form. */
 
 import { removalTimeOf } from '../fleet/departed-hosts.ts';
-import { availabilityOf, type FleetHost, isQuarantined, isUnproven } from '../fleet/fleet-host.ts';
-import { supports } from '../records/agent-features.ts';
+import {
+  type FleetHost,
+  hasOldAgent,
+  isLost,
+  isQuarantined,
+  isUnproven,
+} from '../fleet/fleet-host.ts';
 import type { RegisteredHost } from '../records/host-phases.ts';
 import { type GroupPolicy, policyDefaults } from '../records/policy-settings.ts';
-import type { AliveRecord, HostRecord, Order } from '../records/record-types.ts';
+import type { HostRecord, Order } from '../records/record-types.ts';
 import { decodeHealth, decodePhase } from '../records/stored-host.ts';
 import { checksApplication } from './supervisors.ts';
 
@@ -17,22 +22,22 @@ export interface HostView extends HostRecord {
    * Set until the agent has confirmed that the checks pass. Until then, the host counts as down.
    */
   readonly isUnproven?: true | undefined;
-  /** Set if the agent is too old to report failing sources. */
-  readonly hidesFaults?: true | undefined;
+  /** Set if the agent is too old to get a slot. The host counts as down. */
+  readonly hasOldAgent?: true | undefined;
   /** Set if neither the agent nor the group has any checks. */
   readonly hasNoChecks?: true | undefined;
-  /** A process supervisor's unit, if no check tests what it runs. Added in 1.6. */
+  /** A process supervisor's unit, if no check tests what it runs. */
   readonly supervisor?: string | undefined;
   /**
    * Whether the agent can determine which version the host will boot; undefined if the agent is
-   * disconnected or older than 1.2.
+   * disconnected.
    */
   readonly knowsTarget?: boolean | undefined;
   readonly paused?: Order | undefined;
   readonly isQuarantined: boolean;
   /** When the coordinator will remove the host. Set only if the agent was stopped permanently. */
   readonly removalAt?: number | undefined;
-  /** For a host that is out of rotation, until when that counts as routine work. Added in 1.4. */
+  /** For a host that is out of rotation, until when that counts as routine work. */
   readonly routineUntil?: number | undefined;
 }
 
@@ -85,9 +90,7 @@ function derivedFields(host: FleetHost, policy: GroupPolicy | undefined): Derive
   return {
     isAlive: record.via !== 'agent' || alive !== undefined,
     ...(isUnproven(host) ? { isUnproven: true } : {}),
-    ...(alive === undefined || supports(alive, 'reportsFailingSources')
-      ? {}
-      : { hidesFaults: true }),
+    ...(hasOldAgent(host) ? { hasOldAgent: true } : {}),
     ...(alive?.hasChecks === false && !policy?.checks?.length ? { hasNoChecks: true } : {}),
     ...(supervisor === undefined || checksApplication(policy?.checks) ? {} : { supervisor }),
     ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
@@ -98,17 +101,7 @@ function derivedFields(host: FleetHost, policy: GroupPolicy | undefined): Derive
   };
 }
 
-/**
- * Placeholder session records for `isDown`, since a view has none: one for an agent that has
- * finished its soak period, and one for an agent that hasn't.
- */
-const soakedAgent: AliveRecord = { bootId: '', instance: '' };
-const newAgent: AliveRecord = { ...soakedAgent, session: '' };
-
 /** Returns whether the limits count the host as down. */
 export function isDown(host: HostView): boolean {
-  const agent = host.isUnproven ? newAgent : soakedAgent;
-  const { phase, health } = decodeView(host);
-  const alive = host.isAlive ? agent : undefined;
-  return availabilityOf({ record: host, phase, health, alive }) === 'lost';
+  return isLost(decodeView(host), host.isAlive && !host.isUnproven && !host.hasOldAgent);
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { connectedAgent, soaked } from '../../../../../test/support/connected-agent.ts';
 import { Fleet } from '../fleet/fleet.ts';
 import type { FleetHost } from '../fleet/fleet-host.ts';
 import { compareEntries } from '../fleet/host-queue.ts';
@@ -34,8 +35,8 @@ test('statusOf returns the position of each host in the queue, and the same reas
         const request = { at: now, reason: 'kernel', isAsking: true, notBefore };
         const record = { id, group, zone, via: 'agent', state, since: now, request };
         const grant = state === 'granted' ? { id: 'g', at: now, startBy: now } : undefined;
-        fleet.apply(keys.host(id), JSON.stringify({ ...record, grant }), 10 + at);
-        if (isAlive) fleet.apply(keys.alive(id), '{"bootId":"b","instance":"i"}', 10 + at);
+        fleet.apply(keys.host(id), JSON.stringify({ ...record, ...soaked, grant }), 10 + at);
+        if (isAlive) fleet.apply(keys.alive(id), JSON.stringify(connectedAgent), 10 + at);
         if (isOrdered) fleet.apply(keys.now(id), order, 10 + at);
       }
       const status = statusOf(fleet, { now });

@@ -35,19 +35,39 @@ type HostHealth = Pick<FleetHost, 'record' | 'phase' | 'health' | 'alive'>;
  */
 export function availabilityOf(host: HostHealth): Availability {
   const { record, phase, health, alive } = host;
-  if (holdsSlot(phase)) return 'failure' in phase ? 'lost' : 'busy';
-  if (record.via === 'agent' && (alive === undefined || isUnproven(host))) return 'lost';
-  if (health.kind === 'unhealthy') return 'lost';
+  const isVouchedFor = record.via !== 'agent' || (hasUsableAgent(host) && !isUnproven(host));
+  if (isLost(host, isVouchedFor)) return 'lost';
+  if (holdsSlot(phase)) return 'busy';
   return isRerunRequested(health, alive?.session) ? 'asked' : 'up';
+}
+
+/** @param isVouchedFor false if the host needs an agent to confirm its health, and none does. */
+export function isLost(
+  { phase, health }: Pick<FleetHost, 'phase' | 'health'>,
+  isVouchedFor: boolean,
+): boolean {
+  return holdsSlot(phase) ? 'failure' in phase : !isVouchedFor || health.kind === 'unhealthy';
+}
+
+/**
+ * Returns whether an agent of 1.3 or earlier is connected. It may skip the recheck or ignore a
+ * canceled reboot, so its host gets no slot and counts as down.
+ */
+export function hasOldAgent(host: Pick<FleetHost, 'alive'>): boolean {
+  return host.alive !== undefined && !hasUsableAgent(host);
+}
+
+function hasUsableAgent({ alive }: Pick<FleetHost, 'alive'>): boolean {
+  return alive?.session !== undefined && alive.knowsNewKernel === true;
 }
 
 /**
  * Returns whether the checks have yet to pass for the soak period in the agent's current session.
  */
-export function isUnproven({ phase, health, alive }: HostHealth): boolean {
-  // 0.1.0 agents report no session and never confirm their health.
-  if (alive?.session === undefined || health.kind === 'unhealthy' || holdsSlot(phase)) return false;
-  return health.kind === 'unproven' || health.session !== alive.session;
+export function isUnproven(host: HostHealth): boolean {
+  const { phase, health, alive } = host;
+  if (!hasUsableAgent(host) || health.kind === 'unhealthy' || holdsSlot(phase)) return false;
+  return health.kind === 'unproven' || health.session !== alive?.session;
 }
 
 /**
@@ -88,11 +108,12 @@ export function isQuarantined(
 }
 
 /**
- * Returns whether the host's agent or FleetLock client is connected. Without one, a granted slot
- * would stay unused.
+ * Returns whether a supported agent or a FleetLock client is connected. Without one, the host gets
+ * no slot.
  */
-export function isConnected({ record, phase, alive }: FleetHost): boolean {
-  if (record.via === 'agent') return alive !== undefined;
+export function isConnected(host: FleetHost): boolean {
+  const { record, phase } = host;
+  if (record.via === 'agent') return hasUsableAgent(host);
   return requestOf(phase)?.isAsking === true;
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { connectedAgent, soaked } from '../../../../../test/support/connected-agent.ts';
 import { statusOf } from '../diagnosis/status.ts';
 import { FleetKeys } from '../records/keys.ts';
 import { Fleet } from './fleet.ts';
@@ -18,9 +19,10 @@ test('a fleet has the same state for every order in which its records are read',
       state: 'waiting',
       since: now,
       request: { at: now, reason: 'kernel', isAsking: true },
+      ...soaked,
     });
   const records: [string, string][] = [
-    [keys.alive('a'), '{"bootId":"1","instance":"i"}'],
+    [keys.alive('a'), JSON.stringify(connectedAgent)],
     [keys.breaker('web'), '{}'],
     [keys.failure('web', 'g1'), JSON.stringify({ host: 'b', group: 'web', at: now, reason: 'x' })],
     [keys.group('db'), '{"limit":{"count":1},"gapMs":60000}'],

@@ -26,8 +26,6 @@ export interface IgnoredHosts {
 export class SlotUsage {
   hosts = 0;
   agents = 0;
-  /** @deprecated Always 0: unhealthy hosts count as `lost`. */
-  readonly unfit = 0;
   /** For each availability, the names of its hosts by ID. */
   readonly #names = {
     up: new Map<string, string>(),

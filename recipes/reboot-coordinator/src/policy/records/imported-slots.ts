@@ -2,7 +2,7 @@ import { isObject } from '@lockstep/client/internal/base';
 import { PolicyError } from '../policy-error.ts';
 import { groupPattern } from './keys.ts';
 
-export const otherCoordinators = ['locksmith', 'airlock'] as const;
+const otherCoordinators = ['locksmith', 'airlock'] as const;
 export type OtherCoordinator = (typeof otherCoordinators)[number];
 
 export interface GroupElsewhere {

@@ -1,8 +1,8 @@
 /**
  * Converts between a host and its stored record, whose format all released versions share.
  * Decisions see only a `Phase` and a `Health`, not the record's optional fields. Installations and
- * fallbacks are stored as `draining` and `failed`, because released versions reject an unknown
- * state and would then grant no slots in the whole fleet.
+ * fallbacks are stored as `draining` and `failed`, because 1.8 rejects an unknown state and would
+ * then grant no slots in the whole fleet.
  */
 import {
   drainPhaseOf,
@@ -58,6 +58,7 @@ export function decodePhase(record: StoredPhase): Phase {
   if (grant !== undefined) {
     const { wait, drained, verdict, isInstalling, isFallingBack, ...stored } = grant;
     const request = decodeRequest(record);
+    // Releases up to 1.8 stored an empty package list for a run.
     const { installed, ...withoutPackages } = stored;
     const slot = request.origin === 'run' ? withoutPackages : stored;
     return { ...decodeStep(record, grant), since, request, slot };
@@ -113,10 +114,6 @@ function encodePhase(phase: Phase): StoredPhase {
 }
 
 function encodeGrant(phase: SlotPhase): Grant {
-  // Without a reboot, a 1.4 agent can finish verifying only after an installation.
-  const step = phase.kind === 'overdue' ? phase.step : phase.kind;
-  if (phase.request.origin === 'run' && step === 'verifying')
-    return { ...phase.slot, installed: [] };
   switch (phase.kind) {
     case 'draining':
     case 'installed':
@@ -136,7 +133,7 @@ function encodeGrant(phase: SlotPhase): Grant {
   }
 }
 
-/** Versions before 1.2 recognize a manual reboot by this prefix in its reason. */
+/** The prefix of a manual reboot's reason, which is the only record of a request's origin. */
 const manualPrefix = 'ordered by ';
 
 export function manualReason(order: Order): string {
@@ -144,8 +141,8 @@ export function manualReason(order: Order): string {
 }
 
 /**
- * A run is stored like a manual reboot whose request has been canceled, so an older agent doesn't
- * reboot for it. That agent may replace the reason and leave `run` behind, so both must be present.
+ * A run is stored like a manual reboot whose request has been canceled, so an agent before 1.5
+ * doesn't reboot for it. It may replace the reason and leave `run` behind, so both must be present.
  */
 export const runReasonPrefix = 'reboot run: ';
 
@@ -176,8 +173,8 @@ export function decodeHealth(record: StoredHealth): Health {
 }
 
 /**
- * Derives the soak state. `provenIn` takes precedence, because a 1.0 agent answers a rerun request
- * by writing it again without clearing `askedIn`.
+ * Derives the soak state. A record from 1.0 may have both fields, in which case `provenIn` is the
+ * newer one.
  */
 function decodeSoakState({ provenIn, askedIn }: StoredHealth): SoakState {
   if (provenIn !== undefined) return { kind: 'healthy', session: provenIn };

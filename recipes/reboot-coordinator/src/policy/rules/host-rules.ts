@@ -6,6 +6,7 @@ import { removalTimeOf } from '../fleet/departed-hosts.ts';
 import {
   availabilityOf,
   type FleetHost,
+  hasOldAgent,
   isConnected,
   isQuarantined,
   isUnproven,
@@ -13,8 +14,7 @@ import {
   notBeforeOf,
 } from '../fleet/fleet-host.ts';
 import type { FleetState } from '../fleet/fleet-state.ts';
-import { hostWord, quarantineTexts } from '../fleet/host-text.ts';
-import { supports } from '../records/agent-features.ts';
+import { hostWord, oldAgentTexts, quarantineTexts } from '../fleet/host-text.ts';
 import { blockedPackagesOf, isOnlyForNewKernel } from '../records/blocks-and-halts.ts';
 import { requestOf } from '../records/host-phases.ts';
 import { packagesText } from '../records/package-lists.ts';
@@ -47,7 +47,6 @@ export function blockedTarget(context: HostOnlyContext): WaitReason[] | undefine
   if (target === undefined) return undefined;
   const isExempt =
     target === host.record.version &&
-    supports(host.alive, 'exemptsRunningKernel') &&
     !fleet.pausedVersions.has(target) &&
     isOnlyForNewKernel(fleet.versions.stopOf(target, 0));
   return isExempt ? undefined : versionWaitReasons(fleet, target, timeZoneOf(context));
@@ -111,6 +110,8 @@ export function disconnected({ host, group }: HostOnlyContext): WaitReason | und
   if (isConnected(host)) return undefined;
   if (via !== 'agent')
     return { kind: 'absent', message: 'its FleetLock client is not currently requesting a slot' };
+  if (hasOldAgent(host))
+    return lastingReason('absent', `${oldAgentTexts.why}; ${oldAgentTexts.cure}`);
   const removalAt = removalTimeOf(host, group.policy);
   if (removalAt !== undefined) {
     // Put the removal time only in the message. With `until` set, the host would be queued at that

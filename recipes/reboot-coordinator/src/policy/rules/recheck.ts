@@ -140,14 +140,7 @@ function groupText({ record }: FleetHost): string {
   return `group ${record.group}`;
 }
 
-/**
- * Returns whether an unhealthy host has yet to rerun its checks. Agents before 1.1 never respond
- * while unhealthy, and are recognized by the missing `since`.
- */
+/** Returns whether an unhealthy host has yet to rerun its checks. */
 function isRerunPending({ health, alive }: FleetHost): boolean {
-  return (
-    health.kind === 'unhealthy' &&
-    health.since !== undefined &&
-    isRerunRequested(health, alive?.session)
-  );
+  return health.kind === 'unhealthy' && isRerunRequested(health, alive?.session);
 }

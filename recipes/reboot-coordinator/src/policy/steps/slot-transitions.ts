@@ -58,8 +58,8 @@ export function grantSlot(host: RegisteredHost, grant: Slot): Step {
 }
 
 /**
- * Makes older versions, which know nothing of runs, neither reboot nor blame an update in this
- * slot.
+ * `wasRed` keeps a failure in this slot from counting against an update. The expired `rebootBy`
+ * makes an agent that doesn't know runs return the slot instead of rebooting.
  */
 function asRunSlot(slot: Slot): Slot {
   return { ...slot, rebootBy: 0, wasRed: true };
@@ -115,7 +115,7 @@ export function markDraining(
   if (at > phase.slot.startBy) throw new PolicyError('the deadline to start draining has passed');
   const used = backends?.shared.flatMap(({ name, isUsed }) => (isUsed ? name : [])) ?? [];
   const slot = {
-    // An older coordinator may have granted the slot.
+    // Mark the slot again, so that the run doesn't depend on who granted it.
     ...(isRun(phase) ? asRunSlot(phase.slot) : phase.slot),
     ...(services.length > 0 && { services }),
     backends: used.length > 0 ? used : undefined,
@@ -158,11 +158,6 @@ export function markDrained(
     ...(hasNewPackages(phase.request, packages) && { changedAt: drain.at }),
   };
   return { host: { ...host, phase: nextPhase({ ...phase, request }, { kind: 'drained', drain }) } };
-}
-
-export function requireRecheck(host: RegisteredHost): Step {
-  const phase = requireAnySlot(host);
-  return { host: { ...host, phase: { ...phase, slot: { ...phase.slot, needsVerdict: true } } } };
 }
 
 export function markRechecked(host: RegisteredHost, verdict: Verdict): Step {

@@ -1,6 +1,5 @@
-import type { Operator } from '@lockstep/reboot-coordinator';
-import { hostLines } from '@lockstep/reboot-coordinator/description';
-import { clientOf, type Version } from '../../../../../test/support/versions.ts';
+import { Operator } from '@lockstep/reboot-coordinator';
+import { hostLines } from '@lockstep/reboot-coordinator/internal/description';
 import { openFleet, type TestFleet } from '../fleet.ts';
 import { slowly } from '../operator-events.ts';
 import { followStatus } from '../status-reader.ts';
@@ -24,13 +23,9 @@ const patchedMsMax = 6 * 60 * minuteMs;
  * often during the drain of a neighbor. Then all faults end, and all hosts must get the last
  * update.
  */
-export async function badDays(
-  seed: number,
-  chance: Chance,
-  versions?: readonly Version[],
-): Promise<ApplicationReport> {
+export async function badDays(seed: number, chance: Chance): Promise<ApplicationReport> {
   const hostsCoordinate = chance.oneIn(3);
-  const fleet = await openFleet({ seed, versions, hostsCoordinate, heartbeatMs: 1_000 });
+  const fleet = await openFleet({ seed, hostsCoordinate, heartbeatMs: 1_000 });
   try {
     const days = new BadDays(fleet, chance);
     await days.run();
@@ -55,10 +50,7 @@ class BadDays {
     this.#fleet = fleet;
     this.#chance = chance;
     this.checker = new Checker(fleet);
-    const version = fleet.nextVersion();
-    this.#operator = new version.rebootCoordinator.Operator(clientOf(fleet.cluster, version), {
-      by: 'tester',
-    });
+    this.#operator = new Operator(fleet.cluster.client(), { by: 'tester' });
     const setups = [setupOf('web', 5, 1 + chance.below(2), chance), setupOf('db', 3, 1, chance)];
     this.#tiers = setups.map((setup) => new Tier(fleet, setup, this.checker));
     fleet.checkConditions = (conditions) =>

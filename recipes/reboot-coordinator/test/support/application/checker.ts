@@ -1,5 +1,5 @@
 import type { HistoryEntry } from '@lockstep/reboot-coordinator';
-import { notifiedKinds } from '@lockstep/reboot-coordinator/node';
+import { notifiedKinds } from '../../../src/policy/alerts/history-kinds.ts';
 import type { TestFleet } from '../fleet.ts';
 import type { Drain, Service, Tier, Witness } from './service.ts';
 

@@ -14,7 +14,7 @@ export interface Plan {
 }
 
 const minuteMs = 60_000;
-/** Enough for the growing pauses of released versions. */
+/** Enough for the growing pauses between a host's attempts. */
 const rolloutMsMax = 180 * minuteMs;
 
 /**
@@ -129,8 +129,7 @@ class Story {
         return this.checker.breaks('finishes', brief(await fleet.status()));
       await fleet.pass(10_000);
       const reason = records().find(({ request }) => request?.gaveBack)?.request?.gaveBack;
-      if (reason !== undefined && isCalm && !fleet.isMixed)
-        return this.checker.breaks('ordinary', reason);
+      if (reason !== undefined && isCalm) return this.checker.breaks('ordinary', reason);
       const isOnlyLeft = only !== undefined && outdated().length === 1 && outdated()[0] === only;
       if (isOnlyLeft && !this.checker.ordered.has(only)) {
         this.checker.ordered.add(only);

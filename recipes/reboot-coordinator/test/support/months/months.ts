@@ -1,6 +1,5 @@
-import type { Operator } from '@lockstep/reboot-coordinator';
+import { Operator } from '@lockstep/reboot-coordinator';
 import { skipTime } from '../../../../../test/support/time/skip-time.ts';
-import { clientOf, present, type Version } from '../../../../../test/support/versions.ts';
 import { brief, openFleet, type TestFleet } from '../fleet.ts';
 import { slowly } from '../operator-events.ts';
 import type { Chance, StormEvents } from '../storm-scene.ts';
@@ -14,21 +13,11 @@ const rounds = 12;
 /**
  * Runs a fleet through some months of good and bad versions, with an operator who is slow and has
  * routines. Afterwards a good version must reach every host.
- * @param version of the agents, the coordinators and the operator's command.
  */
-export async function months(
-  seed: number,
-  chance: Chance,
-  version: Version = present,
-): Promise<Checker> {
-  const fleet = await openFleet({
-    seed,
-    versions: [version],
-    hostsCoordinate: true,
-    heartbeatMs: 1_000,
-  });
+export async function months(seed: number, chance: Chance): Promise<Checker> {
+  const fleet = await openFleet({ seed, hostsCoordinate: true, heartbeatMs: 1_000 });
   try {
-    return await new Months(fleet, chance, version).run();
+    return await new Months(fleet, chance).run();
   } finally {
     await fleet.close();
   }
@@ -37,7 +26,6 @@ export async function months(
 class Months {
   readonly #fleet: TestFleet;
   readonly #chance: Chance;
-  readonly #version: Version;
   readonly #operator: Operator;
   readonly #checker: Checker;
   #newest = 'v1';
@@ -45,13 +33,10 @@ class Months {
   /** The machine that has sent the last message. */
   #sender = 'early-1';
 
-  constructor(fleet: TestFleet, chance: Chance, version: Version) {
+  constructor(fleet: TestFleet, chance: Chance) {
     this.#fleet = fleet;
     this.#chance = chance;
-    this.#version = version;
-    this.#operator = new version.rebootCoordinator.Operator(clientOf(fleet.cluster, version), {
-      by: 'ann',
-    });
+    this.#operator = new Operator(fleet.cluster.client(), { by: 'ann' });
     this.#checker = new Checker(fleet);
   }
 
@@ -71,9 +56,8 @@ class Months {
 
   async #setUp(): Promise<void> {
     const [fleet, chance] = [this.#fleet, this.#chance];
-    const own = this.#version === present ? ['own'] : [];
     for (const [group, size] of Object.entries(sizes)) {
-      const kind = group === 'early' ? 'none' : chance.pick(['none', 'early', ...own]);
+      const kind = group === 'early' ? 'none' : chance.pick(['none', 'early', 'own']);
       const canary = { early: 'early', own: group }[kind];
       if (canary !== undefined) this.#checker.canaries.set(group, canary);
       // As from a script, so nobody confirms the limit.
@@ -81,24 +65,14 @@ class Months {
       const policy = { limit, soakMs: 5_000, overdueAfterMs: 90_000, canary, canaryForMs };
       await fleet.run(this.#operator.setGroup(group, policy, slowly));
     }
-    if (this.#version === present) {
-      await fleet.run(this.#operator.setWebhooks(['https://chat.example/hooks/1']));
-      fleet.onMessage = (message, sender) => {
-        this.#sender = sender;
-        this.#checker.hear(message);
-      };
-    } else void this.#serveOnOneHost().catch(() => {});
+    await fleet.run(this.#operator.setWebhooks(['https://chat.example/hooks/1']));
+    fleet.onMessage = (message, sender) => {
+      this.#sender = sender;
+      this.#checker.hear(message);
+    };
     for (const [group, size] of Object.entries(sizes))
       for (let count = 0; count < size; count++) this.#add(group);
     await fleet.pass(30_000);
-  }
-
-  /** Stands in for `lockstep reboot serve --notify`, which was the only sender before 1.2. */
-  async #serveOnOneHost(): Promise<void> {
-    const { signal } = new AbortController();
-    for await (const entry of this.#fleet.operator.followHistory({ signal })) {
-      if (this.#fleet.machines.has(this.#sender)) this.#checker.hear(entry);
-    }
   }
 
   #add(group: string): Server {

@@ -47,7 +47,7 @@ export class Server {
     });
     this.#healthySince = this.#now;
     const { habits } = this.machine;
-    Object.assign(this.machine, { target: async () => habits.installed });
+    Object.assign(this.machine, { nextVersion: async () => ({ target: habits.installed }) });
     habits.downMs = 10_000;
     habits.goesDown = () => {
       witness.goesDown(this);

@@ -33,7 +33,7 @@ export async function deploys(
     const site = new Site(fleet);
     await fleet.group(group, policy);
     await fleet.group('lb', recipePolicy('lb'));
-    if (coordinator === present) site.soleGroups.add('lb');
+    site.soleGroups.add('lb');
     const story = new Deploys(site, chance, setup);
     await story.run();
     return { violations: site.violations, reached: story.reached };

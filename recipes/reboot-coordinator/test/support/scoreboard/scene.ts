@@ -121,7 +121,9 @@ export class Scene {
 
   join(id: string, group = 'web'): Machine {
     const machine = this.fleet.add(id, { ...agentDefaults, group });
-    return Object.assign(machine, { target: async () => machine.habits.installed });
+    return Object.assign(machine, {
+      nextVersion: async () => ({ target: machine.habits.installed }),
+    });
   }
 
   /** Installs a kernel, and lets time pass: by default, enough for the agents to see it. */

@@ -1,6 +1,5 @@
-import type { Operator } from '@lockstep/reboot-coordinator';
+import { Operator } from '@lockstep/reboot-coordinator';
 import { skipTime } from '../../../../../test/support/time/skip-time.ts';
-import { clientOf, present, type Version } from '../../../../../test/support/versions.ts';
 import { brief, openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
 import { group, joined, otherGroups, policy, recipePolicy } from './first-steps.ts';
@@ -23,8 +22,6 @@ const alarms = [
 ];
 
 export interface LivenessOptions {
-  /** Of the agents, the coordinators and the operator's CLI. */
-  readonly version?: Version;
   readonly weeks?: number;
   /** If false, every update is good and no host stays out of rotation, so nothing may alert. */
   readonly hasIncidents?: boolean;
@@ -39,20 +36,13 @@ export interface LivenessOptions {
 export async function liveness(
   seed: number,
   chance: Chance,
-  {
-    version = present,
-    isWholeFleet = false,
-    weeks = isWholeFleet ? 1 : 2,
-    hasIncidents = true,
-  }: LivenessOptions = {},
+  { isWholeFleet = false, weeks = isWholeFleet ? 1 : 2, hasIncidents = true }: LivenessOptions = {},
 ): Promise<{ violations: readonly string[]; reached: Record<string, number> }> {
   const flags = ['--install=apt', '--trial-boot'].filter(() => chance.oneIn(2));
   const setUp = await joined(flags);
-  const versions = [version];
-  const fleet = await openFleet({ seed, versions, hostsCoordinate: true, heartbeatMs: 5_000 });
+  const fleet = await openFleet({ seed, hostsCoordinate: true, heartbeatMs: 5_000 });
   try {
-    const client = clientOf(fleet.cluster, version);
-    const operator = new version.rebootCoordinator.Operator(client, { by: 'ann' });
+    const operator = new Operator(fleet.cluster.client(), { by: 'ann' });
     const story = new Routine(new LivenessChecker(fleet), chance, operator, setUp);
     for (const flag of flags) story.reach(flag);
     story.checker.isWholeFleet = isWholeFleet;

@@ -1,5 +1,4 @@
-import type { Operator } from '@lockstep/reboot-coordinator';
-import { clientOf, present, type Version } from '../../../../../test/support/versions.ts';
+import { Operator } from '@lockstep/reboot-coordinator';
 import { openFleet } from '../fleet.ts';
 import type { Chance } from '../storm-scene.ts';
 import { Checker } from './checker.ts';
@@ -35,23 +34,19 @@ type Events = Record<string, (first: Server, update: Update) => unknown>;
 /**
  * Gives a fleet as `init` and `join` set it up a good update, or a bad update with its
  * correction, or both. Meanwhile an operator and an autoscaler are at work.
- * @param version of the agents, the coordinators and the operator's command.
  */
 export async function rollouts(
   seed: number,
   chance: Chance,
-  version: Version = present,
   isWholeFleet = false,
 ): Promise<{ violations: readonly string[]; reached: Record<string, number> }> {
   const flags = ['--install=apt', '--trial-boot', '--decommission-on-stop'].filter(() =>
     chance.oneIn(2),
   );
   const setUp = await joined(flags);
-  const versions = [version];
-  const fleet = await openFleet({ seed, versions, hostsCoordinate: true, heartbeatMs: 5_000 });
+  const fleet = await openFleet({ seed, hostsCoordinate: true, heartbeatMs: 5_000 });
   try {
-    const client = clientOf(fleet.cluster, version);
-    const operator = new version.rebootCoordinator.Operator(client, { by: 'ann' });
+    const operator = new Operator(fleet.cluster.client(), { by: 'ann' });
     const story = new Rollouts(new Checker(fleet), chance, operator, setUp);
     for (const flag of flags) story.reach(flag);
     await story.run(isWholeFleet);

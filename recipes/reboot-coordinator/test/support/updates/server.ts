@@ -108,7 +108,7 @@ export class Server {
     Object.assign(this.machine, {
       installer: setUp.installs ? this.#installer : undefined,
       trialBoot: setUp.hasTrials ? this.#trialBoot : undefined,
-      target: async () => this.nextKernel,
+      nextVersion: async () => ({ target: this.nextKernel }),
       needsReboot: async () => this.#need(),
       inRotation: async () =>
         this.isInMaintenance ? { isGreen: false, isHeld: true, why: 'MAINT' } : { isGreen: true },
@@ -230,8 +230,6 @@ export class Server {
         .filter((one) => !this.#stopped.packages.includes(one)),
     }),
     isRunning: async () => this.isInstalling,
-    // Only 1.7 agents call this.
-    whyDiskFull: async () => (this.isDiskFull || this.isDiskTight ? fullDisk : undefined),
     installedAmong: async (packages) => packages.filter((one) => this.packages.includes(one)),
     install: async (facts, signal) => {
       const isDone = this.#job?.grant === facts.grant && this.#job.result !== undefined;

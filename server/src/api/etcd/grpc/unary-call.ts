@@ -1,4 +1,4 @@
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { largeBytes } from '../../send-budget.ts';
 import { encodeAnswer } from './codec.ts';

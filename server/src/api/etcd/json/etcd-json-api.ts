@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { limits, RequestError } from '@lockstep/client/protocol';
+import { limits, RequestError } from '@lockstep/client/internal/protocol';
 import { WebSocketServer } from 'ws';
 import { GrpcError, grpcCodes, grpcErrorOf } from '../../../etcd/messages/grpc-status.ts';
 import type { Service } from '../../../service/service.ts';

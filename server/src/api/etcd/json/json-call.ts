@@ -1,5 +1,5 @@
 import { messageOf } from '@lockstep/client/internal/base';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import { largeBytes, type SendBudget } from '../../send-budget.ts';

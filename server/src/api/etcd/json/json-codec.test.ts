@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { DescMessage, MessageInitShape } from '@bufbuild/protobuf';
 import { create, toBinary, toJson } from '@bufbuild/protobuf';
-import { type ByteString, noLease } from '@lockstep/client/protocol';
+import { type ByteString, noLease } from '@lockstep/client/internal/protocol';
 import {
   AlarmResponseSchema,
   HashResponseSchema,

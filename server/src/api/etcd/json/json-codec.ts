@@ -20,7 +20,7 @@ import {
   reflect,
 } from '@bufbuild/protobuf/reflect';
 import { isObject, messageOf } from '@lockstep/client/internal/base';
-import { closingQuote, jsonRefusal } from '@lockstep/client/protocol';
+import { closingQuote, jsonRefusal } from '@lockstep/client/internal/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { recursionLimit } from '../grpc/codec.ts';
 import { EncodedResponse } from '../grpc/encoded-response.ts';

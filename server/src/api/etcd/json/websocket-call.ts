@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import type { WebSocket } from 'ws';
 import type { GrpcError } from '../../../etcd/messages/grpc-status.ts';
 import { SendBudgetShare } from '../../send-budget.ts';

@@ -1,6 +1,6 @@
 /** Converts etcd API messages to store requests. The service validates them. */
 
-import { emptyBytes, noLease, RequestError } from '@lockstep/client/protocol';
+import { emptyBytes, noLease, RequestError } from '@lockstep/client/internal/protocol';
 import {
   compareTargets,
   deleteRangeMessage,

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { type ByteString, RequestError } from '@lockstep/client/protocol';
+import { type ByteString, RequestError } from '@lockstep/client/internal/protocol';
 import { Permission_Type as Kind, type PermissionSchema } from '../../../etcd/gen/auth_pb.ts';
 import type { Auth } from '../../../etcd/gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { type MemberInfo, RequestError } from '@lockstep/client/protocol';
+import { type MemberInfo, RequestError } from '@lockstep/client/internal/protocol';
 import type { Cluster, MemberSchema } from '../../../etcd/gen/rpc_pb.ts';
 import type { Service } from '../../../service/service.ts';
 import type { MemberChanged, Stamped } from '../../../store.ts';

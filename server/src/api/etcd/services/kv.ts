@@ -1,4 +1,4 @@
-import { emptyBytes, RequestError } from '@lockstep/client/protocol';
+import { emptyBytes, RequestError } from '@lockstep/client/internal/protocol';
 import {
   type KV,
   RangeRequest_SortOrder as Order,

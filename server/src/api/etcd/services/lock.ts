@@ -1,4 +1,4 @@
-import { emptyBytes } from '@lockstep/client/protocol';
+import { emptyBytes } from '@lockstep/client/internal/protocol';
 import { deleteRangeMessage } from '../../../core/messages/requests.ts';
 import type { Lock } from '../../../etcd/gen/v3lock_pb.ts';
 import { arrayOf, bytesOf } from '../../../etcd/messages/scalars.ts';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { type Alarm, type AlarmKind, RequestError } from '@lockstep/client/protocol';
+import { type Alarm, type AlarmKind, RequestError } from '@lockstep/client/internal/protocol';
 import {
   AlarmRequest_AlarmAction as Action,
   AlarmType,

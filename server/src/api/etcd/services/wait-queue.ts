@@ -1,5 +1,5 @@
+import { noLease, prefixEnd, RequestError } from '@lockstep/client/internal/protocol';
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
-import { noLease, prefixEnd, RequestError } from '@lockstep/client/protocol';
 import {
   deleteRangeMessage,
   putMessage,

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { type ErrorCode, errorTable, RequestError } from '@lockstep/client/protocol';
+import { type ErrorCode, errorTable, RequestError } from '@lockstep/client/internal/protocol';
 import { watchMessage } from '../../../core/messages/requests.ts';
 import {
   WatchCreateRequest_FilterType as Filter,

@@ -5,7 +5,7 @@ import {
   type WireBytes,
   type WireKeyValue,
   wireFromBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { JsonApi } from '../json-api.ts';
 import type { CallContext } from '../methods/method-types.ts';
 import { decodePercent, type RequestTarget } from './url.ts';

@@ -1,5 +1,5 @@
 import { describeUnhealthy, messageOf } from '@lockstep/client/internal/base';
-import { type Alarm, errorTable, RequestError } from '@lockstep/client/protocol';
+import { type Alarm, errorTable, RequestError } from '@lockstep/client/internal/protocol';
 import type { Service } from '../../../service/service.ts';
 import { blocksProgress } from '../../../unhealthy-reasons.ts';
 import { decodeQuery, type RequestTarget } from './url.ts';

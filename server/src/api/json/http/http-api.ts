@@ -8,7 +8,7 @@ import {
   RequestError,
   subprotocol,
   type WatchCreateParams,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { Ticket } from '../../../service/auth/authenticator.ts';
 import { parseAuthorization } from '../../../service/auth/authorization-header.ts';
 import type { Caller } from '../../../service/caller.ts';

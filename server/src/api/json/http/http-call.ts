@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import type { Caller } from '../../../service/caller.ts';
 import { largeBytes, type SendBudget, SendBudgetShare } from '../../send-budget.ts';
 import type { CallContext } from '../methods/method-types.ts';

@@ -14,7 +14,7 @@ import {
   type WireBytes,
   type WireKeyValue,
   wireFromBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { matchesEtag } from '../../http-headers.ts';
 import type { ReceiveBudget } from '../../receive-budget.ts';
 import type { JsonApi } from '../json-api.ts';

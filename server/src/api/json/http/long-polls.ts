@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { type KeySelector, limits, RequestError } from '@lockstep/client/protocol';
+import { type KeySelector, limits, RequestError } from '@lockstep/client/internal/protocol';
 import type { JsonApi } from '../json-api.ts';
 import type { CallContext } from '../methods/method-types.ts';
 import type { ConnectionWatches } from '../watches.ts';

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { GrowableBuffer } from '../../../io/growable-buffer.ts';
 import { droppedBytesMax } from '../../http-headers.ts';
 import type { ReceiveBudget } from '../../receive-budget.ts';

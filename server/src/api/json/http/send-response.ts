@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import { methodNames, type RequestError } from '@lockstep/client/protocol';
+import { methodNames, type RequestError } from '@lockstep/client/internal/protocol';
 
 /** Sends JSON with a trailing newline, for terminals. */
 export function sendJson(response: ServerResponse, status: number, value: unknown): void {

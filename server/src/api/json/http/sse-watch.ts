@@ -8,7 +8,7 @@ import {
   type WatchCreateParams,
   type WireBytes,
   type WireEvent,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { anyone, type Caller, withoutExpiry } from '../../../service/caller.ts';
 import { streamHeaders } from '../../http-headers.ts';
 import { largeBytes, SendBudgetShare } from '../../send-budget.ts';
@@ -135,8 +135,7 @@ export class WatchStreamResponse {
     await this.#watches.create(params, caller, ({ startRevision }) => {
       isWatching = true;
       const { clusterId, historyId = '' } = this.#api.heartbeat();
-      // Add the suffix only with `initial`. Early 0.1 clients expect a plain number, and
-      // never use that option.
+      // Without `initial`, the protocol promises a plain revision as the ID.
       this.#idSuffix = this.#initial ? `-${clusterId}-${historyId}` : '';
       // The id lets a client resume here if the connection breaks before the first event.
       this.#write(`: watching from ${startRevision}\n${this.#idLine(startRevision - 1)}\n`);

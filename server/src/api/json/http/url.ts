@@ -6,7 +6,7 @@ import {
   RequestError,
   unknownParam,
   wireFromBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 
 /** A request target as received, with one character per byte; not decoded or normalized. */
 export interface RequestTarget {

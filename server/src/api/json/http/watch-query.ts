@@ -3,7 +3,7 @@ import {
   parseParams,
   RequestError,
   type WatchCreateParams,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { queryNames, queryParams } from './url.ts';
 
 const method = 'watch.create';

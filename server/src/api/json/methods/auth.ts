@@ -4,7 +4,7 @@ import {
   RequestError,
   type WirePermission,
   wireFromBytes,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { AuthPermission, NewPassword, Stamped } from '../../../store.ts';
 import { decodeRange } from '../key-value-codec.ts';

@@ -3,7 +3,7 @@ import {
   prefixEnd,
   type QueueCount,
   shareOf,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { scanAll } from '../../../service/scan-all.ts';
 import type { CallerStore } from '../../../service/service.ts';
 import type { KeyValue, Stamped } from '../../../store.ts';

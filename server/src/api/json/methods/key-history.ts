@@ -1,4 +1,4 @@
-import { limits, RequestError, wireFromBytes } from '@lockstep/client/protocol';
+import { limits, RequestError, wireFromBytes } from '@lockstep/client/internal/protocol';
 import type { Service } from '../../../service/service.ts';
 import {
   decodeAfter,

@@ -1,4 +1,4 @@
-import { limits, type ScanResult } from '@lockstep/client/protocol';
+import { limits, type ScanResult } from '@lockstep/client/internal/protocol';
 import type { Service } from '../../../service/service.ts';
 import type { ScanReply, Stamped } from '../../../store.ts';
 import {

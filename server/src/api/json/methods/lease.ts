@@ -1,4 +1,4 @@
-import { noLease, wireFromBytes } from '@lockstep/client/protocol';
+import { noLease, wireFromBytes } from '@lockstep/client/internal/protocol';
 import type { Service } from '../../../service/service.ts';
 import { mapInSlices } from '../incremental-json.ts';
 import { validateOnce } from '../requests.ts';

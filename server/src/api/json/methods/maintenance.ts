@@ -1,4 +1,4 @@
-import { RequestError, type StatusResult } from '@lockstep/client/protocol';
+import { RequestError, type StatusResult } from '@lockstep/client/internal/protocol';
 import type { Service } from '../../../service/service.ts';
 import { decodeRange } from '../key-value-codec.ts';
 import type { MethodGroup } from './method-types.ts';

@@ -1,4 +1,4 @@
-import { isQueueKeyOf, noLease, prefixEnd, RequestError } from '@lockstep/client/protocol';
+import { isQueueKeyOf, noLease, prefixEnd, RequestError } from '@lockstep/client/internal/protocol';
 import type { CallerStore } from '../../../service/service.ts';
 import type { ScanReply, ScanRequest, Stamped } from '../../../store.ts';
 import type { readOptions } from '../requests.ts';

@@ -19,7 +19,7 @@ import {
   type ResultOf,
   type UnaryMethodName,
   type WatchEndParams,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { afterLogin, anyone, type Caller } from '../../../service/caller.ts';
 import { unavailableError } from '../../../unhealthy-reasons.ts';
 import { longResultJson } from '../incremental-json.ts';

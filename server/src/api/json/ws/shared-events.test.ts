@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { formatWatchEvents } from '@lockstep/client/protocol';
+import { formatWatchEvents } from '@lockstep/client/internal/protocol';
 import { SharedEvents } from './shared-events.ts';
 
 test('connections share a frame only if their watch IDs and events are the same', () => {

@@ -1,4 +1,4 @@
-import { formatWatchEvents } from '@lockstep/client/protocol';
+import { formatWatchEvents } from '@lockstep/client/internal/protocol';
 import { encoded, type Message, messageOf } from './frames.ts';
 
 /** Enough for a few revisions, each with a few different watch IDs. */

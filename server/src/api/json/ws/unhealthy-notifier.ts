@@ -1,4 +1,4 @@
-import { formatNotification } from '@lockstep/client/protocol';
+import { formatNotification } from '@lockstep/client/internal/protocol';
 import type { JsonApi } from '../json-api.ts';
 
 interface Receiver {

@@ -7,7 +7,7 @@ import {
   RequestError,
   subprotocol,
   webSocketPath,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { Caller } from '../../../service/caller.ts';
 import type { ByteBudget } from '../../byte-budget.ts';

@@ -1,0 +1,279 @@
+import { randomBytes } from 'node:crypto';
+import { messageOf } from '@lockstep/client/internal/base';
+import { refuseUnfinished, setAsideForReplacement } from '../backup/replace-member-files.ts';
+import { type MemberConfig, splitAddress } from '../config/config.ts';
+import { stateBytesMax } from '../config/member.ts';
+import { chooseLatin1 } from '../core/base/latin1.ts';
+import { lockDirectory } from '../io/directory-lock.ts';
+import { nodeLatin1 } from '../io/node-latin1.ts';
+import type { SystemCredentials } from '../io/passwords-and-tokens.ts';
+import { SystemClock } from '../io/system-clock.ts';
+import { rethrowWithAdvice, SystemDisk } from '../io/system-disk.ts';
+import { TcpPeerNetwork } from '../io/tcp-peer-network.ts';
+import { latestMembers, type Recovered } from '../member/bootstrap.ts';
+import type { MemberEvent, MemberEvents } from '../member/log-events.ts';
+import { Member } from '../member/member.ts';
+import { handOver } from '../member/membership/leader-handover.ts';
+import { MemberStore } from '../member/store.ts';
+import { MemberService } from '../service/member-service.ts';
+import { SchemaThread } from '../service/schemas/schema-thread.ts';
+import { version } from '../version.ts';
+import { openTls, refusalLogger } from './certificates.ts';
+import { type Closers, closeAll, openClientPort, serveClients } from './client-port.ts';
+import { enableAuth } from './enable-auth.ts';
+import { hasPeers, type ManagedHost } from './explicit-bootstrap.ts';
+import { heapBytesMax } from './heap-limit.ts';
+import { type Log, openServeLog } from './logger.ts';
+import { memberOptions, requestLimitsOf } from './member-options.ts';
+import {
+  addressesKnownTo,
+  openOrReplaceData,
+  prepareReplacement,
+  SuccessorError,
+} from './member-replacement.ts';
+import { monitorDataFiles } from './monitor-data-files.ts';
+import type { StartupContext } from './open-data-directory.ts';
+import { listenForPeers, restrictPeerPort } from './peer-port.ts';
+import { openCredentials, refuseEtcdDirectory } from './preflight.ts';
+
+export interface RunningMember extends AsyncDisposable {
+  readonly config: MemberConfig;
+  /** The host:port that clients connect to, with port 0 replaced by the bound port. */
+  readonly clientAddress: string;
+  /** The host:port that other members connect to, with port 0 replaced by the bound port. */
+  readonly peerAddress: string;
+  /** Resolves once the cluster has a leader and the member can serve all requests. */
+  readonly ready: Promise<void>;
+  /** Resolves with the reason if the member fails. */
+  readonly failed: Promise<Error>;
+  /** Reloads changed certificate files now instead of at the next connection. Never rejects. */
+  reloadCertificates(): Promise<void>;
+  /**
+   * Shuts down gracefully: transfers leadership, closes watches and completes in-flight requests.
+   * Never rejects. Repeated calls return the same promise.
+   */
+  close(): Promise<void>;
+}
+
+chooseLatin1(nodeLatin1);
+
+/** Like `startMember`, but with a resolved configuration. Logs to standard output by default. */
+export async function runMember(
+  config: MemberConfig,
+  log: Log = openServeLog(config),
+  managed?: ManagedHost,
+): Promise<RunningMember> {
+  try {
+    return await openMember(config, log, managed);
+  } catch (error) {
+    log.process('failed', messageOf(error));
+    throw error;
+  }
+}
+
+interface MemberHost {
+  readonly log: Log;
+  readonly disk: SystemDisk;
+  readonly credentials: SystemCredentials;
+  readonly closers: Closers;
+  readonly managed: ManagedHost | undefined;
+}
+
+async function openMember(
+  config: MemberConfig,
+  log: Log,
+  managed: ManagedHost | undefined,
+): Promise<RunningMember> {
+  refuseEtcdDirectory(config.dataDir);
+  const credentials = await openCredentials(config);
+  const disk = new SystemDisk(config.dataDir);
+  const warn = (message: string): void => log.process('configured', message);
+  const lock = await lockDirectory(config.dataDir, warn).catch(rethrowWithAdvice(disk));
+  const closers: Closers = [() => lock.release(), () => credentials.close()];
+  try {
+    return await serveMember(config, { log, disk, credentials, closers, managed });
+  } catch (error) {
+    await closeAll(closers);
+    throw error;
+  }
+}
+
+async function serveMember(config: MemberConfig, host: MemberHost): Promise<RunningMember> {
+  const { log, disk, credentials, closers, managed } = host;
+  const clock = new SystemClock();
+  const tls = await openTls(config, log);
+  closers.push(async () => tls.close());
+  const refused = refusalLogger(log);
+  const network = new TcpPeerNetwork({ tls: tls.peer, refused });
+  closers.push(() => network.close());
+  const boundPeerAddress = await listenForPeers(network, config);
+  let member: Member | undefined;
+  const data: StartupContext = {
+    disk,
+    clock,
+    network,
+    log,
+    walFailed: (error) => member?.fail(error),
+    refuseUnfinished: () => refuseUnfinished(disk),
+    setAside: () => setAsideForReplacement(config.dataDir),
+    bound: (address) => withPort(address, boundPeerAddress),
+    whyNoBootstrap: managed?.whyNoBootstrap,
+  };
+  const { recovered, peerAddress: advertised } = await openOrReplaceData(config, data);
+  const { address: peerAddress, whyNoPeers } = await restrictPeerPort(
+    config,
+    { network, log },
+    { address: boundPeerAddress, recovered },
+  );
+  // Open the port before the member starts, because the member announces its client address.
+  const port = await openClientPort(config, tls, refused, closers);
+  const clientAddress = withPort(config.advertise, port.address);
+  const lifecycle = new MemberLifecycle(log, closers);
+  const individual = {
+    clientAddress,
+    peerAddress: advertised,
+    seed: randomBytes(4).readUInt32LE(),
+    incarnation: randomBytes(6).readUIntLE(0, 6),
+    stateBytesMax: stateBytesMax(heapBytesMax()),
+    whyNoPeers,
+  };
+  const options = memberOptions(config, recovered, individual, lifecycle);
+  const running = new Member(options, { clock, network }, recovered);
+  member = running;
+  const { memberId } = recovered.identity;
+  if (managed !== undefined) trackMembership(managed, running, recovered, lifecycle);
+  const closeMember = (): Promise<void> => new Promise((resolve) => running.close(resolve));
+  lifecycle.beforeClosing = async (error) => {
+    await closeMember();
+    return prepareReplacement(error, config, data, addressesKnownTo(running));
+  };
+  closers.push(closeMember, monitorDataFiles(disk.location, running.health));
+  const schemaValidator = new SchemaThread();
+  closers.push(() => schemaValidator.close());
+  const service = new MemberService({
+    schemaValidator,
+    limits: requestLimitsOf(config),
+    store: new MemberStore(running),
+    version,
+    credentials,
+    needsAuth: config.rootPassword !== undefined,
+    onInternalError: (error) => log.internalError(error),
+  });
+  const served = { service, port, clock, advertise: clientAddress };
+  const { address } = await serveClients(config, tls, served, closers);
+  running.start();
+  const ready = lifecycle.untilReady((signal) => enableAuth(service, config.rootPassword, signal));
+  const started = `member ${config.name} is serving clients on ${address} and peers on ${peerAddress}`;
+  log.process('started', started, {
+    memberId,
+    clusterId: recovered.identity.clusterId,
+    clientAddress: address,
+    peerAddress,
+    version,
+    index: running.appliedIndex,
+    term: running.raft.term,
+    revision: running.machine.store.revision,
+  });
+  const close = (): Promise<void> => lifecycle.stop(() => handOver(running));
+  return {
+    config,
+    clientAddress: address,
+    peerAddress,
+    ready,
+    failed: lifecycle.failure,
+    reloadCertificates: () => tls.check(),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function trackMembership(
+  host: ManagedHost,
+  member: Member,
+  recovered: Recovered,
+  lifecycle: MemberLifecycle,
+): void {
+  const { memberId } = recovered.identity;
+  host.recordMembership(hasPeers(latestMembers(recovered), memberId));
+  lifecycle.onMembersChanged = () =>
+    host.recordMembership(hasPeers(member.machine.members.list(), memberId));
+}
+
+/** Tracks a member from startup until it fails or shuts down. */
+class MemberLifecycle implements MemberEvents {
+  /** Resolves with the reason when the member has failed and everything is closed. */
+  readonly failure: Promise<Error>;
+  /**
+   * Called after a failure, before the network and the data directory are closed. Returns whether a
+   * replacement member can start in this one's place.
+   */
+  beforeClosing: (error: Error) => Promise<boolean> = async () => false;
+  onMembersChanged = (): void => {};
+  readonly #log: Log;
+  readonly #closers: Closers;
+  readonly #leader: Promise<void>;
+  #leaderFound = (): void => {};
+  #failed = (_error: Error): void => {};
+  #stopped: Promise<void> | undefined;
+
+  constructor(log: Log, closers: Closers) {
+    this.#log = log;
+    this.#closers = closers;
+    this.#leader = new Promise((resolve) => {
+      this.#leaderFound = resolve;
+    });
+    this.failure = new Promise((resolve) => {
+      this.#failed = resolve;
+    });
+  }
+
+  happened(event: MemberEvent): void {
+    this.#log.member(event);
+    if (event.name === 'members_changed') this.onMembersChanged();
+    if (event.name === 'became_leader' || event.name === 'leader_elected') this.#leaderFound();
+  }
+
+  failed(error: Error): void {
+    void this.#close(error);
+  }
+
+  async #close(error: Error): Promise<void> {
+    const isReplaced = await this.beforeClosing(error).catch(() => false);
+    if (!isReplaced) this.#log.process('failed', error.message);
+    await closeAll(this.#closers).catch(() => {});
+    this.#failed(isReplaced ? new SuccessorError(error) : error);
+  }
+
+  /**
+   * Resolves when the cluster has a leader and `prepare` has succeeded, which may return a warning.
+   */
+  untilReady(prepare: (signal: AbortSignal) => Promise<string | undefined>): Promise<void> {
+    const ending = new AbortController();
+    this.#closers.push(async () => ending.abort());
+    return (
+      this.#leader
+        .then(() => prepare(ending.signal))
+        .then((warning) => warning && this.#log.process('configured', warning))
+        // Tools such as Testcontainers wait for this etcd log message.
+        .then(() => this.#log.process('ready', 'ready to serve client requests'))
+        .catch((error: Error) => {
+          if (!ending.signal.aborted) this.failed(error);
+          return new Promise<never>(() => {});
+        })
+    );
+  }
+
+  stop(handOver: () => Promise<void>): Promise<void> {
+    if (this.#stopped === undefined) {
+      this.#log.process('stopping', 'shutting down gracefully');
+      this.#stopped = handOver().then(() => closeAll(this.#closers));
+    }
+    return this.#stopped;
+  }
+}
+
+/** Replaces port 0 in the advertised address by the bound port. */
+function withPort(advertised: string, bound: string): string {
+  if (splitAddress(advertised).port !== 0) return advertised;
+  return `${advertised.slice(0, advertised.lastIndexOf(':'))}:${splitAddress(bound).port}`;
+}
