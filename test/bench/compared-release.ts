@@ -6,15 +6,11 @@ import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { builtCheckout } from '../released/built-checkout.ts';
-import { latestRelease, releases } from '../released/releases.ts';
 import type { Libraries } from '../released/version.ts';
 
 async function comparedCheckout(): Promise<string> {
-  const { BENCH_CHECKOUT: checkout, BENCH_RELEASE: given = latestRelease } = process.env;
-  if (checkout !== undefined) return resolve(checkout);
-  const release = releases.find((each) => each === given);
-  if (release === undefined) throw new Error(`BENCH_RELEASE must be one of ${releases.join(', ')}`);
-  return builtCheckout(release);
+  const checkout = process.env.BENCH_CHECKOUT;
+  return checkout === undefined ? builtCheckout() : resolve(checkout);
 }
 
 export async function comparedCommand(): Promise<string> {

@@ -9,7 +9,9 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '@lockstep/client';
 import { Election } from '@lockstep/election';
-import { coordinate, FleetKeys, Operator } from '@lockstep/reboot-coordinator';
+import { coordinate, Operator } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
+import { connectedAgent, soaked } from '../support/connected-agent.ts';
 import { TcpProxy } from '../support/network/tcp-proxy.ts';
 import { startCluster } from '../support/processes/real-cluster.ts';
 
@@ -34,10 +36,18 @@ async function measure(hosts: number, end: 'is stopped' | 'loses power'): Promis
   await operator.setGroup('web', { limit: { count: 1 }, decommissionAfterMs: 3_600_000 });
   for (let at = 0; at < hosts; at++) {
     const id = `host-${at}`;
-    const record = { id, group: 'web', via: 'agent', state: 'idle', since: 0, bootId: 'one' };
+    const record = {
+      id,
+      group: 'web',
+      via: 'agent',
+      state: 'idle',
+      since: 0,
+      bootId: 'one',
+      ...soaked,
+    };
     await Promise.all([
       client.put(keys.host(id), JSON.stringify(record)),
-      client.put(keys.alive(id), JSON.stringify({ bootId: 'one', instance: 'one' })),
+      client.put(keys.alive(id), JSON.stringify(connectedAgent)),
     ]);
   }
   const [first, others] = [new AbortController(), new AbortController()];

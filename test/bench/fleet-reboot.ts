@@ -7,8 +7,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Host } from '@lockstep/reboot-coordinator';
 import { writeHost } from '../../recipes/reboot-coordinator/test/support/written-fleet.ts';
-import { latestRelease } from '../released/releases.ts';
-import { versionOf } from '../released/version.ts';
+import { releasedVersion } from '../released/version.ts';
 import { TcpProxy } from '../support/network/tcp-proxy.ts';
 import { startCluster } from '../support/processes/real-cluster.ts';
 import { present, type Version } from '../support/versions.ts';
@@ -74,7 +73,7 @@ async function measure({ client: library, rebootCoordinator }: Version, hosts: n
   return result;
 }
 
-const versions = [await versionOf(latestRelease), present];
+const versions = [await releasedVersion(), present];
 for (const hosts of process.argv.slice(2).map(Number)) {
   for (let round = 0; round < rounds; round++) {
     for (const version of versions) {

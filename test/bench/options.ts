@@ -43,8 +43,7 @@ export const usage = `npm run bench -- [options]
   --etcd PATH            the etcd program to measure (default: etcd)
   --executable PATH      for command: also measure this single executable
   --released             also measure the latest release, with its own client for locks; with
-                         BENCH_RELEASE=1.1.0 in the environment, that release, and with
-                         BENCH_CHECKOUT=DIR, another built checkout
+                         BENCH_CHECKOUT=DIR in the environment, another built checkout
   --keys N               use N keys in turn (default: 10,000)
   --puts-under-way N     for watches: the limit of undelivered puts (default: 1, then 10)
   --seconds S            measure each run for S seconds (default: 5; for few-locks 60)

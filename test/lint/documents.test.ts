@@ -57,7 +57,6 @@ const namedByReleases = [
   'docs/operate/containers.md',
   'docs/operate/security.md',
   'docs/reboots/agent.md#install-the-agent-manually',
-  'docs/reboots/kubernetes.md',
   'docs/reboots/load-balancers.md#web-servers-behind-nginx',
   'docs/reference/log-events.md',
   'docs/reference/protocol.md',

@@ -93,7 +93,7 @@ test('the commands that a run prints select exactly the files that it left out',
 });
 
 test('the default run needs neither the Git history nor a registry to build a release', () => {
-  const buildsRelease = /from '.*\/released\/(build|version|with-versions)\.ts'/;
+  const buildsRelease = /from '.*\/released\/(build|version|with-release)\.ts'/;
   assert.match(read('test/system/upgrades/held-version.test.ts'), buildsRelease);
   assert.deepEqual(
     chosenBy([]).filter((file) => buildsRelease.test(read(file))),

@@ -180,11 +180,11 @@ describe('the import rules forbid', () => {
     ['client/src/core', "import 'node:fs'"],
     ['client/src/core', "import 'ws'"],
     ['server/src/core/base', "import 'node:crypto'"],
-    ['server/src/core/base', "import { frameText } from '@lockstep/client/protocol'"],
+    ['server/src/core/base', "import { frameText } from '@lockstep/client/internal/protocol'"],
     ['server/src/core/raft', "import '../mvcc/store.ts'"],
     ['server/src/core/raft', "import type { A } from '@lockstep/client/protocol'"],
     ['server/src/core/mvcc', "import '../raft/raft.ts'"],
-    ['server/src/core/mvcc', "import { codes } from '@lockstep/client/protocol'"],
+    ['server/src/core/mvcc', "import { codes } from '@lockstep/client/internal/protocol'"],
     ['server/src/core/watch', "import type { MvccStore } from '../mvcc/store.ts'"],
     ['server/src/core/watch', "import '../raft/raft.ts'"],
     ['server/src/core', "import '../storage/wal/wal.ts'"],
@@ -248,7 +248,7 @@ test('the import rules accept the imports that the architecture needs', () => {
     ['server/src/member', "import '../storage/wal/wal.ts'"],
     ['server/src/io', "import 'node:fs'"],
     ['server/src/api/json/ws', "import '../../../service/service.ts'"],
-    ['cli/src/serve', "import('@lockstep/server/config')"],
+    ['cli/src/serve', "import('@lockstep/server/internal/config')"],
   ];
   for (const [folder, source] of allowed) {
     assert.deepEqual(faultsOf(`${folder}/planted.ts`, source), []);

@@ -35,7 +35,7 @@ test('the reference lists every fleet metric that the packaged alerts and dashbo
   assert.ok(text.includes('| `lockstep_reboot_hosts` | gauge | `group`, `state` |'));
 });
 
-test('the library reference has comments and members, but no legacy aliases or deprecated exports', () => {
+test('the library reference has comments and members, but no internals', () => {
   const text = `${pages.get('libraries/client.md')}${pages.get('libraries/locks.md')}`;
   assert.match(text, /^#### Mutex\.run\(\)$/m, 'an inherited method');
   assert.match(text, /^delete\(selector: .*Operation<.*\n```\n\nTypes: \[Selector\]\(#selector\)/m);
@@ -46,19 +46,10 @@ test('the library reference has comments and members, but no legacy aliases or d
   assert.doesNotMatch(text, /isHeld\(|checkedClient|checkedName|lockSpecsOf|#private|@deprecated/);
 });
 
-test('the reference lists deprecated exports separately, by name only', () => {
-  const inner = pages.get('libraries/deprecated-exports.md') ?? '';
+test('the reference of the reboot library has its classes, but no internals', () => {
   const reboots = pages.get('libraries/reboot-coordinator.md') ?? '';
-  for (const name of ['checkedClient', 'checkedName', 'voterFault', 'hostLines', 'runMember'])
-    assert.ok(inner.includes(`\`${name}\``), name);
-  assert.doesNotMatch(inner, /```|`(Mutex|Operator|LinuxHost|Redlock)`/);
   assert.match(reboots, /^### Operator$/m);
-  assert.doesNotMatch(reboots, /voterFault|summerTimeWarning/);
-});
-
-test('the reference has the declaration of Redlock, marked as deprecated', () => {
-  const text = pages.get('libraries/redis.md') ?? '';
-  assert.match(text, /### Redlock\n((?!#).*\n)*\*\*Deprecated:\*\* Use `Mutex`.*\/locks/);
+  assert.doesNotMatch(reboots, /voterFault/);
 });
 
 test('library pages have unique anchors and no unresolved typeof', () => {

@@ -1,5 +1,8 @@
-import { Fleet, FleetKeys } from '@lockstep/reboot-coordinator';
-import { FleetLockCounts, fleetMetrics } from '@lockstep/reboot-coordinator/node';
+import { Fleet, FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
+import {
+  FleetLockCounts,
+  fleetMetrics,
+} from '../../recipes/reboot-coordinator/src/node/server/metrics.ts';
 import { code, table } from './markdown.ts';
 
 export function fleetMetricsSection(): string[] {

@@ -1,11 +1,6 @@
 /** The reference of the libraries, from the declarations of the build. */
 import { basename } from 'node:path';
-import {
-  type DeclaredExport,
-  type EntryPoints,
-  isInnerName,
-  readDeclarations,
-} from '../released/surface/declarations.ts';
+import { type DeclaredExport, readDeclarations } from '../released/surface/declarations.ts';
 import { publicEntries } from '../released/surface/packages.ts';
 import { LibraryLinks } from './library-links.ts';
 import { LibraryPage } from './library-page.ts';
@@ -16,7 +11,7 @@ const libraries = {
   client: 'keys, watches, transactions, sessions and live configuration',
   locks: 'mutexes, read-write locks and semaphores',
   election: 'leader election and scheduled jobs',
-  redis: 'fenced writes to Redis. Extras: `Mirror` and the deprecated `Redlock`',
+  redis: 'fenced writes to Redis. Extra: `Mirror`',
   'reboot-coordinator': 'the reboot coordinator and agent',
   'reboot-coordinator/node': 'Linux host integration for the agent, and webhooks',
   server: 'embedding a member in your own process',
@@ -33,9 +28,7 @@ export const mainNames: Readonly<Record<string, readonly string[]>> = {
   'server/testing': ['createTestCluster'],
 };
 
-const deprecatedExportsFile = 'libraries/deprecated-exports.md';
-
-/** Returns an index, a page for each library, and a page of deprecated exports, by file name. */
+/** Returns an index and a page for each library, by file name. */
 export function libraryPages(): [string, string][] {
   const names = Object.keys(libraries);
   const fileOf = (name: string): string => `libraries/${name.replace('/', '-')}.md`;
@@ -45,7 +38,7 @@ export function libraryPages(): [string, string][] {
   ]);
   const index = page(
     '# Libraries',
-    `These pages come from the same type declarations and doc comments that your editor shows. They omit legacy aliases and [deprecated exports](${deprecatedExportsFile}), both of which still work.`,
+    `These pages come from the same type declarations and doc comments that your editor shows. Entry points with ${code('internal')} in their path are not listed, because they may change in any release.`,
     table(['Import from', 'Use it for'], rows),
     `Everything the guides use can also be imported directly from ${code('lockstep')}, along with the errors that a service commonly handles, such as ${code('DeadlineError')} and ${code('ConflictError')}, and the types ${['ClientOptions', 'JobContext', 'Lock', 'Term', 'Transaction'].map(code).join(', ')}.`,
     '[Extras](../extras/README.md) continue to work but receive no new features.',
@@ -57,12 +50,7 @@ export function libraryPages(): [string, string][] {
       if (exports === undefined) throw new Error(`${name} is not built: run "npm run build"`);
       return exports;
     };
-    const pages = new Map(
-      names.map((name) => [
-        basename(fileOf(name)),
-        exportsOf(name).filter((one, _, all) => !isInnerName(one) && !isAlias(one, all)),
-      ]),
-    );
+    const pages = new Map(names.map((name) => [basename(fileOf(name)), exportsOf(name)]));
     return [
       ['libraries.md', index],
       ...names.map((name): [string, string] => {
@@ -73,29 +61,6 @@ export function libraryPages(): [string, string][] {
         );
         return [fileOf(name), text];
       }),
-      [deprecatedExportsFile, innerNamesPage(found)],
     ];
   });
-}
-
-function innerNamesPage(entries: EntryPoints): string {
-  const sections = [...entries.keys()].toSorted().flatMap((entry) => {
-    const exports = entries.get(entry) ?? [];
-    const names = exports.filter(isInnerName).map(({ name }) => name);
-    if (names.length === 0) return [];
-    return [`## ${code(entry.slice(1))}`, names.toSorted().map(code).join(', ')];
-  });
-  return page(
-    '# Deprecated exports',
-    'These exports were written for the CLI and the console. They still work, but applications should not need them, so your editor marks them as deprecated.',
-    `Entry points with ${code('internal')} in their path have no compatibility guarantee and may change in any release.`,
-    ...sections,
-  );
-}
-
-/** Whether this is the former name of something that is also exported under its current name. */
-function isAlias({ name, symbol }: DeclaredExport, all: readonly DeclaredExport[]): boolean {
-  const isCurrent = (one: DeclaredExport): boolean =>
-    one.symbol.id === symbol.id && one.name === symbol.name;
-  return name !== symbol.name && all.some(isCurrent);
 }

@@ -5,7 +5,7 @@ import {
   etcdRefusedFlags,
   etcdSettingFlags,
 } from '../../server/src/config/etcd-flags.ts';
-import { rawFromEtcd } from '../../server/src/config/etcd-settings.ts';
+import { readEtcd } from '../../server/src/config/etcd-settings.ts';
 import {
   type SettingKey,
   schema,
@@ -84,7 +84,7 @@ function etcdRowOf(flag: string): string[] {
   const keys = values.flatMap((value) =>
     ['periodic', 'revision'].flatMap((mode) => {
       try {
-        return Object.keys(rawFromEtcd({ [flag]: value }, { mode }).raw) as SettingKey[];
+        return Object.keys(readEtcd({ [flag]: value }, { mode }).raw) as SettingKey[];
       } catch {
         return [];
       }

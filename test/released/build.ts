@@ -1,12 +1,12 @@
-/** Bundles the `lockstep` command and the libraries of a released version from its sources, without the compiler. */
-import { existsSync, readFileSync } from 'node:fs';
+/** Bundles the `lockstep` command and the libraries of the latest release from its sources, without the compiler. */
+import { readFileSync } from 'node:fs';
 import { cp, mkdir, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { cached } from './cache.ts';
 import { checkoutRecipe, extract, install } from './checkout.ts';
-import { idOf } from './history.ts';
-import type { Release } from './releases.ts';
+import { releasedCommit } from './history.ts';
+import { latestRelease } from './releases.ts';
 
 const commandFile = 'lockstep.mjs';
 
@@ -19,17 +19,16 @@ const commandEntry = `
   export * as client from '@lockstep/client';
   export * as election from '@lockstep/election';
   export * as locks from '@lockstep/locks';
-  export * as queueing from '@lockstep/locks/queueing';
   export * as rebootCoordinator from '@lockstep/reboot-coordinator';
   export * as rebootNode from '@lockstep/reboot-coordinator/node';
-  export * as rebootPolicy from '@lockstep/reboot-coordinator/policy';
   export * as redis from '@lockstep/redis';
   export * as rendezvous from '@lockstep/rendezvous';
+  export { simulateThread } from '@lockstep/client/internal';
   const program = process.argv[1];
   if (program && realpathSync(program) === fileURLToPath(import.meta.url)) await runProcess();
 `;
 
-/** Since 1.1, a member checks schemas in a thread. */
+/** A member checks schemas in a thread. */
 const schemaThread = 'server/src/service/schemas/schema-thread.ts';
 const threadFile = 'schema-thread.mjs';
 
@@ -47,37 +46,34 @@ const require = requireFrom(import.meta.url);`;
 const unused = /^(console|test|examples\/.*)$/;
 
 /**
- * Returns the file with a release's CLI and libraries. The first call on a machine builds it.
+ * Returns the file with the latest release's CLI and libraries. The first call on a machine builds it.
  *
  * @throws {Error} if the history lacks the commit; see `noHistory`.
  */
-export async function commandOf(release: Release): Promise<string> {
-  const id = idOf(release);
+export async function releasedCommand(): Promise<string> {
   const recipe = readFileSync(new URL(import.meta.url), 'utf8');
   const esbuild: string = createRequire(import.meta.url)('esbuild/package.json').version;
   const folder = await cached({
-    name: `command-${release}`,
-    inputs: [id, recipe, checkoutRecipe, esbuild],
-    make: (draft) => build(release, draft),
+    name: `command-${latestRelease}`,
+    inputs: [releasedCommit(), recipe, checkoutRecipe, esbuild],
+    make: build,
   });
   return join(folder, commandFile);
 }
 
-async function build(release: Release, folder: string): Promise<void> {
+async function build(folder: string): Promise<void> {
   const tree = join(folder, 'sources');
   await mkdir(tree);
-  await extract(idOf(release), tree);
+  await extract(releasedCommit(), tree);
   const workspaces: readonly string[] = JSON.parse(
     readFileSync(join(tree, 'package.json'), 'utf8'),
   ).workspaces;
   const used = workspaces.filter((name) => !unused.test(name));
   await install(tree, ['--omit=dev', ...used.map((name) => `--workspace=${name}`)]);
 
-  await bundle(release, tree, commandEntry, join(folder, commandFile));
-  if (existsSync(join(tree, schemaThread))) {
-    const entry = `export { answerSchemaJobs } from './${schemaThread}';`;
-    await bundle(release, tree, entry, join(folder, threadFile));
-  }
+  await bundle(tree, commandEntry, join(folder, commandFile));
+  const entry = `export { answerSchemaJobs } from './${schemaThread}';`;
+  await bundle(tree, entry, join(folder, threadFile));
   // The thread that hashes passwords loads this package.
   const bcrypt = 'node_modules/bcryptjs';
   await cp(join(tree, bcrypt), join(folder, bcrypt), { recursive: true });
@@ -85,19 +81,14 @@ async function build(release: Release, folder: string): Promise<void> {
   await rm(tree, { recursive: true });
 }
 
-async function bundle(
-  release: Release,
-  tree: string,
-  entry: string,
-  outfile: string,
-): Promise<void> {
+async function bundle(tree: string, entry: string, outfile: string): Promise<void> {
   const esbuild = await import('esbuild');
   await esbuild.build({
     stdin: { contents: entry, resolveDir: tree, loader: 'js' },
     absWorkingDir: tree,
     outfile,
     bundle: true,
-    conditions: [release === '0.1.0-early' ? 'source' : 'lockstep-source'],
+    conditions: ['lockstep-source'],
     // The entry for CommonJS of this package loads its parts in a way that a bundle cannot follow.
     alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
     platform: 'node',

@@ -1,15 +1,15 @@
-/** Tests that this version and 1.6 can continue from each other's cache files. */
+/** Tests that this version and the latest release can continue from each other's cache files. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { z } from 'zod';
-import { compareRestarts } from '../simulation/settings/restarts.ts';
 import { Store } from '../simulation/settings/store.ts';
-import { clientOf, present } from '../support/versions.ts';
+import { clientOf } from '../support/versions.ts';
 import { warningsOf } from '../support/warnings.ts';
-import { withVersions } from './with-versions.ts';
+import { eitherWay } from './contests/pairs.ts';
+import { withRelease } from './with-release.ts';
 
 const schema = z.object({
   keep: z.number().default(7),
@@ -37,31 +37,23 @@ async function start(t) {
   return { store, visit };
 }
 
-await withVersions(['1.6.0'], ([released]) => {
-  test('1.6 starts during an outage from a file that has lost and invalid keys', async (t) => {
-    const { store, visit } = await start(t);
-    await visit(present);
-    await store.loseData();
-    await store.change((client) => client.put('app/unit', 'year'));
-    assert.deepEqual(await visit(present), [saved, 'data-lost']);
-    store.stop();
-    assert.deepEqual(await visit(released), [saved, 'unavailable']);
-  });
+await withRelease((released) => {
+  for (const [writer, reader] of eitherWay(released)) {
+    test(`the ${reader.name} version starts during an outage from a file of the ${writer.name} version that has lost and invalid keys`, async (t) => {
+      const { store, visit } = await start(t);
+      await visit(writer);
+      await store.loseData();
+      await store.change((client) => client.put('app/unit', 'year'));
+      assert.deepEqual(await visit(writer), [saved, 'data-lost']);
+      store.stop();
+      assert.deepEqual(await visit(reader), [saved, 'unavailable']);
+    });
 
-  test('a file from 1.6 outlasts a typo, but yields to a valid folder in a new store', async (t) => {
-    const { store, visit } = await start(t);
-    await visit(released);
-    await store.import('app/', { keep: 1, unit: 'year' });
-    assert.deepEqual(await visit(present), [saved, 'invalid']);
-
-    await store.import('app/', { keep: 30, unit: 'days' });
-    await visit(released);
-    await store.loseData();
-    await store.change((client) => client.put('app/keep', '5'));
-    assert.deepEqual(await visit(present), [{ keep: 5 }, undefined]);
-  });
-
-  test('the simulation finds that a restart changes the settings of 1.6', async () => {
-    await assert.rejects(compareRestarts(1, released), /deep-equal/);
-  });
+    test(`a file of the ${writer.name} version gets the ${reader.name} version past a typo`, async (t) => {
+      const { store, visit } = await start(t);
+      await visit(writer);
+      await store.import('app/', { keep: 1, unit: 'year' });
+      assert.deepEqual(await visit(reader), [saved, 'invalid']);
+    });
+  }
 });

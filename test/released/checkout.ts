@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { installEnvironment } from '../runner/environment.ts';
 import { cached } from './cache.ts';
-import { idOf, root } from './history.ts';
-import type { Release } from './releases.ts';
+import { releasedCommit, root } from './history.ts';
+import { latestRelease } from './releases.ts';
 
 const execute = promisify(execFile);
 
@@ -14,15 +14,15 @@ const execute = promisify(execFile);
 export const checkoutRecipe: string = readFileSync(new URL(import.meta.url), 'utf8');
 
 /**
- * Returns a folder with the files of a release and all dependencies of its lock file. Nothing is built there. All test
+ * Returns a folder with the files of the latest release and all dependencies of its lock file. Nothing is built there. All test
  * runs share the folder, so a test that builds in it takes a copy.
  *
  * @throws {Error} if the history lacks the commit; see `noHistory`.
  */
-export async function releasedCheckout(release: Release): Promise<string> {
-  const id = idOf(release);
+export async function releasedCheckout(): Promise<string> {
+  const id = releasedCommit();
   return cached({
-    name: `checkout-${release}`,
+    name: `checkout-${latestRelease}`,
     // Some dependencies are programs for one platform.
     inputs: [id, checkoutRecipe, process.platform, process.arch],
     make: async (folder) => {

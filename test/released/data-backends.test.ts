@@ -1,7 +1,8 @@
 /** Tests that this version honors the backends and canary periods that a released version stored. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Agent, Coordinator, Operator } from '@lockstep/reboot-coordinator';
+import { Agent, Operator } from '@lockstep/reboot-coordinator';
+import { Coordinator } from '../../recipes/reboot-coordinator/src/coordinator/coordinator.ts';
 import { rebooted } from './data/stored-fleet.ts';
 import { compareAnswers, expectedOf, openMember } from './data/stored-member.ts';
 import { statsPage, storedBackend } from './data/stored-values.ts';

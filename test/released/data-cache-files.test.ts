@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { LiveDocument } from '@lockstep/client';
+import { z } from 'zod';
 import { startCluster } from '../support/contests/contenders.ts';
 import { warningsOf } from '../support/warnings.ts';
 import { storedDirectory } from './data/stored-member.ts';
@@ -30,6 +31,35 @@ for (const release of releasesSince('1.6.0')) {
     });
   }
 }
+
+/** Opens the intact cache file of a release beside a new store, whose folder has only a greeting. */
+async function openWithGreeting(t, release, greeting, schema) {
+  warningsOf(t);
+  const cacheFile = join(storedDirectory(t, release, 'cache-files'), 'intact.cache');
+  const cluster = await startCluster(t, 1);
+  const client = cluster.client();
+  await cluster.advanceUntil(client.put('app/greeting', greeting));
+  await cluster.advanceUntil(client.put('common/region', cachedDocuments.intact.region));
+  const options = { defaults: 'common/', cacheFile, schema };
+  await using live = await cluster.advanceUntil(LiveDocument.open(client, 'app/', options));
+  return [live.value, live.staleReason];
+}
+
+for (const release of releasesSince('1.6.0')) {
+  test(`the cache file of ${release} outlasts an invalid folder`, async (t) => {
+    const schema = z.looseObject({ greeting: z.string().min(5) });
+    const [value, staleReason] = await openWithGreeting(t, release, 'hi', schema);
+    assert.deepEqual(value, cachedDocuments.intact);
+    assert.equal(staleReason, 'invalid');
+  });
+}
+
+test("the cache file of 1.6.0, which doesn't name its store, yields to a valid folder", async (t) => {
+  assert.deepEqual(await openWithGreeting(t, '1.6.0', 'hello'), [
+    { greeting: 'hello', region: 'eu' },
+    undefined,
+  ]);
+});
 
 for (const release of releasesSince('1.7.0')) {
   test(`the cache file of ${release} supplies the keys that a new store lacks`, async (t) => {

@@ -1,7 +1,8 @@
 /** Tests that this version acts on the evidence about updates, and the backend reports, that a release stored. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Agent, Coordinator, Operator } from '@lockstep/reboot-coordinator';
+import { Agent, Operator } from '@lockstep/reboot-coordinator';
+import { Coordinator } from '../../recipes/reboot-coordinator/src/coordinator/coordinator.ts';
 import { rebooted } from './data/stored-fleet.ts';
 import { compareAnswers, expectedOf, openMember } from './data/stored-member.ts';
 import { canaryUpdates as updates } from './data/stored-values.ts';
@@ -136,4 +137,25 @@ for (const release of releasesSince('1.4.0')) {
       assert.match(whyNot('last-balancer').message, /the only one of the load balancers/);
     });
   });
+}
+
+for (const release of releasesSince('1.8.0')) {
+  test(
+    `a host waits quietly for its canary while a kernel that ${release} installed is recent`,
+    limit,
+    async (t) => {
+      const { operator, runUntil } = await openFleet(t, release);
+      const { kernelInstalledAt, installed } = hostIn(await operator.status(), 'unbooted');
+      assert.ok(kernelInstalledAt <= installed.at, `${kernelInstalledAt}`);
+      await operator.setGroup('unbooted', { canary: 'early' });
+      const needsReboot = async () => ({ needed: 'yes', reason: 'v6 is installed', target: 'v6' });
+      const machine = { bootId: 'boot-1', version: 'v1', needsReboot };
+      const reasonOf = ({ whyNot = [] }) => whyNot.find(({ kind }) => kind === 'canary');
+      const { message, isLasting } = reasonOf(await runUntil('unbooted', machine, reasonOf));
+      assert.deepEqual(
+        [message, isLasting],
+        ['no host in canary group early is running v6 yet', undefined],
+      );
+    },
+  );
 }

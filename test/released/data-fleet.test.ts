@@ -2,16 +2,12 @@
 import assert from 'node:assert/strict';
 import { json } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
-import {
-  Agent,
-  Coordinator,
-  FleetLock,
-  type Host,
-  HostRefusedError,
-  Operator,
-} from '@lockstep/reboot-coordinator';
-import { patchReport } from '@lockstep/reboot-coordinator/description';
-import { Notifier, notifiedKinds } from '@lockstep/reboot-coordinator/node';
+import { Agent, type Host, HostRefusedError, Operator } from '@lockstep/reboot-coordinator';
+import { patchReport } from '@lockstep/reboot-coordinator/internal/description';
+import { Coordinator } from '../../recipes/reboot-coordinator/src/coordinator/coordinator.ts';
+import { FleetLock } from '../../recipes/reboot-coordinator/src/fleetlock/fleet-lock.ts';
+import { Notifier } from '../../recipes/reboot-coordinator/src/node/webhooks/notifier.ts';
+import { notifiedKinds } from '../../recipes/reboot-coordinator/src/policy/alerts/history-kinds.ts';
 import { done, inState, rebooted } from './data/stored-fleet.ts';
 import { endLeases, openMember } from './data/stored-member.ts';
 import { rolloutHosts, webhook } from './data/stored-values.ts';

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { areTrialsOn, LinuxHost, StateDirectory } from '@lockstep/reboot-coordinator/node';
+import { areTrialsOn, StateDirectory } from '@lockstep/reboot-coordinator/internal/node';
+import { LinuxHost } from '@lockstep/reboot-coordinator/node';
 import { decodeInvitation } from '../../cli/src/cluster/setup/invitation.ts';
 import { decodeToken } from '../../cli/src/reboots/setup/join-token.ts';
 import { pastMembership } from '../../cli/src/setup/membership-record.ts';
@@ -97,7 +98,7 @@ for (const release of releasesSince('1.2.0')) {
         ? 'would cause split brain'
         : 'would begin a second store';
       await assert.rejects(
-        startStored(dataDir).then((member) => member.stop()),
+        startStored(dataDir).then((member) => member.close()),
         new RegExp(`${storedReason}.*gave-way\\.txt`),
       );
       rmSync(join(dataDir, 'gave-way.txt'));
@@ -138,7 +139,7 @@ for (const release of releasesSince('1.4.0')) {
 
     test('a removed member stays down while its former peers are unreachable', async (t) => {
       await assert.rejects(
-        startStored(storedDirectory(t, release, 'removed')).then((member) => member.stop()),
+        startStored(storedDirectory(t, release, 'removed')).then((member) => member.close()),
         /member a was removed from the cluster.*gave-way\.txt/,
       );
     });

@@ -61,7 +61,7 @@ for (const release of releases) {
         const over = new AbortController();
         await new PeriodicJob(client, 'jobs/cleanup', {
           everyMs: 1,
-          task: (_, { number, lastStartedAt }) => {
+          task: ({ number, lastStartedAt }) => {
             assert.deepEqual([number, lastStartedAt?.getTime()], [2, last.startedAt]);
             over.abort();
           },
@@ -117,7 +117,7 @@ for (const release of releasesSince('1.0.0')) {
       const numbers: number[] = [];
       const job = new PeriodicJob(client, 'jobs/export', {
         everyMs: 30 * 24 * 3_600_000,
-        task: (_, { number }) => void numbers.push(number),
+        task: ({ number }) => void numbers.push(number),
       });
       const reported = await new Promise((onError, reject) => {
         job.run({ signal, onError }).catch(reject);
@@ -135,12 +135,12 @@ for (const release of releasesSince('1.1.0')) {
     test('a stored pause holds the next leader until the job is resumed', limit, async (t) => {
       const { client, signal } = await openMember(t, release);
       const { pause } = await inspectJob(client, 'jobs/paused');
-      assert.deepEqual([pause?.by, pause?.ignoredBy], ['ann', []]);
+      assert.equal(pause?.by, 'ann');
       await endLeases(client);
       const runs = new EventEmitter();
       const job = new PeriodicJob(client, 'jobs/paused', {
         everyMs: 1,
-        task: (_, { number }) => void runs.emit('run', number),
+        task: ({ number }) => void runs.emit('run', number),
       });
       job.run({ signal }).catch((error) => runs.emit('error', error));
       for (const expected of [2, 3]) {
@@ -163,7 +163,7 @@ for (const release of releasesSince('1.1.0')) {
       const retry = await new Promise((resolve, onError) => {
         new PeriodicJob(client, 'jobs/retried', {
           ...retriedJob,
-          task: (_, { number, attempt, scheduledAt }) => resolve([number, attempt, scheduledAt]),
+          task: ({ number, attempt, scheduledAt }) => resolve([number, attempt, scheduledAt]),
         })
           .run({ signal, onError })
           .catch(onError);
@@ -213,7 +213,7 @@ for (const release of releasesSince('1.2.0')) {
         new PeriodicJob(client, 'jobs/interrupted', {
           ...retriedJob,
           retryDelayMs: 1,
-          task: (_, { number, attempt }) => resolve([number, attempt]),
+          task: ({ number, attempt }) => resolve([number, attempt]),
         })
           .run({ signal, onError })
           .catch(onError);
@@ -260,7 +260,7 @@ for (const release of releasesSince('1.4.0')) {
         new PeriodicJob(client, 'jobs/stopping', {
           ...retriedJob,
           retryDelayMs: 1,
-          task: (_, { attempt }) => {
+          task: ({ attempt }) => {
             if (attempts.push(attempt) <= retriedJob.retries) throw new Error('no mail');
             resolve();
           },

@@ -1,7 +1,8 @@
 /** Tests that this version continues the runs and the open alerts that a release stored. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Agent, Coordinator, Operator } from '@lockstep/reboot-coordinator';
+import { Agent, Operator } from '@lockstep/reboot-coordinator';
+import { Coordinator } from '../../recipes/reboot-coordinator/src/coordinator/coordinator.ts';
 import { WebhookAlerts } from '../../recipes/reboot-coordinator/src/node/webhooks/webhook-alerts.ts';
 import { singleRun } from './data/single-run.ts';
 import { inState, rebooted } from './data/stored-fleet.ts';

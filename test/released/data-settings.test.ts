@@ -117,7 +117,7 @@ for (const release of releasesSince('1.1.0')) {
         clusterVersionMax: version - 1,
       });
       await assert.rejects(
-        starting.then((member) => member.stop()),
+        starting.then((member) => member.close()),
         new RegExp(`is at version ${version}`),
       );
     });

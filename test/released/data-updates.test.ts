@@ -1,16 +1,11 @@
 /** Tests that this version continues with the installations, trial boots and stops that a released version stored. */
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import {
-  Agent,
-  Coordinator,
-  type Host,
-  type HostStatus,
-  Operator,
-} from '@lockstep/reboot-coordinator';
-import { patchReport } from '@lockstep/reboot-coordinator/description';
-import { readWebhooks } from '@lockstep/reboot-coordinator/node';
-import { FleetKeys } from '@lockstep/reboot-coordinator/policy';
+import { Agent, type Host, type HostStatus, Operator } from '@lockstep/reboot-coordinator';
+import { patchReport } from '@lockstep/reboot-coordinator/internal/description';
+import { readWebhooks } from '@lockstep/reboot-coordinator/internal/node';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
+import { Coordinator } from '../../recipes/reboot-coordinator/src/coordinator/coordinator.ts';
 import { done, inState, rebooted } from './data/stored-fleet.ts';
 import { compareAnswers, endLeases, expectedOf, openMember } from './data/stored-member.ts';
 import { storedPackages, webhook } from './data/stored-values.ts';

@@ -3,7 +3,8 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Client } from '@lockstep/client';
+import { Client, Maintenance, pause } from '@lockstep/client';
+import { systemClock } from '@lockstep/client/internal';
 import { differencesOfCall } from './data/answers.ts';
 import { holdPort } from './data/port-lock.ts';
 import {
@@ -18,9 +19,28 @@ import {
   tokenOfRoot,
 } from './data/stored-member.ts';
 import { clusterLockPort, peerAddresses, users } from './data/stored-values.ts';
-import { releases } from './releases.ts';
+import { hasOldAgents, upgradeAgents } from './data/upgraded-agents.ts';
+import { clusterVersions, latestRelease, releases } from './releases.ts';
+
+async function statusOf({ clientAddress }: { readonly clientAddress: string }) {
+  await using client = new Client({ endpoints: clientAddress, learnEndpoints: false });
+  return await new Maintenance(client).status();
+}
 
 for (const release of releases) {
+  /** Upgrading the agents changes keys, so only the answers that depend on it are compared afterward. */
+  const needsUpgrade = ({ args }) => hasOldAgents(release) && args.join(' ') === 'reboot status';
+
+  async function compareWithUpgrade(member, answers, options) {
+    const found = await compareAnswers(
+      member,
+      answers.filter((one) => !needsUpgrade(one)),
+      options,
+    );
+    await upgradeAgents(member.clientAddress, release);
+    return [...found, ...(await compareAnswers(member, answers.filter(needsUpgrade), options))];
+  }
+
   describe(`data of ${release}`, () => {
     test('commands print the released output for a stored data directory, also after writes and a restart', async (t) => {
       const dataDir = storedDirectory(t, release, 'member');
@@ -28,7 +48,8 @@ for (const release of releases) {
       returnToStoredTime(t, release);
       {
         await using member = await startStored(dataDir);
-        assert.deepEqual(await compareAnswers(member, answers), []);
+        const unaffected = answers.filter((one) => !needsUpgrade(one));
+        assert.deepEqual(await compareAnswers(member, unaffected), []);
         await using client = new Client({ endpoints: member.clientAddress });
         await client.put('new', '1');
       }
@@ -38,7 +59,7 @@ for (const release of releases) {
       await client.delete('new');
       const reads = answers.filter(({ args }) => args[0] !== 'watch');
       const changing = [/: header\.revision$/];
-      assert.deepEqual(await compareAnswers(member, reads, { changing }), []);
+      assert.deepEqual(await compareWithUpgrade(member, reads, { changing }), []);
     });
 
     test('commands print the released output for a data directory that was stored soon after the first start of its member', async (t) => {
@@ -78,10 +99,12 @@ for (const release of releases) {
         ({ args: [command] }) => command !== 'member' && command !== 'watch',
       );
       const changing = [/: header\.(clusterId|memberId)$/];
-      assert.deepEqual(await compareAnswers(member, kept, { changing }), []);
+      assert.deepEqual(await compareWithUpgrade(member, kept, { changing }), []);
     });
 
-    test('a cluster that has added a learner and removed a member starts from its stored data directories', async (t) => {
+    test('a cluster that has added a learner and removed a member starts from its stored data directories, and reaches the highest cluster version', {
+      timeout: 300_000,
+    }, async (t) => {
       await holdPort(t, clusterLockPort);
       const start = (name: keyof typeof peerAddresses) =>
         startStored(storedDirectory(t, release, `cluster-${name}`), {
@@ -92,6 +115,8 @@ for (const release of releases) {
           electionMs: 200,
         });
       await using a = await start('a');
+      // Without a quorum, the version cannot rise yet.
+      assert.equal((await statusOf(a)).clusterVersion, clusterVersions[release]);
       await using b = await start('b');
       await using d = await start('d');
       const { clientAddress: first } = a;
@@ -104,6 +129,14 @@ for (const release of releases) {
       for (const { clientAddress: endpoints } of [a, b, d]) {
         await using client = new Client({ endpoints, learnEndpoints: false });
         assert.equal((await client.get('new'))?.value, '1');
+      }
+      for (const member of [a, b, d]) {
+        let status = await statusOf(member);
+        while (status.clusterVersion < status.clusterVersions.highest) {
+          await pause(systemClock, 20, t.signal);
+          status = await statusOf(member);
+        }
+        assert.equal(status.clusterVersion, clusterVersions[latestRelease]);
       }
     });
 

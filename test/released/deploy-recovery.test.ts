@@ -1,24 +1,21 @@
-/** A bad deploy beside processes of 1.5, which can't tell a fix from the deploy that it replaces. */
+/** A bad deploy beside processes of the latest release. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startFleet } from '../../recipes/reboot-coordinator/test/support/fleet.ts';
 import { deploys } from '../../recipes/reboot-coordinator/test/support/runs/deploys.ts';
 import { Random } from '../support/random.ts';
-import { present } from '../support/versions.ts';
-import { withVersions } from './with-versions.ts';
+import { eitherWay } from './contests/pairs.ts';
+import { withRelease } from './with-release.ts';
 
 const minuteMs = 60_000;
 
-await withVersions(['1.5.0'], ([released]) => {
-  test('one command recovers from a bad deploy under a 1.5 coordinator', async () => {
-    for (const seed of [1, 3])
+await withRelease((released) => {
+  test('one command recovers from a bad deploy under a released coordinator', async () => {
+    for (const seed of [1, 2, 3])
       assert.deepEqual((await deploys(seed, new Random(seed), released)).violations, []);
   });
 
-  for (const versions of [
-    [released, present],
-    [present, released],
-  ]) {
+  for (const versions of eitherWay(released)) {
     test(`a bad deploy and a bad fix stop at a host of the ${versions[0].name} version, with mixed agents`, async (t) => {
       const fleet = await startFleet(t, { heartbeatMs: 5_000 });
       await fleet.group('web', { limit: { count: 1 } });

@@ -1,31 +1,24 @@
-/** Overloaded locks with clients of 1.4, which has neither load shedding nor batched admission. */
+/** Overloaded locks that are shared with clients of the latest release. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { overload, startSlowCluster } from '../simulation/overload/matrix.ts';
 import { utilization } from '../simulation/overload/utilization.ts';
 import { semaphore } from '../simulation/overload/workloads.ts';
 import { present } from '../support/versions.ts';
-import { withVersions } from './with-versions.ts';
+import { withRelease } from './with-release.ts';
 
 const hotMutex = { kind: 'mutex', method: 'run', taskMs: 1, burst: 1 };
 
-await withVersions(['1.4.0'], ([released]) => {
-  test('the load exposes the collapse of a 1.4 mutex', async () => {
+await withRelease((released) => {
+  test('an overloaded mutex that is shared with released clients keeps serving, and recovers', async () => {
     await using cluster = await startSlowCluster();
-    assert.match(
-      (await overload(cluster, hotMutex, { versions: [released] })).violations.join(),
-      /collapsed/,
-    );
+    const { violations } = await overload(cluster, hotMutex, { versions: [present, released] });
+    assert.deepEqual(violations, []);
   });
 
-  test('a backlogged semaphore that is shared with 1.4 clients serves them all within its limit', async () => {
+  test('a backlogged semaphore that is shared with released clients serves them all within its limit', async () => {
     await using cluster = await startSlowCluster();
     const kind = semaphore(10, [1, 2, 4]);
     await utilization(cluster, 10, { kind, clients: 4, versions: [present, released] });
-  });
-
-  test('the load exposes the one-by-one admission of 1.4', async () => {
-    await using cluster = await startSlowCluster();
-    assert.ok((await utilization(cluster, 25, { versions: [released] })) < 0.6);
   });
 });

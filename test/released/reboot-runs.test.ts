@@ -1,13 +1,11 @@
-/** `lockstep reboot run` and whole fleets beside processes of version 1.4. */
+/** `lockstep reboot run` and whole fleets beside processes of the latest release. */
 import assert from 'node:assert/strict';
-import { describe, test } from 'node:test';
+import { test } from 'node:test';
 import { backends } from '../../recipes/reboot-coordinator/test/support/backends/backends.ts';
 import { startFleet } from '../../recipes/reboot-coordinator/test/support/fleet.ts';
-import { deploys } from '../../recipes/reboot-coordinator/test/support/runs/deploys.ts';
 import { Random } from '../support/random.ts';
 import { clientOf, present } from '../support/versions.ts';
-import { noHistory } from './history.ts';
-import { versionOf } from './version.ts';
+import { withRelease } from './with-release.ts';
 
 const minuteMs = 60_000;
 
@@ -44,16 +42,27 @@ const phases = {
   },
 };
 
-describe('with version 1.4', { skip: noHistory }, () => {
+await withRelease((released) => {
+  const operatorOf = ({ cluster }) =>
+    new released.rebootCoordinator.Operator(clientOf(cluster, released), { by: 'ann' });
+
   for (const [phase, reach] of Object.entries(phases)) {
-    test(`its coordinator counts the slot of a lost host that was ${phase}, and blames nothing`, async (t) => {
-      const { fleet, first, second } = await start(t, await versionOf('1.4.0'));
+    test(`a released coordinator counts the slot of a lost host that was ${phase}, and blames nothing`, async (t) => {
+      const { fleet, first, second } = await start(t, released);
       await reach(fleet, first);
       first.killAgent();
       await fleet.run(fleet.operator.now('web-2'));
       await fleet.pass(5 * minuteMs);
       const failures = await fleet.run(fleet.client.range({ prefix: 'reboot/failures/' }));
       assert.deepEqual([fleet.monitor.holders, second.boots, failures.count], [['web-1'], 1, 0]);
+    });
+
+    test(`the release reads the slot of a host that is ${phase} as one that says nothing about an update`, async (t) => {
+      const { fleet, first } = await start(t, present);
+      await reach(fleet, first);
+      const { hosts } = await fleet.run(operatorOf(fleet).status());
+      const { wasRed, rebootBy } = hosts.find(({ id }) => id === 'web-1').grant;
+      assert.deepEqual({ wasRed, rebootBy }, { wasRed: true, rebootBy: 0 });
     });
 
     test(`an agent that is rolled back while ${phase} returns to service without a reboot`, async (t) => {
@@ -64,7 +73,7 @@ describe('with version 1.4', { skip: noHistory }, () => {
       await reach(fleet, first);
       first.killAgent();
       first.failChecks(undefined);
-      first.agentVersion = await versionOf('1.4.0');
+      first.agentVersion = released;
       first.startAgent();
       await fleet.pass(8 * minuteMs);
       const { whyNot } = await fleet.host('web-1');
@@ -75,20 +84,11 @@ describe('with version 1.4', { skip: noHistory }, () => {
     });
   }
 
-  test('its coordinator grants runs, and a bad deploy still stops', async () => {
-    for (const seed of [1, 2])
-      assert.deepEqual(
-        (await deploys(seed, new Random(seed), await versionOf('1.4.0'))).violations,
-        [],
-      );
-  });
-
-  test('its agents wait for the first canary', async (t) => {
+  test('released agents wait for the first canary', async (t) => {
     const fleet = await startFleet(t, { heartbeatMs: 5_000 });
-    const old = await versionOf('1.4.0');
     for (const group of ['web', 'lb']) {
       await fleet.group(group, { limit: { count: 1 }, canary: group, canaryForMs: 3 * minuteMs });
-      fleet.add(group, { group }, old);
+      fleet.add(group, { group }, released);
     }
     const machines = [...fleet.machines.values()];
     for (const { habits } of machines) habits.installed = 'v2';
@@ -97,21 +97,16 @@ describe('with version 1.4', { skip: noHistory }, () => {
     await fleet.until(() => machines.every(({ running }) => running === 'v2'));
   });
 
-  test("load balancers' hosts reboot safely under its coordinator and with its agents", async () => {
-    const old = await versionOf('1.4.0');
+  test("load balancers' hosts reboot safely under a released coordinator and with released agents", async () => {
     for (const topology of ['a pair of load balancers', 'the only load balancer'])
-      for (const plan of [{ coordinator: old }, { agents: [old] }])
+      for (const plan of [{ coordinator: released }, { agents: [released] }])
         assert.deepEqual((await backends(1, new Random(1), { topology, ...plan })).violations, []);
   });
 
-  test('its CLI keeps the webhook filter', async (t) => {
+  test('the released CLI keeps the webhook filter', async (t) => {
     const fleet = await startFleet(t);
-    const old = await versionOf('1.4.0');
     await fleet.run(fleet.operator.setFleet({ notifyOn: 'incidents' }));
-    const operator = new old.rebootCoordinator.Operator(clientOf(fleet.cluster, old), {
-      by: 'ann',
-    });
-    await fleet.run(operator.setFleet({ gapMs: 1_000 }));
+    await fleet.run(operatorOf(fleet).setFleet({ gapMs: 1_000 }));
     assert.equal((await fleet.status()).policy.notifyOn, 'incidents');
   });
 });

@@ -1,25 +1,24 @@
-/** The releases whose programs and data must work with this version, oldest first, and their commits. */
-export const commits = {
-  '0.1.0-early': 'f5000ef',
-  '0.1.0': '75970e6',
-  '1.0.0': 'a5d7deb',
-  '1.1.0': '085b682',
-  '1.2.0': '7b56f3a',
-  '1.3.0': '19bf1c8',
-  '1.4.0': '2d41321',
-  '1.5.0': '265b26d',
-  '1.6.0': 'e9c380b',
-  '1.7.0': '91b6b9a',
+/** The releases whose stored data must open in this version, oldest first, and their cluster versions. */
+export const clusterVersions = {
+  '0.1.0-early': 3,
+  '0.1.0': 4,
+  '1.0.0': 5,
+  '1.1.0': 6,
+  '1.2.0': 6,
+  '1.3.0': 7,
+  '1.4.0': 7,
+  '1.5.0': 7,
+  '1.6.0': 7,
+  '1.7.0': 7,
+  '1.8.0': 7,
 } as const;
 
-export type Release = keyof typeof commits;
-export const releases = Object.keys(commits) as readonly Release[];
-export const latestRelease: Release = '1.7.0';
+export type Release = keyof typeof clusterVersions;
+export const releases = Object.keys(clusterVersions) as readonly Release[];
 
-export const earlierReleases: readonly Release[] = releases.filter((one) => one !== latestRelease);
-
-/** CI upgrades real clusters from these, so that it covers a rise of the cluster version. `release:check --full` does the rest. */
-export const upgradedInCi: readonly Release[] = ['1.2.0', latestRelease];
+/** The only release whose programs must work beside this version, and so the only one that the tests build. */
+export const latestRelease: Release = '1.8.0';
+export const latestCommit = '3023a8e6';
 
 /** For data that earlier releases could not write. */
 export function releasesSince(first: Release): readonly Release[] {

@@ -1,26 +1,25 @@
 import { pathToFileURL } from 'node:url';
 import type { Version } from '../support/versions.ts';
-import { commandOf } from './build.ts';
-import type { Release } from './releases.ts';
+import { releasedCommand } from './build.ts';
+import { latestRelease } from './releases.ts';
 
-/** This version has all exports of the released versions, so its types are valid for all. */
+/** The libraries of the latest release, described by the types of this version. */
 export interface Libraries {
   readonly backup: typeof import('@lockstep/server/backup');
   readonly client: typeof import('@lockstep/client');
   readonly election: typeof import('@lockstep/election');
   readonly locks: typeof import('@lockstep/locks');
-  readonly queueing: typeof import('@lockstep/locks/queueing');
   readonly rebootCoordinator: typeof import('@lockstep/reboot-coordinator');
   readonly rebootNode: typeof import('@lockstep/reboot-coordinator/node');
-  readonly rebootPolicy: typeof import('@lockstep/reboot-coordinator/policy');
   readonly redis: typeof import('@lockstep/redis');
   readonly rendezvous: typeof import('@lockstep/rendezvous');
+  readonly simulateThread: Version['simulateThread'];
 }
 
-export type ReleasedVersion = Version & Libraries & { readonly name: Release };
+export type ReleasedVersion = Version & Libraries;
 
-/** Returns the libraries of a release. The first call on a machine builds them. */
-export async function versionOf(release: Release): Promise<ReleasedVersion> {
-  const libraries: Libraries = await import(pathToFileURL(await commandOf(release)).href);
-  return { name: release, ...libraries };
+/** Returns the libraries of the latest release. The first call on a machine builds them. */
+export async function releasedVersion(): Promise<ReleasedVersion> {
+  const libraries: Libraries = await import(pathToFileURL(await releasedCommand()).href);
+  return { name: latestRelease, ...libraries };
 }

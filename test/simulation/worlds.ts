@@ -20,12 +20,12 @@ import { rollouts } from '../../recipes/reboot-coordinator/test/support/updates/
 import { updates } from '../../recipes/reboot-coordinator/test/support/updates/updates.ts';
 import { Random } from '../../server/src/core/base/random.ts';
 import { runWatchConnections } from '../../server/test/support/watch-connections.ts';
-import { latestRelease, type Release, releasesSince } from '../released/releases.ts';
-import { versionOf } from '../released/version.ts';
+import { releasedVersion } from '../released/version.ts';
 import type { Ends } from '../support/contests/contest.ts';
 import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
 import { makeMistakes } from './operator-mistakes/operator.ts';
+import { overloadLock } from './overload/overload-world.ts';
 import { compareWithPlainQueue } from './overload/plain-queue.ts';
 import type { WorldName } from './runner/sim-options.ts';
 import { rollBackDisk } from './scenarios/old-disks.ts';
@@ -59,6 +59,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
       return { 'locks taken': entries, 'shared locks taken': shared };
     }),
   fifo: compareWithPlainQueue,
+  overload: overloadLock,
   elections: (seed) =>
     ended(async (ends) => {
       const half = Math.floor(seed / 2);
@@ -76,8 +77,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
       );
       return { terms, 'leadership transfers': transfers, 'restarts after errors': restarts };
     }),
-  jobs: async (seed) =>
-    jobDays(seed, seed % 4 === 0 ? await versionOf(recentRelease(seed / 4)) : present),
+  jobs: async (seed) => jobDays(seed, seed % 4 === 0 ? await releasedVersion() : present),
   restarts: (seed) => compareRestarts(seed),
   watches: async (seed) => runWatchConnections(seed, true),
   disks: rollBackDisk,
@@ -95,7 +95,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
   },
   updates: async (seed) => {
     const story = seed % 10 === 0 ? updates : rollouts;
-    const { violations, reached } = await story(seed, new Random(seed), undefined, seed % 3 === 0);
+    const { violations, reached } = await story(seed, new Random(seed), seed % 3 === 0);
     if (violations.length > 0) throw new Error(violations.join('\n'));
     return reached;
   },
@@ -131,21 +131,9 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
   },
 };
 
-/** Returns the releases since 1.1 in turn. */
-function recentRelease(turn: number): Release {
-  const recent = releasesSince('1.1.0');
-  return recent[Math.floor(turn) % recent.length] ?? latestRelease;
-}
-
-/**
- * A quarter of the seeds also have processes of a release since 1.1, and another quarter those of
- * 1.0.
- */
+/** Half of the seeds also have processes of the latest release. */
 async function versionsOf(seed: number): Promise<readonly Version[]> {
-  const release = ([undefined, recentRelease(seed / 16), undefined, '1.0.0'] as const)[
-    Math.floor(seed / 4) % 4
-  ];
-  return release === undefined ? [present] : [present, await versionOf(release)];
+  return Math.floor(seed / 4) % 2 === 0 ? [present] : [present, await releasedVersion()];
 }
 
 /** Runs the clean-up functions in reverse order, even after an error. */

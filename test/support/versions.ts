@@ -1,8 +1,14 @@
 import * as client from '@lockstep/client';
+import { simulateThread } from '@lockstep/client/internal';
 import * as election from '@lockstep/election';
 import * as locks from '@lockstep/locks';
-import * as rebootCoordinator from '@lockstep/reboot-coordinator';
+import * as rebootExports from '@lockstep/reboot-coordinator';
 import type { TestCluster } from '@lockstep/server/testing';
+import { Coordinator } from '../../recipes/reboot-coordinator/src/coordinator/coordinator.ts';
+import { FleetLock } from '../../recipes/reboot-coordinator/src/fleetlock/fleet-lock.ts';
+
+/** Fleet tests also start these two classes directly, although they are not public. */
+const rebootCoordinator = { ...rebootExports, Coordinator, FleetLock };
 
 export interface Version {
   readonly name: string;
@@ -10,10 +16,19 @@ export interface Version {
   readonly locks: typeof locks;
   readonly election: typeof election;
   readonly rebootCoordinator: typeof rebootCoordinator;
+  /** Each copy of the client has its own list of simulated threads. */
+  readonly simulateThread: typeof simulateThread;
 }
 
 /** The version in this checkout. */
-export const present: Version = { name: 'present', client, locks, election, rebootCoordinator };
+export const present: Version = {
+  name: 'present',
+  client,
+  locks,
+  election,
+  rebootCoordinator,
+  simulateThread,
+};
 
 /** Assigns versions in turn to processes, which are numbered from 0. */
 export function versionAt(versions: readonly Version[], at: number): Version {
@@ -27,4 +42,11 @@ export function clientOf(
 ): client.Client {
   if (version === present) return cluster.client(options);
   return new version.client.Client({ ...cluster.clientOptions(), ...options });
+}
+
+/** Adapts a job's task to any version: 1.8 passes the run's number and times as a second argument. */
+export function jobTaskOf<Result>(
+  task: (context: election.JobContext) => Result,
+): (context: election.JobContext, run?: object) => Result {
+  return (context, run) => task('number' in context ? context : Object.assign(context, run));
 }

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { bytesSubprotocol, subprotocol, webSocketPath } from '@lockstep/client/protocol';
+import { bytesSubprotocol, subprotocol, webSocketPath } from '@lockstep/client/internal/protocol';
 import type { Endpoint } from '../model.ts';
 import { FrameSocket } from './frame-socket.ts';
 

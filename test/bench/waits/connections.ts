@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { get } from 'node:http';
-import { subprotocol, webSocketPath } from '@lockstep/client/protocol';
+import { subprotocol, webSocketPath } from '@lockstep/client/internal/protocol';
 import { WebSocket } from 'ws';
 import type { Endpoint } from '../model.ts';
 import { call } from './call.ts';

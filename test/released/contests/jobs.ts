@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { inspectJob, runJobNow } from '@lockstep/election';
+import { inspectJob } from '@lockstep/election';
 import type { TestCluster } from '@lockstep/server/testing';
 import { startCluster } from '../../support/contests/contenders.ts';
 import { NodeProcess } from '../../support/contests/node-process.ts';
-import { clientOf, present, type Version } from '../../support/versions.ts';
+import { clientOf, jobTaskOf, present, type Version } from '../../support/versions.ts';
 import { eitherWay } from './pairs.ts';
 
 const minuteMs = 60_000;
-/** Version 0.1 records neither the result of a run nor its period, and ignores requests for a run. */
-const early = '0.1.0';
 const schedules = [{ cron: '* * * * *' }, { everyMs: minuteMs }];
 
 /** Runs the job in one process for some minutes. Returns the status of the last run. */
@@ -23,7 +21,7 @@ async function lead(
   const client = clientOf(cluster, version);
   const job = new version.election.PeriodicJob(client, 'nightly', {
     ...(schedule as { everyMs: number }),
-    task: (_, { number }) => void runs.push(`${version.name} ${number}`),
+    task: jobTaskOf(({ number }) => void runs.push(`${version.name} ${number}`)),
   });
   const errors: unknown[] = [];
   const running = job.run({ signal: end.signal, onError: (error) => errors.push(error) });
@@ -36,7 +34,6 @@ async function lead(
   return status;
 }
 
-/** For 0.1 and later versions. */
 export function testJobSchedules(released: Version): void {
   for (const schedule of schedules) testSchedule(released, schedule);
 }
@@ -51,20 +48,16 @@ function testSchedule(released: Version, schedule: (typeof schedules)[number]): 
     for (const version of [released, present, released, present]) {
       const before = runs.length;
       const { lastRun, nextAt } = await lead(t, cluster, { version, schedule, runs });
-      const hasResult = version.name !== early;
       assert.equal(lastRun?.number, runs.length);
-      assert.equal(lastRun.state, hasResult ? 'succeeded' : 'unknown');
-      const knowsNext = hasResult || cron !== undefined;
-      const untilNext = knowsNext ? minuteMs : Number.NaN;
+      assert.equal(lastRun.state, 'succeeded');
       const sinceLast = Number(nextAt) - lastRun.scheduledAt.getTime();
-      assert.ok(Object.is(Math.round(sinceLast / 1_000) * 1_000, untilNext), `${sinceLast}`);
+      assert.equal(Math.round(sinceLast / 1_000) * 1_000, minuteMs);
       assert.ok(runs.length - before >= 2, runs.join());
     }
     const { history = [] } = await inspectJob(cluster.client(), 'nightly');
-    const withResult = runs.filter((run) => !run.startsWith(early));
     assert.deepEqual(
       history.map(({ state }) => state),
-      withResult.map(() => 'succeeded'),
+      runs.map(() => 'succeeded'),
     );
     assert.deepEqual(
       runs.map((run) => Number(run.split(' ')[1])),
@@ -73,24 +66,6 @@ function testSchedule(released: Version, schedule: (typeof schedules)[number]): 
   });
 }
 
-/** For 0.1. */
-export function testIgnoredRequest(released: Version): void {
-  test('runNow says that a leader of version 0.1 did not respond, and the job continues', async (t) => {
-    const cluster = await startCluster(t, 1);
-    const client = cluster.client();
-    for (const schedule of schedules) {
-      const runs: string[] = [];
-      const leading = lead(t, cluster, { version: released, schedule, runs });
-      const isExpected = /the leader did not respond; older versions of Lockstep/;
-      await assert.rejects(runJobNow(client, 'nightly'), isExpected);
-      await leading;
-      assert.ok(runs.length === 2 || runs.length === 3, runs.join());
-      assert.equal((await client.range({ prefix: 'nightly.run-now' })).kvs.length, 0);
-    }
-  });
-}
-
-/** For 1.0 and later versions. */
 export function testRequestedRuns(released: Version): void {
   test(`a leader of ${released.name} starts a run that this version requests, and the reverse`, async (t) => {
     const cluster = await startCluster(t, 1);
@@ -104,7 +79,6 @@ export function testRequestedRuns(released: Version): void {
   });
 }
 
-/** For 1.1 and later versions. */
 export function testPausesAndRetries(first: Version, second: Version): void {
   test(`a leader of the ${second.name} version obeys a pause that the ${first.name} version sets and ends`, async (t) => {
     const cluster = await startCluster(t, 1);
@@ -114,9 +88,9 @@ export function testPausesAndRetries(first: Version, second: Version): void {
     const running = job.run();
     await cluster.advance(500);
     const client = clientOf(cluster, first);
-    const { ignoredBy } = await first.election.pauseJob(client, 'job', { by: 'ann' });
+    await first.election.pauseJob(client, 'job', { by: 'ann' });
     await cluster.advance(minuteMs);
-    assert.deepEqual([runs, ignoredBy, (await job.status()).pause?.by], [1, [], 'ann']);
+    assert.deepEqual([runs, (await job.status()).pause?.by], [1, 'ann']);
     await first.election.resumeJob(client, 'job');
     await cluster.advance(100);
     assert.equal(runs, 2);
@@ -131,7 +105,7 @@ export function testPausesAndRetries(first: Version, second: Version): void {
       const job = new version.election.PeriodicJob(process.client, 'job', {
         everyMs: 60 * minuteMs,
         retries: 1,
-        task: (_, { attempt }) => new Promise(() => attempts.push(attempt)),
+        task: ({ attempt }) => new Promise(() => attempts.push(attempt)),
       });
       job.run({ onError: () => {} }).catch(() => {});
       await cluster.advance(20_000);
@@ -148,10 +122,10 @@ export function testPausesAndRetries(first: Version, second: Version): void {
         everyMs: 60 * minuteMs,
         retries: 2,
         retryDelayMs: minuteMs,
-        task: (_, { number, attempt }) => {
+        task: jobTaskOf(({ number, attempt }) => {
           calls.push(`${version.name} ${number}.${attempt}`);
           throw new Error('the printer is off');
-        },
+        }),
       });
       const running = job.run({ onError: () => {} });
       await cluster.advance(version === first ? 1.5 * minuteMs : 5 * minuteMs);

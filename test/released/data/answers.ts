@@ -116,6 +116,11 @@ export function withCurrentProblems(_name: string, value: unknown): unknown {
   return isObject(value) ? withoutFalseAlarm(withRepairStep(value)) : value;
 }
 
+/** A JSON reviver that drops a job pause's empty `ignoredBy`, which releases up to 1.8.0 printed. */
+export function withoutRemovedFields(name: string, value: unknown): unknown {
+  return name === 'ignoredBy' && Array.isArray(value) && value.length === 0 ? undefined : value;
+}
+
 /** Returns the arguments of a command for a member. The default output is JSON. */
 export function commandLine(
   args: readonly string[],

@@ -16,9 +16,11 @@ import {
   documentsIn,
   type Expected,
   withCurrentProblems,
+  withoutRemovedFields,
 } from './answers.ts';
 import { unpack } from './archive.ts';
 import { lastKey, snapshotFile, users } from './stored-values.ts';
+import { upgradeAgents } from './upgraded-agents.ts';
 
 interface TestLike {
   after(run: () => Promise<void> | void): void;
@@ -28,7 +30,9 @@ export const storedFile = (release: Release, name: string) =>
   fileURLToPath(new URL(`${release}/${name}`, import.meta.url));
 
 export function expectedOf(release: Release, name: string): Expected {
-  const reviver = releasesSince('1.4.0').includes(release) ? undefined : withCurrentProblems;
+  const isCurrent = releasesSince('1.4.0').includes(release);
+  const reviver = (key: string, value: unknown): unknown =>
+    withoutRemovedFields(key, isCurrent ? value : withCurrentProblems(key, value));
   return JSON.parse(readFileSync(storedFile(release, `${name}.json`), 'utf8'), reviver);
 }
 
@@ -152,8 +156,9 @@ export async function openMember(
   stop = async () => {
     over.abort();
     await client.close();
-    await member.stop();
+    await member.close();
   };
+  await upgradeAgents(member.clientAddress, release);
   return { member, client, signal: over.signal };
 }
 

@@ -1,4 +1,4 @@
-/** Writes what 1.4 added to a fleet: passed and paused canary periods, kernel changes, retests and backend reports. */
+/** Writes a fleet with passed and paused canary periods, kernel changes, retests and backend reports. */
 import assert from 'node:assert/strict';
 import { until } from '../../support/processes/processes.ts';
 import { done, FleetWriter, noNeed, red, withUpdates } from './fleet-writer.ts';
@@ -12,10 +12,10 @@ const dayMs = 24 * 3_600_000;
 const longMs = longTtl * 1_000;
 const policy = { limit: { count: 10 }, soakMs: 1, startWithinMs: longMs, overdueAfterMs: longMs };
 
-/** Names in the stored JSON that 1.3 did not write. */
+/** Names that the stored JSON must contain. */
 const newFields = `
   passes healthyMs pausedAt isSuspect isNewKernel knowsNewKernel kernelChangedAt newKernels
-  retesting skipped shared isOfBalancers`;
+  retesting skipped shared isOfBalancers kernelInstalledAt`;
 
 const runs = (version: string) => ({ version: async () => version });
 const needs = (target: string) => ({

@@ -1,4 +1,5 @@
 import { lockstep, until } from '../../support/processes/processes.ts';
+import { jobTaskOf } from '../../support/versions.ts';
 import { releasedCommand as command, released } from './latest.ts';
 import { longTtl, type OwnProcesses } from './own-process.ts';
 import { resizedLimits, retriedJob } from './stored-values.ts';
@@ -135,10 +136,10 @@ export async function writeJobHistory(processes: OwnProcesses): Promise<void> {
   const job = new PeriodicJob(client, 'jobs/history', {
     ...options,
     everyMs: 200,
-    task: async (_, { number }) => {
+    task: jobTaskOf(async ({ number }) => {
       if (number === 2) throw new Error('no report', { cause: new Error('the disk is full') });
       if (number === 3) await new Promise(() => {});
-    },
+    }),
   });
   void job.run({ onError: () => {} });
   await until(

@@ -80,13 +80,6 @@ export function commentOf(node: Node): string {
   return before.match(/\/\*\*[\s\S]*?\*\//g)?.at(-1) ?? '';
 }
 
-/** Returns true for a name that is only exported because a released version has exported it. */
-export function isInnerName({ symbol, exported }: DeclaredExport): boolean {
-  return [...nodesOf(symbol), ...nodesOf(exported)].some((node) =>
-    commentOf(node).includes('@deprecated Not meant for applications.'),
-  );
-}
-
 const compilerOptions = {
   target: 'ES2023',
   lib: ['ES2023'],

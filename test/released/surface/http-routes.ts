@@ -1,4 +1,4 @@
-import { methodNames } from '@lockstep/client/protocol';
+import { methodNames } from '@lockstep/client/internal/protocol';
 
 /** A request whose response is 404, 405 or 501 only if the server does not have the route. */
 interface Probe {

@@ -1,4 +1,4 @@
-import { errorTable, methodNames, paramNames } from '@lockstep/client/protocol';
+import { errorTable, methodNames, paramNames } from '@lockstep/client/internal/protocol';
 
 export function protocolFacts(): string[] {
   const errors = Object.entries(errorTable).map(

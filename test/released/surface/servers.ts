@@ -4,8 +4,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from '@lockstep/client';
-import { methodNames } from '@lockstep/client/protocol';
-import { RebootServer } from '@lockstep/reboot-coordinator/node';
+import { methodNames } from '@lockstep/client/internal/protocol';
+import { RebootServer } from '@lockstep/reboot-coordinator/internal/node';
 import { startMember } from '@lockstep/server';
 import { WebSocket } from 'ws';
 import { grpcFacts } from './grpc.ts';
@@ -38,7 +38,7 @@ export async function serverFacts(): Promise<string[]> {
   } finally {
     await reboots.stop();
     await client.close();
-    await member.stop();
+    await member.close();
     rmSync(dataDir, { recursive: true, force: true });
   }
 }

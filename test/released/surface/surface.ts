@@ -15,11 +15,7 @@ export interface Subject {
 }
 
 export const subjects: readonly Subject[] = [
-  {
-    name: 'packages',
-    kinds: ['package', 'program', 'entry', 'export', 'member', 'optional', 'word', 'arguments'],
-    list: exportFacts,
-  },
+  { name: 'packages', kinds: ['package', 'program', 'entry', 'export'], list: exportFacts },
   { name: 'protocol', kinds: ['error', 'param'], list: protocolFacts },
   {
     name: 'command',
@@ -43,20 +39,12 @@ export const subjects: readonly Subject[] = [
   },
 ];
 
-/** The members of types are a third of all lines. They have a file of their own, so that no file is large. */
-const files = [
-  { url: new URL('members.txt', import.meta.url), has: isMember },
-  { url: new URL('surface.txt', import.meta.url), has: (fact: string) => !isMember(fact) },
-];
-
-function isMember(fact: string): boolean {
-  return fact.startsWith('member ');
-}
+const file = new URL('surface.txt', import.meta.url);
 
 export function releasedSurface(): string[] {
-  return files.flatMap(({ url }) => readFileSync(url, 'utf8').trimEnd().split('\n'));
+  return readFileSync(file, 'utf8').trimEnd().split('\n');
 }
 
 export function writeReleasedSurface(facts: readonly string[]): void {
-  for (const { url, has } of files) writeFileSync(url, `${facts.filter(has).join('\n')}\n`);
+  writeFileSync(file, `${facts.join('\n')}\n`);
 }

@@ -1,4 +1,4 @@
-import { errorTable, type Once } from '@lockstep/client/protocol';
+import { errorTable, type Once } from '@lockstep/client/internal/protocol';
 import { assert } from '../../../server/src/core/base/assert.ts';
 import { finish } from '../../../server/src/core/base/pausable-work.ts';
 import type { Random } from '../../../server/src/core/base/random.ts';

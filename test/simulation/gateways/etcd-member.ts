@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { limits, RequestError } from '@lockstep/client/protocol';
+import { limits, RequestError } from '@lockstep/client/internal/protocol';
 import { ByteBudget } from '../../../server/src/api/byte-budget.ts';
 import { CallCounts } from '../../../server/src/api/etcd/grpc/call-counts.ts';
 import { messageBytesMax } from '../../../server/src/api/etcd/grpc/codec.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as gateways from '../../support/gateways/gateway-clusters.ts';
 import { startSlowCluster } from './matrix.ts';
-import { utilization } from './utilization.ts';
+import { busyShareMin, utilization } from './utilization.ts';
 
 for (const [limit, clients, route] of [
   [10, 3],
@@ -16,6 +16,6 @@ for (const [limit, clients, route] of [
     await using cluster = await startSlowCluster(1, route?.createTestCluster);
     const busy = await utilization(cluster, limit, { clients });
     t.diagnostic(`${busy.toFixed(2)} busy`);
-    assert.ok(busy >= 0.8, `${busy} busy`);
+    assert.ok(busy >= busyShareMin, `${busy} busy`);
   });
 }

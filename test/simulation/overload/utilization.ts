@@ -4,6 +4,8 @@ import { methods, semaphore } from './workloads.ts';
 
 const load = { method: methods.run, taskMs: 200, timeoutMs: 60_000, clients: 3, seed: 1 };
 
+export const busyShareMin = 0.8;
+
 /** Returns the share of permits that are in use under a backlog. */
 export async function utilization(cluster, limit, options = {}) {
   const loop = new OpenLoop(cluster, { ...load, kind: semaphore(limit), ...options });

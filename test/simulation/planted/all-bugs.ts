@@ -7,6 +7,8 @@ import type { PlantedBug } from './planted-bug.ts';
 import { raftBugs } from './raft-bugs.ts';
 import { readBugs } from './read-bugs.ts';
 import { rebootBugs } from './reboot-bugs.ts';
+import { rolloutBugs } from './rollout-bugs.ts';
+import { settingsBugs } from './settings-bugs.ts';
 import { splitBrainBugs } from './split-brain-bugs.ts';
 import { stateBugs } from './state-bugs.ts';
 import { storageBugs } from './storage-bugs.ts';
@@ -25,6 +27,8 @@ const planted: readonly PlantedBug[] = [
   ...handoffBugs,
   ...jobBugs,
   ...rebootBugs,
+  ...rolloutBugs,
+  ...settingsBugs,
 ];
 
 /**

@@ -28,6 +28,7 @@ export const lockBugs: readonly PlantedBug[] = [
     ],
     effect: 'Work that a holder does not await gets a ReentryError.',
     world: 'locks',
+    breaks: ['but it does not hold this lock'],
     seeds: 40,
   },
   {
@@ -72,6 +73,7 @@ export const lockBugs: readonly PlantedBug[] = [
     ],
     effect: 'Closing the client takes the locks from running tasks.',
     world: 'locks',
+    breaks: ['gave away'],
     seeds: 40,
   },
   {
@@ -125,5 +127,51 @@ export const lockBugs: readonly PlantedBug[] = [
     effect: 'A waiter whose member has failed never learns of its turn.',
     world: 'locks',
     seeds: 40,
+  },
+  {
+    name: 'lock-waiter-polls',
+    edits: [
+      {
+        file: `${locks}/queue/queue-predecessor.ts`,
+        find: '      return view;\n    } catch',
+        replace:
+          '      if (view === atTheHead) return view;\n      return { ...view, untilChange: (stop) => pause(client.clock, 50, stop).then(() => false) };\n    } catch',
+      },
+    ],
+    effect: 'A waiter keeps asking for its turn instead of waiting to be told.',
+    world: 'locks',
+    breaks: [' calls for '],
+    seeds: 40,
+  },
+  {
+    name: 'lock-overload-unnoticed',
+    edits: [
+      {
+        file: `${locks}/overload/policy.ts`,
+        find: 'if (this.#failures < failuresMin || !this.#remembers(this.#failedAt, now)) return false;',
+        replace: 'return false;',
+      },
+    ],
+    effect:
+      'An overloaded lock goes to waiters that are about to give up, so almost none is served.',
+    world: 'overload',
+    breaks: ['collapsed'],
+    seeds: 10,
+  },
+  {
+    name: 'lock-permits-granted-one-by-one',
+    edits: [
+      {
+        file: `${locks}/permits/permit-wait.ts`,
+        find: 'watch.untilFits({ entry, weight, signal, onBlocked });',
+        replace:
+          'watch.untilFits({ entry, weight, signal, onBlocked }).then((limit) => (globalThis.admitted = Promise.resolve(globalThis.admitted).then(() => entry.session.client.get(entry.key)).then(() => limit)));',
+      },
+    ],
+    effect:
+      'Each grant waits for a round trip after the previous one, so permits stay idle under a backlog.',
+    world: 'overload',
+    breaks: ['permits are busy'],
+    seeds: 10,
   },
 ];

@@ -19,8 +19,12 @@ export interface PlantedBug {
   readonly effect: string;
   /** The world whose checks detect the bug. Default: the simulator of the store. */
   readonly world?: WorldName;
-  /** A check must fail within this many seeds, starting at 1. */
+  /** Parts of the messages of the checks that must all fail. Default: any one check. */
+  readonly breaks?: readonly string[];
+  /** A check must fail within this many seeds, starting at `firstSeed`. */
   readonly seeds: number;
+  /** Skips seeds that take long and are known not to reveal the bug. Default: 1. */
+  readonly firstSeed?: number;
 }
 
 /** The source has changed, and the bug's edits no longer match. */

@@ -6,7 +6,11 @@ export const rebootBugs: readonly PlantedBug[] = [
   {
     name: 'disconnected-host-counted-as-up',
     edits: [
-      { file: `${policy}/fleet/fleet-host.ts`, find: 'alive === undefined || ', replace: '' },
+      {
+        file: `${policy}/fleet/fleet-host.ts`,
+        find: 'hasUsableAgent(host) && !isUnproven(host)',
+        replace: '!isUnproven(host)',
+      },
     ],
     effect: 'A host whose agent has disconnected no longer counts against the limits.',
     world: 'fleet',
@@ -44,6 +48,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     ],
     effect: 'Once one kernel has passed its canary period, all later kernels skip theirs.',
     world: 'months',
+    breaks: ['a version counts as tested only'],
     seeds: 40,
   },
   {
@@ -105,6 +110,7 @@ export const rebootBugs: readonly PlantedBug[] = [
     ],
     effect: 'An update that has failed on its canary continues to roll out.',
     world: 'updates',
+    breaks: ['an update that has shown itself bad'],
     seeds: 40,
   },
   {

@@ -19,7 +19,7 @@ export interface Finding {
 /** These errors show that the patched code does not run; they are not treated as violations. */
 const noFinding = new Set(['TypeError', 'ReferenceError', 'SyntaxError', 'RangeError']);
 
-/** Plants a bug in a new process and runs seeds until a check fails. */
+/** Plants a bug in a new process and runs seeds until the expected checks have failed. */
 export async function findPlanted(bug: PlantedBug): Promise<Finding> {
   const began = performance.now();
   const worker = new SimWorker({
@@ -28,6 +28,7 @@ export async function findPlanted(bug: PlantedBug): Promise<Finding> {
     program: new URL('planted-worker.ts', import.meta.url),
   });
   let seeds = 0;
+  let unbroken = bug.breaks ?? [];
   const end = (result: { rule?: string; fault?: string }): Finding => {
     const seconds = (performance.now() - began) / 1_000;
     return { bug, seeds, seconds, rule: result.rule, fault: result.fault };
@@ -35,13 +36,16 @@ export async function findPlanted(bug: PlantedBug): Promise<Finding> {
   try {
     patchedModules(bug);
     while (seeds < bug.seeds) {
-      const report = await worker.run({ plan: planOf(++seeds), world: bug.world });
-      if (report.type === 'lost') return end({ fault: `seed ${seeds}: ${report.message}` });
+      const seed = (bug.firstSeed ?? 1) + seeds++;
+      const report = await worker.run({ plan: planOf(seed), world: bug.world });
+      if (report.type === 'lost') return end({ fault: `seed ${seed}: ${report.message}` });
       if (report.type === 'held') continue;
       // The checker exceeded its limits, which proves nothing.
       if (report.message.startsWith('the checker stopped')) continue;
-      if (noFinding.has(report.kind)) return end({ fault: `seed ${seeds}: ${report.stack}` });
-      return end({ rule: ruleOf(report.message) });
+      if (noFinding.has(report.kind)) return end({ fault: `seed ${seed}: ${report.stack}` });
+      unbroken = unbroken.filter((rule) => !report.message.includes(rule));
+      if (unbroken.length === 0)
+        return end({ rule: bug.breaks?.join('; ') ?? ruleOf(report.message) });
     }
     return end({});
   } catch (error) {

@@ -6,6 +6,7 @@ import { type Fault, faultKinds, planOf, type SimPlan } from '../plan.ts';
 export const worldNames = [
   'locks',
   'fifo',
+  'overload',
   'elections',
   'jobs',
   'restarts',

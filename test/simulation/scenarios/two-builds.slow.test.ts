@@ -6,7 +6,6 @@ import {
   decodeFrame,
   encodeFrame,
   type PeerFrame,
-  peerProtocolVersion,
 } from '../../../server/src/member/peers/frame.ts';
 import { MemberStore } from '../../../server/src/member/store.ts';
 import { SimClock } from '../../../server/testing/sim-time.ts';
@@ -193,33 +192,36 @@ describe('a member that does not support the cluster version', () => {
     stage.close();
   });
 
-  test('is refused with the reason if its build is older than cluster versions', () => {
+  test('is refused in both directions, with the upgrade steps, if it runs 1.2 or earlier', () => {
     const stage = upgraded();
     const { cluster } = stage;
     const [first, second] = stage.followers;
-    const { options } = second.member as Member;
+    const self = (second.member as Member).introduce();
     cluster.crash(second);
-    const said = { protocol: peerProtocolVersion, fresh: false, ...older, clusterVersion: 0 };
-    const hello = { type: 'hello', to: first.memberId, self: { ...options, ...said } } as const;
-    const answers: PeerFrame[] = [];
     const network = cluster.network.host(second.address, new SimClock(cluster.time));
+    const quiet = { opened: () => {}, drained: () => {}, closed: () => {} };
+    network.accept((link) => ({
+      ...quiet,
+      // The welcome frame of such a build ends before the disk limit.
+      frame: () => link.send(encodeFrame({ type: 'welcome', self, wallMs: 0, quotaBytes: 1 })),
+    }));
+    stage.pass(2_000);
+    const reason = /runs Lockstep 1\.2 or earlier.* Stop all members/;
+    assert.match(problemsOn(first), reason);
+    const answers: PeerFrame[] = [];
     const link = network.dial(first.address, {
-      // The hello frame of such a build lacks the versions, which are the last three bytes.
-      opened: () => link.send(encodeFrame(hello).subarray(0, -3)),
+      ...quiet,
+      opened: () => link.send(encodeFrame({ type: 'hello', to: first.memberId, self })),
       frame: (bytes) => answers.push(decodeFrame(bytes)),
-      drained: () => {},
-      closed: () => {},
     });
     stage.pass(500);
     const [answer] = answers;
     assert.ok(answer?.type === 'refusal' && answer.kind === 'protocol');
-    assert.match(
-      answer.sentence,
-      /at version 2, but the build running on . supports only version 1/,
-    );
+    assert.match(answer.sentence, reason);
     link.close();
     cluster.start(second);
     stage.work(2_000);
+    assert.doesNotMatch(problemsOn(first), /not connected/);
     stage.close();
   });
 

@@ -7,22 +7,18 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Client, Dial, LiveDocument } from '@lockstep/client';
+import { type Client, type Dial, LiveDocument } from '@lockstep/client';
 import { Random } from '../../support/random.ts';
-import { clientOf, present, type Version } from '../../support/versions.ts';
 import { fileOf, firstValues, schemas, typos, validValues } from './schemas.ts';
 import { type Backup, Store } from './store.ts';
 
 const absences = 10;
 
 /** Returns how often the replicas were compared in each state. */
-export async function compareRestarts(
-  seed: number,
-  version: Version = present,
-): Promise<Record<string, number>> {
+export async function compareRestarts(seed: number): Promise<Record<string, number>> {
   const store = await Store.start(seed);
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-restarts-'));
-  const run = new Run(seed, store, version, join(directory, 'app.cache'));
+  const run = new Run(seed, store, join(directory, 'app.cache'));
   const { emitWarning } = process;
   process.emitWarning = () => {};
   try {
@@ -46,7 +42,6 @@ class Run {
   readonly steps: string[] = [];
   readonly #random: Random;
   readonly #store: Store;
-  readonly #version: Version;
   readonly #cacheFile: string;
   readonly #options: object;
   /** The folders that operators write to: the document's own, and possibly its defaults. */
@@ -57,7 +52,7 @@ class Run {
   #running: Replica | undefined;
   #restarted: Replica | undefined;
 
-  constructor(seed: number, store: Store, version: Version, cacheFile: string) {
+  constructor(seed: number, store: Store, cacheFile: string) {
     const random = new Random(seed);
     const names = Object.keys(schemas);
     const name = names[seed % names.length];
@@ -66,7 +61,6 @@ class Run {
     this.steps.push(JSON.stringify({ schema: name, defaults, hasFallback: !!fallback }));
     this.#random = random;
     this.#store = store;
-    this.#version = version;
     this.#cacheFile = cacheFile;
     this.#options = { schema: schemas[name], defaults, fallback };
     this.#folders = defaults === undefined ? ['app/'] : ['app/', 'app/', defaults];
@@ -120,8 +114,7 @@ class Run {
 
   async #open(clientOptions: object, options: object): Promise<Replica> {
     const { cluster } = this.#store;
-    const client = clientOf(cluster, this.#version, clientOptions);
-    const { LiveDocument } = this.#version.client;
+    const client = cluster.client(clientOptions);
     const opening = LiveDocument.open(client, 'app/', { ...this.#options, ...options });
     return { client, document: await cluster.advanceUntil(opening) };
   }

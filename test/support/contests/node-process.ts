@@ -1,5 +1,4 @@
 import type { Client, Clock, Dial, Transport, TransportHandler } from '@lockstep/client';
-import { simulateThread } from '@lockstep/client/internal';
 import type { TestCluster } from '@lockstep/server/testing';
 import { clientOf, present, type Version } from '../versions.ts';
 
@@ -56,14 +55,14 @@ export class NodeProcess implements Clock {
       clock: this,
       dial: (...call) => this.#dial(dial, call),
     });
-    simulateThread(this.client, () => {
+    version.simulateThread(this.client, () => {
       this.#thread ??= this.#newThread(cluster);
       return this.#thread.client;
     });
   }
 
   #newThread(cluster: TestCluster): NodeProcess {
-    const thread = new NodeProcess(cluster, { aheadMs: this.aheadMs });
+    const thread = new NodeProcess(cluster, { version: this.version, aheadMs: this.aheadMs });
     thread.#sleptMs = this.#sleptMs;
     return thread;
   }

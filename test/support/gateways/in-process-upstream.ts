@@ -7,7 +7,7 @@ import {
   type MessageShape,
   toBinary,
 } from '@bufbuild/protobuf';
-import { emptyBytes, RequestError } from '@lockstep/client/protocol';
+import { emptyBytes, RequestError } from '@lockstep/client/internal/protocol';
 import { encodeAnswer } from '../../../server/src/api/etcd/grpc/codec.ts';
 import type {
   Call,

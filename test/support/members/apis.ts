@@ -7,7 +7,7 @@ import {
   type ResultOf,
   subprotocol,
   type WireError,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { WebSocket } from 'ws';
 import {
   type Apis,

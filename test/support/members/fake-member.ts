@@ -13,7 +13,7 @@ import {
   type WatchEndReason,
   type WireBytes,
   webSocketPath,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { JsonApi } from '../../../server/src/api/json/json-api.ts';
 import { decodeRange } from '../../../server/src/api/json/key-value-codec.ts';
@@ -249,6 +249,7 @@ export class FakeMember {
       memberId,
       revision,
       hasLeader,
+      offersTurns: true,
       ...(historyId === undefined ? {} : { historyId }),
       ...(formerClusterIds === undefined ? {} : { formerClusterIds }),
     });

@@ -1,6 +1,7 @@
-import { subprotocol } from '@lockstep/client/protocol';
-import { type RunningMember, runMember } from '@lockstep/server';
-import { type RawConfig, resolveConfig } from '@lockstep/server/config';
+import { subprotocol } from '@lockstep/client/internal/protocol';
+import type { RunningMember } from '@lockstep/server';
+import { type RawConfig, resolveConfig } from '@lockstep/server/internal/config';
+import { runMember } from '@lockstep/server/internal/start';
 import { WebSocket } from 'ws';
 import { freePorts } from '../network/ports.ts';
 import { http, temporaryDirectory } from '../processes/processes.ts';
@@ -48,7 +49,7 @@ export class MeasuredMember {
   async stop(): Promise<void> {
     // A client that reads nothing would delay the stop.
     for (const socket of this.#sockets.splice(0)) socket.terminate();
-    await this.#running?.stop();
+    await this.#running?.close();
     this.#running = undefined;
   }
 

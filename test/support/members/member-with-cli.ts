@@ -29,7 +29,7 @@ export class MemberWithCli {
     });
     after(async () => {
       await this.#client?.close();
-      await this.#member?.stop();
+      await this.#member?.close();
       rmSync(this.#dataDir, { recursive: true, force: true });
     });
   }

@@ -4,7 +4,7 @@ import {
   type LeaseId,
   RequestError,
   type WatchEndReason,
-} from '@lockstep/client/protocol';
+} from '@lockstep/client/internal/protocol';
 import { resolveConfig } from '../../../server/src/config/config.ts';
 import type { Command } from '../../../server/src/core/commands/command.ts';
 import { membershipOf } from '../../../server/src/core/raft/membership.ts';

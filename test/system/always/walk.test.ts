@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { limits } from '@lockstep/client/protocol';
+import { limits } from '@lockstep/client/internal/protocol';
 import { freePortRun } from '../../support/network/ports.ts';
 import {
   http,

@@ -109,7 +109,7 @@ test('Bun runs a test cluster and a member', async () => {
       await client.put('a', 'real');
       console.log((await client.get('a')).value);
       await client.close();
-      await member.stop();`,
+      await member.close();`,
   });
   const { stdout } = await run(bun, ['cluster.js', temporaryDirectory()], { cwd: project });
   assert.equal(stdout, 'simulated\nreal\n');

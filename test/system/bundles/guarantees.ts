@@ -42,7 +42,7 @@ export async function openPlainStore(t) {
 function storeOf(t, member, client, settings) {
   t.after(async () => {
     await client.close({ drainMs: 0 });
-    await member.stop();
+    await member.close();
   });
   const start = ({ args, ...launch }: Launch, MODE: string, NAME: string) => {
     const variables = { MODE, NAME, DO_NOT_TRACK: '1', ...settings };

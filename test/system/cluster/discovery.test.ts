@@ -60,7 +60,7 @@ test('members find each other by SRV records, and do not ask again once they hav
       const list = await registered(client);
       return list.map(({ memberId, name, peerAddress }) => ({ memberId, name, peerAddress }));
     } finally {
-      await Promise.all(members.map((member) => member.stop()));
+      await Promise.all(members.map((member) => member.close()));
     }
   };
   const list = await run();
@@ -119,7 +119,7 @@ test('a member that has not begun its cluster follows corrected records', async 
   assert.ok(first && second);
   const own = `localhost:${first.port}`;
   const dns = await useDnsServer(t, { [record]: [own, `localhost:${second.port}`] });
-  await (await start(first)).stop();
+  await (await start(first)).close();
   dns.records = { [record]: [own] };
   await using member = await start(first);
   await member.ready;
@@ -133,7 +133,7 @@ test('a member waits until the DNS answers, and logs the reason', async (t) => {
   const started = start({ ...only, log } as StartOptions);
   await until('the failure is logged', () => lines.some(({ event }) => event === 'dns_failed'));
   dns.records = { [record]: [`localhost:${only.port}`] };
-  await (await started).stop();
+  await (await started).close();
   const sentences = lines.map(({ event, sentence }) => `${event}: ${sentence}`).join('\n');
   assert.match(
     sentences,

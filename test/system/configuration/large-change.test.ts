@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { op } from '@lockstep/client';
-import { limits } from '@lockstep/client/protocol';
-import { commandOf } from '../../released/build.ts';
+import { limits } from '@lockstep/client/internal/protocol';
+import { releasedCommand } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
 import { planMembers, RealCluster } from '../../support/processes/real-cluster.ts';
 import { Folders } from './folders.ts';
@@ -10,10 +10,10 @@ import { Folders } from './folders.ts';
 const documentOf = (count: number, value: string): Record<string, string> =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`k${at}`, value]));
 
-test('a change of 10,000 keys is one revision, also for the members of version 1.0 in the cluster', {
+test('a change of 10,000 keys is one revision, also for the members of the latest release in the cluster', {
   skip: noHistory,
 }, async (t) => {
-  const command = await commandOf('1.0.0');
+  const command = await releasedCommand();
   const plans = await planMembers(3, []);
   const cluster = new RealCluster(
     plans.map((plan, at) => (at === 0 ? plan : { ...plan, command })),
@@ -41,12 +41,9 @@ test('a change of 10,000 keys is one revision, also for the members of version 1
     assert.equal(await revisions('s/'), 1);
   });
 
-  await t.test('a 1.0 member takes it in parts, and the CLI says so', async () => {
-    assert.match(
-      await old.import(documentOf(300, 'v'), 'b/', '--keys-only'),
-      /in 3 transactions: the change is not atomic/,
-    );
-    assert.equal(await revisions('b/'), 3);
+  await t.test('through a released member', async () => {
+    await old.import(documentOf(300, 'v'), 'b/', '--keys-only');
+    assert.equal(await revisions('b/'), 1);
   });
 
   await t.test('a large transaction has limits of its own', async () => {

@@ -92,7 +92,7 @@ async function startStore() {
       ),
     save: () => run(['snapshot', 'save', backup, '--force']),
     async replace(how) {
-      await member.stop();
+      await member.close();
       rmSync(settings.dataDir, { recursive: true });
       if (how === 'restore')
         await run([
@@ -110,7 +110,7 @@ async function startStore() {
     },
     async [Symbol.asyncDispose]() {
       await root.close();
-      await member.stop();
+      await member.close();
       rmSync(home, { recursive: true });
     },
   };

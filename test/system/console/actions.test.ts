@@ -3,7 +3,8 @@ import { after, before, beforeEach, describe, type TestContext, test } from 'nod
 import { Auth, Client, KeyHistory } from '@lockstep/client';
 import { inspectJob, PeriodicJob, runJobNow } from '@lockstep/election';
 import { inspectMutex } from '@lockstep/locks';
-import { FleetKeys, Operator } from '@lockstep/reboot-coordinator';
+import { Operator } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Page } from 'playwright-core';
 import { noBrowser } from '../../support/processes/browser.ts';
 import { until } from '../../support/processes/processes.ts';

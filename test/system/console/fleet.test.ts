@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, test } from 'node:test';
 import { type Client, op } from '@lockstep/client';
-import { FleetKeys, type HostRecord } from '@lockstep/reboot-coordinator/policy';
+import type { HostRecord } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Page } from 'playwright-core';
+import { connectedAgent, soaked } from '../../support/connected-agent.ts';
 import { noBrowser } from '../../support/processes/browser.ts';
 import { ConsoleSuite, shows } from '../support/console-page.ts';
 
@@ -27,6 +29,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     state: 'idle',
     since: Date.now(),
     version: '6.1',
+    ...soaked,
     ...more,
   });
   const writeHost = (host: HostRecord) => client.put(keys.host(host.id), JSON.stringify(host));
@@ -35,7 +38,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
   async function register(...hosts: HostRecord[]): Promise<void> {
     await client.put(keys.group('web'), '{"limit":{"count":1}}');
     for (const host of hosts) {
-      await client.put(keys.alive(host.id), '{"bootId":"boot-1","instance":"run-1"}');
+      await client.put(keys.alive(host.id), JSON.stringify(connectedAgent));
       await writeHost(host);
     }
   }
@@ -415,7 +418,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
       const success = ids
         .slice(at, at + 50)
         .flatMap((id) => [
-          op.put(keys.alive(id), '{"bootId":"b","instance":"i"}'),
+          op.put(keys.alive(id), JSON.stringify(connectedAgent)),
           op.put(
             keys.host(id),
             JSON.stringify(hostOf(id, { group: `g${at % 2_500}`, state, request: wish })),

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
-import { RequestError } from '@lockstep/client/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 import { Etcd3 } from 'etcd3';
 import { KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { noEtcd } from '../../support/etcd/etcd-process.ts';

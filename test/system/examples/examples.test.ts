@@ -71,12 +71,6 @@ cfg:size = large
 cfg:size = large
 Redis is at the latest revision: true
 `,
-  '12-leaving-redlock.js': `held for more than 3 s: true
-held for more than 3 s: true
-already locked
-has a fencing token: true
-moved: a 0 b 3
-`,
   '13-rolling-reboot.js': `all hosts are waiting
 host-1 is drained
 host-1 is rebooting from version 1.1

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import * as present from '@lockstep/client';
+import { invalid } from '@lockstep/client/internal';
 import { noEtcd } from '../../support/etcd/etcd-process.ts';
 import { startGateways } from '../../support/gateways/gateways.ts';
 import { startCluster } from '../../support/processes/real-cluster.ts';
@@ -33,7 +34,7 @@ const plants: readonly (readonly [
     'a write that is refused and takes effect',
     async (put) => {
       await put();
-      throw present.invalid('planted');
+      throw invalid('planted');
     },
     /^(every write has a cause|linearizability):/,
   ],

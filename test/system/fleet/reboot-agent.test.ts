@@ -3,7 +3,9 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { Coordinator, FleetKeys, type HostStatus, Operator } from '@lockstep/reboot-coordinator';
+import { type HostStatus, Operator } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
+import { Coordinator } from '../../../recipes/reboot-coordinator/src/coordinator/coordinator.ts';
 import { Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { type RealCluster, startCluster } from '../../support/processes/real-cluster.ts';
 

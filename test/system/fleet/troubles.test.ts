@@ -88,7 +88,7 @@ async function told(t, happen): Promise<string[]> {
   for (const number of [1, 2, 3]) {
     machines.push(fleet.add(`f00d${number}`, { ...options, name: `db-${number}` }));
     const { habits } = machines.at(-1);
-    machines.at(-1).target = async () => habits.installed;
+    machines.at(-1).nextVersion = async () => ({ target: habits.installed });
     await fleet.pass(2_000);
   }
   await fleet.pass(30_000);

@@ -3,12 +3,12 @@ import type { Client } from '@lockstep/client';
 import {
   Agent,
   type CheckResult,
-  Coordinator,
   type HookResult,
   type Host,
   type Need,
   Operator,
 } from '@lockstep/reboot-coordinator';
+import { Coordinator } from '../../../recipes/reboot-coordinator/src/coordinator/coordinator.ts';
 import { until } from '../../support/processes/processes.ts';
 import type { RecipeScene } from './recipes.ts';
 

@@ -95,7 +95,8 @@ async function useElection(scene: RecipeScene): Promise<void> {
     const over = new AbortController();
     const election = new Election(client, 'election', { value: `${at}` });
     const running = election.run(
-      async (term, stop) => {
+      async (term) => {
+        const { signal: stop } = term;
         terms.push(`${at} leads`);
         await new Promise((resolve) => stop.addEventListener('abort', resolve, { once: true }));
         terms.push(`${at} ended by ${term.endedBy ?? 'the program'}`);
@@ -122,7 +123,7 @@ async function usePeriodicJob(scene: RecipeScene): Promise<void> {
   const runs: number[] = [];
   const over = new AbortController();
   const jobs = [scene.first, scene.second].map((client) => {
-    const task = (_: unknown, { number }: { readonly number: number }): void => {
+    const task = ({ number }: { readonly number: number }): void => {
       runs.push(number);
     };
     return new PeriodicJob(client, 'job', { everyMs: 100, task }).run({ signal: over.signal });

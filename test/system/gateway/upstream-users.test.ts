@@ -4,7 +4,12 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
-import { type ByteString, errorTable, isErrorCode, RequestError } from '@lockstep/client/protocol';
+import {
+  type ByteString,
+  errorTable,
+  isErrorCode,
+  RequestError,
+} from '@lockstep/client/internal/protocol';
 import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { KV } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { adminMethods } from '../../../server/src/gateway/admin-methods.ts';

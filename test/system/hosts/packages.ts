@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cached } from '../../released/cache.ts';
 import { checkoutRecipe, releasedCheckout } from '../../released/checkout.ts';
-import { idOf, root } from '../../released/history.ts';
-import type { Release } from '../../released/releases.ts';
+import { releasedCommit, root } from '../../released/history.ts';
+import { latestRelease } from '../../released/releases.ts';
 import { builtExecutable } from '../../runner/environment.ts';
 import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { quoted, shell } from './shell.ts';
@@ -15,23 +15,19 @@ export function packageOfWorkingTree(): Promise<string> {
   return executable === undefined ? buildPackage(root) : packageExecutable(root, executable);
 }
 
-/**
- * @param release by default, the last one whose manual had a script for HAProxy, which must work
- * after an upgrade.
- */
-export async function packageOfRelease(release: Release = '1.1.0'): Promise<string> {
+export async function packageOfRelease(): Promise<string> {
   const folder = await cached({
-    name: `deb-${release}`,
+    name: `deb-${latestRelease}`,
     // The package contains the Node that builds it.
     inputs: [
-      idOf(release),
+      releasedCommit(),
       checkoutRecipe,
       readFileSync(import.meta.filename, 'utf8'),
       process.version,
     ],
     make: async (output) => {
       const copy = temporaryDirectory();
-      await shell(copy, `cp -a ${quoted(await releasedCheckout(release))}/. .`);
+      await shell(copy, `cp -a ${quoted(await releasedCheckout())}/. .`);
       await shell(output, `cp ${quoted(await buildPackage(copy))} lockstep.deb`);
     },
   });

@@ -81,8 +81,7 @@ async function prepare(chosen: readonly Scenario[], withApt: Debian, underTest: 
 
 async function initialPackage({ beginsWith }: Scenario, underTest: string) {
   if (beginsWith === 'no package') return undefined;
-  if (beginsWith === 'release 1.3') return packageOfRelease('1.3.0');
-  return beginsWith === 'a release' ? packageOfRelease() : underTest;
+  return beginsWith === 'the latest release' ? packageOfRelease() : underTest;
 }
 
 /**

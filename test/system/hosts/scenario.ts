@@ -11,7 +11,7 @@ export interface Scenario extends FleetSetUp {
   /** The behavior that the scenario expects. */
   readonly title: string;
   /** By default, the guests begin with the package under test installed. */
-  readonly beginsWith?: 'a release' | 'release 1.3' | 'no package';
+  readonly beginsWith?: 'the latest release' | 'no package';
   /** Set if the guests get their updates from dnf instead of apt. Containers only. */
   readonly usesDnf?: true;
   /** Set if the scenario needs programs that the release check does not install. */

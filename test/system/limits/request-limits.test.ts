@@ -8,7 +8,7 @@ import { startCluster } from '../../support/processes/real-cluster.ts';
 
 async function checkLimits(endpoints: readonly string[], bytes: number, operations: number) {
   await using client = new Client({ endpoints, callTimeoutMs: 60_000 });
-  const { requestBytesMax = 0, txnOperationsMax } = (await limitsOf(client)) ?? {};
+  const { requestBytesMax, txnOperationsMax } = await limitsOf(client);
   assert.equal(txnOperationsMax, operations);
   assert.ok(requestBytesMax <= bytes && requestBytesMax > 0.95 * bytes, `${requestBytesMax}`);
   const puts = (length: number) =>

@@ -152,7 +152,7 @@ test('closeOnSignals', async (t) => {
       const signaled = once(process, 'SIGTERM');
       let isStopping = false;
       closeOnSignals(client, { before: () => sleep(1_000).then(() => log('before')) });
-      const task = async (_, { number }) => {
+      const task = async ({ number }) => {
         if (isStopping) log('too late');
         if (number > 1) return;
         log('began');

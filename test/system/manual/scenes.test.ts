@@ -181,22 +181,19 @@ describe('the manual', { concurrency: 2 }, () => {
     assert.match(await shell.run(`'${process.execPath}' job.mjs`), /fencing token \d+\n$/);
   });
 
-  scene('takes the same lock before and after the move from Redlock', [], async (shell) => {
+  scene('runs the replacement for Redlock, which times out on a held lock', [], async (shell) => {
     await shell.serveNewCluster();
     await shell.run(`mkdir node_modules; ln -s '${root}' node_modules/lockstep`);
-    const programs = codeOf('docs/extras/redlock.md: Replace `using` with `mutex.run`', 'ts');
-    const start = (code: string, at: number): Running => {
-      writeFileSync(`${shell.folder}/${at}.mjs`, code);
-      return shell.start(`'${process.execPath}' ${at}.mjs`);
-    };
-    const ended = async (program: Running): Promise<string> => {
+    const [code] = codeOf('docs/extras/redlock.md: Replace `using` with `mutex.run`', 'ts');
+    writeFileSync(`${shell.folder}/order.mjs`, code);
+    const run = async (): Promise<string> => {
+      const program = shell.start(`'${process.execPath}' order.mjs`);
       const exit = await program.exit;
       return `${exit} ${/^(shipped$|\w+Error\b)/m.exec(program.output())?.[0]}`;
     };
-    const runBoth = () => Promise.all(programs.map(start).map(ended));
-    assert.deepEqual(await runBoth(), ['0 shipped', '0 shipped']);
+    assert.equal(await run(), '0 shipped');
     await shell.start('lockstep lock orders:42').said(/\//);
-    assert.deepEqual(await runBoth(), ['1 ExecutionError', '1 DeadlineError']);
+    assert.equal(await run(), '1 DeadlineError');
   });
 
   scene(

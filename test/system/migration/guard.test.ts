@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { bytesFromText } from '@lockstep/client/protocol';
+import { bytesFromText } from '@lockstep/client/internal/protocol';
 import { EtcdClient } from '../../../server/src/etcd/client/etcd-client.ts';
 import { EtcdStream } from '../../../server/src/etcd/client/etcd-stream.ts';
 import type {

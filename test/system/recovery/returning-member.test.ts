@@ -82,7 +82,7 @@ async function serve(...hosts: Host[]): Promise<void> {
 }
 
 async function stop(...hosts: Host[]): Promise<void> {
-  for (const { running } of hosts) await running?.stop();
+  for (const { running } of hosts) await running?.close();
 }
 
 function listEachOther(...hosts: Host[]): void {

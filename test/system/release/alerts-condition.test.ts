@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parseCondition, runCheck } from '@lockstep/reboot-coordinator/node';
+import { parseCondition, runCheck } from '@lockstep/reboot-coordinator/internal/node';
 import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { noPrometheus, Prometheus } from './prometheus.ts';
 

@@ -21,7 +21,7 @@ const client = new Client({ endpoints: member.clientAddress });
 await client.put('a', 'b');
 console.log((await client.get('a')).value);
 await client.close();
-await member.stop();
+await member.close();
 `;
 
 const repository = resolve(fileURLToPath(import.meta.url), '../../../..');

@@ -129,7 +129,7 @@ exit 1
     assert.match(await says('postinst', ['configure', version]), /reboot init --notify URL\n$/);
   });
 
-  test('the Debian package ends trial boots at a removal or a downgrade to 1.1, but not at an upgrade', async () => {
+  test('the Debian package ends trial boots at a removal, but not at an upgrade', async () => {
     const folder = temporaryDirectory();
     write(folder, { 'zz-lockstep.cfg': '' });
     const { stdout: prerm } = await run('dpkg-deb', ['--info', deb, 'prerm']);
@@ -138,9 +138,7 @@ exit 1
     const calls = async (...words: string[]) =>
       (await run('sh', ['-c', script, 'prerm', ...words])).stdout;
     assert.equal(await calls('remove'), 'reboot end-trial-boots\n');
-    assert.equal(await calls('upgrade', '1.1.0'), 'reboot end-trial-boots\n');
-    assert.equal(await calls('upgrade', '1.2.0'), '');
-    assert.equal(await calls('upgrade', '1.10.0'), '');
+    assert.equal(await calls('upgrade', '1.8.0'), '');
   });
 
   test('systemd accepts the units', { skip: noAnalyze }, async () => {

@@ -55,7 +55,7 @@ test('in a clean clone, npm run release writes the files that its notes and the 
   assert.equal(stdout.match(/: OK$/gm)?.length, files.length - 1);
   const notes = readFileSync(join(cwd, 'RELEASE-NOTES.md'), 'utf8');
   assert.equal(/^\*\*(Node .*)\.\*\*$/m.exec(notes)?.[1], unmaintained);
-  assert.match(notes, /^## From 1\.7 to 1\.8\n\n\S/m);
+  assert.match(notes, /^\| What changed \| What to do \|$/m);
   assert.doesNotMatch(
     notes,
     /^## From 1\.[012] /m,

@@ -47,7 +47,7 @@ await client.close();
 const error = await client.get('a').catch((reason) => reason);
 const classes = [ClosedError, OwnClosedError, LockstepError].map((kind) => error instanceof kind);
 console.log(token > 0, classes.join(), Client === OwnClient);
-await member.stop();
+await member.close();
 `;
 
 /** The settings of a new NestJS project. */
@@ -99,7 +99,7 @@ import type { ClientOptions, JobContext, Lock, Term, Transaction } from 'lockste
 import { Client, Session } from 'lockstep/client';
 import { Election } from 'lockstep/election';
 import { Mutex } from 'lockstep/locks';
-import { TableError } from 'lockstep/client/protocol';
+import type { ErrorCode } from 'lockstep/client/protocol';
 import { Group } from 'lockstep/rendezvous';
 import { startMember } from 'lockstep/server';
 import { createTestCluster } from 'lockstep/server/testing';
@@ -110,8 +110,8 @@ export async function main(client: Client): Promise<number> {
   new Election(client, 'leader');
   return new Mutex(session, 'nightly').run(async (lock) => lock.token);
 }
-export type Named = [ClientOptions['tls'], JobContext['attempt'], Lock['token'], Term['token'], Transaction<string>['get']];
-export const values = [Group, startMember, createTestCluster, TableError];
+export type Named = [ErrorCode, ClientOptions['tls'], JobContext['attempt'], Lock['token'], Term['token'], Transaction<string>['get']];
+export const values = [Group, startMember, createTestCluster];
 `;
 
 /** Passes on values that may be undefined. */

@@ -70,7 +70,7 @@ async function serve(t: TestContext, authority?: TestAuthority): Promise<ClientO
   t.after(async () => {
     proxy.close();
     await client.close({ drainMs: 0 });
-    await member.stop();
+    await member.close();
   });
   const cutOnRequest = async (): Promise<void> => {
     await client.watch({ key: 'cut', startRevision: 1 })[Symbol.asyncIterator]().next();

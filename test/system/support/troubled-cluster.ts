@@ -1,8 +1,11 @@
 /** A cluster at night: a failed host, a stuck lock, a failing job and a wrong setting. */
+
 import { type Client, op, Session } from '@lockstep/client';
 import { PeriodicJob } from '@lockstep/election';
 import { inspectMutex, Mutex } from '@lockstep/locks';
-import { FleetKeys, type HistoryKind, type HostRecord } from '@lockstep/reboot-coordinator/policy';
+import type { HistoryKind, HostRecord } from '@lockstep/reboot-coordinator';
+import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
+import { connectedAgent, soaked } from '../../support/connected-agent.ts';
 import { until } from '../../support/processes/processes.ts';
 
 const keys = new FleetKeys();
@@ -37,6 +40,7 @@ export async function writeHost(
     state,
     since: ago(minutes),
     bootId: 'boot-1',
+    ...soaked,
     version: ['done', 'failed', 'verifying'].includes(state) ? newKernel : oldKernel,
     ...(state === 'done' ? {} : state === 'waiting' ? { request } : { request, grant }),
     ...more,
@@ -53,7 +57,7 @@ export async function writeHost(
     };
     return op.put(`${keys.history}00${entry.at}-${id}`, JSON.stringify(entry));
   });
-  const alive = op.put(keys.alive(id), '{"bootId":"boot-1","instance":"run-1","tellsFaults":true}');
+  const alive = op.put(keys.alive(id), JSON.stringify(connectedAgent));
   await client.txn({ success: [alive, op.put(keys.host(id), JSON.stringify(record)), ...rows] });
 }
 

@@ -7,14 +7,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { commandOf } from '../../released/build.ts';
+import { releasedCommand } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
 import { latestRelease } from '../../released/releases.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { builtCommand } from '../../support/processes/built-command.ts';
 import { lockstep, temporaryDirectory } from '../../support/processes/processes.ts';
 import { smallFiles, startCluster } from '../../support/processes/real-cluster.ts';
-import { regressions, sessions } from './everyday-calls.ts';
+import { sessions } from './everyday-calls.ts';
 
 /** Masks what differs between any two runs: times, durations, process IDs and random IDs. */
 function masked(text) {
@@ -47,15 +47,10 @@ async function openShell(t, command) {
   };
 }
 
-const comparisons = [
-  ...Object.entries(sessions).map(([subject, table]) => [subject, table, latestRelease]),
-  ['regressions of 1.3', regressions, '1.2.0'],
-];
-
-for (const [subject, table, release] of comparisons) {
-  const title = `${subject}: everyday calls have the exit codes and effects of ${release}`;
+for (const [subject, table] of Object.entries(sessions)) {
+  const title = `${subject}: everyday calls have the exit codes and effects of ${latestRelease}`;
   test(title, { skip: noHistory }, async (t) => {
-    const commands = [await commandOf(release), builtCommand];
+    const commands = [await releasedCommand(), builtCommand];
     const shells = await Promise.all(commands.map((command) => openShell(t, command)));
     for (const row of table.trim().split('\n')) {
       const [, code, marker, line] = /^\s*(\d+) ([=~]) (.+)$/.exec(row);

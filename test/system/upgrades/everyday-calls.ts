@@ -80,14 +80,13 @@ export const sessions: Readonly<Record<string, string>> = {
     1 = lockstep get app/a
     0 = lockstep put app/a 1 --user app:secret
     1 = lockstep put other 1 --user app:secret`,
-};
 
-/** Calls that worked in 1.2 and that 1.3 rejected. They are compared with 1.2. */
-export const regressions = `
+  'empty values and environment files': `
     0 = lockstep put app/motd hello
     0 = lockstep put app/motd </dev/null
     0 ~ echo port=1 | lockstep import - env/ --format env --yes
     0 ~ echo PORT=1 | lockstep import - env/ --format env --yes --delete
     0 ~ echo http_proxy=a | lockstep import - env/ --format env --yes
     0 ~ echo HTTP_PROXY=b | lockstep import - env/ --format env --yes
-    0 = lockstep export env/ --format env`;
+    0 = lockstep export env/ --format env`,
+};

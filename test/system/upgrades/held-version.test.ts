@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { commandOf } from '../../released/build.ts';
+import { releasedCommand } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
 import { until } from '../../support/processes/processes.ts';
 import { MemberProcess, planMembers, RealCluster } from '../../support/processes/real-cluster.ts';
@@ -8,11 +8,12 @@ import { MemberProcess, planMembers, RealCluster } from '../../support/processes
 test('one member with --cluster-version-max keeps the cluster version, so that members can be downgraded', {
   skip: noHistory,
 }, async (t) => {
-  const earliest = await commandOf('0.1.0-early');
+  const released = await releasedCommand();
   const plans = await planMembers(3);
   const [first, ...others] = plans;
   assert.ok(first !== undefined);
-  const flags = [...first.flags, '--cluster-version-max', '3'];
+  const limit = ['--cluster-version-max', '6'];
+  const flags = [...first.flags, ...limit];
   const held = new MemberProcess({ ...first, flags });
   const cluster = new RealCluster([held, ...others.map((plan) => new MemberProcess(plan))]);
   t.after(() => cluster.kill());
@@ -27,14 +28,19 @@ test('one member with --cluster-version-max keeps the cluster version, so that m
       },
       cluster,
     );
-  await reaches(3);
-  // This release refuses to start with cluster version 4.
+  await reaches(6);
+  // The flag makes the release a build that refuses to start with a higher cluster version.
   await c.stop();
-  c.start(earliest);
-  await c.ready();
-  await c.stop();
+  const older = new MemberProcess({
+    ...c.plan,
+    flags: [...c.plan.flags, ...limit],
+    command: released,
+  });
+  t.after(() => older.kill());
+  await older.run();
+  await older.stop();
   c.start();
-  await reaches(3);
+  await reaches(6);
 
   await held.stop();
   const free = new MemberProcess(first);

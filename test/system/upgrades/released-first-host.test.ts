@@ -4,12 +4,13 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { localAccess } from '../../../cli/src/reboots/setup/local-credentials.ts';
 import { agentUnit, memberUnit } from '../../../cli/src/setup/systemd-host.ts';
-import { commandOf } from '../../released/build.ts';
+import { releasedCommand } from '../../released/build.ts';
 import { unpack } from '../../released/data/archive.ts';
 import { holdPort } from '../../released/data/port-lock.ts';
 import { storedFile } from '../../released/data/stored-member.ts';
 import { firstHost } from '../../released/data/stored-values.ts';
-import { releasesSince } from '../../released/releases.ts';
+import { noHistory } from '../../released/history.ts';
+import { latestRelease, releasesSince } from '../../released/releases.ts';
 import { lockstep } from '../../support/command.ts';
 import { freePortRun } from '../../support/network/ports.ts';
 import { Program, until } from '../../support/processes/processes.ts';
@@ -46,15 +47,17 @@ for (const release of releasesSince('1.3.0')) {
     assert.match(await host.failedRestart(), /only "lockstep member init" creates a cluster/);
     assert.match(String((await host.init({ notify: false })).warnings), /the fleet is paused/);
   });
-
-  test(`${release} starts with the files of this version's init`, async (t) => {
-    const host = new SetupHost(t, 'a');
-    await host.memberInit(`127.0.0.1:${await freePortRun(2)}`, undefined, ['a.example']);
-    await host.stop(memberUnit);
-    const command = await commandOf(release);
-    const member = new Program(['serve', '--config', host.paths.member], { command });
-    host.services.set(memberUnit, member);
-    await member.said(/ready to serve/);
-    assert.match(String((await host.memberInit(undefined)).text), /1 voter/);
-  });
 }
+
+test(`${latestRelease} starts with the files of this version's init`, {
+  skip: noHistory,
+}, async (t) => {
+  const host = new SetupHost(t, 'a');
+  await host.memberInit(`127.0.0.1:${await freePortRun(2)}`, undefined, ['a.example']);
+  await host.stop(memberUnit);
+  const command = await releasedCommand();
+  const member = new Program(['serve', '--config', host.paths.member], { command });
+  host.services.set(memberUnit, member);
+  await member.said(/ready to serve/);
+  assert.match(String((await host.memberInit(undefined)).text), /1 voter/);
+});

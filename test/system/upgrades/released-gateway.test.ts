@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { Client, Session } from '@lockstep/client';
 import { Mutex, Semaphore } from '@lockstep/locks';
-import { commandOf } from '../../released/build.ts';
+import { releasedCommand } from '../../released/build.ts';
 import { differencesOfCall } from '../../released/data/answers.ts';
 import { unpack } from '../../released/data/archive.ts';
 import {
@@ -20,7 +20,7 @@ import {
 } from '../../released/data/stored-member.ts';
 import { users } from '../../released/data/stored-values.ts';
 import { noHistory } from '../../released/history.ts';
-import { type Release, releasesSince } from '../../released/releases.ts';
+import { latestRelease, type Release, releasesSince } from '../../released/releases.ts';
 import { EtcdProcess, noEtcd as skip } from '../../support/etcd/etcd-process.ts';
 import { GatewayProcess, gatewaysTo } from '../../support/gateways/gateways.ts';
 import { freePorts } from '../../support/network/ports.ts';
@@ -96,39 +96,39 @@ for (const release of releasesSince('0.1.0')) {
       await endLeases(root, session.leaseId);
       for (const lock of locks) assert.ok((await lock.tryAcquire()) !== undefined, lock.name);
     });
-
-    test('a write that is repeated at a gateway of the other version runs once', {
-      skip: noHistory,
-    }, async (t) => {
-      const command = await commandOf(release);
-      const upstream = [await startEtcd(t)];
-      const [port] = await freePorts(1);
-      const earlier = new GatewayProcess(`127.0.0.1:${port}`, upstream, [], { command });
-      t.after(() => earlier.kill());
-      earlier.start();
-      await earlier.ready();
-      const { endpoints } = await gatewaysTo(t, upstream, 1);
-      const [present = ''] = endpoints;
-      const pairs = [
-        [earlier.address, present],
-        [present, earlier.address],
-      ] as const;
-      for (const [first, second] of pairs) await repeatWrites(first, second);
-      await addUsers(present);
-      for (const [first, second] of pairs) {
-        const { token } = (await call(first, 'auth.login', { name: 'ada', password: 'a' })).reply;
-        const clientId = await repeatWrites(first, second, token);
-        const other = (await call(present, 'auth.login', { name: 'bob', password: 'b' })).reply;
-        const put = (sequence: number) => {
-          return { key: 'b', value: '', once: { clientId, sequence, ackedBelow: sequence } };
-        };
-        assert.equal((await call(present, 'kv.put', put(4), token)).status, 200);
-        const { reply } = await call(present, 'kv.put', put(5), other.token);
-        assert.equal(reply.error?.data.code, 'client_expired');
-      }
-    });
   });
 }
+
+test(`a write that is repeated at a gateway of the other version, ${latestRelease} or this one, runs once`, {
+  skip: skip || noHistory,
+}, async (t) => {
+  const command = await releasedCommand();
+  const upstream = [await startEtcd(t)];
+  const [port] = await freePorts(1);
+  const earlier = new GatewayProcess(`127.0.0.1:${port}`, upstream, [], { command });
+  t.after(() => earlier.kill());
+  earlier.start();
+  await earlier.ready();
+  const { endpoints } = await gatewaysTo(t, upstream, 1);
+  const [present = ''] = endpoints;
+  const pairs = [
+    [earlier.address, present],
+    [present, earlier.address],
+  ] as const;
+  for (const [first, second] of pairs) await repeatWrites(first, second);
+  await addUsers(present);
+  for (const [first, second] of pairs) {
+    const { token } = (await call(first, 'auth.login', { name: 'ada', password: 'a' })).reply;
+    const clientId = await repeatWrites(first, second, token);
+    const other = (await call(present, 'auth.login', { name: 'bob', password: 'b' })).reply;
+    const put = (sequence: number) => {
+      return { key: 'b', value: '', once: { clientId, sequence, ackedBelow: sequence } };
+    };
+    assert.equal((await call(present, 'kv.put', put(4), token)).status, 200);
+    const { reply } = await call(present, 'kv.put', put(5), other.token);
+    assert.equal(reply.error?.data.code, 'client_expired');
+  }
+});
 
 /** Sends three writes to one gateway, and again to the other. Returns the id of their client. */
 async function repeatWrites(first: string, second: string, token?: string): Promise<string> {

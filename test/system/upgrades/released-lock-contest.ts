@@ -5,22 +5,22 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as client from '@lockstep/client';
 import * as locks from '@lockstep/locks';
-import { commandOf } from '../../released/build.ts';
+import { releasedCommand } from '../../released/build.ts';
 import { noHistory } from '../../released/history.ts';
-import type { Release } from '../../released/releases.ts';
-import { type Libraries, versionOf } from '../../released/version.ts';
+import { latestRelease } from '../../released/releases.ts';
+import { type Libraries, releasedVersion } from '../../released/version.ts';
 import { noEtcd } from '../../support/etcd/etcd-process.ts';
 import { Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { startCluster } from '../../support/processes/real-cluster.ts';
 
 const kinds = ['new', 'released', 'etcdctl'];
 
-export function testOneLockDuringUpgrade(release: Release): void {
-  test(`new clients, those of ${release} and etcdctl get one lock in order while the members are upgraded`, {
+export function testOneLockDuringUpgrade(): void {
+  test(`new clients, those of ${latestRelease} and etcdctl get one lock in order while the members are upgraded`, {
     skip: noEtcd || noHistory,
   }, async (t) => {
-    const released = await versionOf(release);
-    const cluster = await startCluster(t, 3, [], await commandOf(release));
+    const released = await releasedVersion();
+    const cluster = await startCluster(t, 3, [], await releasedCommand());
     const file = join(temporaryDirectory(), 'holders');
     writeFileSync(file, '');
     const lines = () => readFileSync(file, 'utf8').split('\n').slice(0, -1);

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isMessage } from '@bufbuild/protobuf';
-import { errorTable } from '@lockstep/client/protocol';
+import { errorTable } from '@lockstep/client/internal/protocol';
 import {
   CompactionRequestSchema,
   RangeRequest_SortOrder as Order,

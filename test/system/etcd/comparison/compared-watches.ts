@@ -1,4 +1,4 @@
-import { errorTable } from '@lockstep/client/protocol';
+import { errorTable } from '@lockstep/client/internal/protocol';
 import type { createOf } from '../../../../server/test/support/store-requests/messages.ts';
 import { type AllowList, lostDeleteRow, negativeStartRow } from './allowed.ts';
 import type { ComparedApi, Outcome } from './compared-api.ts';

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { errorTable } from '@lockstep/client/protocol';
+import { errorTable } from '@lockstep/client/internal/protocol';
 import { Random } from '../../../../server/src/core/base/random.ts';
 import type { WatchRequestSchema } from '../../../../server/src/etcd/gen/rpc_pb.ts';
 import { RequestGenerator } from '../../../../server/test/support/store-requests/generator.ts';

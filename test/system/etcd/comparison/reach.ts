@@ -1,5 +1,5 @@
 import { create } from '@bufbuild/protobuf';
-import { type ByteString, limits } from '@lockstep/client/protocol';
+import { type ByteString, limits } from '@lockstep/client/internal/protocol';
 import { WatchCreateRequestSchema } from '../../../../server/src/etcd/gen/rpc_pb.ts';
 import { formOf } from '../../../../server/test/support/store-requests/key-space.ts';
 import type { Outcome } from './compared-api.ts';

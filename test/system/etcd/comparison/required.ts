@@ -1,4 +1,4 @@
-import { errorTable } from '@lockstep/client/protocol';
+import { errorTable } from '@lockstep/client/internal/protocol';
 import { sequences } from './sequences.ts';
 
 const forms = [

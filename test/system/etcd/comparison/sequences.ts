@@ -1,6 +1,6 @@
 /** Fixed sequences of requests that depend on each other. */
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { errorTable } from '@lockstep/client/protocol';
+import { errorTable } from '@lockstep/client/internal/protocol';
 import type { Random } from '../../../../server/src/core/base/random.ts';
 import {
   KV,

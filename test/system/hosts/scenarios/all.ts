@@ -22,7 +22,7 @@ import { routineMonth } from './routine-month.ts';
 import { soleHost } from './sole-host.ts';
 import { sshDeploys } from './ssh-deploys.ts';
 import { storeMove, storeRenumber, storeRestore } from './store-relocation.ts';
-import { storeFrom13, storeRepairs } from './store-repairs.ts';
+import { storeRepairs, upgradedStore } from './store-repairs.ts';
 import { threeMembers } from './three-members.ts';
 import { threeSteps } from './three-steps.ts';
 import { badKernels, failingService, powerCuts } from './trial-boots.ts';
@@ -46,7 +46,7 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     threeMembers,
     threeSteps,
     storeRepairs,
-    storeFrom13,
+    upgradedStore,
     storeRestore,
     storeMove,
     storeRenumber,

@@ -179,13 +179,13 @@ export const storeRepairs: Scenario = {
   },
 };
 
-export const storeFrom13: Scenario = {
-  name: 'store-from-1.3',
+export const upgradedStore: Scenario = {
+  name: 'upgraded-store',
   title:
-    'after an upgrade, a cluster from 1.3 gets a name, and its removed first member stays down',
+    'after an upgrade, a released cluster gets a name, and its removed first member stays down',
   guests: 3,
   withoutAgents: true,
-  beginsWith: 'release 1.3',
+  beginsWith: 'the latest release',
 
   async play(fleet) {
     const cluster = await StoreCluster.start(fleet);

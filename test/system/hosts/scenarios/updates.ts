@@ -66,7 +66,7 @@ export const upgradedAgent: Scenario = {
   name: 'upgraded-agent',
   title: 'a released agent is upgraded in place, keeps its identity and settings, and reboots',
   guests: 1,
-  beginsWith: 'a release',
+  beginsWith: 'the latest release',
   agentOptions: scriptOptions,
   async play(fleet) {
     const guest = fleet.guest(1);
