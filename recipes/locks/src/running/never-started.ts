@@ -5,6 +5,7 @@ import { isOutage } from '../errors.ts';
 /**
  * Returns the error for a task that didn't get its lock. A call that an outage ended fails like any
  * write, so its message has to rule out that the write was the task's own. The class stays the same.
+ * It says nothing about retrying, because a job that was half done may record it as its error.
  */
 export function neverStartedError(
   error: unknown,
@@ -15,7 +16,7 @@ export function neverStartedError(
   if (!(error instanceof Error) || !isOutage(error) || error === signal?.reason) return error;
   if (error instanceof DeadlineError && timeoutMs !== undefined) return error;
   const explain = (why: string): string =>
-    `the task never started because the lock ${JSON.stringify(lockName)} could not be acquired: ${why}; it is safe to retry`;
+    `the lock ${JSON.stringify(lockName)} could not be acquired, so the function that needs it was not called: ${why}`;
   // Requests that wait for the same session share its error, so don't modify it.
   if (error instanceof AmbiguousError) {
     const why = outageOf(client, Infinity) ?? 'the cluster did not respond in time';
