@@ -19,7 +19,8 @@ test('run campaigns again after a loss, until its signal aborts', async (t) => {
   const end = new AbortController();
   const terms: Term[] = [];
   const running = election.run(
-    async (term, stop) => {
+    async (term) => {
+      const { signal: stop } = term;
       terms.push(term);
       await untilStopped(stop);
     },
@@ -51,7 +52,8 @@ test('run continues after the Raft leader is killed, and after a long outage of 
   for (const identity of ['a', 'b']) {
     new Election(cluster.client(), 'boss', { identity, ttl: 5 })
       .run(
-        async (term, stop) => {
+        async (term) => {
+          const { signal: stop } = term;
           terms.push(term);
           await untilStopped(stop);
         },
@@ -155,18 +157,19 @@ test('run calls onError for an error of the task after a loss, but not for the l
   const end = new AbortController();
   const told: unknown[] = [];
   const failure = new Error('could not tidy up');
-  const endings: ((term: Term, stop: AbortSignal) => unknown)[] = [
+  const endings: ((term: Term) => unknown)[] = [
     () => failure,
-    (_, stop) => stop.reason,
-    (_, stop) => new Error('aborted', { cause: stop.reason }),
+    ({ signal: stop }) => stop.reason,
+    ({ signal: stop }) => new Error('aborted', { cause: stop.reason }),
     () => new LockLostError('of a guarded write'),
   ];
   const terms: Term[] = [];
   const running = election.run(
-    async (term, stop) => {
+    async (term) => {
+      const { signal: stop } = term;
       terms.push(term);
       await untilStopped(stop);
-      const thrown = endings.shift()?.(term, stop);
+      const thrown = endings.shift()?.(term);
       if (thrown !== undefined) throw thrown;
     },
     { signal: end.signal, onError: (error) => told.push(error) },
@@ -178,10 +181,18 @@ test('run calls onError for an error of the task after a loss, but not for the l
   await cluster.advance(1_000);
   assert.equal(terms.length, 5);
   assert.deepEqual(told, [failure]);
-  endings.push((_, stop) => stop.reason);
+  endings.push(({ signal: stop }) => stop.reason);
   end.abort(new Error('shutting down'));
   await running;
   assert.deepEqual(told, [failure]);
+});
+
+test('run rejects if the task uses its second parameter as a signal', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const election = new Election(cluster.client(), 'boss');
+  const running = election.run((_term, stop) => untilStopped(stop));
+  await assert.rejects(cluster.advanceUntil(running), /use the signal in the first/);
+  assert.equal(await election.leader(), undefined);
 });
 
 test('run without onError emits process warnings', async (t) => {
@@ -194,7 +205,8 @@ test('run without onError emits process warnings', async (t) => {
   const end = new AbortController();
   const terms: Term[] = [];
   const running = new Election(client, 'boss').run(
-    async (term, stop) => {
+    async (term) => {
+      const { signal: stop } = term;
       terms.push(term);
       await untilStopped(stop);
       if (terms.length === 1) throw new Error('could not tidy up');
@@ -214,7 +226,7 @@ test('run with restart never rejects after a loss, with the error of the task as
   const client = cluster.client();
   const failure = new Error('no plan');
   const running = new Election(client, 'boss').run(
-    async ({ key }, stop) => {
+    async ({ key, signal: stop }) => {
       await client.delete(key);
       await untilStopped(stop);
       throw failure;
@@ -234,7 +246,8 @@ test('run does not wait for its own old key after a loss', async (t) => {
   const terms: Term[] = [];
   const end = new AbortController();
   const running = new Election(client, 'boss', { ttl: 60, marginMs: 30_000 }).run(
-    async (term, stop) => {
+    async (term) => {
+      const { signal: stop } = term;
       terms.push(term);
       await untilStopped(stop);
     },
@@ -259,7 +272,7 @@ test('candidates that lose their leases at the same time campaign again at diffe
     t.after(() => end.abort());
     new Election(cluster.client(), `boss-${at}`)
       .run(
-        async (_, stop) => {
+        async ({ signal: stop }) => {
           starts.push(cluster.now);
           await untilStopped(stop);
         },
@@ -299,7 +312,7 @@ test('run refuses invalid options and concurrent calls, and resolves when its cl
     { signal },
   );
   assert.equal(called, false);
-  const running = election.run((_, stop) => untilStopped(stop));
+  const running = election.run(({ signal: stop }) => untilStopped(stop));
   await assert.rejects(
     election.run(() => {}),
     /run\(\) is already active/,
@@ -493,7 +506,7 @@ test('two processes that replace each other under one identity are told', async 
   const told: unknown[] = [];
   const join = () =>
     new Election(cluster.client(), 'boss', { identity: 'web', replaceOwn: true }).run(
-      (_, stop) => untilStopped(stop),
+      ({ signal: stop }) => untilStopped(stop),
       { signal: end.signal, onError: (error) => told.push(error) },
     );
   const running = [join()];

@@ -3,16 +3,11 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { pause } from '@lockstep/client';
 import { announceStop } from '@lockstep/client/internal';
-import {
-  Election,
-  inspectJob,
-  type JobContext,
-  PeriodicJob,
-  type ScheduledTask,
-} from '@lockstep/election';
+import { Election, inspectJob, type JobContext, PeriodicJob } from '@lockstep/election';
 import { remarkOn } from '@lockstep/election/internal';
 import { startCluster } from '../../../test/support/contests/contenders.ts';
 import { NodeProcess } from '../../../test/support/contests/node-process.ts';
+import type { ContextTask } from '../src/jobs/task-types.ts';
 
 test('after the first step of a stop, another replica starts the run that is due', async (t) => {
   const cluster = await startCluster(t, 1);
@@ -139,7 +134,7 @@ async function attemptsOfDeploys(
 ): Promise<number[]> {
   const cluster = await startCluster(t, 1);
   const attempts: number[] = [];
-  const task: ScheduledTask = (_, { number, attempt }) =>
+  const task: ContextTask = ({ number, attempt }) =>
     new Promise(() => number === 1 && attempts.push(attempt));
   for (let turn = 0; turn < 13; turn++) {
     const process = new NodeProcess(cluster);

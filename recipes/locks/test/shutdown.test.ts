@@ -9,7 +9,8 @@ test('closing the client stops a task under a lock, and keeps the lock until the
   await using cluster = await createTestCluster();
   const [one, two] = [cluster.client(), cluster.client()];
   const log: string[] = [];
-  const first = new Mutex(await Session.open(one), 'nightly').run(async (lock, stop) => {
+  const first = new Mutex(await Session.open(one), 'nightly').run(async (lock) => {
+    const { signal: stop } = lock;
     log.push('began');
     await new Promise((resolve) => stop.addEventListener('abort', resolve));
     assert.ok(stop.reason instanceof ClosedError);
@@ -113,7 +114,7 @@ test('a task that awaits a close which has begun does not wait for itself', asyn
   await using cluster = await createTestCluster();
   const one = cluster.client();
   const running = new Mutex(one, 'nightly').run(
-    async (_, stop) => {
+    async ({ signal: stop }) => {
       await pause(one.clock, 60_000, stop);
       return one.close();
     },
@@ -157,7 +158,9 @@ test('run with maxMs stops the task, and then gives up the lock of a task that h
   await using cluster = await createTestCluster();
   const client = cluster.client();
   const mutex = new Mutex(await Session.open(client), 'a');
-  const obedient = mutex.run((_, stop) => pause(client.clock, 60_000, stop), { maxMs: 1_000 });
+  const obedient = mutex.run(({ signal: stop }) => pause(client.clock, 60_000, stop), {
+    maxMs: 1_000,
+  });
   await cluster.advanceUntil(obedient, 1_500);
   const hanging = mutex.run(() => new Promise(() => {}), { maxMs: 1_000 });
   await cluster.advanceUntil(assert.rejects(hanging, DeadlineError), 12_000);
@@ -456,3 +459,18 @@ test('a task that begins during the close, and fails by its signal, throws a Clo
   await cluster.advanceUntil(client.close());
   assert.deepEqual(await names, ['AbortError', 'ClosedError']);
 });
+
+for (const isCaller of [false, true]) {
+  test(`close() ${isCaller ? 'skips' : 'awaits'} a task of session.waitUntil() that ${isCaller ? 'has' : 'has not'} called it`, async () => {
+    await using cluster = await createTestCluster();
+    const client = cluster.client();
+    const session = await cluster.advanceUntil(Session.open(client));
+    let isOver = false;
+    const task = pause(cluster.clock, 5_000).then(() => {
+      isOver = true;
+    });
+    session.waitUntil(task, () => isCaller);
+    await cluster.advanceUntil(client.close({ drainMs: 20_000 }));
+    assert.equal(isOver, !isCaller);
+  });
+}
