@@ -6,7 +6,7 @@ import { type Lifetime, type Timestamp, timestampOf } from './lease-lifetime.ts'
 export interface KeepAliveEvents {
   renewed(sent: Timestamp): void;
   gone(): void;
-  readonly failed?: (() => void) | undefined;
+  failed?(error: unknown): void;
 }
 
 /**
@@ -82,7 +82,7 @@ export class KeepAliveLoop {
     } catch (error) {
       if (this.#events === undefined) return;
       this.lastFailure = error;
-      this.#events.failed?.();
+      this.#events.failed?.(error);
       // The member is connected but does not respond, so try another one.
       if (error instanceof DeadlineError) this.#wire.rotate('a lease keep-alive timed out');
       this.#schedule(retryMsMin + clock.random() * (retryMsMax - retryMsMin));

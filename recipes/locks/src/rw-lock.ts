@@ -198,11 +198,12 @@ export class WriteLock extends Lock {
         .commit();
       if (!succeeded) throw new LockLostError('cannot downgrade the lock because it was lost');
     } catch (error) {
+      this.renewal?.end();
       abandon(places);
       throw error;
     }
     const guards = places.map(({ condition }) => condition);
-    this.#downgraded = new Lock({ session, places, guards });
+    this.#downgraded = new Lock({ session, places, guards, renewal: this.renewal });
     this.passTaskTo(this.#downgraded);
     return this.#downgraded;
   }
