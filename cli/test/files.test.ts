@@ -372,6 +372,9 @@ test('a file with --format has no entry of a lock, and loses its last key as any
   await using client = new Client({ endpoints: member.address });
   const json = [join(home, 'a.json'), '--format', 'json', '--once'];
   member.put('config/a', 'x');
+  // `etcdctl lock` names its entry after the lease alone.
+  const { id: lease } = await client.leases.grant({ ttl: 60 });
+  await client.put(`config/${leaseInHex(lease)}`, '', { lease });
   await new Mutex(client, 'config/deploy').run(() => run(...json));
   assert.deepEqual(JSON.parse(read(home, 'a.json')), { a: 'x' });
   member.delete({ key: 'config/a' });
