@@ -1,3 +1,4 @@
+import { isLockEntry } from '../../protocol/index.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { Client } from '../core/client.ts';
 import { type KeyValue, keyId, type Selector, toWireBytes } from '../kv/key-value.ts';
@@ -65,7 +66,8 @@ export class ReadSet {
     return this.#read(async (revision) => {
       const scan = this.#client.scan(selector, { ...this.#call, revision });
       const kvs: KeyValue[] = [];
-      for await (const chunk of scan.chunks()) kvs.push(...chunk);
+      for await (const chunk of scan.chunks())
+        kvs.push(...chunk.filter(({ wireKey }) => !isLockEntry(wireKey)));
       this.#ranges.push({ selector, kvs });
       return { result: kvs, revision: scan.revision ?? revision };
     });

@@ -18,7 +18,8 @@ export interface Transaction<Value> {
   get(key: string): Promise<Value | undefined>;
   /**
    * Returns all entries, or those in a range, in key order and including this run's own writes.
-   * Every entry returned becomes part of the transaction's read set.
+   * Every entry returned becomes part of the transaction's read set. The queue entries of locks
+   * and elections are excluded.
    */
   list(range?: SpaceRange): Promise<readonly Entry<Value>[]>;
   /**
