@@ -47,11 +47,12 @@ async function problemsIn(cluster: TestCluster): Promise<string[]> {
   return jobProblems(job, cluster.clock.wall()).map(({ kind }) => kind);
 }
 
-for (const [how, result] of [
-  ['throws', '1.2 succeeded on b'],
-  ['returns', '1.1 succeeded on a after stop'],
-]) {
-  test(`a task that ${how} in a deploy has the result "${result}", and alarms nobody`, async (t) => {
+for (const [how, retries, result] of [
+  ['throws', 3, '1.2 succeeded on b'],
+  ['returns', 3, '1.2 succeeded on b'],
+  ['returns', 0, '1.1 succeeded on a after stop'],
+] as const) {
+  test(`with ${retries} retries, a task that ${how} in a deploy has the result "${result}", and alarms nobody`, async (t) => {
     const cluster = await startCluster(t, 1);
     const errors: unknown[] = [];
     const task: ContextTask = async ({ signal }) => {
@@ -59,9 +60,9 @@ for (const [how, result] of [
       if (how === 'throws') signal.throwIfAborted();
     };
     const client = cluster.client();
-    start(client, { ...daily, identity: 'a', task }, errors);
+    start(client, { ...daily, retries, identity: 'a', task }, errors);
     await cluster.advance(1_000);
-    start(cluster.client(), { ...daily, identity: 'b', task }, errors);
+    start(cluster.client(), { ...daily, retries, identity: 'b', task }, errors);
     await cluster.advanceUntil(client.close({ drainMs: 25_000 }));
     await cluster.advance(1_000);
     assert.deepEqual(await problemsIn(cluster), []);
@@ -70,20 +71,72 @@ for (const [how, result] of [
   });
 }
 
-test('a run that finishes during an outage is not repeated if its process returns before the retry', async (t) => {
+for (const [when, taskMs, result] of [
+  ['before its signal aborts is not repeated', 5_000, '1.1 succeeded on a'],
+  ['after its signal has aborted is repeated', 12_000, '1.2 succeeded on b'],
+] as const) {
+  test(`in an outage, a run that returns ${when}`, async (t) => {
+    const cluster = await startCluster(t, 1);
+    const { client, cutOff } = cuttableClient(cluster);
+    const options = { ...daily, retryDelayMs: 40_000, task: () => pause(cluster.clock, taskMs) };
+    start(client, { ...options, identity: 'a' });
+    await cluster.advance(1_000);
+    start(cluster.client(), { ...options, identity: 'b' });
+    cutOff(true);
+    await cluster.advance(30_000);
+    assert.deepEqual(await historyIn(cluster), []);
+    cutOff(false);
+    await cluster.advance(40_000);
+    assert.deepEqual(await historyIn(cluster), [result]);
+  });
+}
+
+for (const name of ['signal', 'lost'] as const) {
+  test(`a task that returns directly from a listener of ${name} is retried`, async (t) => {
+    const cluster = await startCluster(t, 1);
+    const task: ContextTask = (context) =>
+      new Promise((end) => context[name].addEventListener('abort', end));
+    const job = start(cluster.client(), { ...daily, identity: 'a', task });
+    await cluster.advance(1_000);
+    start(cluster.client(), { ...daily, identity: 'b', task: nothing });
+    if (name === 'signal') await job.stop();
+    else {
+      const { leases } = cluster.client();
+      await leases.revoke((await leases.list())[0]);
+    }
+    await cluster.advance(30_000);
+    assert.deepEqual(await historyIn(cluster), ['1.2 succeeded on b']);
+  });
+}
+
+test('a task that overruns maxMs during a shutdown is reported', async (t) => {
   const cluster = await startCluster(t, 1);
-  const { client, cutOff } = cuttableClient(cluster);
-  const options = { ...daily, retryDelayMs: 40_000, task: () => pause(cluster.clock, 12_000) };
-  start(client, { ...options, identity: 'a' });
+  const errors: unknown[] = [];
+  const task = (): Promise<void> => pause(cluster.clock, 3_000);
+  const job = start(cluster.client(), { ...daily, maxMs: 2_000, task }, errors);
   await cluster.advance(1_000);
-  start(cluster.client(), { ...options, identity: 'b' });
-  cutOff(true);
-  await cluster.advance(30_000);
-  assert.deepEqual(await historyIn(cluster), []);
-  cutOff(false);
-  await cluster.advance(40_000);
-  assert.deepEqual(await historyIn(cluster), ['1.1 succeeded on a after stop']);
+  await cluster.advanceUntil(job.stop());
+  assert.match(String(errors), /did not finish within 2000 ms/);
 });
+
+for (const who of ['the task', 'its closed session', 'code that awaits the end of its work']) {
+  test(`a finished run is not repeated if ${who} stops the job`, async (t) => {
+    const cluster = await startCluster(t, 1);
+    const { opened: done, open } = gate();
+    const task: ContextTask = async ({ session }) => {
+      await pause(cluster.clock, 2_000);
+      if (who === 'the task') await job.stop();
+      else if (who === 'its closed session') await session.close();
+      else open();
+    };
+    const job = start(cluster.client(), { ...daily, identity: 'a', task });
+    void done.then(() => job.stop());
+    await cluster.advance(1_000);
+    start(cluster.client(), { ...daily, identity: 'b', task: nothing });
+    await cluster.advance(30_000);
+    assert.deepEqual(await historyIn(cluster), ['1.1 succeeded on a after stop']);
+  });
+}
 
 test('the history keeps 20 results with their causes, in a record of bounded size', async (t) => {
   const cluster = await startCluster(t, 1);

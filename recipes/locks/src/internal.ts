@@ -31,7 +31,7 @@ export { isCausedByAbort } from './running/abort-reason.ts';
 export { invokeTask } from './running/invoke-task.ts';
 export { withLimit } from './running/run-task.ts';
 export { traceTask } from './running/traced-task.ts';
-export { runJobTask } from './tasks/job-task-limit.ts';
+export { jobTaskOfCaller, runJobTask } from './tasks/job-task-limit.ts';
 export { Run, runsOf } from './tasks/task-context.ts';
 export { PermissionRetry } from './waiting/permission-retry.ts';
 export { measuredWait } from './waiting/traced-wait.ts';

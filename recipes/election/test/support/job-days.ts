@@ -243,6 +243,8 @@ class Service {
     if (isObedient && !blocks) stop.throwIfAborted();
     const fails = mood === 'fails slowly' || (mood === 'mixed' && random.oneIn(6));
     const error = fails ? new Error(`attempt ${call.attempt} has failed`) : undefined;
+    const isInterrupted = stop.aborted && this.#ledger.retries > 0 && process.version === present;
+    if (isInterrupted && error === undefined) return;
     call.end = { at: this.#cluster.now, wasStopped: stop.aborted, error };
     if (error !== undefined) throw error;
   }

@@ -30,7 +30,7 @@ export interface TaskCall {
   readonly beganAt: number;
   /** When the task has returned or thrown. */
   overAt?: number;
-  /** Missing if the task was cut off, or has given up because of its signal. */
+  /** Missing if the task was cut off, or counts as interrupted because of its signal. */
   end?: { readonly at: number; readonly wasStopped: boolean; readonly error: Error | undefined };
 }
 
