@@ -21,6 +21,7 @@ import { updates } from '../../recipes/reboot-coordinator/test/support/updates/u
 import { Random } from '../../server/src/core/base/random.ts';
 import { runWatchConnections } from '../../server/test/support/watch-connections.ts';
 import { releasedVersion } from '../released/version.ts';
+import { contendWhileBlocked } from '../support/contests/blocked-holders.ts';
 import type { Ends } from '../support/contests/contest.ts';
 import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
@@ -36,13 +37,14 @@ export type WorldReport = Readonly<Record<string, number>>;
 
 /**
  * Simulations of locks, elections, fleets and gateways on a simulated cluster from one seed, with
- * the real client and a monitor of the guarantees. Half of the seeds of locks and elections run a
- * whole service. `simulate` tests the store itself.
+ * the real client and a monitor of the guarantees. Nearly half of the seeds of locks and elections
+ * run a whole service. `simulate` tests the store itself.
  */
 export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldReport>>> = {
   locks: (seed) =>
     ended(async (ends) => {
       const half = Math.floor(seed / 2);
+      if (seed % 7 === 0) return contendWhileBlocked(ends, seed, 'locks', await versionsOf(half));
       if (seed % 2 === 0) {
         const { finished, deadlocks } = await contendInService(ends, half);
         return { 'requests finished': finished, 'deadlocks found': deadlocks };
@@ -63,6 +65,7 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
   elections: (seed) =>
     ended(async (ends) => {
       const half = Math.floor(seed / 2);
+      if (seed % 7 === 0) return contendWhileBlocked(ends, seed, 'leaders', await versionsOf(half));
       if (seed % 2 === 0) {
         const { runs, missed, interrupted } = await contendForJobs(ends, half);
         return { 'runs of jobs': runs, 'missed runs': missed, 'interrupted runs': interrupted };

@@ -5,6 +5,34 @@ const locks = 'recipes/locks/src';
 /** Bugs of locks and of the turns of their queues. */
 export const lockBugs: readonly PlantedBug[] = [
   {
+    name: 'lock-not-renewed-while-blocked',
+    edits: [
+      {
+        file: 'client/src/session/lease-renewer.ts',
+        find: 'if (holds.length > 0) this.#renewals',
+        replace: "if (holds.length > 0 && this.#state === 'lost') this.#renewals",
+      },
+    ],
+    effect: 'A holder that blocks its event loop overlaps with the next one.',
+    world: 'locks',
+    breaks: ['is still working'],
+    seeds: 40,
+  },
+  {
+    name: 'lock-not-renewed-after-an-outage',
+    edits: [
+      {
+        file: `${locks}/lock.ts`,
+        find: 'else this.#renewal?.noteLoss();',
+        replace: 'else this.#renewal?.end();',
+      },
+    ],
+    effect: 'A task that works through a restart of the store overlaps with the next one.',
+    world: 'locks',
+    breaks: ['is still working'],
+    seeds: 100,
+  },
+  {
     name: 'lock-deadlock-without-a-circle',
     edits: [
       {

@@ -8,6 +8,7 @@ import { npm, npmPackages, run, write } from '../../support/processes/installed-
 import { temporaryDirectory } from '../../support/processes/processes.ts';
 import { installPackage } from '../runtimes/install.ts';
 import {
+  assertBlockedTaskKeepsLock,
   assertDeathReleasesLock,
   assertJobStaysOnOneReplica,
   type Launch,
@@ -77,19 +78,25 @@ for (const [name, pack] of Object.entries(packagings)) {
       launch = { executable, args, directory };
     });
 
-    test('a job that blocks for three TTLs stays on one replica', async (t) =>
-      assertJobStaysOnOneReplica(await openStore(t), launch));
+    test('a job or a lock whose task blocks for three TTLs stays on one replica', async (t) => {
+      const store = await openStore(t);
+      await Promise.all([
+        assertJobStaysOnOneReplica(store, launch),
+        assertBlockedTaskKeepsLock(store, launch),
+      ]);
+    });
 
     test('a lock is released after kill -9, although its release was deleted', async (t) =>
       assertDeathReleasesLock(await openStore(t), launch));
   });
 }
 
-test('Bun 1.3, on which only the built-in ws connects, keeps both guarantees', async (t) => {
+test('Bun 1.3, on which only the built-in ws connects, keeps the guarantees', async (t) => {
   const directory = temporaryDirectory();
   const launch = { executable: await installOldBun(), args: [copyOfProject(directory)], directory };
   const store = await openPlainStore(t);
   await assertJobStaysOnOneReplica(store, launch);
+  await assertBlockedTaskKeepsLock(store, launch);
   await assertDeathReleasesLock(store, launch);
 });
 

@@ -1,4 +1,4 @@
-/** The two guarantees that need a thread or a process beside the service in `service.ts`. */
+/** The guarantees that need a thread or a process beside the service in `service.ts`. */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
@@ -67,6 +67,12 @@ export async function assertJobStaysOnOneReplica({ start }, launch: Launch): Pro
   assert.match(second.stdout, /started/);
   assert.equal(errorsOf(first) + errorsOf(second), '');
   for (const replica of [first, second]) replica.kill('SIGKILL');
+}
+
+export async function assertBlockedTaskKeepsLock({ start }, launch: Launch): Promise<void> {
+  const holder = start(launch, 'task', randomUUID());
+  const { code } = await holder.ended();
+  assert.deepEqual([code, holder.stdout, errorsOf(holder)], [0, 'started\nstill held\n', '']);
 }
 
 /** Deletes the release's folder while the service holds a lock, and then kills the service. */

@@ -16,6 +16,15 @@ async function runJob() {
   await new PeriodicJob(client, name, options).run();
 }
 
+/** Blocks the event loop for three TTLs, and fails if the lock is lost. */
+async function runUnderLock() {
+  await new Mutex(client, name, { ttl: 2 }).run(() => {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 6_000);
+  });
+  console.log('still held');
+  await client.close();
+}
+
 async function holdLock() {
   await new Mutex(client, name, { ttl: 600, releaseOnDeath: true }).acquire();
   console.log('held');
@@ -25,7 +34,7 @@ async function holdLock() {
 console.log('started');
 client
   .ready()
-  .then(mode === 'job' ? runJob : holdLock)
+  .then({ job: runJob, task: runUnderLock, lock: holdLock }[mode])
   .catch((error) => {
     console.log(String(error));
     process.exit(1);

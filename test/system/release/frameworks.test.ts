@@ -4,6 +4,7 @@ import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, describe, type TestContext, test } from 'node:test';
 import { Client } from '@lockstep/client';
+import { Mutex } from '@lockstep/locks';
 import { freePorts } from '../../support/network/ports.ts';
 import { npm, npmPackages, run, write } from '../../support/processes/installed-package.ts';
 import {
@@ -36,13 +37,16 @@ export async function respond() {
   return 'done';
 }
 
+export function block() {
+  console.log('blocking');
+  while (!has('unblock')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+  return 'done';
+}
+
 export function startJob(client) {
   const task = async ({ signal, attempt }) => {
     console.log('attempt ' + attempt + ' started');
-    if (has('block')) {
-      console.log('blocking');
-      while (!has('unblock')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
-    }
+    if (has('block')) block();
     while (!signal.aborted) await sleep(10);
     await client.put('checkpoint', 'saved');
     console.log('task stopped');
@@ -67,6 +71,13 @@ startJob(client);`,
 import { respond } from '../work.mjs';
 export const dynamic = 'force-dynamic';
 export const GET = async () => new Response(await respond());`,
+  // This route has its own copy of the library, but uses the client from the other one.
+  'app/lock/route.js': `
+import { Mutex } from 'lockstep';
+import { block } from '../../work.mjs';
+export const dynamic = 'force-dynamic';
+export const GET = async () =>
+  new Response(await new Mutex(globalThis.lockstep, 'db', { ttl: 3 }).run(block));`,
 };
 
 const nestMain = `
@@ -154,13 +165,16 @@ async function assertGracefulShutdown(t: TestContext, launch: Launch): Promise<s
   return first.program.stdout;
 }
 
+/** Waits for a lease that is younger and longer than the service's, unless those are renewed. */
+async function outlastLeases(client: Client): Promise<void> {
+  const { id } = await client.leases.grant({ ttl: 8 });
+  await until('the lease expires', async () => !(await client.leases.list()).includes(id));
+}
+
 async function assertBlockedTaskKeepsJob(t: TestContext, launch: Launch): Promise<void> {
   const { client, first, second } = await deploy(t, launch, 'block');
   await first.program.said(/blocking/);
-  // This lease is younger and longer than the job's, so it expires later unless the job's is
-  // renewed.
-  const { id } = await client.leases.grant({ ttl: 8 });
-  await until('the lease expires', async () => !(await client.leases.list()).includes(id));
+  await outlastLeases(client);
   assert.doesNotMatch(second.program.stdout, /attempt/);
   first.tell('unblock');
   first.tell('respond');
@@ -187,6 +201,16 @@ function testNext(args: readonly string[]): void {
 
   test('a task that blocks the event loop keeps its job', (t) =>
     assertBlockedTaskKeepsJob(t, launch));
+
+  test('a route that blocks the event loop keeps its lock', async (t) => {
+    const { client, second } = await deploy(t, launch);
+    const response = http(second.address, '/lock', { timeoutMs: 60_000 });
+    await second.program.said(/blocking/);
+    await outlastLeases(client);
+    assert.equal(await new Mutex(client, 'db').tryAcquire(), undefined);
+    second.tell('unblock');
+    assert.deepEqual(await response, { status: 200, body: 'done' });
+  });
 }
 
 describe('the recipes for frameworks', { skip: noNode(24), timeout: 600_000 }, () => {
