@@ -19,6 +19,8 @@ export * from './recipe-support/client-hooks.ts';
 export { type Turn, Turns } from './recipe-support/lock-queue-calls.ts';
 export { outageOf } from './recipe-support/outage.ts';
 export { limitsOf } from './recipe-support/server-limits.ts';
+export { processGlobal } from './runtime/process-globals.ts';
+export { noEntries } from './session/hold-table.ts';
 export type { HoldOptions, LeaseHold } from './session/renewer-controller.ts';
 export { leaseOptionRules } from './session/session.ts';
 export { SharedSession } from './session/shared-session.ts';

@@ -15,12 +15,12 @@ export type JobClaim = Pick<Claim, 'prefix' | 'host'>;
 
 /**
  * `alive` reports the session's own renewal, and `beat` that its event loop is running although a
- * renewal is late.
+ * renewal is late. `connect` asks the renewer to stay connected from now on.
  */
 export type RenewerMessage =
   | { readonly kind: 'page'; readonly page: Float64Array }
   | { readonly kind: 'alive'; readonly sent: Timestamp }
-  | { readonly kind: 'beat' | 'lost' }
+  | { readonly kind: 'beat' | 'connect' | 'lost' }
   | { readonly kind: 'claim'; readonly token: number; readonly claim: JobClaim | undefined };
 
 export type KeyRead = Pick<KeyValue, 'createRevision' | 'wireValue'>;
@@ -59,6 +59,8 @@ export interface RenewerEvents {
 export interface RenewerStarter {
   /** Doesn't wait for the thread, which starts even if this event loop is blocked right away. */
   start(lease: HeldLease, events: RenewerEvents): RenewerChannel;
+  /** Resolves once the thread of the last `start` is running. Rejects if it can't run. */
+  started?(): Promise<unknown>;
   /** Keeps the credentials fresh, because a blocked event loop cannot provide new ones. */
   refresh?(): void;
 }

@@ -4,7 +4,7 @@ import { isMainThread } from 'node:worker_threads';
 import { pause, systemClock } from '../base/clock.ts';
 import { reasonBehind } from '../base/linked-controller.ts';
 import { ClosedError, invalid } from '../errors/errors.ts';
-import { processGlobal } from '../runtime/process-globals-node.ts';
+import { processGlobal } from '../runtime/process-globals.ts';
 import type { Service } from './close-on-signals.ts';
 import { onNpmShellKilled, warnIfPm2KillsEarly } from './npm-and-pm2-node.ts';
 

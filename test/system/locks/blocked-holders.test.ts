@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { Auth, Client } from '@lockstep/client';
 import { Mutex } from '@lockstep/locks';
 import { startMember } from '@lockstep/server';
+import { build } from 'esbuild';
 import { TestAuthority } from '../../support/certificates.ts';
 import { TcpProxy } from '../../support/network/tcp-proxy.ts';
 import { Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
@@ -18,7 +19,7 @@ const preamble = `
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, Session } from '@lockstep/client';
-import { Election } from '@lockstep/election';
+import { Election, PeriodicJob } from '@lockstep/election';
 import { Mutex } from '@lockstep/locks';
 const block = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 /** Blocks for two TTLs under a lock, after the first step. Prints the outcome. */
@@ -32,11 +33,12 @@ const blockUnderLock = (client, first = () => {}, Lock = Mutex) =>
     .finally(() => client.close({ drainMs: 0 }));
 `;
 
-function start(t: TestContext, endpoints: string, source: string, executable = process.execPath) {
+function start(t: TestContext, endpoints: string, source: string, options = {}) {
   const program = new Program(['--input-type=module', '-e', preamble + source], {
-    executable,
+    executable: process.execPath,
     directory: root,
     variables: { LOCKSTEP_ENDPOINTS: endpoints },
+    ...options,
   });
   t.after(() => program.kill('SIGKILL'));
   return program;
@@ -62,6 +64,14 @@ async function tlsMemberOf(t: TestContext) {
   return { endpoint, ca: `readFileSync(${JSON.stringify(authority.caFile)}, 'utf8')` };
 }
 
+/** Returns a module with a second copy of the library. */
+async function bundledCopy(): Promise<string> {
+  const outfile = join(temporaryDirectory(), 'copy.mjs');
+  const stdin = { contents: "export { Mutex } from '@lockstep/locks';", resolveDir: root };
+  await build({ stdin, outfile, bundle: true, format: 'esm', platform: 'node' });
+  return outfile;
+}
+
 async function enableAuth(client: Client, password: string): Promise<void> {
   const auth = new Auth(client);
   await auth.addUser('root', password);
@@ -71,12 +81,8 @@ async function enableAuth(client: Client, password: string): Promise<void> {
 
 describe('a blocked holder keeps its lock', { concurrency: 3 }, () => {
   test('if the lock and the client come from different copies of the library', async (t) => {
-    const { build } = await import('esbuild');
-    const outfile = join(temporaryDirectory(), 'copy.mjs');
-    const stdin = { contents: "export { Mutex } from '@lockstep/locks';", resolveDir: root };
-    await build({ stdin, outfile, bundle: true, format: 'esm', platform: 'node' });
     const source = `
-      const copy = await import(${JSON.stringify(outfile)});
+      const copy = await import(${JSON.stringify(await bundledCopy())});
       await blockUnderLock(Client.fromEnv(), undefined, copy.Mutex);`;
     await assertStillHeld(start(t, await memberOf(t), source));
   });
@@ -86,7 +92,7 @@ describe('a blocked holder keeps its lock', { concurrency: 3 }, () => {
     const source = `
       (await import('node:tls')).setDefaultCACertificates([${ca}]);
       await blockUnderLock(Client.fromEnv());`;
-    await assertStillHeld(start(t, endpoint, source, await installNode(24)));
+    await assertStillHeld(start(t, endpoint, source, { executable: await installNode(24) }));
   });
 
   test('if the TLS settings include a function', async (t) => {
@@ -124,6 +130,29 @@ describe('a blocked holder keeps its lock', { concurrency: 3 }, () => {
         await sleep(4_000);
       });`;
     await assertStillHeld(start(t, endpoints, source));
+  });
+
+  test('if the thread could not start at first, for lack of files', async (t) => {
+    const source = `
+      const { closeSync, openSync } = await import('node:fs');
+      process.removeAllListeners('warning').on('warning', ({ code }) => console.log(code));
+      const client = Client.fromEnv();
+      const session = await Session.open(client, { ttl: 4 });
+      const files = [];
+      try {
+        for (;;) files.push(openSync('/dev/null'));
+      } catch {}
+      await new Mutex(session, 'db').run(async (lock) => {
+        await sleep(500);
+        for (const file of files) closeSync(file);
+        await sleep(3_000);
+        block(8_000);
+      });
+      console.log('still held');
+      await client.close();`;
+    const program = start(t, await memberOf(t), source, { openFilesMax: 256 });
+    await assertStillHeld(program);
+    assert.match(program.stdout, /LOCKSTEP_NO_RENEWAL_THREAD/);
   });
 
   test('if the date is mocked', async (t) => {
@@ -169,6 +198,19 @@ test('a holder whose thread could not renew is told why', async (t) => {
   assert.match(program.stderr, why);
 });
 
+test('a job’s maxMs frees a lock from another copy of the library', async (t) => {
+  const endpoints = await memberOf(t);
+  const source = `
+    const copy = await import(${JSON.stringify(await bundledCopy())});
+    const client = Client.fromEnv();
+    const hang = () => (console.log('hung'), block(600_000));
+    const task = () => new copy.Mutex(client, 'db', { ttl: 4 }).run(hang);
+    await new PeriodicJob(client, 'job', { everyMs: 3_600_000, maxMs: 2_000, task }).run();`;
+  await start(t, endpoints, source).said(/hung/);
+  await using client = new Client({ endpoints });
+  assert.equal(await new Mutex(client, 'db').run(() => 'mine', { timeoutMs: 60_000 }), 'mine');
+});
+
 test('a restart of the store gives a lost lock a new TTL, although a task shares its lease', async (t) => {
   const cluster = await startCluster(t, 1);
   const source = `
@@ -193,13 +235,16 @@ test('a restart of the store gives a lost lock a new TTL, although a task shares
   assert.equal(await new Mutex(client, 'task').tryAcquire(), undefined);
 });
 
-test('a hung holder with many locks stalls no other queue, and loses its locks with its lease', async (t) => {
+test('a hung holder with many locks and large keys stalls no other queue, and loses its locks with its lease', async (t) => {
   const endpoints = await memberOf(t);
   await using client = new Client({ endpoints });
   const wanted = await new Mutex(client, 'wanted').acquire();
   const source = `
     const client = Client.fromEnv();
-    const lockOf = (name) => new Mutex(client, name, { ttl: 4 });
+    const session = await Session.open(client, { ttl: 4 });
+    for (const key of 'abcdef')
+      await client.put(key, 'x'.repeat(1_000_000), { lease: session.leaseId });
+    const lockOf = (name) => new Mutex(session, name);
     await Promise.all(Array.from({ length: 500 }, (_, at) => lockOf('held/' + at).acquire()));
     await new Promise((onQueued) => lockOf('wanted').acquire({ onQueued }));
     console.log('hung');

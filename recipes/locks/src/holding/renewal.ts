@@ -1,6 +1,12 @@
 import type { Session } from '@lockstep/client';
-import { type HoldOptions, type LeaseHold, whenAborted } from '@lockstep/client/internal';
-import { type JobTask, jobTaskOfCaller } from '../tasks/job-task-limit.ts';
+import {
+  type HoldOptions,
+  type LeaseHold,
+  LinkedController,
+  noEntries,
+  whenAborted,
+} from '@lockstep/client/internal';
+import { jobTaskOfCaller, type RunningTask } from '../tasks/job-task-limit.ts';
 
 /**
  * How many TTLs a holder without a time limit can delay its successor if it may have stopped
@@ -20,11 +26,12 @@ export class Renewal {
   readonly #hold: LeaseHold;
   readonly #isJob: boolean;
   /** The job task that took the lock, until that task ends. */
-  #jobTask: JobTask | undefined;
+  #jobTask: RunningTask | undefined;
   #stopListening: (() => void) | undefined;
   /** When the holder reaches its own `maxMs`, by the monotonic clock. */
   #endsAt = Infinity;
   #isLost = false;
+  isOver = false;
 
   constructor(session: Session, token: number, options: HoldOptions = {}) {
     this.#session = session;
@@ -33,6 +40,7 @@ export class Renewal {
     this.#jobTask = this.#isJob ? undefined : jobTaskOfCaller();
     if (this.#jobTask === undefined) return;
     this.#update();
+    holdBetweenLocks(session, this.#jobTask);
     this.#stopListening = whenAborted(this.#jobTask.over, () => {
       this.#jobTask = undefined;
       this.#update();
@@ -62,6 +70,7 @@ export class Renewal {
   }
 
   end(): void {
+    this.isOver = true;
     this.#stopListening?.();
     this.#hold.release();
   }
@@ -82,4 +91,17 @@ export class Renewal {
     const until = isOverstaying ? client.clock.now() + overstayTtlsMax * ttlMs : endsAt + ttlMs;
     this.#hold.endAt(until + handoverDelayMs);
   }
+}
+
+/** Keeps a session alive until the job's task ends, so that its next lock has a fresh lease. */
+function holdBetweenLocks(session: Session, task: RunningTask): void {
+  if (task.sessions.has(session)) return;
+  task.sessions.add(session);
+  const hold = session.hold(noEntries);
+  hold.endAt(task.endsAt + session.ttlMs + session.handoverDelayMs);
+  const end = new LinkedController(task.over, session.lost);
+  whenAborted(end.signal, () => {
+    end.unlink();
+    hold.release();
+  });
 }

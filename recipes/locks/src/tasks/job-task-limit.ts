@@ -1,5 +1,6 @@
 /** Applies a job's time limit to the locks that its task takes. */
-import { whenAborted } from '@lockstep/client/internal';
+import type { Session } from '@lockstep/client';
+import { processGlobal, whenAborted } from '@lockstep/client/internal';
 import { AsyncLocalStorage } from '#async-context';
 import { holderOfCaller, type Run } from './task-context.ts';
 
@@ -12,15 +13,18 @@ export interface JobTask {
   readonly over: AbortSignal;
 }
 
-interface RunningTask extends JobTask {
+export interface RunningTask extends JobTask {
   /** The job's term, whose stack frame awaits the task. */
   readonly term: Run | undefined;
+  /** The sessions that the task has taken locks on. */
+  readonly sessions: WeakSet<Session>;
 }
 
-const runningTask = new AsyncLocalStorage<RunningTask>();
+/** Shared, because the job and the lock may come from different bundled copies of the library. */
+const runningTask = processGlobal('job task 1', () => new AsyncLocalStorage<RunningTask>());
 
 export function runJobTask<Result>(task: JobTask, work: () => Result): Result {
-  return runningTask.run({ ...task, term: holderOfCaller() }, work);
+  return runningTask.run({ ...task, term: holderOfCaller(), sessions: new WeakSet() }, work);
 }
 
 /** Returns the job task that started the caller, if it is still running. */

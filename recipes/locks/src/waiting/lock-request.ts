@@ -6,7 +6,7 @@ import {
   LeaseLostError,
   type Session,
 } from '@lockstep/client';
-import { isOutage } from '../errors.ts';
+import { DroppedError, isOutage } from '../errors.ts';
 import type { Ownership } from '../lock.ts';
 import type { LockSpec } from '../lock-spec.ts';
 import { type QueueEntry, withdraw } from '../queue/queue-entry.ts';
@@ -27,15 +27,16 @@ export interface LockRequest<Held> {
 }
 
 /**
- * Returns whether to retry a failed attempt on the next session, which is safe because no lock was
- * held.
+ * Returns whether to retry a failed attempt, which is safe because no lock was held.
  */
 export function shouldRetry(
   { source, signal }: LockRequest<unknown>,
   error: unknown,
   outlastsOutage: boolean,
 ): boolean {
-  if (source.outlastsLoss !== true || signal?.aborted) return false;
+  if (signal?.aborted) return false;
+  if (source.outlastsLoss !== true)
+    return error instanceof DroppedError && source.remainingMs() > 0;
   // Outage errors are safe to retry. An AmbiguousError comes from a lease grant, and any such lease
   // just expires. An early DeadlineError comes from a single call.
   return error instanceof LeaseLostError || (outlastsOutage && isOutage(error));
