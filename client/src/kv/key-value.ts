@@ -162,7 +162,7 @@ function text(wire: WireBytes, what: string, accessor: string): string {
 
 const encoder = new TextEncoder();
 
-function bytesOf(wire: WireBytes): Uint8Array {
+export function bytesOf(wire: WireBytes): Uint8Array {
   if (typeof wire === 'string') return encoder.encode(wire);
   const bytes = bytesFromWire(wire);
   if (bytes === undefined) {

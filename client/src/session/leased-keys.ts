@@ -1,17 +1,25 @@
 /** The requests with which a lease renewer reads and deletes its lease's keys. */
-import { type LeaseId, limits } from '../../protocol/index.ts';
+import { isLockEntry, type LeaseId, limits } from '../../protocol/index.ts';
 import type { Client } from '../core/client.ts';
-import type { KeyValue } from '../kv/key-value.ts';
+import { type Bytes, bytesOf, type KeyValue } from '../kv/key-value.ts';
 import { compare, op } from '../kv/txn.ts';
+
+/** Leaves room for the nested operations, which count toward the limit. */
+const groupsPerTxnMax = limits.txnOperationsMax / 4;
 
 export function lastSegmentOf(key: string): string {
   return key.slice(key.lastIndexOf('/') + 1);
 }
 
-/** Lists the lease's keys, except for binary ones, which are never queue entries. */
-export async function keysOf(client: Client, leaseId: LeaseId): Promise<string[]> {
+/** Doesn't match `services/<lease in hex>`, under which programs register their addresses. */
+export function isEntry(key: Bytes): key is string {
+  return typeof key === 'string' && isLockEntry(key);
+}
+
+/** @throws DeniedError unless the user may read all of them. */
+export async function keysOf(client: Client, leaseId: LeaseId): Promise<readonly Bytes[]> {
   const lease = await client.leases.timeToLive(leaseId, { keys: true });
-  return (lease?.keys ?? []).filter((key) => typeof key === 'string');
+  return (lease?.keys ?? []).map((key) => (typeof key === 'string' ? key : bytesOf(key)));
 }
 
 export async function readKeys(client: Client, keys: readonly string[]): Promise<KeyValue[]> {
@@ -31,14 +39,17 @@ export function byEntry(kvs: readonly KeyValue[]): string[][] {
   return [...entries.values()];
 }
 
-export function deleteKeys(
+export async function deleteKeys(
   client: Client,
   leaseId: LeaseId,
-  keys: readonly string[],
-): Promise<unknown> {
-  return client.txn({
-    // A key may have moved to another lease, as when the next session registers it again.
-    compare: keys.map((key) => compare.lease(key, '=', leaseId)),
-    success: keys.map((key) => op.delete(key)),
-  });
+  groups: readonly (readonly Bytes[])[],
+): Promise<void> {
+  const deletes = groups.map((keys) =>
+    op.txn({
+      // A key may have moved to another lease, as when the next session registers it again.
+      compare: keys.map((key) => compare.lease(key, '=', leaseId)),
+      success: keys.map((key) => op.delete(key)),
+    }),
+  );
+  while (deletes.length > 0) await client.txn({ success: deletes.splice(0, groupsPerTxnMax) });
 }

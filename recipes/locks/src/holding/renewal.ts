@@ -40,7 +40,7 @@ export class Renewal {
     this.#jobTask = this.#isJob ? undefined : jobTaskOfCaller();
     if (this.#jobTask === undefined) return;
     this.#update();
-    holdBetweenLocks(session, this.#jobTask);
+    holdForJobTask(session);
     this.#stopListening = whenAborted(this.#jobTask.over, () => {
       this.#jobTask = undefined;
       this.#update();
@@ -93,9 +93,10 @@ export class Renewal {
   }
 }
 
-/** Keeps a session alive until the job's task ends, so that its next lock has a fresh lease. */
-function holdBetweenLocks(session: Session, task: RunningTask): void {
-  if (task.sessions.has(session)) return;
+/** Keeps a session alive until the caller's job task ends, so that its locks find a fresh lease. */
+export function holdForJobTask(session: Session): void {
+  const task = jobTaskOfCaller();
+  if (task === undefined || task.sessions.has(session)) return;
   task.sessions.add(session);
   const hold = session.hold(noEntries);
   hold.endAt(task.endsAt + session.ttlMs + session.handoverDelayMs);

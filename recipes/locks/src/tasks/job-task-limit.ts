@@ -16,7 +16,7 @@ export interface JobTask {
 export interface RunningTask extends JobTask {
   /** The job's term, whose stack frame awaits the task. */
   readonly term: Run | undefined;
-  /** The sessions that the task has taken locks on. */
+  /** The sessions that the task has requested locks on. */
   readonly sessions: WeakSet<Session>;
 }
 
