@@ -1,6 +1,7 @@
 /** Internals shared between Lockstep's packages. They may change in any release. */
 
 export * from './base/index.ts';
+export { processGlobal } from './base/process-global.ts';
 export * from './base/time-zones.ts';
 export * from './cache/follow-keys.ts';
 export { onAbortWithoutEffect, type WriteCallOptions } from './calls/call.ts';
@@ -19,7 +20,6 @@ export * from './recipe-support/client-hooks.ts';
 export { type Turn, Turns } from './recipe-support/lock-queue-calls.ts';
 export { outageOf } from './recipe-support/outage.ts';
 export { limitsOf } from './recipe-support/server-limits.ts';
-export { processGlobal } from './runtime/process-globals.ts';
 export { noEntries } from './session/hold-table.ts';
 export type { HoldOptions, LeaseHold } from './session/renewer-controller.ts';
 export { leaseOptionRules } from './session/session.ts';

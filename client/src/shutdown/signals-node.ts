@@ -3,8 +3,8 @@ import { constants } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
 import { pause, systemClock } from '../base/clock.ts';
 import { reasonBehind } from '../base/linked-controller.ts';
+import { processGlobal } from '../base/process-global.ts';
 import { ClosedError, invalid } from '../errors/errors.ts';
-import { processGlobal } from '../runtime/process-globals.ts';
 import type { Service } from './close-on-signals.ts';
 import { onNpmShellKilled, warnIfPm2KillsEarly } from './npm-and-pm2-node.ts';
 

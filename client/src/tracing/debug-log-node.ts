@@ -1,7 +1,7 @@
 import { subscribe } from 'node:diagnostics_channel';
 import { debuglog } from 'node:util';
 import { messageOf } from '../base/error-message.ts';
-import { processGlobal } from '../runtime/process-globals.ts';
+import { processGlobal } from '../base/process-global.ts';
 
 const topics = ['connection', 'session', 'watch', 'lock'];
 
