@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { codecs, Space } from '@lockstep/client';
 import { z } from 'zod';
 import { connect, startMember } from '../../test/support/members/clients.ts';
-import { warningsOf } from '../../test/support/warnings.ts';
 
 const flag = z.object({
   on: z.boolean(),
@@ -49,11 +48,10 @@ const cases = {
     stored: '{"on":false,"rules":[{"id":76561197980428154,"to":2}]}',
     result: '{"on":true,"rules":[{"id":76561197980428154,"to":2}]}',
   },
-  'warns about fields in a changed array': {
+  'refuses to drop fields in a changed array': {
     change: (value) => ({ ...value, rules: [{ id: 0 }, ...value.rules] }),
     stored: '{"on":false,"rules":[{"id":1,"to":2}],"x":1}',
-    result: '{"on":false,"rules":[{"id":0},{"id":1}],"x":1}',
-    lost: ['rules[].to'],
+    lost: 'rules[].to',
   },
   'keeps an unknown enum value and a coerced one, and writes no defaults': {
     codec: codecs.schema(lenient),
@@ -82,17 +80,15 @@ const cases = {
     stored: '{"on":false,"version":1.10}',
     result: '{"on":true,"version":1.10}',
   },
-  'drops a field that would undo the change': {
+  'refuses to drop a field that would undo the change': {
     codec: codecs.schema(renamed),
     stored: '{"x":1,"enabled":false,"y":2}',
-    result: '{"on":true,"x":1,"y":2}',
-    lost: ['enabled'],
+    lost: 'enabled',
   },
   'does not merge for a custom codec': {
     codec: custom,
     stored: '{"on":false,"x":1}',
-    result: '{"on":true}',
-    lost: ['x'],
+    lost: 'x',
   },
   'replaces JSON text as given': {
     codec: codecs.text,
@@ -104,17 +100,13 @@ const cases = {
 
 for (const [name, one] of Object.entries(cases)) {
   test(`modify ${name}`, async (t) => {
-    const { codec = codecs.schema(flag), change = enable, stored, result, lost = [] } = one;
-    const warnings = warningsOf(t);
+    const { codec = codecs.schema(flag), change = enable, stored, result = stored, lost } = one;
     const client = connect(t, await startMember(t));
-    for (const key of ['a', 'b']) {
-      await client.put(`flags/${key}`, stored);
-      await new Space(client, 'flags/', codec).modify(key, change);
-      assert.equal((await client.get(`flags/${key}`)).value, result);
-    }
-    assert.deepEqual(
-      warnings.map((text) => /dropping "(.*)" from "flags\/a"/.exec(text)?.[1]),
-      lost,
+    await client.put('flags/a', stored);
+    const dropped = await new Space(client, 'flags/', codec).modify('a', change).then(
+      () => undefined,
+      (error) => /would drop "(.*)" from "flags\/a"/.exec(error.message)?.[1] ?? error,
     );
+    assert.deepEqual([(await client.get('flags/a')).value, dropped], [result, lost]);
   });
 }

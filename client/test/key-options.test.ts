@@ -41,7 +41,7 @@ async function start(t) {
   return { client: cluster.client(), warningsOf };
 }
 
-test('each call on keys warns once of an option that it ignores, and of no other', async (t) => {
+test('each call on keys rejects an option that it would ignore, and writes nothing', async (t) => {
   const { client, warningsOf } = await start(t);
   let count = 0;
   const property = fc.asyncProperty(
@@ -55,10 +55,9 @@ test('each call on keys warns once of an option that it ignores, and of no other
           await call(client, options);
         };
         assert.deepEqual(await warningsOf(() => run({ [name]: undefined })), [], what);
-        const warnings = await warningsOf(() => run({ [name]: value }));
-        assert.equal(warnings.length, 1, `${what}: ${warnings}`);
-        assert.match(warnings[0], new RegExp(`has no option "${name}"`));
-        assert.deepEqual(await warningsOf(() => run({ [name]: value })), [], what);
+        const message = new RegExp(`has no option "${name}"`);
+        await assert.rejects(run({ [name]: value }), { name: 'InvalidError', message }, what);
+        assert.equal(await client.get('a'), undefined, what);
       }
     },
   );
@@ -76,14 +75,44 @@ test('calls that pass their options on cause no warning', async (t) => {
   }
 });
 
-test('the warnings for ttl and prefix show the right way', async (t) => {
-  const { client, warningsOf } = await start(t);
-  assert.match(`${await warningsOf(() => client.put('a', '1', { ttl: 2 }))}`, /leases\.grant/);
+test('the errors for ttl and prefix show the right way', async (t) => {
+  const { client } = await start(t);
+  await assert.rejects(client.put('a', '1', { ttl: 2 }), /leases\.grant/);
   for (const call of [calls.get, calls.delete])
-    assert.match(
-      `${await warningsOf(() => call(client, { prefix: true }))}`,
-      /\{ prefix: 'a\/' \}/,
-    );
+    await assert.rejects(call(client, { prefix: true }), /\{ prefix: 'a\/' \}/);
+});
+
+test('no write drops a condition that is undefined or null', async (t) => {
+  const { client } = await start(t);
+  await client.put('a', 'theirs');
+  const writes = Object.entries(calls).filter(([what]) =>
+    /put|create|update|modify|delete/.test(what),
+  );
+  for (const [what, call] of writes)
+    for (const ifRevision of [undefined, null])
+      await assert.rejects(async () => call(client, { ifRevision }), InvalidError, what);
+  await assert.rejects(calls.put(client, { ifRevision: undefined }), /modRevision \?\? 0/);
+  assert.equal((await client.get('a'))?.value, 'theirs');
+});
+
+test('a space rejects keys that print as nonsense, and accepts IDs', async (t) => {
+  const { client } = await start(t);
+  const space = new Space(client, 'users/', codecs.text);
+  await space.put('zoe', '');
+  for (const key of [undefined, null, {}, Promise.resolve('a'), Object.create(null)]) {
+    await assert.rejects(space.put(key, ''), InvalidError);
+    await assert.rejects(space.get(key), InvalidError);
+    await assert.rejects(space.delete(key), InvalidError);
+    assert.throws(() => new Space(client, key, codecs.text), InvalidError);
+  }
+  await assert.rejects(space.delete(['zoe']), InvalidError);
+  for (const key of [{ toString: () => '65af' }, 7]) {
+    const events = space.watch(key, { initial: true })[Symbol.asyncIterator]();
+    await space.put(key, 'id');
+    assert.equal((await events.next()).value.key, `${key}`);
+    assert.equal((await space.delete(key)).deleted, 1);
+  }
+  assert.equal((await client.range({ prefix: '' })).count, 1);
 });
 
 test('a pair or an event as a selector causes no warning', async (t) => {

@@ -21,23 +21,22 @@ function warningsOf(t: TestContext): string[] {
   return warnings;
 }
 
-test('an unknown option causes one warning, with the nearest name, and is ignored', async (t) => {
-  const warnings = warningsOf(t);
+test('an unknown option is rejected, with the nearest name', async (t) => {
   const client = connect(t, await startMember(t));
-  const typo = { endpoint: '127.0.0.1:1', hosts: 'a', auth: undefined, other: undefined };
-  for (let count = 0; count < 2; count++) {
-    await new Client(typo as ClientOptions).close();
-    await (await Session.open(client, { tll: 20 } as object)).close();
-    await client.leases.grant({ ttl: 20, keys: true } as { ttl: number });
-  }
-  assert.equal(warnings.length, 4);
-  assert.equal(warnings[0], 'new Client() has no option "endpoint"; did you mean endpoints?');
-  assert.match(
-    warnings[1] ?? '',
-    /^new Client\(\) has no option "hosts"; valid options are endpoints, tls, /,
-  );
-  assert.equal(warnings[2], 'Session.open() has no option "tll"; did you mean ttl?');
-  assert.equal(warnings[3], 'leases.grant() has no option "keys"; valid options are ttl, id');
+  await new Client({ auth: undefined, other: undefined } as ClientOptions).close();
+  assert.throws(() => new Client({ endpoint: '127.0.0.1:1' } as ClientOptions), {
+    message: 'new Client() has no option "endpoint"; did you mean endpoints?',
+  });
+  assert.throws(() => new Client({ hosts: 'a' } as ClientOptions), {
+    message: /^new Client\(\) has no option "hosts"; valid options are endpoints, tls, /,
+  });
+  await assert.rejects(Session.open(client, { tll: 20 } as object), {
+    message: 'Session.open() has no option "tll"; did you mean ttl?',
+  });
+  await assert.rejects(client.leases.grant({ ttl: 20, keys: true } as { ttl: number }), {
+    message: 'leases.grant() has no option "keys"; valid options are ttl, id',
+  });
+  assert.deepEqual(await client.leases.list(), []);
 });
 
 test('a ttl that looks like milliseconds causes one warning', async (t) => {
@@ -64,22 +63,23 @@ test('new Client() rejects an endpoint without the name of the option', () => {
   }
 });
 
-test('an unknown field of a transaction causes a warning', async (t) => {
-  const warnings = warningsOf(t);
+test('an unknown field of a transaction is rejected', async (t) => {
   const client = connect(t, await startMember(t));
-  await client.txn({ sucess: [] } as object);
-  assert.deepEqual(warnings, ['txn() has no option "sucess"; did you mean success?']);
+  await assert.rejects(client.txn({ sucess: [] } as object), {
+    message: 'txn() has no option "sucess"; did you mean success?',
+  });
 });
 
-test("Redis's options for put cause a warning that names their equivalent", async (t) => {
-  const warnings = warningsOf(t);
+test("Redis's options for put are rejected with their equivalent", async (t) => {
   const client = connect(t, await startMember(t));
-  await client.put('a', '1', { NX: true, EX: 10 } as object);
-  assert.match(
-    warnings[0],
+  await assert.rejects(
+    client.put('a', '1', { NX: true } as object),
     /no option "NX"; .* only if it does not exist, call create\(key, value\)$/,
   );
-  assert.match(warnings[1], /no option "EX"; to make a key expire, attach a lease/);
+  await assert.rejects(
+    client.put('a', '1', { EX: 10 } as object),
+    /no option "EX"; to make a key expire, attach a lease/,
+  );
 });
 
 test('watch takes keys and options, like range', async (t) => {
@@ -123,21 +123,13 @@ test('results print with their documented fields, even if they cannot be decoded
   );
 });
 
-test('an awaited transaction warns once, unless its builder is used', async (t) => {
-  const warnings = warningsOf(t);
-  const member = await startMember(t);
-  const [careful, careless] = [connect(t, member), connect(t, member)];
-  const prepare = async (client) => client.txn().do(op.put('report', 'done'));
-  const later = await prepare(careful);
-  await connect(t, member).close();
-  await later.commit();
-  await (await prepare(careful)).do(op.get('a')).commit();
-  await careful.close();
-  assert.deepEqual(warnings, []);
-  await Promise.all([prepare(careless), prepare(careless)]);
-  await careless.close();
-  assert.equal(warnings.length, 1);
-  assert.match(warnings[0], /on "report" was awaited but never committed/);
+test('awaiting a transaction without commit() throws at the caller', async (t) => {
+  const client = connect(t, await startMember(t));
+  const txn = client.txn().do(op.put('report', 'done'));
+  const careless = async () => await txn;
+  await assert.rejects(careless, { name: 'InvalidError', stack: /without commit\(\).*careless/s });
+  assert.equal(await client.get('report'), undefined);
+  assert.ok((await txn.commit()).succeeded);
 });
 
 test('watching a folder as if it were a key explains how to watch a prefix', async (t) => {

@@ -79,7 +79,7 @@ test('main classes come first, each with an example', () => {
 test('the warnings page lists only codes that the libraries use', () => {
   const sources = [...shippedSources()].filter(([file]) => !file.endsWith('/warning-codes.ts'));
   const codes = pages.get('warnings.md')?.match(/(?<=^\| `)\w+/gm) ?? [];
-  assert.ok(codes.length > 30, `${codes.length} codes`);
+  assert.ok(codes.length >= 28, `${codes.length} codes`);
   assert.deepEqual(
     codes.filter((code) => !sources.some(([, text]) => text.includes(`'${code}'`))),
     [],

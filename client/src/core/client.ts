@@ -2,7 +2,6 @@ import {
   checkedClientOptions,
   checkedCloseOptions,
   checkedReadyOptions,
-  reportAwaitedTxns,
   withEnvOptions,
 } from '#platform';
 import { type Clock, onAbort } from '../base/clock.ts';
@@ -357,7 +356,6 @@ export class Client implements AsyncDisposable {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     await this.#wire.life.close(this.#wire, checkedCloseOptions(options).drainMs);
-    reportAwaitedTxns(this.#runTxn);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -49,9 +49,9 @@ export class Leases {
    * Creates a lease.
    * @throws LockstepError `lease_exists`, `lease_ttl_too_large`; AmbiguousError.
    */
-  grant(request: LeaseRequest, options: CallOptions = {}): Promise<LeaseGrantResult> {
+  async grant(request: LeaseRequest, options: CallOptions = {}): Promise<LeaseGrantResult> {
     if (typeof request?.ttl !== 'number')
-      return Promise.reject(misuse('leases.grant({ ttl: 10 }), with the TTL in seconds'));
+      throw misuse('leases.grant({ ttl: 10 }), with the TTL in seconds');
     checkLeaseRequest(request);
     const { ttl, id } = request;
     return this.#requests.call('lease.grant', { ttl, id }, options);

@@ -4,7 +4,7 @@
  */
 
 import type { CallOptions } from '../calls/call.ts';
-import { nullOptions } from '../errors/errors.ts';
+import { invalid, nullOptions } from '../errors/errors.ts';
 import { checkOptionNames } from '../options/option-warnings.ts';
 import type { WatchOptions } from '../watch/watch.ts';
 import type { Selector } from './key-value.ts';
@@ -74,6 +74,8 @@ const optionsByMethod = {
   'op.delete()': remove,
 };
 
+const writes = new Set(['put()', 'create()', 'update()', 'delete()']);
+
 const expiryHint =
   'to make a key expire, attach a lease: pass { lease: (await client.leases.grant({ ttl })).id }';
 const ifAbsentHint = 'to write a key only if it does not exist, call create(key, value)';
@@ -88,9 +90,8 @@ const hints = {
 };
 
 /**
- * Warns once about each option that a call would ignore, including options misplaced in its
+ * @throws InvalidError for any option that a call would ignore, including options misplaced in its
  * selector.
- * @throws InvalidError if the selector contains a condition.
  */
 export function checkKeyOptions(
   what: keyof typeof optionsByMethod,
@@ -99,6 +100,10 @@ export function checkKeyOptions(
 ): void {
   if (options === null) throw nullOptions(what);
   checkOptionNames(what, options, optionsByMethod[what], hints);
+  if ('ifRevision' in options && options.ifRevision === undefined && writes.has(what))
+    throw invalid(
+      `${what}: ifRevision is undefined; pass read?.modRevision ?? 0 to require that a missing key is still missing, or omit it to write unconditionally`,
+    );
   if (typeof keys !== 'object' || keys === null || keys instanceof Uint8Array) return;
   refuseIfRevision(keys);
   // Check only plain objects. The fields of a class instance, such as a result of `get`, are not

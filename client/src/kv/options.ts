@@ -16,9 +16,9 @@ export interface PutOptions
     Omit<PutParams, 'key' | 'value' | 'ignoreValue' | 'once'> {
   /**
    * Write only if this is the key's current modRevision. Use 0 to require that the key does not
-   * exist. With `undefined`, the write is unconditional.
+   * exist. `undefined` is rejected, because it usually stands for a key that was missing.
    */
-  readonly ifRevision?: number | undefined;
+  readonly ifRevision?: number;
 }
 
 /** Keeps the key's current value; the key must exist. */
@@ -51,7 +51,7 @@ export interface DeleteOptions
   extends CallOptions,
     Omit<DeleteRangeParams, keyof KeySelector | 'once'> {
   /** Delete a single key only if this is its current modRevision. */
-  readonly ifRevision?: number | undefined;
+  readonly ifRevision?: number;
 }
 
 export interface PutReply extends Omit<PutResult, 'prevKv'> {

@@ -75,7 +75,7 @@ export function deleteParams(selector: Selector, options: DeleteOptions): Delete
  * @throws InvalidError if a write's options include a condition that its request cannot express.
  */
 export function refuseIfRevision(options: object): void {
-  if ((options as { readonly ifRevision?: unknown })?.ifRevision !== undefined)
+  if ('ifRevision' in Object(options))
     throw invalid('only put, update and delete accept ifRevision; in a transaction, use compare');
 }
 

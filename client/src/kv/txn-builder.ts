@@ -1,5 +1,5 @@
-import { trackAwaitedTxn } from '#platform';
 import type { CallOptions } from '../calls/call.ts';
+import { invalid } from '../errors/errors.ts';
 import type { Compare, Operations, TxnReply, TxnRequest } from './txn.ts';
 
 export type RunTxn = <const Success extends Operations, const Failure extends Operations>(
@@ -9,8 +9,8 @@ export type RunTxn = <const Success extends Operations, const Failure extends Op
 
 /**
  * Builds a transaction. Builders are immutable, so partial transactions can be reused. {@link commit} sends the
- * request. Awaiting a builder does not run it. In Node, that mistake causes one warning, when the
- * builder is garbage collected or the client is closed.
+ * request. Awaiting a builder throws an InvalidError, and so does returning one from an async
+ * function.
  * @example
  * import { Client, compare, op } from 'lockstep';
  *
@@ -23,8 +23,6 @@ export class TxnBuilder<Success extends Operations, Failure extends Operations> 
   readonly #compare: readonly Compare[];
   readonly #success: Success;
   readonly #failure: Failure;
-  #isUsed = false;
-  #cancelWarning: (() => void) | undefined;
 
   /** @internal Use `client.txn()`. */
   constructor(run: RunTxn, compare: readonly Compare[], success: Success, failure: Failure) {
@@ -34,25 +32,21 @@ export class TxnBuilder<Success extends Operations, Failure extends Operations> 
     this.#failure = failure;
   }
 
-  /** @internal `await` reads this. It is not a function, so the builder never acts as a promise. */
-  // biome-ignore lint/suspicious/noThenProperty: detects a missing commit.
-  get then(): undefined {
-    const operation = (this.#success[0] ?? this.#failure[0])?.wire;
-    if (!this.#isUsed && operation !== undefined)
-      this.#cancelWarning ??= trackAwaitedTxn(this, this.#run, operation);
-    return undefined;
-  }
-
-  #use(): RunTxn {
-    this.#isUsed = true;
-    this.#cancelWarning?.();
-    return this.#run;
+  /** @internal `await` reads this. It is a getter so that the error has the caller's stack. */
+  // biome-ignore lint/suspicious/noThenProperty: rejects a missing commit.
+  get then(): () => never {
+    const error = invalid(
+      'a transaction was awaited, or returned from an async function, without commit(), so it did not run; use await txn().do(...).commit()',
+    );
+    return () => {
+      throw error;
+    };
   }
 
   /** Adds conditions from {@link compare}, all of which must hold. */
   if(...conditions: readonly Compare[]): TxnBuilder<Success, Failure> {
     const compare = [...this.#compare, ...conditions];
-    return new TxnBuilder(this.#use(), compare, this.#success, this.#failure);
+    return new TxnBuilder(this.#run, compare, this.#success, this.#failure);
   }
 
   /** Adds operations from {@link op} to run if the conditions hold. */
@@ -60,7 +54,7 @@ export class TxnBuilder<Success extends Operations, Failure extends Operations> 
     ...operations: Steps
   ): TxnBuilder<readonly [...Success, ...Steps], Failure> {
     const success = [...this.#success, ...operations] as const;
-    return new TxnBuilder(this.#use(), this.#compare, success, this.#failure);
+    return new TxnBuilder(this.#run, this.#compare, success, this.#failure);
   }
 
   /** Adds operations to run if a condition fails. */
@@ -68,12 +62,12 @@ export class TxnBuilder<Success extends Operations, Failure extends Operations> 
     ...operations: Steps
   ): TxnBuilder<Success, readonly [...Failure, ...Steps]> {
     const failure = [...this.#failure, ...operations] as const;
-    return new TxnBuilder(this.#use(), this.#compare, this.#success, failure);
+    return new TxnBuilder(this.#run, this.#compare, this.#success, failure);
   }
 
   /** Runs the transaction; see {@link Client.txn}. */
   commit(options: CallOptions = {}): Promise<TxnReply<Success, Failure>> {
     const request = { compare: this.#compare, success: this.#success, failure: this.#failure };
-    return this.#use()<Success, Failure>(request, options);
+    return this.#run<Success, Failure>(request, options);
   }
 }

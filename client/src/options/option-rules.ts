@@ -88,9 +88,9 @@ export const rule = {
 
 /**
  * Validates the options and coerces them to the declared types, returning the same object if
- * nothing changes. `null` counts as omitted. Warns once about each unknown name.
+ * nothing changes. `null` counts as omitted.
  * @param what the function's name for messages, such as `acquire()`.
- * @throws InvalidError naming the invalid or missing option.
+ * @throws InvalidError naming the unknown, invalid or missing option.
  */
 export function checkedOptions<Options extends object>(
   what: string,

@@ -1,9 +1,10 @@
 import { nearest } from '../../protocol/index.ts';
+import { invalid } from '../errors/errors.ts';
 import { warnOnce } from './warnings.ts';
 
 /**
- * Warns once about each unknown option, or if the options are not an object.
  * @param hints what to use instead of option names familiar from other stores.
+ * @throws InvalidError for an unknown option, or if the options are not an object.
  */
 export function checkOptionNames(
   what: string,
@@ -13,9 +14,9 @@ export function checkOptionNames(
 ): void {
   if (typeof options !== 'object') {
     const names = Object.keys(known).join(', ');
-    const text = `${what} expected an options object and ignored the ${typeof options} it received; valid options are ${names}`;
-    warnOnce(what, text, 'LOCKSTEP_IGNORED_OPTION');
-    return;
+    throw invalid(
+      `${what} expected an options object but received a ${typeof options}; valid options are ${names}`,
+    );
   }
   for (const name of Object.keys(options)) {
     if (Object.hasOwn(known, name) || options[name as keyof object] === undefined) continue;
@@ -24,11 +25,7 @@ export function checkOptionNames(
     const guess =
       match === undefined ? `valid options are ${names.join(', ')}` : `did you mean ${match}?`;
     const hint = Object.hasOwn(hints, name) ? hints[name] : guess;
-    warnOnce(
-      `${what} ${name}`,
-      `${what} has no option ${JSON.stringify(name)}; ${hint}`,
-      'LOCKSTEP_IGNORED_OPTION',
-    );
+    throw invalid(`${what} has no option ${JSON.stringify(name)}; ${hint}`);
   }
 }
 

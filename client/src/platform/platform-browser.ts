@@ -9,8 +9,6 @@ export { httpGet } from '../transport/transport-browser.ts';
 export function checkParams(): void {}
 export function checkLeaseRequest(): void {}
 export function callFault(): undefined {}
-export function trackAwaitedTxn(): undefined {}
-export function reportAwaitedTxns(): void {}
 export function lookUpDomain(): void {}
 export function reportIgnoredLogin(): void {}
 

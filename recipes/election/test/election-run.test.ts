@@ -436,24 +436,25 @@ test('a job and onElected can await the close of their own client', async (t) =>
   }
 });
 
-test('an unknown option causes a warning', async (t) => {
-  const warnings: string[] = [];
-  t.mock.method(process, 'emitWarning', (text: string) => void warnings.push(text));
-  const cluster = await startCluster(t, 1);
-  const election = new Election(cluster.client(), 'boss');
-  await (await election.campaign({ timeout: 100 } as object)).resign();
-  await election.run(({ session }) => cluster.advance(session.ttlMs / 5), {
-    restarts: 1,
-  } as object);
-  const job = { everyMs: 1_000, task: () => {}, timeZone: 'UTC' };
-  new PeriodicJob(cluster.client(), 'boss', job);
-  new Election(cluster.client(), 'boss', { identify: 'host-1' } as object);
-  assert.deepEqual(warnings, [
-    'election.campaign() has no option "timeout"; did you mean timeoutMs?',
-    'election.run() has no option "restarts"; did you mean restart?',
-    'new PeriodicJob() has no option "timeZone"; valid options are ttl, marginMs, handoverDelayMs, releaseOnDeath, keepAlive, identity, metadata, replaceOwn, priority, task, maxMs, retries, retryDelayMs, everyMs, missed',
-    'new Election() has no option "identify"; did you mean identity?',
-  ]);
+test('an unknown option is rejected before the campaign', async (t) => {
+  const client = (await startCluster(t, 1)).client();
+  const election = new Election(client, 'boss');
+  await assert.rejects(election.campaign({ timeout: 100 } as object), {
+    message: 'election.campaign() has no option "timeout"; did you mean timeoutMs?',
+  });
+  await assert.rejects(election.run(assert.fail, { restarts: 1 } as object), {
+    message: 'election.run() has no option "restarts"; did you mean restart?',
+  });
+  assert.throws(
+    () => new PeriodicJob(client, 'boss', { cron: '@daily', task() {}, timezone: 'UTC' }),
+    {
+      message: 'new PeriodicJob() has no option "timezone"; did you mean timeZone?',
+    },
+  );
+  assert.throws(() => new Election(client, 'boss', { identify: 'host-1' } as object), {
+    message: 'new Election() has no option "identify"; did you mean identity?',
+  });
+  assert.deepEqual(await client.leases.list(), []);
 });
 
 test('a campaign continues while the closing client waits for running work, unless run started it', async (t) => {
@@ -479,9 +480,7 @@ test('a campaign continues while the closing client waits for running work, unle
   await closed;
 });
 
-test('a session in the place of the client is refused, and a text in the place of options causes one warning', async (t) => {
-  const warnings: string[] = [];
-  t.mock.method(process, 'emitWarning', (text: string) => void warnings.push(text));
+test('a session in the place of the client is refused, and so is a text in the place of options', async (t) => {
   const client = (await startCluster(t, 1)).client();
   const session = (await Session.open(client)) as never;
   assert.throws(() => new Election(session, 'boss'), {
@@ -494,10 +493,10 @@ test('a session in the place of the client is refused, and a text in the place o
     /new PeriodicJob\(\) must be a Client/,
   );
   assert.throws(() => new Election('boss' as never, 'boss'), /must be a Client$/);
-  await (await new Election(client, 'boss').campaign('text' as never)).resign();
-  assert.deepEqual(warnings, [
-    'election.campaign() expected an options object and ignored the string it received; valid options are signal, timeoutMs, onQueued',
-  ]);
+  await assert.rejects(new Election(client, 'boss').campaign('text' as never), {
+    message:
+      'election.campaign() expected an options object but received a string; valid options are signal, timeoutMs, onQueued',
+  });
 });
 
 test('two processes that replace each other under one identity are told', async (t) => {

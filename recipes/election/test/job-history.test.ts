@@ -278,27 +278,21 @@ test('a second job of one name on one client gets a warning, unless the first is
   assert.match(warnings.join(), /this client is already running a job named "job"/);
 });
 
-test('only an expression that a crontab reads differently gets a warning', async (t) => {
-  const warnings = warningsOf(t);
+test('only an expression that a crontab reads differently is rejected', async (t) => {
   const client = (await startCluster(t, 1)).client();
+  const jobAt = (cron: string) => new PeriodicJob(client, 'job', { cron, task: nothing });
   const alike = ['0 3 1-7 * 0', '0 3 */2 * *', '0 3 * * */2', '0 3 1-7 * +*/7', '@daily'];
-  for (const cron of [...alike, '0 3 1-7 * */7', '0 3 */2 * MON'])
-    new PeriodicJob(client, 'job', { cron, task: nothing });
-  assert.deepEqual(
-    warnings.map((one) => /use "(.*)"$/.exec(String(one))?.[1]),
-    ['0 3 1-7 * +*/7', '0 3 */2 * +MON'],
-  );
+  for (const cron of [...alike, '0 3 1-31/2 * MON', '0 3 1-7 * 0-6/2']) jobAt(cron);
+  assert.throws(() => jobAt('0 3 1-7 * */7'), /use "0 3 1-7 \* \+\*\/7"/);
+  assert.throws(() => jobAt('0 3 */2 * MON'), /use "0 3 \*\/2 \* \+MON"/);
 });
 
-test('a misleading abbreviation of a time zone gets a warning that names the zone in use', async (t) => {
-  const warnings = warningsOf(t);
+test('a misleading abbreviation of a time zone is rejected, with the zone that it selects', async (t) => {
   const client = (await startCluster(t, 1)).client();
-  for (const timeZone of ['UTC', 'Europe/London', 'BST'])
+  const jobIn = (timeZone: string) =>
     new PeriodicJob(client, 'job', { cron: '@daily', timeZone, task: nothing });
-  assert.match(
-    warnings.join('\n'),
-    /^job "job": the time zone BST is interpreted as Asia\/Dhaka[^\n]*$/,
-  );
+  for (const timeZone of ['UTC', 'CET', 'Europe/London']) jobIn(timeZone);
+  assert.throws(() => jobIn('BST'), /job "job": the time zone BST is interpreted as Asia\/Dhaka/);
 });
 
 test('the times that a late command turns away are missed, once for all hosts', async (t) => {

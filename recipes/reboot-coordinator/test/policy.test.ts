@@ -547,3 +547,8 @@ test('an unconfirmed limit is stored with a past limit of 1 that never ends', as
     assert.deepEqual([past.limit, new Date(past.until).getUTCFullYear()], [{ count: 1 }, 9998]);
   }
 });
+
+test('a policy with a misleading time zone is rejected', async (t) => {
+  const fleet = await startFleet(t);
+  await assert.rejects(fleet.run(fleet.operator.setFleet({ timeZone: 'BST' })), /Asia\/Dhaka/);
+});

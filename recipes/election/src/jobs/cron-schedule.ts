@@ -56,8 +56,8 @@ export class CronSchedule {
     }
   }
 
-  /** Returns a warning if crontab would run this expression on different days. */
-  crontabWarning(): string | undefined {
+  /** Explains the difference if crontab would run this expression on other days. */
+  crontabConflict(): string | undefined {
     const fields = this.cron.trim().split(/\s+/);
     const [, , day = '', , weekday = ''] = fields;
     const hasStar = day.startsWith('*') || weekday.startsWith('*');
@@ -68,8 +68,8 @@ export class CronSchedule {
     if (daysOf(weekday) === daysOf(`+${weekday}`)) return undefined;
     const both = [...fields.slice(0, -1), `+${weekday}`].join(' ');
     return (
-      `"${this.cron}" runs when either the day of the month or the day of the week matches, whereas crontab ` +
-      `requires both to match because one of them starts with "*"; to get the crontab behavior, use "${both}"`
+      `"${this.cron}" would run when either the day of the month or the day of the week matches, whereas crontab ` +
+      `requires both to match because one of them starts with "*"; to get the crontab behavior, use "${both}", and to match either, replace "*" with a range such as 1-31 or 0-6`
     );
   }
 
