@@ -15,6 +15,7 @@ export { TypoFinder } from './documents/typo-finder.ts';
 export * from './documents/yaml-scalars.ts';
 export { invalid } from './errors/errors.ts';
 export { toWireBytes } from './kv/key-value.ts';
+export { adoptValue } from './kv/unreadable-field.ts';
 export * from './live-document/folder-watch.ts';
 export * from './recipe-support/client-hooks.ts';
 export { type Turn, Turns } from './recipe-support/lock-queue-calls.ts';

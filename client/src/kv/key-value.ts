@@ -23,29 +23,37 @@ export type Selector =
   | { readonly prefix: Bytes }
   | { readonly fromKey: Bytes };
 
-/** A key, its value and its metadata. To copy it, use {@link toJSON} rather than spread syntax. */
+/**
+ * A key, its value and its metadata. If the key or value is not valid UTF-8, a copy has `keyBytes` or
+ * `valueBytes` instead.
+ */
 export class KeyValue {
-  /** @internal */
-  readonly wireKey: WireBytes;
-  /** @internal */
-  readonly wireValue: WireBytes;
+  /** The key as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
+  declare readonly key: string;
+  /** The value as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
+  declare readonly value: string;
   /** The revision at which the key was last created. */
-  readonly createRevision: number;
+  declare readonly createRevision: number;
   /** The revision of the key's last modification. */
-  readonly modRevision: number;
+  declare readonly modRevision: number;
   /** 1 after creation, incremented by each write; 0 in a delete event. */
-  readonly version: number;
+  declare readonly version: number;
   /** The ID of the lease the key is attached to, or "0" if there is none. */
-  readonly lease: LeaseId;
-
-  readonly #writtenAt: number | undefined;
+  declare readonly lease: LeaseId;
   /** The user who wrote this version. Undefined if authentication was disabled at the time. */
-  readonly author: string | undefined;
+  declare readonly author: string | undefined;
+  readonly #key: WireBytes;
+  readonly #value: WireBytes;
+  readonly #writtenAt: number | undefined;
 
   /** @internal */
   constructor(wire: WireKeyValue) {
-    this.wireKey = wire.key;
-    this.wireValue = wire.value;
+    this.#key = wire.key;
+    this.#value = wire.value;
+    if (typeof wire.key === 'string') this.key = wire.key;
+    else Object.defineProperties(this, binaryFields.key);
+    if (typeof wire.value === 'string') this.value = wire.value;
+    else Object.defineProperties(this, binaryFields.value);
     this.createRevision = wire.createRevision;
     this.modRevision = wire.modRevision;
     this.version = wire.version;
@@ -54,18 +62,18 @@ export class KeyValue {
     this.author = wire.author;
   }
 
-  /** The key as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
-  get key(): string {
-    return text(this.wireKey, 'key', 'keyBytes');
+  /** @internal */
+  get wireKey(): WireBytes {
+    return this.#key;
+  }
+
+  /** @internal */
+  get wireValue(): WireBytes {
+    return this.#value;
   }
 
   get keyBytes(): Uint8Array {
     return bytesOf(this.wireKey);
-  }
-
-  /** The value as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
-  get value(): string {
-    return text(this.wireValue, 'value', 'valueBytes');
   }
 
   get valueBytes(): Uint8Array {
@@ -93,6 +101,31 @@ export class KeyValue {
       author: this.author,
     };
   }
+}
+
+const binaryFields = {
+  key: binaryField('key', ({ wireKey }) => wireKey),
+  value: binaryField('value', ({ wireValue }) => wireValue),
+};
+
+/** Describes a field that throws when it is read, and whose bytes are copied in its place. */
+function binaryField(name: string, wireOf: (kv: KeyValue) => WireBytes): PropertyDescriptorMap {
+  return {
+    [name]: {
+      get(): never {
+        throw new LockstepError(
+          'not_text',
+          `the ${name} is not valid UTF-8; read .${name}Bytes instead`,
+        );
+      },
+    },
+    [`${name}Bytes`]: {
+      enumerable: true,
+      get(this: KeyValue): Uint8Array {
+        return bytesOf(wireOf(this));
+      },
+    },
+  };
 }
 
 /**
@@ -153,11 +186,6 @@ function invalidSelector(): LockstepError {
   return invalid(
     'the selector is invalid; use a key, { key, rangeEnd }, { prefix } or { fromKey }',
   );
-}
-
-function text(wire: WireBytes, what: string, accessor: string): string {
-  if (typeof wire === 'string') return wire;
-  throw new LockstepError('not_text', `the ${what} is not valid UTF-8; read .${accessor} instead`);
 }
 
 const encoder = new TextEncoder();

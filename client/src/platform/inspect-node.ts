@@ -1,4 +1,4 @@
-/** Makes `console.log` show the documented fields of results, most of which are getters. */
+/** Makes `console.log` show the documented fields of results, including those that copies lack. */
 
 import { KeyValue } from '../kv/key-value.ts';
 import { Entry } from '../space/space-keys.ts';

@@ -1,6 +1,7 @@
 import { invalid } from '../errors/errors.ts';
 import type { Bytes } from '../kv/key-value.ts';
 import { convertOr, redacted } from './codec-errors.ts';
+import { textDecoders } from './decode-value.ts';
 import { preserveNumbers, stringify } from './exact-numbers.ts';
 import { jsonCodecs } from './json-codecs.ts';
 import { describeRejection } from './schema-issues.ts';
@@ -31,8 +32,7 @@ export const text: Codec<string> = {
   decode: (value) => convertOr(notText, () => decoder.decode(value)),
 };
 
-/** Skips a byte order mark. */
-const jsonDecoder = new TextDecoder('utf-8', { fatal: true });
+textDecoders.set(text.decode, (value) => value);
 
 /**
  * JSON without validation; see {@link schema}. Numbers that JavaScript would round, such as 64-bit
@@ -66,6 +66,13 @@ export function schema<Value>(of: StandardSchema<Value>): Codec<Value> {
 }
 
 function jsonWith<Value>(check: (value: unknown) => Value): Codec<Value> {
+  const parse = (given: string): Value => {
+    const json = given.startsWith('\ufeff') ? given.slice(1) : given;
+    const parsed = convertOr('the value is not valid JSON', () => JSON.parse(json));
+    return preserveNumbers(json, check(parsed));
+  };
+  const decode = (value: Uint8Array): Value => parse(text.decode(value));
+  textDecoders.set(decode, parse);
   return {
     encode(value) {
       const { text, isMarked } = convertOr(notJson, () => stringify(value));
@@ -75,10 +82,6 @@ function jsonWith<Value>(check: (value: unknown) => Value): Codec<Value> {
       if (text === undefined) throw redacted(new TypeError(notJson));
       return text;
     },
-    decode(value) {
-      const text = convertOr(notText, () => jsonDecoder.decode(value));
-      const parsed = convertOr('the value is not valid JSON', () => JSON.parse(text));
-      return preserveNumbers(text, check(parsed));
-    },
+    decode,
   };
 }

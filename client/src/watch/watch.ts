@@ -1,6 +1,7 @@
 import type { WatchCreateParams, WireEvent } from '@lockstep/client/protocol';
 import type { StoreHistory } from '../connection/store-identity.ts';
 import { KeyValue, type Selector } from '../kv/key-value.ts';
+import { defineUnreadable } from '../kv/unreadable-field.ts';
 import type { BatchQueue } from './batch-queue.ts';
 
 /**
@@ -66,6 +67,14 @@ export class WatchEvent {
   readonly prevKv: KeyValue | undefined;
   /** True for keys that existed when the watch started; see {@link WatchOptions.initial}. */
   readonly isInitial: boolean;
+  readonly revision: number;
+  /** The key as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
+  declare readonly key: string;
+  /**
+   * The value as a string, empty for a delete.
+   * @throws LockstepError `not_text` if it is not valid UTF-8.
+   */
+  declare readonly value: string;
 
   /** @internal */
   constructor(wire: WireEvent, isInitial = false) {
@@ -73,23 +82,20 @@ export class WatchEvent {
     this.kv = new KeyValue(wire.kv);
     this.prevKv = wire.prevKv === undefined ? undefined : new KeyValue(wire.prevKv);
     this.isInitial = isInitial;
+    const { key, value, modRevision } = wire.kv;
+    this.revision = modRevision;
+    if (typeof key === 'string') this.key = key;
+    else defineUnreadable(this, 'key', this.#key);
+    if (typeof value === 'string') this.value = value;
+    else defineUnreadable(this, 'value', this.#value);
   }
 
-  /** The key as a string. @throws LockstepError `not_text` if it is not valid UTF-8. */
-  get key(): string {
+  #key(): string {
     return this.kv.key;
   }
 
-  /**
-   * The value as a string, empty for a delete.
-   * @throws LockstepError `not_text` if it is not valid UTF-8.
-   */
-  get value(): string {
+  #value(): string {
     return this.kv.value;
-  }
-
-  get revision(): number {
-    return this.kv.modRevision;
   }
 }
 

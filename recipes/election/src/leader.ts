@@ -1,4 +1,5 @@
-import type { Entry, KeyValue, Space } from '@lockstep/client';
+import type { KeyValue, Space } from '@lockstep/client';
+import { adoptValue } from '@lockstep/client/internal';
 import type { Candidate } from './candidate.ts';
 
 /** An election's leader at the time it was read. */
@@ -15,8 +16,12 @@ export class Leader<Value = string> {
    * When the term started, according to the leader's wall clock. Undefined for third-party leaders.
    */
   readonly since: Date | undefined;
+  /**
+   * The leader's value, as set by the `value` option or by `proclaim`.
+   * @throws DecodeError if the codec fails.
+   */
+  declare readonly value: Value;
   readonly #kv: KeyValue;
-  readonly #entry: Entry<Value>;
 
   /** @internal Use `election.leader` or `election.observe`. */
   constructor({ kv, record }: Candidate, space: Space<Value>) {
@@ -28,15 +33,7 @@ export class Leader<Value = string> {
     this.priority = record?.priority ?? 0;
     this.since = record === undefined ? undefined : new Date(record.since);
     this.#kv = kv;
-    this.#entry = space.shape(kv);
-  }
-
-  /**
-   * The leader's value, as set by the `value` option or by `proclaim`.
-   * @throws DecodeError if the codec fails.
-   */
-  get value(): Value {
-    return this.#entry.value;
+    adoptValue(this, space.shape(kv));
   }
 
   /** Returns true if both the term and the value are the same. */

@@ -11,6 +11,7 @@ import {
   Space,
 } from '@lockstep/client';
 import {
+  adoptValue,
   checkedClient,
   checkedOptions,
   isQueueKeyOf,
@@ -59,31 +60,21 @@ export interface JoinOptions<Value> extends WaitOptions, Pick<IfTakenOption, 'if
 /** A member of a group, as of one revision. */
 export class Member<Value> {
   readonly id: string;
-  readonly #entry: Entry<Value>;
+  /** @throws DecodeError if the codec cannot decode the value. */
+  declare readonly value: Value;
+  /** The revision at which the entry was created. Changes when a deleted entry is restored. */
+  readonly joinedRevision: number;
+  /** The revision of the entry's last modification. */
+  readonly revision: number;
+  readonly lease: string;
 
   /** @internal Use the methods of {@link Group}. */
   constructor(entry: Entry<Value>) {
     this.id = entry.key;
-    this.#entry = entry;
-  }
-
-  /** Decoded on first access. @throws DecodeError if the codec cannot decode the value. */
-  get value(): Value {
-    return this.#entry.value;
-  }
-
-  /** The revision at which the entry was created. Changes when a deleted entry is restored. */
-  get joinedRevision(): number {
-    return this.#entry.createRevision;
-  }
-
-  /** The revision of the entry's last modification. */
-  get revision(): number {
-    return this.#entry.modRevision;
-  }
-
-  get lease(): string {
-    return this.#entry.lease;
+    adoptValue(this, entry);
+    this.joinedRevision = entry.createRevision;
+    this.revision = entry.modRevision;
+    this.lease = entry.lease;
   }
 }
 
