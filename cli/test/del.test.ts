@@ -38,11 +38,44 @@ describe('del', () => {
     assert.match(stderr, /was applied, but the returned keys and values are too large/);
   });
 
-  test('does not ask a script, after --yes, or about a key or a named prefix', async () => {
+  test('without a terminal, deletes a range or the whole store only with --yes', async () => {
+    for (const [words, left] of [
+      [['app/a', 'web/y'], ['web/y']],
+      [['', '--prefix'], []],
+      [['', '--from-key'], []],
+    ]) {
+      for (const options of [{}, { inputIsTerminal: true }, { columns: 80 }]) {
+        const rejected = await del(words, { ...options, input: 'y\n' });
+        assert.deepEqual([rejected.exitCode, rejected.left], [1, keys]);
+        assert.match(rejected.stderr, /nothing was deleted: .* add --yes/);
+      }
+      assert.deepEqual(await del([...words, '--yes'], {}), { exitCode: 0, stderr: '', left });
+    }
+  });
+
+  test('in a transaction, a script needs --yes for the same deletes', async () => {
+    const txn = async (line: string, words: string[] = [], options = {}) => {
+      await member.client.put('app/a', '1');
+      const input = `\n${line}\n\n\n`;
+      const outcome = await lockstep(['txn', ...words], { env: member.env, input, ...options });
+      return { ...outcome, isKept: (await member.client.get('app/a')) !== undefined };
+    };
+    for (const line of ['del "" --prefix', 'del "" --from-key', 'del app/ db/']) {
+      const rejected = await txn(line);
+      assert.deepEqual([rejected.exitCode, rejected.isKept], [1, true]);
+      assert.match(rejected.stderr, /line 2: this would delete all keys .* txn --yes/);
+      assert.equal((await txn(line, ['--yes'])).isKept, false);
+      assert.equal((await txn(line, [], terminal)).isKept, false);
+    }
+    for (const line of ['del app/a', 'del app/ --prefix'])
+      assert.equal((await txn(line)).isKept, false);
+  });
+
+  test('does not ask after --yes, or about a key or a named prefix', async () => {
     for (const [words, options] of [
-      [['app/a', 'db/'], {}],
-      [['app/a', 'db/'], { inputIsTerminal: true }],
-      [['app/a', 'db/'], { columns: 80 }],
+      [['app/a'], {}],
+      [['app/a', ''], {}],
+      [['app/', '--prefix'], {}],
       [['app/a', 'db/', '--yes'], terminal],
       [['app/a'], terminal],
       [['app/', '--prefix'], terminal],

@@ -5,12 +5,13 @@ import {
   exitCodes,
   type Io,
   printable,
+  UsageError,
   warn,
   withClient,
 } from '../framework/index.ts';
 import { deleteLines, truncationNotes } from './format-replies.ts';
 import { delOptions } from './key-options.ts';
-import { noMatchNotes, parseSelector } from './key-selector.ts';
+import { noMatchNotes, parseSelector, riskyDeletionOf } from './key-selector.ts';
 
 const shownKeysMax = 20;
 
@@ -21,8 +22,8 @@ export const del = defineCommand({
   description:
     'Deletes a key, or the range [key, range_end), and prints the number of keys deleted. On a ' +
     'terminal, deleting a range or the whole store first lists the keys and asks for ' +
-    'confirmation.',
-  options: { ...delOptions, '--yes': 'do not ask for confirmation' },
+    'confirmation. Without a terminal, it requires --yes.',
+  options: { ...delOptions, '--yes': 'delete a range or the whole store without asking' },
   examples: `
 lockstep del hello
 # all keys with a prefix; prints the deleted key-value pairs
@@ -30,13 +31,14 @@ lockstep del config/ --prefix --prev-kv`,
   async run(context, { key, range_end: rangeEnd, yes, prevKv, ...options }) {
     const { io } = context;
     const selector = parseSelector(key, rangeEnd, options);
-    // Confirm deletions that may be accidental: users of rm and Redis take "del A B" to mean two
-    // keys rather than a range, and an empty key is often an unset variable.
-    const mayBeAccidental = rangeEnd !== undefined || (key === '' && !('key' in selector));
-    const asks =
-      mayBeAccidental && yes !== true && io.stdin.isTTY === true && io.stdout.isTTY === true;
+    const risky = yes === true ? undefined : riskyDeletionOf(selector);
+    if (risky !== undefined && !(io.stdin.isTTY === true && io.stdout.isTTY === true)) {
+      throw new UsageError(
+        `nothing was deleted: this would delete ${risky}; if that is what you want, add --yes`,
+      );
+    }
     return withClient(context, async (client) => {
-      if (asks && !(await isConfirmed(io, client, selector))) {
+      if (risky !== undefined && !(await isConfirmed(io, client, selector, risky))) {
         warn(io, 'nothing was deleted');
         return exitCodes.refused;
       }
@@ -47,8 +49,12 @@ lockstep del config/ --prefix --prev-kv`,
   },
 });
 
-async function isConfirmed(io: Io, client: Client, selector: WatchSelector): Promise<boolean> {
-  const what = 'key' in selector ? 'from the first key up to the second' : 'in the store';
+async function isConfirmed(
+  io: Io,
+  client: Client,
+  selector: WatchSelector,
+  what: string,
+): Promise<boolean> {
   let listed: RangeReply;
   try {
     listed = await client.range(selector, { keysOnly: true, limit: shownKeysMax });
@@ -56,12 +62,12 @@ async function isConfirmed(io: Io, client: Client, selector: WatchSelector): Pro
     const { DeniedError } = await import('@lockstep/client');
     // A user may have permission to write keys, but not to read them.
     if (!(error instanceof DeniedError)) throw error;
-    return askYesNo(io, `Delete all keys ${what}?`);
+    return askYesNo(io, `Delete ${what}?`);
   }
   const { kvs, count } = listed;
   if (count === 0) return true;
   const rows = kvs.map(({ keyBytes }) => `  ${printable(keyBytes)}`);
   if (count > kvs.length) rows.push(`  and ${count - kvs.length} more`);
-  warn(io, [`this will delete all keys ${what}:`, ...rows].join('\n'));
+  warn(io, [`this will delete ${what}:`, ...rows].join('\n'));
   return askYesNo(io, count === 1 ? 'Delete this key?' : `Delete these ${count} keys?`);
 }

@@ -1,4 +1,4 @@
-import type { Client, PutReply } from '@lockstep/client';
+import type { PutReply } from '@lockstep/client';
 import { type Context, defineCommand, UsageError, warn, withClient } from '../framework/index.ts';
 import { del } from './del.ts';
 import { putLines } from './format-replies.ts';
@@ -11,7 +11,9 @@ export const keyCommands = [
     usage: 'put <key> [value]',
     summary: 'write a key',
     place: 'first',
-    description: 'Writes a key. If VALUE is omitted, the value is read from standard input.',
+    description:
+      'Writes a key. If VALUE is omitted, the value is read from standard input, which must not ' +
+      "be empty. To store an empty value, pass '' as VALUE.",
     options: putOptions,
     examples: `
 # write a key and read it back
@@ -24,15 +26,12 @@ lockstep lease grant 600 --id 1
 lockstep put workers/a busy --lease 1`,
     async run(context, { key, value, ...options }) {
       const { ignoreValue, ...rest } = checkedPutOptions(options, value !== undefined);
-      const bytes = ignoreValue ? undefined : (value ?? (await readAll(context)));
-      const reply: PutReply = await withClient(context, async (client) => {
-        if (bytes === undefined) return client.put(key, undefined, { ...rest, ignoreValue: true });
-        const erases =
-          value === undefined && bytes.length === 0 && (await mayHaveValue(client, key));
-        const result = await client.put(key, bytes, rest);
-        if (erases) warn(context.io, emptiedWarning);
-        return result;
-      });
+      const bytes = ignoreValue ? undefined : (value ?? (await readValue(context)));
+      const reply: PutReply = await withClient(context, (client) =>
+        bytes === undefined
+          ? client.put(key, undefined, { ...rest, ignoreValue: true })
+          : client.put(key, bytes, rest),
+      );
       return { json: reply, text: putLines(reply) };
     },
   }),
@@ -43,7 +42,10 @@ lockstep put workers/a busy --lease 1`,
     summary: 'run several operations in one transaction',
     description:
       'Atomically checks conditions and runs put, get and del operations based on the result.',
-    options: { '-i, --interactive': 'prompt for each section of the input' },
+    options: {
+      '-i, --interactive': 'prompt for each section of the input',
+      '--yes': 'allow a script to delete a range or the whole store',
+    },
     help: `
 Standard input has three sections, each terminated by an empty line: conditions, requests to run if
 all conditions are true, and requests to run otherwise. For example:
@@ -60,9 +62,9 @@ double-quoted with Go escapes (\\n, \\x00), or single-quoted without escapes.`,
     examples: `
 # create a key, or read it if it exists
 printf '%s\\n' 'create("owner") = "0"' '' 'put owner me' '' 'get owner' '' | lockstep txn`,
-    async run(context, { interactive = false }) {
+    async run(context, { interactive = false, yes = false }) {
       const { runTransaction } = await import('./txn.ts');
-      return runTransaction(context, interactive);
+      return runTransaction(context, { interactive, yes });
     },
   }),
   watch,
@@ -74,7 +76,7 @@ printf '%s\\n' 'create("owner") = "0"' '' 'put owner me' '' 'get owner' '' | loc
  */
 const inputBytesMax = 10 * 1024 * 1024;
 
-async function readAll({ io }: Context): Promise<Uint8Array> {
+async function readValue({ io }: Context): Promise<Uint8Array> {
   if (io.stdin.isTTY === true)
     warn(io, 'reading the value from the terminal; press Ctrl-D to finish');
   const chunks: Uint8Array[] = [];
@@ -87,23 +89,11 @@ async function readAll({ io }: Context): Promise<Uint8Array> {
       throw new UsageError('the value is too large: members accept at most 10 MiB');
     }
   }
-  return Buffer.concat(chunks);
-}
-
-/**
- * Printed when `put` overwrites a value with empty input, usually because a shell variable was
- * unset.
- */
-const emptiedWarning =
-  "no value was given and standard input is empty, so the key is now empty; to do this without a warning, run: lockstep put KEY ''";
-
-async function mayHaveValue(client: Client, key: string): Promise<boolean> {
-  try {
-    return Boolean((await client.get(key))?.valueBytes.length);
-  } catch (error) {
-    const { DeniedError } = await import('@lockstep/client');
-    // A user may have permission to write the key, but not to read it.
-    if (error instanceof DeniedError) return true;
-    throw error;
+  // Empty input usually comes from an unset variable, or from a failed command in a pipeline.
+  if (size === 0) {
+    throw new UsageError(
+      "nothing was written: no value was given and standard input is empty; to store an empty value, run: lockstep put KEY ''",
+    );
   }
+  return Buffer.concat(chunks);
 }

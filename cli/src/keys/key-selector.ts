@@ -25,6 +25,17 @@ export function parseSelector(
 }
 
 /**
+ * Describes the keys that a delete selects if it may well be an accident: users of rm and Redis take
+ * "del A B" to mean two keys rather than a range, and an empty key is often an unset variable.
+ */
+export function riskyDeletionOf(selector: WatchSelector): string | undefined {
+  if ('key' in selector)
+    return selector.rangeEnd?.length ? 'all keys from the first key up to the second' : undefined;
+  const start = 'prefix' in selector ? selector.prefix : selector.fromKey;
+  return start.length === 0 ? 'all keys in the store' : undefined;
+}
+
+/**
  * Reports that no key matched, but only on a terminal: as with etcdctl, scripts get no such output.
  */
 export function noMatchNotes({ stdout, stderr }: Io, selector: WatchSelector): string[] {

@@ -22,13 +22,18 @@ import {
   putOptions,
   rangeOptions,
 } from './key-options.ts';
-import { parseSelector, type SelectionOptions } from './key-selector.ts';
+import { parseSelector, riskyDeletionOf, type SelectionOptions } from './key-selector.ts';
 import { displayText, parseGoString, skipBlanks, tokenize } from './txn-tokenizer.ts';
 
 /** An operation, with the options that determine how its result is printed. */
 export type TxnStep =
   | { readonly name: 'put'; readonly operation: Operation<PutOutcome> }
-  | { readonly name: 'deleteRange'; readonly operation: Operation<DeleteOutcome> }
+  | {
+      readonly name: 'deleteRange';
+      readonly operation: Operation<DeleteOutcome>;
+      /** Describes the deleted keys, if deleting them needs confirmation. */
+      readonly risky: string | undefined;
+    }
   | {
       readonly name: 'range';
       readonly operation: Operation<RangeOutcome>;
@@ -131,8 +136,9 @@ export function parseStep(line: string): TxnStep {
   );
   addOptions(command.command('del <key> [range_end]'), delOptions).action(
     (key: ByteString, end: ByteString | undefined, options: DelOptions) => {
-      const operation = op.delete(selectionOf(key, end, options), { prevKv: options.prevKv });
-      step = { name: 'deleteRange', operation };
+      const selector = selectionOf(key, end, options);
+      const operation = op.delete(selector, { prevKv: options.prevKv });
+      step = { name: 'deleteRange', operation, risky: riskyDeletionOf(selector) };
     },
   );
   for (const one of command.commands) one.helpOption(false).exitOverride();

@@ -18,11 +18,15 @@ import { deleteLines, getLines, putLines, truncationNotes } from './format-repli
 import { parseCompare, parseStep, type TxnStep } from './txn-parser.ts';
 
 /** Reads a transaction from standard input, and sends it. */
-export async function runTransaction(context: Context, prompts: boolean): Promise<Answer> {
-  const input = new SectionReader(context, prompts);
+export async function runTransaction(
+  context: Context,
+  { interactive, yes }: { readonly interactive: boolean; readonly yes: boolean },
+): Promise<Answer> {
+  const input = new SectionReader(context, interactive);
+  const parseRequest = yes || context.io.stdin.isTTY === true ? parseStep : parseUnconfirmedStep;
   const compare: Compare[] = await input.section('compares', parseCompare);
-  const success: TxnStep[] = await input.section('success requests (get, put, del)', parseStep);
-  const failure: TxnStep[] = await input.section('failure requests (get, put, del)', parseStep);
+  const success: TxnStep[] = await input.section('success requests (get, put, del)', parseRequest);
+  const failure: TxnStep[] = await input.section('failure requests (get, put, del)', parseRequest);
   return withClient(context, async (client) => {
     const reply = await client.txn({
       compare,
@@ -41,6 +45,14 @@ export async function runTransaction(context: Context, prompts: boolean): Promis
         ]),
     };
   });
+}
+
+function parseUnconfirmedStep(line: string): TxnStep {
+  const step = parseStep(line);
+  if (step.name !== 'deleteRange' || step.risky === undefined) return step;
+  throw new UsageError(
+    `this would delete ${step.risky}; if that is what you want, run: lockstep txn --yes`,
+  );
 }
 
 function operationsOf(steps: readonly TxnStep[]): Operations {

@@ -83,7 +83,7 @@ export const sessions: Readonly<Record<string, string>> = {
 
   'empty values and environment files': `
     0 = lockstep put app/motd hello
-    0 = lockstep put app/motd </dev/null
+    0 = lockstep put app/motd '' </dev/null
     0 ~ echo port=1 | lockstep import - env/ --format env --yes
     0 ~ echo PORT=1 | lockstep import - env/ --format env --yes --delete
     0 ~ echo http_proxy=a | lockstep import - env/ --format env --yes
