@@ -158,7 +158,7 @@ test('files keeps the access control list of a file', async (t) => {
   assert.equal(python('print(os.getxattr(*sys.argv[1:]).hex())').stdout.trim(), list);
 });
 
-test('files keeps the mode of a file, or sets --mode', async (t) => {
+test('files creates private files, keeps the mode of a file, or sets --mode', async (t) => {
   const { member, home, run } = await start(t);
   const mode = (name: string): number => statSync(join(home, name)).mode & 0o777;
   writeFileSync(join(home, 'a'), 'old');
@@ -167,6 +167,9 @@ test('files keeps the mode of a file, or sets --mode', async (t) => {
   await run(home, '--once');
   assert.deepEqual([read(home, 'a'), mode('a')], ['new', 0o604]);
   member.put('config/b', 'new');
+  await run(home, '--once');
+  await run(join(home, 'all.env'), '--once', '--format', 'env');
+  assert.deepEqual([mode('a'), mode('b'), mode('all.env')], [0o604, 0o600, 0o600]);
   await run(home, '--once', '--mode', '0640');
   assert.deepEqual([mode('a'), mode('b')], [0o640, 0o640]);
 });

@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
+  chmodSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
@@ -43,6 +45,19 @@ test('snapshot save supports TLS and authentication', async (t) => {
   const { exitCode, stderr } = await lockstep([...save, '--user', 'root:root']);
   assert.equal(exitCode, 0, stderr);
   assert.deepEqual(new Uint8Array(readFileSync(file)), await backupOf(store));
+});
+
+test('a new backup is private, and a replaced one keeps its mode', async (t) => {
+  const { apis } = await openApis(t);
+  const file = join(directory(t), 'backup.snap');
+  const savedMode = async () => {
+    const words = ['snapshot', 'save', file, '--force', '--endpoints', apis.address];
+    assert.equal((await lockstep(words)).exitCode, 0);
+    return statSync(file).mode & 0o777;
+  };
+  assert.equal(await savedMode(), 0o600);
+  chmodSync(file, 0o640);
+  assert.equal(await savedMode(), 0o640);
 });
 
 test('snapshot save --force replaces no pipe, and no file behind a link', async (t) => {

@@ -12,31 +12,22 @@ const temporaryPrefix = `${reservedStart}tmp-`;
 export interface FileAttributes {
   /** The file to replace, whose owner, mode and access control list are kept. */
   readonly before: Stats | undefined;
-  readonly mode: number | undefined;
+  /** Default: the mode of the replaced file. A new file is private, because it may hold secrets. */
+  readonly mode?: number | undefined;
 }
 
 /** Replaces a file atomically, even if other processes write to its directory. */
 export async function replaceSharedFile(
   path: string,
   content: Uint8Array,
-  { before, mode = before?.mode }: FileAttributes,
+  { before, mode }: FileAttributes,
 ): Promise<void> {
   // Add a UUID, because processes in containers that share a directory can have the same PID.
   const temporary = join(dirname(path), `${temporaryPrefix}${process.pid}-${randomUUID()}`);
-  const prepare = async (file: FileHandle): Promise<void> => {
-    if (before !== undefined) {
-      await keepOwner(file, before);
-      // Copying the ACL also copies the old mode, so skip it if that would grant more access than
-      // the new mode, even briefly.
-      if ((before.mode & 0o777 & ~(mode ?? 0)) === 0) await copyAcl(file, path, before);
-    }
-    if (mode !== undefined) await file.chmod(mode & 0o7777);
-  };
   try {
     await replaceFile(path, content, {
       temporary,
-      firstMode: mode === undefined ? 0o666 : 0o600,
-      prepare,
+      prepare: (file) => setAttributes(file, path, { before, mode }),
     });
   } catch (error) {
     const { code, syscall } = error as NodeJS.ErrnoException;
@@ -44,6 +35,21 @@ export async function replaceSharedFile(
     // Retry: a process starting in another container deleted the temporary file as a leftover.
     await replaceSharedFile(path, content, { before, mode });
   }
+}
+
+/** Sets the owner, mode and access control list of the file that is about to be moved to `path`. */
+export async function setAttributes(
+  file: FileHandle,
+  path: string,
+  { before, mode = before?.mode ?? 0o600 }: FileAttributes,
+): Promise<void> {
+  if (before !== undefined) {
+    await keepOwner(file, before);
+    // Copying the ACL also copies the old mode, so skip it if that would grant more access than the
+    // new mode, even briefly.
+    if ((before.mode & 0o777 & ~mode) === 0) await copyAcl(file, path, before);
+  }
+  await file.chmod(mode & 0o7777);
 }
 
 /**

@@ -20,15 +20,16 @@ export const files = defineCommand({
     ...envOptions,
     '--nested': 'with --format json or yaml, write the key db/port as {"db": {"port": ...}}',
     '--defaults <prefix>': 'fall back to this prefix for keys that do not exist under PREFIX',
-    '--mode <mode>': 'file mode, such as 0640 (default: the mode of the file being replaced)',
+    '--mode <mode>': 'file mode, such as 0640 (default: 0600 for new files, otherwise unchanged)',
     '--once': 'exit once the files are written and the command has succeeded',
     ...hookOptions,
   },
   help: `
 A trailing "/" is added to PREFIX if missing. Files are replaced atomically and keep their owner and
-mode. Deleting a key deletes its file, but files that never had a key are left alone. Managed files
-are tracked in PATH/.lockstep-files.json, or with --format in a similar state file next to PATH.
-While the store is unreachable or denies access, all files are left unchanged.
+mode. A new file is readable only by its owner, so set --mode if another user's service reads it.
+Deleting a key deletes its file, but files that never had a key are left alone. Managed files are
+tracked in PATH/.lockstep-files.json, or with --format in a similar state file next to PATH. While
+the store is unreachable or denies access, all files are left unchanged.
 
 If the store loses its data, each file is kept until its key exists again, and a --format file is
 kept until all of its keys exist again. If PREFIX is empty on the first run, an existing --format

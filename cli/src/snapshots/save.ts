@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { constants, statSync } from 'node:fs';
-import { type FileHandle, link, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { type FileHandle, link, lstat, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import {
   type Client,
@@ -12,6 +12,7 @@ import {
 import { memberProblemOf } from '@lockstep/client/internal';
 import { messageOf } from '@lockstep/client/internal/base';
 import { syncDirectory } from '@lockstep/client/internal/node';
+import { setAttributes } from '../files/atomic-file.ts';
 import { type Context, warn, withClient } from '../framework/index.ts';
 import { formatBytes, hexHash } from './format-bytes.ts';
 
@@ -126,6 +127,7 @@ async function saveOnce(
       decoder.finish();
       return { file, revision: snapshot.revision, bytes, endpoint };
     });
+    if (force) await keepAttributes(handle, file);
     await handle.sync();
     await handle.close();
     await moveInto(temporary, file, force);
@@ -141,6 +143,15 @@ async function saveOnce(
     await handle.close().catch(() => {});
     await rm(temporary, { force: true });
   }
+}
+
+/**
+ * Gives a backup the owner and mode of the file that it replaces. If this user may not set the
+ * owner, the backup stays private, because the same mode would open it to different users.
+ */
+async function keepAttributes(handle: FileHandle, file: string): Promise<void> {
+  const before = await lstat(file).catch(() => undefined);
+  if (before?.isFile()) await setAttributes(handle, file, { before }).catch(() => {});
 }
 
 /** An aborted download carries no reason, but the member's status does if it is still running. */
