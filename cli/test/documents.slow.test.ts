@@ -42,6 +42,7 @@ test('a change of a type is shown in words, and one in a long list by its items'
     JSON.stringify({ pin: 1234, hosts: hosts.with(4, 'other') }),
     'a',
     '--dry-run',
+    '--show-values',
   );
   assert.match(
     `${stdout}`,
@@ -199,13 +200,17 @@ test('text from JSON does not take the place of a word without quotes', async (t
   assertPrints(await run('export', 'w', '--format', 'yaml'), 'country: "no"\n');
 });
 
-test('put with empty input warns only if it empties a value', async (t) => {
+test('put rejects empty input, but stores an empty argument', async (t) => {
   const { member, run } = await start(t);
   member.put('set', 'x');
-  const emptied = await run('put', 'set');
-  assert.match(emptied.stderr, /standard input is empty, so the key is now empty/);
-  assert.deepEqual([emptied.exitCode, (await member.pairs({ key: 'set' }))[0]?.value], [0, '']);
-  for (const key of ['set', 'new']) assertPrints(await run('put', key), 'OK\n');
+  const stored = async () =>
+    (await member.pairs({ key: 'a', rangeEnd: 'z' })).map(({ value }) => value);
+  for (const key of ['set', 'new'])
+    assertEnds(await run('put', key), 1, /standard input is empty; .* lockstep put KEY ''/);
+  assertPrints(await run('put', 'set', '--ignore-value'), 'OK\n');
+  assert.deepEqual(await stored(), ['x']);
+  assertPrints(await run('put', 'set', ''), 'OK\n');
+  assert.deepEqual(await stored(), ['']);
 });
 
 test('undoing a change also undoes its types, and none of a later change', async (t) => {
@@ -258,13 +263,50 @@ test('a copy from a folder without values does not empty the target', async (t) 
   assert.deepEqual(JSON.parse(`${(await run('export', 'to')).stdout}`), { pin: '1' });
 });
 
-test('with --keys-only, a refusal quotes nothing of the file', async (t) => {
+test('a parse error quotes the file only on a terminal or with --show-values', async (t) => {
   const { pipe } = await start(t);
+  const words = ['import', '-', 's', '--format', 'yaml', '--yes'];
   for (const value of ['*hunter2', '!hunter2 x', '"hunter2\\q"', '|hunter2']) {
-    const { stderr } = await pipe('yaml', `a: 1\npin: ${value}\n`, 's', '--yes', '--keys-only');
-    assert.match(stderr, /line 2 cannot be stored/);
-    assert.doesNotMatch(stderr, /hunter2/);
+    const input = `a: 1\npin: ${value}\n`;
+    for (const { stderr } of [
+      await lockstep(words, { input, columns: 80 }),
+      await lockstep([...words, '--keys-only'], { input, errorIsTerminal: true }),
+    ]) {
+      assert.match(stderr, /line 2 cannot be stored/);
+      assert.doesNotMatch(stderr, /hunter2/);
+    }
   }
+  const input = 'pin: *hunter2';
+  assert.match((await lockstep(words, { input, errorIsTerminal: true })).stderr, /hunter2/);
+  assert.match((await lockstep([...words, '--show-values'], { input })).stderr, /hunter2/);
+  assert.match((await pipe('yaml', 'a: 1\na: 2', 's')).stderr, /line 2: duplicate key "a"/);
+});
+
+test('a diff shows values only on a terminal or with --show-values', async (t) => {
+  const { member, run, pipe } = await start(t);
+  await pipe('env', 'PIN=hunter1', 'a', '--yes');
+  await pipe('env', 'PIN=hunter2', 'a', '--yes');
+  const options = { env: { LOCKSTEP_ENDPOINTS: member.address }, input: 'NEW=hunter3' };
+  for (const command of [
+    'import - a --format env --delete',
+    'revert a --rev 2',
+    'copy a b',
+    'rename a b',
+  ]) {
+    const printed = async (flags: string[], terminal = {}) => {
+      const words = [...command.split(' '), '--dry-run', ...flags];
+      const { stdout, stderr, exitCode } = await lockstep(words, { ...options, ...terminal });
+      assert.equal(exitCode, 0, stderr);
+      return stdout + stderr;
+    };
+    assert.match(await printed([]), /PIN\n(.*\n)*values are hidden; add --show-values/);
+    assert.doesNotMatch(await printed([], { errorIsTerminal: true }), /hunter/);
+    assert.doesNotMatch(await printed(['-w', 'json']), /hunter|hidden/);
+    assert.doesNotMatch(await printed(['--keys-only'], { columns: 80 }), /hunter|hidden/);
+    assert.match(await printed([], { columns: 80 }), /hunter2/);
+    assert.match(await printed(['--show-values']), /hunter2/);
+  }
+  assertEnds(await run('copy', 'a', 'b', '--show-values', '--keys-only'), 1, /used together/);
 });
 
 test('revert selects no other folder, and all keys only if asked in words', async (t) => {
@@ -321,7 +363,7 @@ test('a change of type is shown also with a new value', async (t) => {
   const { pipe } = await start(t);
   await pipe('json', '{"pin": "1234"}', 't', '--yes');
   assert.match(
-    `${(await pipe('json', '{"pin": 5678}', 't', '--dry-run')).stdout}`,
+    `${(await pipe('json', '{"pin": 5678}', 't', '--dry-run', '--show-values')).stdout}`,
     /t\/pin: text to number\n1 key to change/,
   );
 });

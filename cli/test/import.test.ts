@@ -52,7 +52,7 @@ test('import shows the differences, and writes only them in one transaction', as
   const { revision } = member.store;
   const undo = `lockstep revert config/ --change ${revision + 1}`;
   assertPrints(
-    await run(['--yes']),
+    await run(['--yes', '--show-values']),
     `~ config/color
     - blue
     + red\\n
@@ -136,12 +136,12 @@ test('import writes only after --yes, or after a confirmation on a terminal', as
     [{ input: '', inputIsTerminal: true }, /\[y\/N\] \nlockstep: nothing was written\n$/],
   ];
   for (const [options, stderr] of refusals) {
-    const outcome = await run([], options);
+    const outcome = await run(['--show-values'], options);
     assert.deepEqual([`${outcome.stdout}`, outcome.exitCode], [shown, 1]);
     assert.match(outcome.stderr, stderr);
   }
-  assertPrints(await run(['--dry-run']), shown);
-  const checked = await run(['--check']);
+  assertPrints(await run(['--dry-run', '--show-values']), shown);
+  const checked = await run(['--check', '--show-values']);
   assert.deepEqual([`${checked.stdout}`, checked.exitCode], [shown, 5]);
   assertEnds(await run(['--check', '--yes']), 1, /--yes and --check cannot be used together/);
   assert.deepEqual(await stored(), []);
@@ -236,19 +236,22 @@ test('import writes the values of a file to keys, after showing the differences'
   write('.env.local', 'DB_HOST=h\n');
   member.put('config/color', 'red');
   member.put('config/old', '1');
-  const shown = await at('app.yaml', '--dry-run');
+  const shown = await at('app.yaml', '--dry-run', '--show-values');
   assert.match(`${shown.stdout}`, /^~ config\/color\n {4}- red\n {4}\+ blue\n\+ config\/db\/port/m);
   assert.equal(shown.stderr, 'lockstep: comments are not stored\n');
   write('empty.env', '');
   write('references.env', `A=1\nB="\${A}"`);
-  assert.match((await at('empty.env', '--dry-run')).stderr, /empty\.env contains no values/);
+  assert.match(
+    (await at('empty.env', '--dry-run', '--show-values')).stderr,
+    /empty\.env contains no values/,
+  );
   assert.match(
     (await at('references.env', '--dry-run')).stderr,
     /are stored literally, .* variable references/,
   );
   assert.equal((await at('app.yaml', '--yes', '--delete')).exitCode, 0);
   assert.match(
-    `${(await at('.env.local', '--yes')).stdout}`,
+    `${(await at('.env.local', '--yes', '--show-values')).stdout}`,
     /^\+ config\/DB_HOST\n {4}\+ h\n1 key/,
   );
   const keys = (await member.pairs({ key: '\0', rangeEnd: '\0' })).map(({ key }) => key);

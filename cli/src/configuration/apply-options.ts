@@ -1,13 +1,14 @@
 /** Options shared by the commands that show a diff and then apply it. */
 
 import type { Range } from '@lockstep/editing';
-import { type OptionsOf, shellWord, UsageError } from '../framework/index.ts';
+import { type Io, type OptionsOf, shellWord, UsageError } from '../framework/index.ts';
 
 export const applyOptions = {
   '--yes': 'write without asking for confirmation; required in scripts',
   '--dry-run': 'only show the differences',
   '--check': 'like --dry-run, but exit with code 5 if there are differences',
-  '--keys-only': 'do not print values',
+  '--show-values': 'print values even if the output is not a terminal',
+  '--keys-only': 'do not print values, even on a terminal',
 };
 
 export type ApplyOptions = OptionsOf<typeof applyOptions>;
@@ -25,6 +26,13 @@ export function checkApplyOptions(options: ApplyOptions): void {
     ...(options.check === true ? ['--check'] : []),
   ];
   if (modes.length > 1) throw new UsageError(`${modes.join(' and ')} cannot be used together`);
+  if (options.showValues === true && options.keysOnly === true)
+    throw new UsageError('--show-values and --keys-only cannot be used together');
+}
+
+/** Values may be secrets, and output that doesn't go to a terminal often ends up in a log. */
+export function showsValues(options: ApplyOptions, stream: Io['stdout']): boolean {
+  return options.keysOnly !== true && (options.showValues === true || stream.isTTY === true);
 }
 
 export function revertOperands(range: Range): string {

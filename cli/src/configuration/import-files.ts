@@ -4,7 +4,7 @@ import { DocumentError, folderPrefix, foldersAbove, limitsOf } from '@lockstep/c
 import { noLease } from '@lockstep/client/internal/protocol';
 import { type Comparison, shortList, withValues } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
-import { DocumentFile, fileBytesMax } from '@lockstep/editing/read';
+import { DocumentFile, fileBytesMax, QuotingError } from '@lockstep/editing/read';
 import {
   type Context,
   printable,
@@ -14,7 +14,7 @@ import {
   warn,
 } from '../framework/index.ts';
 import { apply } from './apply-changes.ts';
-import type { ApplyOptions } from './apply-options.ts';
+import { type ApplyOptions, showsValues } from './apply-options.ts';
 import { type DirectoryOptions, ImportDirectory } from './import-directory.ts';
 import {
   importWithSchemaHint,
@@ -58,13 +58,13 @@ export async function importDocument(
   const name = path === '-' ? 'the input' : path;
   const refuse = (error: unknown): never => {
     if (!(error instanceof DocumentError)) throw error;
-    // With --keys-only, omit the parser's reason, because it may quote a value.
-    const why = options.keysOnly
-      ? error.message.replace(
-          /^(line \d+): .*/s,
-          '$1 cannot be stored; omit --keys-only to see why',
-        )
-      : error.message;
+    const remedy = options.keysOnly
+      ? 'use --show-values instead of --keys-only'
+      : 'add --show-values';
+    const why =
+      error instanceof QuotingError && !showsValues(options, context.io.stderr)
+        ? `${error.withoutQuote}; for details, ${remedy}`
+        : error.message;
     throw new UsageError(`nothing was written: ${name}, ${printableText(why)}`);
   };
   const bytes = await readAll(
