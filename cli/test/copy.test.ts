@@ -34,7 +34,7 @@ test('copy shows how two prefixes differ, and writes the differences', async (t)
   member.put('production/c', 'more');
   const { revision } = member.store;
   assertPrints(
-    await run('copy', 'staging', 'production', '--yes'),
+    await run('copy', 'staging', 'production', '--yes', '--show-values'),
     `~ production/a
     - old
     + new
@@ -65,6 +65,20 @@ test('rename moves the keys of a prefix in one transaction, and leaves those of 
   );
   await run('rename', 'a/x', 'a/x2', '--exact', '--yes');
   assert.deepEqual((await stored()).slice(0, 2), ['a/x2=1', 'a/y=2']);
+});
+
+test('copy fails rather than skip a leased key that it was asked to write', async (t) => {
+  const { member, run, stored } = await start(t);
+  member.put('a/held', '1');
+  member.put('a/other', '2');
+  await run('lease', 'grant', '60', '--id', '16');
+  await run('put', 'b/held', 'pid', '--lease', '16');
+  for (const command of ['copy', 'rename']) {
+    const rejected = (...words: string[]) => run(command, ...words, '--yes', '--output', 'json');
+    assertEnds(await rejected('a', 'b'), 1, /b\/held belongs to a running process/);
+    assertEnds(await rejected('b/held', 'c', '--exact'), 1, /b\/held has a lease/);
+  }
+  assert.deepEqual(await stored(), ['a/held=1', 'a/other=2', 'b/held=pid']);
 });
 
 test('a renamed key always exists, also if several transactions are needed', async (t) => {

@@ -26,7 +26,7 @@ test('revert resets the keys with a prefix to an earlier revision', async (t) =>
   member.delete({ key: 'config/b' });
   member.put('config/d', 'new');
   const now = member.store.revision;
-  const words = ['revert', 'config/', '--rev', `${revision}`];
+  const words = ['revert', 'config/', '--rev', `${revision}`, '--show-values'];
   const shown = `~ config/a
     - new
     + old
@@ -92,7 +92,15 @@ test('revert --exact selects one key', async (t) => {
   member.putAll(['color', 'colors'], 'old');
   const { revision } = member.store;
   member.putAll(['color', 'colors'], 'new');
-  const { stdout } = await run('revert', 'color', '--exact', '--rev', `${revision}`, '--yes');
+  const { stdout } = await run(
+    'revert',
+    'color',
+    '--exact',
+    '--rev',
+    `${revision}`,
+    '--yes',
+    '--show-values',
+  );
   assert.match(
     `${stdout}`,
     /^~ color\n.*\n.*\n1 key to change\n.* revert color --exact --change \d+\n$/,
@@ -108,6 +116,10 @@ test('revert leaves keys with a lease alone, and does not create keys that had a
   const { revision } = member.store;
   await run('put', 'a', 'new', '--lease', '16');
   await run('del', 'b');
+  for (const key of ['a', 'b']) {
+    const outcome = await run('revert', key, '--exact', '--rev', `${revision}`, '--yes');
+    assertEnds(outcome, 1, /nothing was written: . (is|was) attached to lease 16/);
+  }
   const { stderr } = await run('revert', '', '--rev', `${revision}`, '--yes', '--all-keys');
   assert.equal(
     stderr,
@@ -192,7 +204,7 @@ test('revert --at returns to the values of a past time, which history shows', as
   );
   member.store.archive();
   const to = async (at: string): Promise<string> =>
-    `${(await run('revert', 'config/', '--at', at, '--dry-run')).stdout}`;
+    `${(await run('revert', 'config/', '--at', at, '--dry-run', '--show-values')).stdout}`;
   assert.match(await to('2h'), /- green\n {4}\+ red\n/);
   assert.match(await to('4h'), /- green\n {4}\+ blue\n/);
   assert.match(await to('6h'), /^- config\/color\n/);
@@ -213,7 +225,14 @@ test('revert restores changed and deleted keys that only the archive knows', asy
   member.putAll([...keys.slice(50), 'config/new'], 'new');
   member.delete({ prefix: 'config/10' });
   member.store.archive();
-  const { stdout } = await run('revert', 'config/', '--rev', `${revision}`, '--yes');
+  const { stdout } = await run(
+    'revert',
+    'config/',
+    '--rev',
+    `${revision}`,
+    '--yes',
+    '--show-values',
+  );
   assert.match(`${stdout}`, /^10 keys to add, 50 to change, 1 to delete\nwritten/m);
   assertPrints(await run('get', 'config/', '--prefix'), `${before.stdout}`);
 });
@@ -251,7 +270,7 @@ test('history and revert say what a store without an archive lacks', async (t) =
   );
   for (let count = 0; count < 100; count++) member.failNext('kv.recall', 'unsupported');
   const revert = (...words: string[]): Promise<Outcome> => {
-    return run('revert', 'a', '--dry-run', ...words);
+    return run('revert', 'a', '--dry-run', '--show-values', ...words);
   };
   assertPrints(await revert('--rev', '3'), '~ a\n    - 4\n    + 2\n1 key to change\n');
   assertEnds(await revert('--rev', '2'), 1, /compacted; the oldest available revision is 3$/m);

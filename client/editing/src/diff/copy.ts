@@ -60,17 +60,19 @@ export async function copyComparison(client: Client, request: CopyRequest): Prom
       if (type === 'delete')
         return current.lease === noLease && (deletes || isSource(current.keyBytes));
       // Skip leased keys. The copy would have no lease, so it would never be deleted.
-      if (target.lease !== noLease)
-        note(
-          `skipped ${printableText(from)}${printable(target.key.subarray(bytesOfText(to).length))} because it has a lease`,
-        );
-      else if (current === undefined || current.lease === noLease) return true;
-      else if (renames)
-        throw new Error(
-          `${printable(target.key)} belongs to a running process; choose another name`,
-        );
-      else note(`skipped ${printable(target.key)} because it has a lease`);
-      return false;
+      if (target.lease !== noLease) {
+        const name = printableText(from) + printable(target.key.subarray(bytesOfText(to).length));
+        if (exact)
+          throw new Error(
+            `nothing was written: ${name} has a lease, so it belongs to a running process`,
+          );
+        note(`skipped ${name} because it has a lease`);
+        return false;
+      }
+      if (current === undefined || current.lease === noLease) return true;
+      throw new Error(
+        `${printable(target.key)} belongs to a running process; choose another name, or stop that process`,
+      );
     },
   };
   const folderAt = async (selector: Range): Promise<Folder> => {

@@ -398,19 +398,24 @@ class PastKeys implements Target<StoredPair> {
 
   includes({ type, current, target }: Difference<StoredPair>): boolean {
     if (current !== undefined && current.lease !== noLease) {
-      if (type === 'change')
-        this.#request.note(
-          `skipped ${printable(current.keyBytes)}, which is attached to lease ${current.lease}`,
-        );
+      if (type === 'change') this.#skip(current.keyBytes, `is attached to lease ${current.lease}`);
       return false;
     }
     if (type === 'delete') return !this.hasForgotten(current.keyBytes);
     if (type === 'change' || target.lease === noLease) return true;
     // Don't recreate a leased key. It would have no lease, so it would never be deleted.
-    this.#request.note(
-      `skipped ${printable(target.key)}, which was attached to lease ${target.lease}`,
-    );
+    this.#skip(target.key, `was attached to lease ${target.lease}`);
     return false;
+  }
+
+  /** @throws Error if the key was selected by name, rather than as part of a folder. */
+  #skip(key: Uint8Array, why: string): void {
+    const { selector, note } = this.#request;
+    if ('key' in selector)
+      throw new Error(
+        `nothing was written: ${printable(key)} ${why}, so it cannot be reverted; write the old value instead`,
+      );
+    note(`skipped ${printable(key)}, which ${why}`);
   }
 
   async *#chunks(selector: WatchSelector): AsyncGenerator<PastChunk, undefined, undefined> {
