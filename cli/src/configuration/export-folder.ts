@@ -30,24 +30,23 @@ export async function exportFolder(
       `${file} is not a regular file; omit the file to print the document instead`,
     );
   const prefix = folderPrefix(given);
-  const { values, outer, warning } = await withClient(context, (client) =>
+  const { values, outer, typeDoubt } = await withClient(context, (client) =>
     readFolder(client, { prefix }),
   );
   if (!values.some(isValue))
     throw new UsageError(
       `no keys to export under "${printableText(prefix)}" (keys owned by running programs are skipped)`,
     );
+  if (typeDoubt !== undefined && format !== 'env')
+    throw new Error(`nothing was exported: ${typeDoubt}`);
   const { files, problems } = renderedFile('', values, { format, ...choices, nested: true, outer });
   const content = files.get('') ?? new Uint8Array();
   if (file === undefined) await print(io, content);
   else if (before !== undefined && problems.length > 0) warn(io, `${file} was left unchanged`);
-  // Create a new file with mode 0600, because it may contain secrets.
   else
     await replaceSharedFile(before === undefined ? resolve(file) : realpathSync(file), content, {
       before,
-      mode: before?.mode ?? 0o600,
     });
-  if (warning !== undefined && format !== 'env') warn(io, warning);
   for (const problem of problems) warn(io, problem);
   return problems.length === 0 ? exitCodes.ok : exitCodes.refused;
 }

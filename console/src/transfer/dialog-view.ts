@@ -300,9 +300,7 @@ function exportContent(app: ConsoleState, exported: Export): TemplateResult {
         <p>${toolButton('eye', 'Show the file', () => set({ showsSecrets: true }))}</p>
       </div></div>`
     : html`<pre class="plan file" tabindex="0" role="group" aria-label="File contents">${file?.text.slice(0, previewCharactersMax)}</pre>`;
-  const problems = [file?.problems ?? [], file?.warning ?? []]
-    .flat()
-    .map((problem) => failureText(problem));
+  const problems = (file?.problems ?? []).map((problem) => failureText(problem));
   return html`
     <h2 id="dialog-title">Export ${folder === '' ? 'all keys' : html`<code>${decodedKeyText(folder)}</code>`}</h2>
     <div class="bar">

@@ -13,8 +13,6 @@ export interface ExportedFile {
   readonly text: string;
   /** A sentence for each key that the format cannot hold. */
   readonly problems: readonly string[];
-  /** A warning if the user may not read the folder's type metadata. */
-  readonly warning: string | undefined;
 }
 
 /** The keys of a folder as a file, as `lockstep export` writes it. */
@@ -68,11 +66,14 @@ export class Export {
   }
 
   async #render(): Promise<void> {
-    const { values, outer, warning } = await this.#values;
+    const { values, outer, typeDoubt } = await this.#values;
     const { format, upcase } = this;
+    this.#file = undefined;
+    this.#fault = undefined;
+    if (typeDoubt !== undefined && format !== 'env') throw new Error(typeDoubt);
     const name = `${this.folder.split('/').at(-2) || 'keys'}.${format}`;
     const { files, problems } = renderedFile(name, values, { format, upcase, nested: true, outer });
-    this.#file = { name, text: new TextDecoder().decode(files.get(name)), problems, warning };
+    this.#file = { name, text: new TextDecoder().decode(files.get(name)), problems };
   }
 }
 

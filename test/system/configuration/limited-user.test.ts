@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { Auth, Client, LiveDocument } from '@lockstep/client';
 import { readVisibleShape } from '@lockstep/client/internal';
+import { Export } from '../../../console/src/transfer/export.ts';
 import { lockstep } from '../../support/command.ts';
 import { startGateways } from '../../support/gateways/gateways.ts';
 import { MemberWithCli } from '../../support/members/member-with-cli.ts';
@@ -96,7 +97,21 @@ test('on etcd, the user is warned until it may read the types, and changes none 
   assert.match(warnings.join(), warning);
   const file = [join(temporaryDirectory(), 'web.json'), '--format=json', '--nested', '--once'];
   assert.match((await run('team', ['files', 'config/web/', ...file])).stderr, warning);
-  assert.match((await run('team', ['export', 'config/web/'])).stderr, warning);
+  const env = { LOCKSTEP_ENDPOINTS: gateways[0].address, LOCKSTEP_USER: 'team:secret' };
+  const rejected = await lockstep(['export', 'config/web/'], { env });
+  assert.match(rejected.stderr, warning);
+  assert.deepEqual([rejected.exitCode, `${rejected.stdout}`], [1, '']);
+  assert.equal((await run('team', ['export', 'config/web/', '--format=env'])).stderr, '');
+  let onChange = () => {};
+  const inConsole = new Export(team, 'config/web/', () => onChange());
+  for (const format of ['env', 'json', 'env'] as const) {
+    await new Promise<void>((resolve) => {
+      onChange = resolve;
+      Object.assign(inConsole, { format }).update();
+    });
+    assert.equal(inConsole.file?.name, format === 'env' ? 'web.env' : undefined);
+    assert.match(inConsole.fault ?? '', format === 'env' ? /^$/ : /annot tell whether/);
+  }
   assert.match((await load('team', 'config/web/', 'pin: 1')).stderr, warning);
   await load('team', 'config/web/', 'pin=2', 'env');
   assert.deepEqual(await exported(), { web: { host: 'a', pin: '2' } });

@@ -8,8 +8,8 @@ import { type NamedValue, namedValue, typeWarning } from './named-value.ts';
 export interface ExportedFolder {
   readonly values: readonly NamedValue[];
   readonly outer: Shape | undefined;
-  /** A warning if the user may not read the folder's type metadata. */
-  readonly warning: string | undefined;
+  /** Why JSON or YAML could get a value's type wrong: the user may not read the type metadata. */
+  readonly typeDoubt: string | undefined;
 }
 
 export interface ExportRequest {
@@ -36,5 +36,5 @@ export async function readFolder(
   const { around, hidden } = await readParentMetadata({ prefix }, shapesAt(client, scan.revision));
   const names = new Set(values.map(({ name }) => name));
   const outer = outerShape(around, prefix, (key) => names.has(key.slice(prefix.length)));
-  return { values, outer, warning: typeWarning(prefix, values, outer, hidden) };
+  return { values, outer, typeDoubt: typeWarning(prefix, values, outer, hidden) };
 }
