@@ -63,7 +63,7 @@ describe('del', () => {
     for (const line of ['del "" --prefix', 'del "" --from-key', 'del app/ db/']) {
       const rejected = await txn(line);
       assert.deepEqual([rejected.exitCode, rejected.isKept], [1, true]);
-      assert.match(rejected.stderr, /line 2: this would delete all keys .* txn --yes/);
+      assert.match(rejected.stderr, /line 2: this would delete all keys .* add --yes to the txn/);
       assert.equal((await txn(line, ['--yes'])).isKept, false);
       assert.equal((await txn(line, [], terminal)).isKept, false);
     }

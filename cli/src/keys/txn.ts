@@ -51,7 +51,7 @@ function parseUnconfirmedStep(line: string): TxnStep {
   const step = parseStep(line);
   if (step.name !== 'deleteRange' || step.risky === undefined) return step;
   throw new UsageError(
-    `this would delete ${step.risky}; if that is what you want, run: lockstep txn --yes`,
+    `this would delete ${step.risky}; if that is what you want, add --yes to the txn command`,
   );
 }
 
