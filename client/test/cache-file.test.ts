@@ -42,6 +42,17 @@ test('the file is private, holds the JSON from before the schema, and follows un
   assert.equal(warnings.length, 1);
 });
 
+test('a replaced file keeps its mode', async (t) => {
+  const { cacheFile, open, put, visit } = await startFolder(t, stored);
+  await visit({ cacheFile });
+  fs.chmodSync(cacheFile, 0o640);
+  await put({ host: 'db-2' });
+  const live = await open({ cacheFile });
+  await put({ host: 'db-3' });
+  await live[Symbol.asyncDispose]();
+  assert.deepEqual([documentIn(cacheFile).host, statSync(cacheFile).mode & 0o777], ['db-3', 0o640]);
+});
+
 test('a document that started from the file catches up and saves again', async (t) => {
   const warnings = warningsOf(t);
   const { cluster, cacheFile, open, put, visit } = await startFolder(t, stored);

@@ -5,10 +5,12 @@
 
 import { randomUUID } from 'node:crypto';
 import {
+  chmodSync,
   existsSync,
   readFileSync,
   realpathSync,
   renameSync,
+  statSync,
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -123,6 +125,7 @@ export class CacheFileWriter {
       const path = existsSync(this.#path) ? realpathSync(this.#path) : this.#path;
       temporary = temporaryPathOf(path);
       writeFileSync(temporary, content, { flag: 'wx', mode: 0o600, flush: true });
+      chmodSync(temporary, modeOf(path));
       renameSync(temporary, path);
       this.#content = content;
       this.#events.written();
@@ -219,9 +222,14 @@ export class CacheFileWriter {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
     await replaceFile(path, content, {
       temporary: temporaryPathOf(path),
-      prepare: (file) => file.chmod(0o600),
+      prepare: (file) => file.chmod(modeOf(path)),
     });
   }
+}
+
+/** A new file is private to its owner, and a replaced one keeps its mode. */
+function modeOf(path: string): number {
+  return (statSync(path, { throwIfNoEntry: false })?.mode ?? 0o600) & 0o777;
 }
 
 /** Windows fails a rename for as long as any other process has the file open. */

@@ -4,8 +4,6 @@ import { dirname } from 'node:path';
 export interface ReplaceOptions {
   /** The path of the new file until it is complete, in the same directory. Default: `PATH.new`. */
   readonly temporary?: string | undefined;
-  /** The new file's initial mode, before the umask. Default: owner only. */
-  readonly firstMode?: number | undefined;
   /** Sets the mode and the owner of the new file, before it takes the place of the old one. */
   prepare(file: FileHandle, temporary: string): Promise<unknown>;
 }
@@ -14,11 +12,11 @@ export interface ReplaceOptions {
 export async function replaceFile(
   path: string,
   content: string | Uint8Array,
-  { temporary = `${path}.new`, firstMode = 0o600, prepare }: ReplaceOptions,
+  { temporary = `${path}.new`, prepare }: ReplaceOptions,
 ): Promise<void> {
   // Remove any temporary file left by a killed process, because it may have a different mode.
   await rm(temporary, { force: true });
-  const file = await open(temporary, 'wx', firstMode);
+  const file = await open(temporary, 'wx', 0o600);
   try {
     try {
       await file.writeFile(content);
