@@ -266,7 +266,13 @@ test('a copy from a folder without values does not empty the target', async (t) 
 test('a parse error quotes the file only on a terminal or with --show-values', async (t) => {
   const { pipe } = await start(t);
   const words = ['import', '-', 's', '--format', 'yaml', '--yes'];
-  for (const value of ['*hunter2', '!hunter2 x', '"hunter2\\q"', '|hunter2']) {
+  for (const value of [
+    '*hunter2',
+    '!hunter2 x',
+    '"hunter2\\q"',
+    '|hunter2',
+    '&hunter2 [*hunter2]',
+  ]) {
     const input = `a: 1\npin: ${value}\n`;
     for (const { stderr } of [
       await lockstep(words, { input, columns: 80 }),
@@ -571,6 +577,8 @@ for (const neighbor of ['web-eu/a', 'webhook']) {
     assertEnds(await erase('web'), 1, new RegExp(`nothing was erased.* but also ${neighbor};`));
     assert.equal((await erase('web/')).exitCode, 0);
     assert.match(`${(await run('history', neighbor)).stdout}`, /earlier/);
+    const { events } = JSON.parse(`${(await run('history', neighbor, '-w', 'json')).stdout}`);
+    assert.deepEqual(Object.keys(events.at(-1)), ['type', 'kv', 'isInitial']);
   });
 }
 

@@ -208,6 +208,7 @@ test('get --watch starts at the next revision, also with chunks, --keys-only, --
     .split('\n')
     .map((row) => JSON.parse(row));
   assert.deepEqual([rows[0].kvs[0].modRevision, rows[1].revision, rows.length], [6, 7, 2]);
+  assert.deepEqual(Object.keys(rows[1].events[0]), ['type', 'kv', 'isInitial']);
   await watched('--rev', '3', '--keys-only');
   assert.equal(member.seenOf('watch.create').at(-1)?.params.startRevision, 4);
   assert.equal((await lockstep(['get', 'k', '--watch', '--limit', '1'], { env })).exitCode, 1);

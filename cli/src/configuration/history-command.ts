@@ -7,6 +7,7 @@ import {
   wholeNumber,
   withClient,
 } from '../framework/index.ts';
+import { eventJson } from '../keys/format-replies.ts';
 import { revertOperands } from './apply-options.ts';
 
 export const history = defineCommand({
@@ -40,7 +41,7 @@ lockstep history app/ --prefix --limit 5`,
     );
     const { io } = context;
     await show(context, {
-      json: reply,
+      json: { ...reply, events: reply.events.map(eventJson) },
       text: () =>
         reply.events.map((event) => formatHistoryEvent(io, event, keysOnly === true)).join(''),
       notes: [...historyNotes(reply, key, { prefix, hasLimit: given !== undefined })],

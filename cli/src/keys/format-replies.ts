@@ -1,6 +1,18 @@
-import type { DeleteReply, KeyValue, PutReply, RangeReply, WatchBatch } from '@lockstep/client';
+import type {
+  DeleteReply,
+  KeyValue,
+  PutReply,
+  RangeReply,
+  WatchBatch,
+  WatchEvent,
+} from '@lockstep/client';
 import { colorsOf, type Io, lines } from '../framework/index.ts';
 import type { GetOptions } from './key-options.ts';
+
+/** Returns an event's documented JSON fields. Its other fields only repeat those of `kv`. */
+export function eventJson({ type, kv, prevKv, isInitial }: WatchEvent): object {
+  return { type, kv, prevKv, isInitial };
+}
 
 /** Returns the raw key and the raw value, each on a line. */
 export function pairLines(kv: KeyValue): Uint8Array {

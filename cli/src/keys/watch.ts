@@ -14,7 +14,7 @@ import {
   wholeNumber,
 } from '../framework/index.ts';
 import { hookOptions, hookPolicy } from '../hook/hook-options.ts';
-import { watchLines } from './format-replies.ts';
+import { eventJson, watchLines } from './format-replies.ts';
 import { isFolderName, parseSelector, selectionOptions } from './key-selector.ts';
 import { warnIfReplaced } from './replaced-store-warning.ts';
 
@@ -152,7 +152,7 @@ export async function printEvents(
     if (type === 'events') {
       const { events } = item;
       await show(context, {
-        json: { revision, events },
+        json: { revision, events: events.map(eventJson) },
         text: () => watchLines(context.io, item, keysOnly),
       });
     } else if (type === 'progress' && withProgress) {
