@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import {
   chmodSync,
+  chownSync,
   existsSync,
   readFileSync,
   realpathSync,
@@ -125,7 +126,7 @@ export class CacheFileWriter {
       const path = existsSync(this.#path) ? realpathSync(this.#path) : this.#path;
       temporary = temporaryPathOf(path);
       writeFileSync(temporary, content, { flag: 'wx', mode: 0o600, flush: true });
-      chmodSync(temporary, modeOf(path));
+      keepPermissions(temporary, path);
       renameSync(temporary, path);
       this.#content = content;
       this.#events.written();
@@ -222,14 +223,20 @@ export class CacheFileWriter {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
     await replaceFile(path, content, {
       temporary: temporaryPathOf(path),
-      prepare: (file) => file.chmod(modeOf(path)),
+      prepare: async (_, temporary) => keepPermissions(temporary, path),
     });
   }
 }
 
-/** A new file is private to its owner, and a replaced one keeps its mode. */
-function modeOf(path: string): number {
-  return (statSync(path, { throwIfNoEntry: false })?.mode ?? 0o600) & 0o777;
+/** Gives the new file the mode of the one it replaces, unless that would let another group in. */
+function keepPermissions(temporary: string, path: string): void {
+  try {
+    const { mode, gid } = statSync(path);
+    if (statSync(temporary).gid !== gid) chownSync(temporary, -1, gid);
+    chmodSync(temporary, mode & 0o777);
+  } catch {
+    // There is no old file, or this user isn't in its group. The new file stays private.
+  }
 }
 
 /** Windows fails a rename for as long as any other process has the file open. */
