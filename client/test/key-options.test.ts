@@ -95,6 +95,24 @@ test('no write drops a condition that is undefined or null', async (t) => {
   assert.equal((await client.get('a'))?.value, 'theirs');
 });
 
+test('a delete rejects a range that it would partly ignore', async (t) => {
+  const { client } = await start(t);
+  const space = new Space(client, 's/', codecs.text);
+  for (const key of ['a', 'c']) await space.put(key, '');
+  for (const range of [
+    { from: 'a', too: 'b' },
+    { prefix: '', to: 'b' },
+    { prefix: 'a', ifRevision: 1 },
+  ])
+    await assert.rejects(space.delete(range), InvalidError);
+  await assert.rejects(client.delete({ key: 's/a', prefix: 's/' }), InvalidError);
+  assert.throws(() => space.op.delete('a', { ifRevision: 1 }), InvalidError);
+  assert.throws(() => space.watch({ key: undefined }), InvalidError);
+  assert.equal((await space.list()).length, 2);
+  await client.txn({ success: ['a'].map(space.op.delete) });
+  assert.equal((await space.delete({ prefix: '', to: undefined })).deleted, 1);
+});
+
 test('a space rejects keys that print as nonsense, and accepts IDs', async (t) => {
   const { client } = await start(t);
   const space = new Space(client, 'users/', codecs.text);

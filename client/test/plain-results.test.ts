@@ -82,6 +82,24 @@ test('results are deeply equal only if their values are', async () => {
   }
 });
 
+test('a result can be read through a proxy', async () => {
+  await using cluster = await createTestCluster();
+  const client = cluster.client();
+  await client.put('a', Uint8Array.of(255));
+  const { keyBytes, valueBytes } = new Proxy(await client.get('a'), {});
+  assert.deepEqual([keyBytes, valueBytes], [Uint8Array.of(97), Uint8Array.of(255)]);
+});
+
+test('an async codec fails only the code that reads the value', async () => {
+  await using cluster = await createTestCluster();
+  const codec = { encode: String, decode: async () => assert.fail('bad') };
+  const space = new Space(cluster.client(), '', codec);
+  for (const key of ['a', 'b']) await space.put(key, '');
+  const [entry] = await space.list();
+  await assert.rejects(entry.value, /bad/);
+  await cluster.advance(10);
+});
+
 test('copies of leaders and group members have their values', async () => {
   await using cluster = await createTestCluster();
   const client = cluster.client();

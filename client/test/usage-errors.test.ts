@@ -125,7 +125,7 @@ test('results print with their documented fields, even if they cannot be decoded
 
 test('awaiting a transaction without commit() throws at the caller', async (t) => {
   const client = connect(t, await startMember(t));
-  const txn = client.txn().do(op.put('report', 'done'));
+  const txn = (await client.txn()).do(op.put('report', 'done'));
   const careless = async () => await txn;
   await assert.rejects(careless, { name: 'InvalidError', stack: /without commit\(\).*careless/s });
   assert.equal(await client.get('report'), undefined);

@@ -23,6 +23,10 @@ export type Selector =
   | { readonly prefix: Bytes }
   | { readonly fromKey: Bytes };
 
+// Not private fields, which a proxy such as Vue's can't read.
+const binaryKey: unique symbol = Symbol('binary key');
+const binaryValue: unique symbol = Symbol('binary value');
+
 /**
  * A key, its value and its metadata. If the key or value is not valid UTF-8, a copy has `keyBytes` or
  * `valueBytes` instead.
@@ -42,18 +46,18 @@ export class KeyValue {
   declare readonly lease: LeaseId;
   /** The user who wrote this version. Undefined if authentication was disabled at the time. */
   declare readonly author: string | undefined;
-  readonly #key: WireBytes;
-  readonly #value: WireBytes;
+  /** @internal */
+  declare readonly [binaryKey]?: WireBytes;
+  /** @internal */
+  declare readonly [binaryValue]?: WireBytes;
   readonly #writtenAt: number | undefined;
 
   /** @internal */
   constructor(wire: WireKeyValue) {
-    this.#key = wire.key;
-    this.#value = wire.value;
     if (typeof wire.key === 'string') this.key = wire.key;
-    else Object.defineProperties(this, binaryFields.key);
+    else setBinaryKey(this, wire.key);
     if (typeof wire.value === 'string') this.value = wire.value;
-    else Object.defineProperties(this, binaryFields.value);
+    else setBinaryValue(this, wire.value);
     this.createRevision = wire.createRevision;
     this.modRevision = wire.modRevision;
     this.version = wire.version;
@@ -64,12 +68,12 @@ export class KeyValue {
 
   /** @internal */
   get wireKey(): WireBytes {
-    return this.#key;
+    return this[binaryKey] ?? this.key;
   }
 
   /** @internal */
   get wireValue(): WireBytes {
-    return this.#value;
+    return this[binaryValue] ?? this.value;
   }
 
   get keyBytes(): Uint8Array {
@@ -103,28 +107,33 @@ export class KeyValue {
   }
 }
 
-const binaryFields = {
-  key: binaryField('key', ({ wireKey }) => wireKey),
-  value: binaryField('value', ({ wireValue }) => wireValue),
-};
+const setBinaryKey = binarySetter('key', binaryKey);
+const setBinaryValue = binarySetter('value', binaryValue);
 
-/** Describes a field that throws when it is read, and whose bytes are copied in its place. */
-function binaryField(name: string, wireOf: (kv: KeyValue) => WireBytes): PropertyDescriptorMap {
-  return {
-    [name]: {
-      get(): never {
-        throw new LockstepError(
-          'not_text',
-          `the ${name} is not valid UTF-8; read .${name}Bytes instead`,
-        );
-      },
+/** Sets up a field that throws when it is read, and whose bytes are copied in its place. */
+function binarySetter(
+  name: string,
+  symbol: typeof binaryKey | typeof binaryValue,
+): (kv: KeyValue, wire: WireBytes) => void {
+  const bytesName = `${name}Bytes`;
+  const text = {
+    get(): never {
+      throw new LockstepError(
+        'not_text',
+        `the ${name} is not valid UTF-8; read .${bytesName} instead`,
+      );
     },
-    [`${name}Bytes`]: {
-      enumerable: true,
-      get(this: KeyValue): Uint8Array {
-        return bytesOf(wireOf(this));
-      },
+  };
+  const bytes = {
+    enumerable: true,
+    get(this: KeyValue): Uint8Array {
+      return bytesOf(this[symbol] ?? '');
     },
+  };
+  return (kv, wire) => {
+    Object.defineProperty(kv, symbol, { value: wire });
+    Object.defineProperty(kv, name, text);
+    Object.defineProperty(kv, bytesName, bytes);
   };
 }
 

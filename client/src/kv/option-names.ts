@@ -108,6 +108,10 @@ export function checkKeyOptions(
   refuseIfRevision(keys);
   // Check only plain objects. The fields of a class instance, such as a result of `get`, are not
   // misplaced options.
-  if (keys.constructor === Object)
-    checkOptionNames(`the selector passed to ${what}`, keys, selector);
+  if (keys.constructor !== Object) return;
+  checkOptionNames(`the selector passed to ${what}`, keys, selector);
+  if (what !== 'delete()' && what !== 'op.delete()') return;
+  const { key, rangeEnd, prefix, fromKey } = keys as Record<string, unknown>;
+  if ([key ?? rangeEnd, prefix, fromKey].filter((one) => one !== undefined).length > 1)
+    throw invalid(`${what} takes only one of { key, rangeEnd }, { prefix } and { fromKey }`);
 }

@@ -34,7 +34,9 @@ export class TxnBuilder<Success extends Operations, Failure extends Operations> 
 
   /** @internal `await` reads this. It is a getter so that the error has the caller's stack. */
   // biome-ignore lint/suspicious/noThenProperty: rejects a missing commit.
-  get then(): () => never {
+  get then(): (() => never) | undefined {
+    // Nothing is lost by awaiting `client.txn()` itself.
+    if (this.#compare.length + this.#success.length + this.#failure.length === 0) return undefined;
     const error = invalid(
       'a transaction was awaited, or returned from an async function, without commit(), so it did not run; use await txn().do(...).commit()',
     );
