@@ -23,7 +23,7 @@ const commandEntry = `
   export * as rebootNode from '@lockstep/reboot-coordinator/node';
   export * as redis from '@lockstep/redis';
   export * as rendezvous from '@lockstep/rendezvous';
-  export { simulateThread } from '@lockstep/client/internal';
+  export { announceStop, simulateThread } from '@lockstep/client/internal';
   const program = process.argv[1];
   if (program && realpathSync(program) === fileURLToPath(import.meta.url)) await runProcess();
 `;

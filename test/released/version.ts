@@ -13,6 +13,7 @@ export interface Libraries {
   readonly rebootNode: typeof import('@lockstep/reboot-coordinator/node');
   readonly redis: typeof import('@lockstep/redis');
   readonly rendezvous: typeof import('@lockstep/rendezvous');
+  readonly announceStop: Version['announceStop'];
   readonly simulateThread: Version['simulateThread'];
 }
 

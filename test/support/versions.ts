@@ -1,5 +1,5 @@
 import * as client from '@lockstep/client';
-import { simulateThread } from '@lockstep/client/internal';
+import { announceStop, simulateThread } from '@lockstep/client/internal';
 import * as election from '@lockstep/election';
 import * as locks from '@lockstep/locks';
 import * as rebootExports from '@lockstep/reboot-coordinator';
@@ -16,7 +16,8 @@ export interface Version {
   readonly locks: typeof locks;
   readonly election: typeof election;
   readonly rebootCoordinator: typeof rebootCoordinator;
-  /** Each copy of the client has its own list of simulated threads. */
+  /** These work only on a client of the same version. */
+  readonly announceStop: typeof announceStop;
   readonly simulateThread: typeof simulateThread;
 }
 
@@ -27,6 +28,7 @@ export const present: Version = {
   locks,
   election,
   rebootCoordinator,
+  announceStop,
   simulateThread,
 };
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { type Client, pause } from '@lockstep/client';
-import { announceStop } from '@lockstep/client/internal';
 import {
   inspectJob,
   type JobContext,
@@ -149,7 +148,7 @@ class Service {
     assert.ok(client !== undefined && host !== undefined);
     await this.#untilUnblocked();
     host.stoppedAt = cluster.now;
-    announceStop(client, drainMs);
+    this.#replicas[at]?.version.announceStop(client, drainMs);
     await cluster.advance(beforeMs);
     await this.#untilUnblocked();
     await cluster.advanceUntil(client.close({ drainMs }), 2 * intervalMs);
