@@ -107,8 +107,9 @@ test('a delete rejects a range that it would partly ignore', async (t) => {
     await assert.rejects(space.delete(range), InvalidError);
   await assert.rejects(client.delete({ key: 's/a', prefix: 's/' }), InvalidError);
   assert.throws(() => space.op.delete('a', { ifRevision: 1 }), InvalidError);
-  assert.throws(() => space.watch({ key: undefined }), InvalidError);
   assert.equal((await space.list()).length, 2);
+  assert.equal((await space.delete({ name: 'tenant', prefix: 'x', to: null })).deleted, 0);
+  assert.equal((await client.delete({ prefix: 'x', key: '', rangeEnd: null })).deleted, 0);
   await client.txn({ success: ['a'].map(space.op.delete) });
   assert.equal((await space.delete({ prefix: '', to: undefined })).deleted, 1);
 });
@@ -124,7 +125,7 @@ test('a space rejects keys that print as nonsense, and accepts IDs', async (t) =
     assert.throws(() => new Space(client, key, codecs.text), InvalidError);
   }
   await assert.rejects(space.delete(['zoe']), InvalidError);
-  for (const key of [{ toString: () => '65af' }, 7]) {
+  for (const key of [{ prefix: '', toString: () => '65af' }, 7]) {
     const events = space.watch(key, { initial: true })[Symbol.asyncIterator]();
     await space.put(key, 'id');
     assert.equal((await events.next()).value.key, `${key}`);

@@ -23,7 +23,7 @@ export type Selector =
   | { readonly prefix: Bytes }
   | { readonly fromKey: Bytes };
 
-// Not private fields, which a proxy such as Vue's can't read.
+// These hold base64. Unlike private fields, they work through Vue's proxies and lodash's clones.
 const binaryKey: unique symbol = Symbol('binary key');
 const binaryValue: unique symbol = Symbol('binary value');
 
@@ -47,17 +47,17 @@ export class KeyValue {
   /** The user who wrote this version. Undefined if authentication was disabled at the time. */
   declare readonly author: string | undefined;
   /** @internal */
-  declare readonly [binaryKey]?: WireBytes;
+  declare [binaryKey]?: string;
   /** @internal */
-  declare readonly [binaryValue]?: WireBytes;
+  declare [binaryValue]?: string;
   readonly #writtenAt: number | undefined;
 
   /** @internal */
   constructor(wire: WireKeyValue) {
     if (typeof wire.key === 'string') this.key = wire.key;
-    else setBinaryKey(this, wire.key);
+    else setBinaryKey(this, wire.key.base64);
     if (typeof wire.value === 'string') this.value = wire.value;
-    else setBinaryValue(this, wire.value);
+    else setBinaryValue(this, wire.value.base64);
     this.createRevision = wire.createRevision;
     this.modRevision = wire.modRevision;
     this.version = wire.version;
@@ -68,12 +68,14 @@ export class KeyValue {
 
   /** @internal */
   get wireKey(): WireBytes {
-    return this[binaryKey] ?? this.key;
+    const base64 = this[binaryKey];
+    return base64 === undefined ? this.key : { base64 };
   }
 
   /** @internal */
   get wireValue(): WireBytes {
-    return this[binaryValue] ?? this.value;
+    const base64 = this[binaryValue];
+    return base64 === undefined ? this.value : { base64 };
   }
 
   get keyBytes(): Uint8Array {
@@ -114,7 +116,7 @@ const setBinaryValue = binarySetter('value', binaryValue);
 function binarySetter(
   name: string,
   symbol: typeof binaryKey | typeof binaryValue,
-): (kv: KeyValue, wire: WireBytes) => void {
+): (kv: KeyValue, base64: string) => void {
   const bytesName = `${name}Bytes`;
   const text = {
     get(): never {
@@ -127,11 +129,11 @@ function binarySetter(
   const bytes = {
     enumerable: true,
     get(this: KeyValue): Uint8Array {
-      return bytesOf(this[symbol] ?? '');
+      return bytesOf({ base64: this[symbol] ?? '' });
     },
   };
-  return (kv, wire) => {
-    Object.defineProperty(kv, symbol, { value: wire });
+  return (kv, base64) => {
+    kv[symbol] = base64;
     Object.defineProperty(kv, name, text);
     Object.defineProperty(kv, bytesName, bytes);
   };
@@ -199,7 +201,8 @@ function invalidSelector(): LockstepError {
 
 const encoder = new TextEncoder();
 
-export function bytesOf(wire: WireBytes): Uint8Array {
+/** The default serves a clone that is still being filled in. */
+export function bytesOf(wire: WireBytes = ''): Uint8Array {
   if (typeof wire === 'string') return encoder.encode(wire);
   const bytes = bytesFromWire(wire);
   if (bytes === undefined) {

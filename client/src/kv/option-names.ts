@@ -111,7 +111,8 @@ export function checkKeyOptions(
   if (keys.constructor !== Object) return;
   checkOptionNames(`the selector passed to ${what}`, keys, selector);
   if (what !== 'delete()' && what !== 'op.delete()') return;
-  const { key, rangeEnd, prefix, fromKey } = keys as Record<string, unknown>;
-  if ([key ?? rangeEnd, prefix, fromKey].filter((one) => one !== undefined).length > 1)
+  const { key, rangeEnd, fromKey } = keys as Record<string, unknown>;
+  const isOpen = 'prefix' in keys || 'fromKey' in keys;
+  if ((isOpen && (key || rangeEnd)) || ('prefix' in keys && fromKey))
     throw invalid(`${what} takes only one of { key, rangeEnd }, { prefix } and { fromKey }`);
 }
