@@ -16,7 +16,7 @@ const { REPLICA = `replica ${process.pid}` } = process.env;
 class Reports {
   @Inject(Client) private readonly client!: Client;
 
-  @SingletonCron('0/1 * * * * *', { name: 'report', identity: REPLICA, retries: 1 })
+  @SingletonCron('0/1 * * * * *', { name: 'report', identity: REPLICA })
   async send({ scheduledAt }: JobContext): Promise<void> {
     await new Mutex(this.client, 'ledger').run(async () => {
       console.log(`${REPLICA}: starting report ${scheduledAt.toISOString()}`);

@@ -158,7 +158,8 @@ const subjects = {
 /** These wait for an event, a worker or another endpoint, or run until they are stopped. */
 const mayWait = /watch|observe|Now$|maintenance\.(status|hash)|(election|job)\.run$/;
 /** Internal methods, and `snapshot`, which bypasses the simulated network. */
-const unchecked = /^(constructor|shape|follow|running|refused|hold|giveUp|snapshot)$/;
+const unchecked =
+  /^(constructor|shape|follow|running|refused|hold|hasDropped|onKeysRead|giveUp|snapshot)$/;
 /** 100 tries every mistake. */
 const casesPerMethod = Number(process.env.LOCKSTEP_LAW_CASES ?? 3);
 const wrongValues = [undefined, null, 1, 'k', true, {}, ['k'], { key: 'k' }, task];

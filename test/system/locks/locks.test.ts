@@ -24,7 +24,7 @@ function blocked(endpoint: string): string {
     import { Client, op, Session } from '@lockstep/client';
     import { Mutex } from '@lockstep/locks';
     const client = new Client({ endpoints: ${JSON.stringify(endpoint)} });
-    const session = await Session.open(client, { ttl: 2 });
+    const session = await Session.open(client, { ttl: 2, keepAlive: 'loop' });
     const lock = await new Mutex(session, 'a').acquire();
     await lock.txn().do(op.put('holder', String(lock.token))).commit();
     const nameOf = async (run) => { try { await run(); return 'passed'; } catch (error) { return error.name; } };
@@ -38,7 +38,7 @@ function blocked(endpoint: string): string {
   `;
 }
 
-test('a holder whose event loop was blocked for two TTLs has lost its lock and cannot write', async (t) => {
+test("with keepAlive: 'loop', a holder that was blocked for two TTLs has lost its lock and cannot write", async (t) => {
   const member = await startMember(t);
   const client = new Client({ endpoints: member.address });
   t.after(() => client.close({ drainMs: 0 }));
