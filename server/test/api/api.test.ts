@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import test, { type TestContext } from 'node:test';
-import { methodNames, paramNames } from '@lockstep/client/internal/protocol';
+import { methodNames, paramNames, RequestError } from '@lockstep/client/internal/protocol';
+import { WebSocketServer } from 'ws';
 import {
   connect,
   type OpenApis,
@@ -354,19 +355,36 @@ test('[W-10] the member sends pings and heartbeats with its revision and whether
   await client.frame(({ params }) => params?.hasLeader === false);
 });
 
-test('[W-1] [W-35] the script in docs/reference/protocol.md watches a prefix', async (t) => {
-  const open = await openApis(t);
+function startWatchScript(t: TestContext, address: string) {
   const document = readFileSync(
     new URL('../../../docs/reference/protocol.md', import.meta.url),
     'utf8',
   );
   const script = /```js\n([\s\S]*?)```/.exec(document)?.[1] ?? '';
-  const code = script.replace('127.0.0.1:2379', open.apis.address);
+  const code = script.replace('127.0.0.1:2379', address);
   assert.notEqual(code, script);
   const child = spawn(process.execPath, ['--input-type=module', '-e', code], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   t.after(() => child.kill());
+  return child;
+}
+
+test('[W-41] the script in docs/reference/protocol.md tries again while there is no leader', async (t) => {
+  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const exited = once(startWatchScript(t, `127.0.0.1:${server.address().port}`), 'exit');
+  const [socket] = await once(server, 'connection');
+  const error = new RequestError('no_leader').toWire();
+  socket.send(JSON.stringify({ jsonrpc: '2.0', id: 1, error }));
+  const reconnected = once(server, 'connection').then(() => 'reconnected');
+  assert.equal(await Promise.race([reconnected, exited]), 'reconnected');
+});
+
+test('[W-1] [W-35] the script in docs/reference/protocol.md watches a prefix', async (t) => {
+  const open = await openApis(t);
+  const child = startWatchScript(t, open.apis.address);
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const client = await connect(t, open);
   while (open.store.watchers === 0) await client.roundTrip();
