@@ -99,17 +99,24 @@ test('digits that override a text default stay text if a number would change the
   assert.deepEqual(await settled(live), { ...own, port: 80, ratio: 2.5 });
 });
 
-test('a number that JavaScript cannot hold causes one warning with its key', async (t) => {
+test('a number that is rounded for the schema causes one warning with its key', async (t) => {
   const warnings = warningsOf(t);
   const { client, load, settled } = await start(t);
   await load('app', { id: '1234567890123456789' });
-  await using live = await LiveDocument.open(client, 'app', { defaults: 'common' });
+  const id = z.number().optional();
+  const schema = z.object({
+    fine: z.number().or(z.string()).optional(),
+    channel: id,
+    account: id,
+    commit: z.unknown().transform(Number).optional(),
+    db: z.object({ shards: z.array(z.number().or(z.object({ id }))) }).optional(),
+    owner: z.object({ user: z.object({ id }) }).optional(),
+  });
+  await using live = await LiveDocument.open(client, 'app', { defaults: 'common', schema });
   const put = async (key, text) => {
     await client.put(key, text);
     await settled(live);
-    return warnings
-      .splice(0)
-      .map((one) => /number in (\S+), .*store it as a string/.exec(one)?.[1]);
+    return warnings.splice(0).map((one) => /number in (\S+), .*require a string/.exec(one)?.[1]);
   };
   for (const text of [
     '9007199254740992',
@@ -130,6 +137,43 @@ test('a number that JavaScript cannot hold causes one warning with its key', asy
     assert.deepEqual(await put(key, text), [key]);
   assert.deepEqual(await put('app/fine', '1'), []);
   assert.deepEqual([live.value.channel, live.value.commit], [1234567890123456800, Infinity]);
+});
+
+test('a long ID keeps its digits unless the schema asks for a number', async (t) => {
+  warningsOf(t);
+  const { client, load } = await start(t);
+  const digits = '1234567890123456789';
+  await load('app', { limit: 5 });
+  await client.put('app/id', digits);
+  const read = async (options) => {
+    await using live = await LiveDocument.open(client, 'app', options);
+    return live.value.id;
+  };
+  assert.equal(await read({}), digits);
+  for (const [id, expected] of [
+    [z.string(), digits],
+    [z.unknown(), digits],
+    [z.coerce.string(), digits],
+    [z.coerce.bigint(), BigInt(digits)],
+    [z.number().transform(String), String(Number(digits))],
+    [z.coerce.number(), Number(digits)],
+  ])
+    assert.equal(await read({ schema: z.object({ id }) }), expected);
+  const repaired = { schema: z.looseObject({ limit: z.number().max(1) }), fallback: { limit: 1 } };
+  assert.equal(await read(repaired), digits);
+});
+
+test("z.string() gets an untyped key's text, until an import makes it a number", async (t) => {
+  warningsOf(t);
+  const { client, load, settled } = await start(t);
+  await client.put('app/version', '2.10');
+  const schema = z.object({ version: z.string() });
+  await using live = await LiveDocument.open(client, 'app', { schema });
+  assert.deepEqual(live.value, { version: '2.10' });
+  await client.put('app/version', '3');
+  assert.deepEqual([await settled(live), live.staleReason], [{ version: '3' }, undefined]);
+  await load('app', { version: 3, other: 1 });
+  assert.deepEqual([await settled(live), live.staleReason], [{ version: '3' }, 'invalid']);
 });
 
 for (const [what, folder, imported, document, value, isStale] of [

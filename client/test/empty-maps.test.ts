@@ -121,3 +121,62 @@ test('a misspelled map is rejected inside a section, and beside a map that is em
     message: /^the schema rejects "app\/web\/blocked" \(missing\); "blokced" looks like/,
   });
 });
+
+const refined = z
+  .object({ plan: z.string(), a: map, b: map })
+  .refine(({ a }) => Object.keys(a).length === 0);
+
+for (const [what, tenant, staleReason] of [
+  ['maps that keep any entry', z.object({ plan: z.string(), a: map }), undefined],
+  [
+    'maps that reject it',
+    z.object({ plan: z.string(), a: z.record(z.string(), z.int()) }),
+    undefined,
+  ],
+  ['maps whose parent rejects it', refined, undefined],
+  [
+    'maps beside a declared look-alike',
+    z.object({ limit: map, limits: map }).transform(({ limits }) => ({ limits })),
+    undefined,
+  ],
+  [
+    'sections',
+    z.object({ plan: z.string(), a: z.object({ on: z.boolean().optional() }) }),
+    'invalid',
+  ],
+]) {
+  test(`the number of validations does not grow with the number of missing ${what}`, async (t) => {
+    warningsOf(t);
+    const counts = [];
+    for (const length of [3, 60]) {
+      const keys = Array.from({ length }, (_, at) => [
+        [`t${at}/plan`, 'free'],
+        [`t${at}/limit/x`, 'true'],
+      ]);
+      const { open, put } = await startFolder(t);
+      let count = 0;
+      const counted = (input) => ++count && input;
+      const live = await open({ schema: z.preprocess(counted, z.record(z.string(), tenant)) });
+      count = 0;
+      await put(Object.fromEntries(keys.flat()));
+      assert.equal(live.staleReason, staleReason);
+      counts.push(count);
+    }
+    assert.equal(counts[0], counts[1]);
+  });
+}
+
+test('each missing section is judged as if it were the only one', async (t) => {
+  const { visit } = await startFolder(t, { name: 'x' });
+  const allowed = z.object({ allow: map, deny: map }).transform(({ allow, deny }) => ({
+    deny,
+    allow: Object.keys(allow).filter((one) => !deny[one]),
+  }));
+  assert.deepEqual((await visit({ schema: allowed })).value, { allow: [], deny: {} });
+  const proxied = z
+    .object({ routes: map, proxy: z.object({ url: z.string().optional() }) })
+    .refine(({ routes, proxy }) => Object.keys(routes).length === 0 || proxy.url, {
+      path: ['proxy'],
+    });
+  await assert.rejects(visit({ schema: proxied }), /rejects "app\/proxy" \(missing\)$/);
+});

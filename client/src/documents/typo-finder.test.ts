@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { TypoFinder } from './typo-finder.ts';
 
 const entries = { a: true };
-const find = (parent, map) => new TypoFinder().find(parent, map, () => true);
+const find = (parent, map) => new TypoFinder().similar(parent, map)[0];
 
 for (const [what, isTypo, pairs] of [
   ['a missing or extra letter', true, ['blocked locked', 'blocked bloked', 'blocked blocke']],
@@ -20,11 +20,8 @@ for (const [what, isTypo, pairs] of [
   });
 }
 
-test('only an ignored section with entries is a misspelled map', () => {
+test('only a section with entries can be a misspelled map', () => {
   for (const host of ['x', 1, null, ['x'], {}]) assert.equal(find({ host }, 'hosts'), undefined);
   const parent = { host: entries, hots: entries };
-  assert.equal(
-    new TypoFinder().find(parent, 'hosts', (name) => name !== 'host'),
-    'hots',
-  );
+  assert.deepEqual(new TypoFinder().similar(parent, 'hosts'), ['host', 'hots']);
 });

@@ -20,16 +20,15 @@ export class TypoFinder {
   readonly #sections = new Map<object, readonly Spelling[]>();
 
   /**
-   * Returns the name of the section that probably holds the entries of a missing map.
+   * Returns the names of the sections that may hold the entries of a missing map.
    * @param parent the object that lacks the map.
-   * @param isIgnored returns whether the schema ignores this field of `parent`.
    */
-  find(parent: object, map: string, isIgnored: (name: string) => boolean): string | undefined {
-    if (map.length > nameLengthMax) return undefined;
+  similar(parent: object, map: string): string[] {
+    if (map.length > nameLengthMax) return [];
     const sections = this.#sections.get(parent) ?? sectionsOf(parent);
     this.#sections.set(parent, sections);
     const wanted = spellingOf(map);
-    return sections.find((section) => isTypo(section, wanted) && isIgnored(section.name))?.name;
+    return sections.filter((section) => isTypo(section, wanted)).map(({ name }) => name);
   }
 }
 

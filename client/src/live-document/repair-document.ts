@@ -1,6 +1,6 @@
 /** Replaces the fields of a document that a schema rejects, and keeps all others. */
 
-import { type FieldPath, fieldAt, pathsOf } from '../space/schema-issues.ts';
+import { type FieldPath, fieldAt, idOf, pathsOf } from '../space/schema-issues.ts';
 import type { Validation } from '../space/standard-schema.ts';
 import { copyOf, isPlainObject } from './plain-data.ts';
 
@@ -70,10 +70,6 @@ function innermost(paths: readonly FieldPath[]): FieldPath[] {
   for (const path of paths)
     for (let end = 1; end < path.length; end++) byId.delete(idOf(path.slice(0, end)));
   return [...byId.values()];
-}
-
-function idOf(path: FieldPath): string {
-  return JSON.stringify(path);
 }
 
 /** Sets a field, or removes it together with any section that it leaves empty. */

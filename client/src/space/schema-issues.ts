@@ -23,6 +23,16 @@ export function pathsOf(issues: readonly SchemaIssue[]): FieldPath[] {
   });
 }
 
+/** Returns a text that identifies a path, for use in sets. */
+export function idOf(path: FieldPath): string {
+  return JSON.stringify(path);
+}
+
+/** Returns the paths of a field's sections, outermost first, and its own. */
+export function prefixesOf(path: FieldPath): FieldPath[] {
+  return path.map((_, at) => path.slice(0, at + 1));
+}
+
 /** Returns the field at a path, or undefined if there is none. */
 export function fieldAt(value: unknown, path: FieldPath): unknown {
   return path.reduce(

@@ -7,8 +7,12 @@ import { RequestError } from '@lockstep/client/internal/protocol';
 import { createTestCluster } from '@lockstep/server/testing';
 
 /** Starts a one-member cluster with these keys in `app/`, and a directory for cache files. */
-export async function startFolder(t: TestContext, values: Record<string, string> = {}) {
-  const cluster = await createTestCluster({ members: 1 });
+export async function startFolder(
+  t: TestContext,
+  values: Record<string, string> = {},
+  seed?: number,
+) {
+  const cluster = await createTestCluster({ members: 1, seed });
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-cache-file-'));
   const documents: LiveDocument<unknown>[] = [];
   t.after(async () => {
