@@ -14,6 +14,9 @@ import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 import { turn } from '../../test/support/time/turn.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
+/** These tests build their folders from several files. */
+const merging = (words: string[]) => (words.includes('--delete') ? words : [...words, '--merge']);
+
 async function start(t: TestContext) {
   const member = await startMember(t);
   const env = { LOCKSTEP_ENDPOINTS: member.address };
@@ -25,7 +28,7 @@ async function start(t: TestContext) {
     folder,
     run,
     pipe: (format: string, input: string, ...words: string[]) =>
-      lockstep(['import', '-', '--format', format, ...words], { env, input }),
+      lockstep(['import', '-', '--format', format, ...merging(words)], { env, input }),
     setSchema(prefix: string, schema: object) {
       writeFileSync(join(folder, 'schema.json'), JSON.stringify(schema));
       return run('schema', 'set', prefix, join(folder, 'schema.json'));
@@ -394,7 +397,7 @@ describe('with users', () => {
   test('an import by a user of one section gives its values one type for all readers', async () => {
     const { at: run, client, env } = member;
     const pipe = (format: string, input: string, ...words: string[]) =>
-      lockstep(['import', '-', '--format', format, ...words], { env, input });
+      lockstep(['import', '-', '--format', format, ...merging(words)], { env, input });
     await pipe(
       'json',
       '{"db": {"port": 5, "pin": "1", "deep": {"n": 1}}, "name": "x"}',
@@ -444,7 +447,7 @@ describe('with users', () => {
         const { stdout } = await as('db', ['export', 'p/db', '--format', format]);
         return as(
           'db',
-          ['import', '-', 'p/db', '--format', format, '--yes'],
+          ['import', '-', 'p/db', '--format', format, '--merge', '--yes'],
           `${stdout}`.replace('5', '6'),
         );
       };
@@ -459,7 +462,7 @@ describe('with users', () => {
     const as = (user: string, words: string, input?: string) =>
       lockstep([...words.split(' '), '--user', `${user}:secret`], { env: member.env, input });
     const load = (user: string, folder: string, document: object) =>
-      as(user, `import - ${folder} --format json --yes`, JSON.stringify(document));
+      as(user, `import - ${folder} --format json --merge --yes`, JSON.stringify(document));
     const read = async () => JSON.parse(`${(await as('root', 'export q')).stdout}`);
     const root = new Client({
       endpoints: member.env.LOCKSTEP_ENDPOINTS,

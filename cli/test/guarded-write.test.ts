@@ -19,7 +19,7 @@ for (const [what, isChanged] of [
       const names = Array.from({ length: 400 }, (_, at) => [`k${100 + at}`, value]);
       const bytes = Buffer.from(JSON.stringify(Object.fromEntries(names)));
       const file = new DocumentFile(bytes, 'json', 'a/');
-      const comparison = await file.comparison(client, true, () => {});
+      const comparison = await file.comparison(client, 'delete', () => {});
       return new GuardedWrite(client, await planOf(client, comparison, () => {}));
     };
     await (await writeOf('old')).run();
@@ -46,7 +46,7 @@ test('a change conflicts with a new type in its folder, but not with a change of
   const client = cluster.client();
   const planned = async (prefix: string, text: string): Promise<GuardedWrite> => {
     const file = new DocumentFile(Buffer.from(text), 'yaml', prefix);
-    const comparison = await file.comparison(client, false, () => {});
+    const comparison = await file.comparison(client, 'keep', () => {});
     return new GuardedWrite(client, await planOf(client, comparison, () => {}));
   };
   await (await planned('d/', '{a: {n: 1}, b: {n: 1}}')).run();
@@ -64,7 +64,7 @@ test('a change is not written to a store that has lost its data, and has the sam
   old.put('a/color', 'blue');
   const client = connect(t, old);
   const file = new DocumentFile(Buffer.from('color: mine'), 'yaml', 'a/');
-  const plan = await planOf(client, await file.comparison(client, false, () => {}), () => {});
+  const plan = await planOf(client, await file.comparison(client, 'keep', () => {}), () => {});
   const next = await old.replace({ historyId: '2' });
   t.after(() => next.stop());
   next.put('a/color', 'theirs');

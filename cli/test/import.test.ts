@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type CommandOptions, lockstep, type Outcome } from '../../test/support/command.ts';
+import { connect, startMember } from '../../test/support/members/clients.ts';
 import { FakeMember } from '../../test/support/members/fake-member.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
@@ -236,7 +237,7 @@ test('import writes the values of a file to keys, after showing the differences'
   write('.env.local', 'DB_HOST=h\n');
   member.put('config/color', 'red');
   member.put('config/old', '1');
-  const shown = await at('app.yaml', '--dry-run', '--show-values');
+  const shown = await at('app.yaml', '--merge', '--dry-run', '--show-values');
   assert.match(`${shown.stdout}`, /^~ config\/color\n {4}- red\n {4}\+ blue\n\+ config\/db\/port/m);
   assert.equal(shown.stderr, 'lockstep: comments are not stored\n');
   write('empty.env', '');
@@ -251,7 +252,7 @@ test('import writes the values of a file to keys, after showing the differences'
   );
   assert.equal((await at('app.yaml', '--yes', '--delete')).exitCode, 0);
   assert.match(
-    `${(await at('.env.local', '--yes', '--show-values')).stdout}`,
+    `${(await at('.env.local', '--merge', '--yes', '--show-values')).stdout}`,
     /^\+ config\/DB_HOST\n {4}\+ h\n1 key/,
   );
   const keys = (await member.pairs({ key: '\0', rangeEnd: '\0' })).map(({ key }) => key);
@@ -261,6 +262,41 @@ test('import writes the values of a file to keys, after showing the differences'
     'config/color',
     'config/db/port',
   ]);
+});
+
+test('import writes nothing until it is told what to do with keys that the file lacks', async (t) => {
+  const { member, directory, write, stored } = await start(t);
+  const env = { LOCKSTEP_ENDPOINTS: member.address };
+  const load = (...words: string[]) =>
+    lockstep(['import', join(directory, 'app.json'), 'config', ...words], { env });
+  write('app.json', '{"admins": {"ada": true, "bob": true}}');
+  await load('--yes');
+  const before = await stored();
+  write('app.json', '{"admins": {"ada": true}}');
+  for (const [mode, exitCode] of Object.entries({ '--yes': 1, '--dry-run': 1, '--check': 5 })) {
+    const outcome = await load(mode);
+    assert.match(outcome.stderr, /file lacks:\n {2}config\/admins\/bob\nAdd --delete .* --merge/);
+    assert.deepEqual([outcome.exitCode, `${outcome.stdout}`], [exitCode, '']);
+  }
+  assertEnds(await load('--merge', '--delete'), 1, /cannot be used together/);
+  assertPrints(await load('--merge', '--check'), 'no differences\n');
+  assert.deepEqual(await stored(), before);
+  await load('--delete', '--yes');
+  assertPrints(await load('--check'), 'no differences\n');
+  assert.doesNotMatch(`${await stored()}`, /bob/);
+});
+
+test('import rejects a value that documents would not show as written', async (t) => {
+  const member = await startMember(t);
+  const client = connect(t, member);
+  const load = (input: string) =>
+    lockstep(['import', '-', 'app', '--format=yaml', '--yes', '--endpoints', member.address], {
+      input,
+    });
+  await client.put('app/address', 'a', { lease: (await client.leases.grant({ ttl: 60 })).id });
+  assertEnds(await load('address: b'), 1, /app\/address has a lease/);
+  assertEnds(await load('mask: 0xFFFFFFFFFFFFFFFF'), 1, /put it in quotes/);
+  assert.equal((await load('mask: 0xFF')).exitCode, 0);
 });
 
 test('import refuses a file that it cannot read whole, and says what to do', async (t) => {

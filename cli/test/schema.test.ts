@@ -53,12 +53,48 @@ test('import checks the whole change before it writes, also in a dry run', async
   assert.equal(member.store.revision, revision + 1);
 });
 
+test('a file has to say {} to empty a required map', async (t) => {
+  const { member, file, run } = await start(t);
+  const schema = `{"required": ["blocked"], "properties": {"blocked": ${numbers}}}`;
+  await run('schema', 'set', 'app/', file('schema.json', schema));
+  const load = (text: string, mode: string) =>
+    run('import', file('app.json', text), 'app/', '--delete', mode);
+  await load('{"limit": 5, "blocked": {"t7": 1}}', '--yes');
+  const { revision } = member.store;
+  for (const mode of ['--dry-run', '--yes']) {
+    const { exitCode, stderr } = await load('{"limit": 5}', mode);
+    assert.match(stderr, /app\/blocked is missing \(to delete all of its entries, set it to {} in/);
+    assert.deepEqual([exitCode, member.store.revision], [1, revision]);
+  }
+  assert.equal((await load('{"limit": 5}', '--check')).exitCode, 5);
+  assert.equal((await load('{"limit": 5, "blocked": {}}', '--yes')).exitCode, 0);
+  await run('put', 'app/blocked', '{"t8": 1}');
+  assert.match((await load('{"limit": 5}', '--yes')).stderr, /app\/blocked is missing/);
+  await run('put', 'app/blocked', '{}');
+  assert.equal((await load('{"limit": 6}', '--yes')).exitCode, 0);
+});
+
+test('a schema accepts map entries whose names contain or end with a slash', async (t) => {
+  const { file, run } = await start(t);
+  await run('schema', 'set', 'app/', file('schema.json', `{"properties": {"limits": ${numbers}}}`));
+  const load = (limits: object) =>
+    run('import', file('app.json', JSON.stringify({ limits })), 'app/', '--delete', '--yes');
+  for (const limits of [
+    { '/': 100, '/api': 10 },
+    { 'api/': 1 },
+    { 'v1/a': 1 },
+    { 'v1/a': 1, v1: 2 },
+  ])
+    assert.equal((await load(limits)).stderr, '', JSON.stringify(limits));
+  assert.match((await load({ '/': 'many' })).stderr, /app\/limits\/\/ must be integer/);
+});
+
 test('a schema describes keys, whichever names and folder the imported file had', async (t) => {
   const { file, run } = await start(t);
   const properties = { port: { type: 'integer' }, version: { type: 'string' } };
   await run('schema', 'set', 'app/db/', file('schema.json', JSON.stringify({ properties })));
   const imported = (document: object) =>
-    run('import', file('app.json', JSON.stringify(document)), 'app/', '--yes');
+    run('import', file('app.json', JSON.stringify(document)), 'app/', '--merge', '--yes');
   assert.equal((await imported({ db: { version: '1.10', port: 1 } })).exitCode, 0);
   // Only the shape above the prefix would change.
   assert.match((await imported({ db: { port: '1' } })).stderr, /port must be integer/);

@@ -4,7 +4,7 @@ import { DocumentError, folderPrefix, foldersAbove, limitsOf } from '@lockstep/c
 import { noLease } from '@lockstep/client/internal/protocol';
 import { type Comparison, shortList, withValues } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
-import { DocumentFile, fileBytesMax, QuotingError } from '@lockstep/editing/read';
+import { DocumentFile, fileBytesMax, type OtherKeys, QuotingError } from '@lockstep/editing/read';
 import {
   type Context,
   printable,
@@ -26,8 +26,7 @@ import {
 interface ImportSource {
   readonly path: string;
   readonly prefix: string;
-  /** Whether to delete keys that are not in the source. */
-  readonly deletes: boolean;
+  readonly others: OtherKeys;
   /** The file of a schema that is set in the same transaction. */
   readonly schema: string | undefined;
 }
@@ -49,7 +48,7 @@ export async function importDocument(
   format: DocumentFormat | undefined,
   options: ApplyOptions,
 ): Promise<number> {
-  const { path, prefix, deletes } = source;
+  const { path, prefix, others } = source;
   if (format === undefined) {
     throw new UsageError(
       `cannot infer the format of ${path} from its name: set --format to json, yaml or env, or store the file in a single key with "lockstep put KEY < FILE"`,
@@ -77,11 +76,11 @@ export async function importDocument(
   } catch (error) {
     return refuse(error);
   }
-  if (deletes && document.isEmpty) throw emptySourceError(name, 'values');
+  if (others === 'delete' && document.isEmpty) throw emptySourceError(name, 'values');
   if (document.isEmpty) warn(context.io, `${name} contains no values`);
   for (const note of document.notes) warn(context.io, printableText(note));
   return apply(context, options, async (client, note) =>
-    withSchema(client, source, await document.comparison(client, deletes, note).catch(refuse)),
+    withSchema(client, source, await document.comparison(client, others, note).catch(refuse)),
   ).catch((error: unknown) => {
     if (source.schema === undefined && isViolation(error)) warn(context.io, importWithSchemaHint);
     throw error;
@@ -112,7 +111,8 @@ export async function importDirectory(
   reading: Omit<DirectoryOptions, 'capacity'>,
   options: ApplyOptions,
 ): Promise<number> {
-  const { path, deletes } = source;
+  const { path } = source;
+  const deletes = source.others === 'delete';
   const prefix = folderPrefix(source.prefix);
   return apply(context, options, async (client, note) => {
     const directory = new ImportDirectory(path, prefix, {

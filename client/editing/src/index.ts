@@ -17,6 +17,7 @@ export {
 } from './diff/diff.ts';
 export { GuardedWrite, readNewValues } from './diff/guarded-write.ts';
 export { planOf, summarizePlan } from './diff/plan.ts';
+export { isInScope, readSchemas, readScope } from './diff/schema-scopes.ts';
 export { StoredKeys } from './diff/stored-keys.ts';
 export { mayWrite, valueBytesMax } from './diff/transactions.ts';
 export {

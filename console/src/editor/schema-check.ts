@@ -1,12 +1,10 @@
-import { type Client, DeniedError } from '@lockstep/client';
+import type { Client } from '@lockstep/client';
 import {
   arrayFromBytes,
   type ByteString,
-  emptyBytes,
-  limits,
   schemaKeyStart,
-  shapeName,
 } from '@lockstep/client/internal/protocol';
+import { readScope } from '@lockstep/editing';
 import { bytesOf } from '../page/format.ts';
 import { folderOf, pathTo } from '../page/url-fragment.ts';
 import { parseValue, type ValueFormat } from '../values/value-format.ts';
@@ -22,12 +20,11 @@ export interface SchemaScope {
   readonly values: ReadonlyMap<ByteString, ByteString>;
 }
 
-export interface SchemaRequest {
-  readonly id: number;
-  readonly scopes: readonly SchemaScope[];
-  readonly key: ByteString;
-  readonly value: ByteString;
-}
+export type SchemaRequest = { readonly id: number; readonly scopes: readonly SchemaScope[] } & (
+  | { readonly key: ByteString; readonly value: ByteString }
+  /** The changes of an import, where undefined marks a delete. */
+  | { readonly imported: ReadonlyMap<ByteString, ByteString | undefined> }
+);
 
 export interface SchemaResponse {
   readonly id: number;
@@ -130,20 +127,7 @@ export class SchemaCheck {
 async function scopeOf(client: Client, folder: ByteString): Promise<SchemaScope | undefined> {
   const schema = await client.get(arrayFromBytes((schemaKeyStart + folder) as ByteString));
   if (schema === undefined) return undefined;
-  const values = new Map<ByteString, ByteString>();
-  const prefix = arrayFromBytes(folder);
-  for await (const kv of client.scan({ prefix }, { limit: limits.schemaKeysMax })) {
-    values.set(bytesOf(kv.wireKey), bytesOf(kv.wireValue));
-  }
-  // Also read the parent folders' type metadata, which says which values are strings.
-  for (const above of [emptyBytes, ...pathTo(folder).slice(0, -1)]) {
-    const key = (above + shapeName) as ByteString;
-    const kv = await client.get(arrayFromBytes(key)).catch((error: unknown) => {
-      if (!(error instanceof DeniedError)) throw error;
-    });
-    if (kv !== undefined) values.set(key, bytesOf(kv.wireValue));
-  }
-  return { folder, schema: bytesOf(schema.wireValue), values };
+  return { folder, schema: bytesOf(schema.wireValue), values: await readScope(client, folder) };
 }
 
 interface TrustedTypes {
@@ -160,7 +144,7 @@ let policy: UrlPolicy | undefined;
  * Starts the validation worker. The content security policy requires its URL to come from this
  * Trusted Types policy.
  */
-function newWorker(): Worker {
+export function newWorker(): Worker {
   const rules = { createScriptURL: () => 'console-schema-worker.js' };
   const { trustedTypes } = globalThis as { trustedTypes?: TrustedTypes };
   policy ??= trustedTypes?.createPolicy('schema-worker', rules) ?? rules;

@@ -8,7 +8,7 @@ import { clusterLabel } from './page-origin.ts';
 export function radioGroup<Value extends string>(
   { name, legend }: { readonly name: string; readonly legend: string },
   labels: Readonly<Record<Value, string>>,
-  chosen: Value,
+  chosen: Value | undefined,
   choose: (value: Value) => void,
 ): TemplateResult {
   const option = (value: Value) => html`

@@ -20,7 +20,7 @@ import {
 } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { copyComparison, revertComparison } from '@lockstep/editing/moves';
-import { DocumentFile } from '@lockstep/editing/read';
+import { DocumentFile, type OtherKeys } from '@lockstep/editing/read';
 import { keyText } from '../page/key-text.ts';
 
 export type BulkOperation =
@@ -40,8 +40,7 @@ export type BulkOperation =
 /** What the user has entered. */
 export interface TransferChoices {
   readonly to: string;
-  /** Whether keys that the source does not have are deleted. */
-  readonly deletes: boolean;
+  readonly others: OtherKeys;
   readonly text: string;
   readonly format: DocumentFormat;
   /** For `restore`: the time to return to, in milliseconds since the Unix epoch. */
@@ -71,7 +70,7 @@ export async function comparisonOf(
 ): Promise<Comparison | undefined> {
   if (job.kind === 'undo') return job.comparison;
   const { kind, from, exact = false } = job;
-  const { deletes, text, format } = choices;
+  const { others, text, format } = choices;
   const to = targetOf(job, choices);
   const noteSkipped = (key: Uint8Array): void =>
     note(`${keyText(bytesFromArray(key))} is skipped because it belongs to a running program.`);
@@ -85,7 +84,7 @@ export async function comparisonOf(
     const file = new DocumentFile(bytesOfText(text), format, to);
     if (file.isEmpty) throw new Error('the file contains no values');
     for (const text of file.notes) noteOf(text);
-    return file.comparison(client, deletes, noteOf);
+    return file.comparison(client, others, noteOf);
   }
   if (to === from || (exact && to === '')) return undefined;
   if (overlap(from, to, exact))
@@ -95,7 +94,7 @@ export async function comparisonOf(
     to,
     exact,
     renames: kind === 'rename',
-    deletes,
+    deletes: others === 'delete',
     note: noteOf,
   });
 }

@@ -7,6 +7,7 @@ import {
   isMetadataChange,
   type Plan as KeyPlan,
   planOf,
+  shortList,
 } from '@lockstep/editing';
 import { formatOf } from '@lockstep/editing/formats';
 import { ForgottenError } from '@lockstep/editing/moves';
@@ -21,6 +22,7 @@ import {
   undoComparison,
 } from './bulk-comparisons.ts';
 import { fileBytesMax } from './export.ts';
+import { omittedMaps } from './omitted-maps.ts';
 
 /** Values are kept in memory for only this many differences. */
 const shownMax = 200;
@@ -61,7 +63,7 @@ export class Transfer {
     const to = job.kind === 'undo' ? '' : isDuplicate ? `${job.from}-copy` : job.from;
     this.#choices = {
       to,
-      deletes: false,
+      others: undefined,
       text: '',
       format: 'json',
       time: undefined,
@@ -91,7 +93,8 @@ export class Transfer {
   }
 
   get canWrite(): boolean {
-    return this.#state === 'idle' && (this.#plan?.changes.length ?? 0) > 0;
+    const { changes = [], comparison } = this.#plan ?? {};
+    return this.#state === 'idle' && changes.length > 0 && !comparison?.leftovers?.length;
   }
 
   get fault(): string | undefined {
@@ -220,6 +223,9 @@ export class Transfer {
       for (const list of [first, byType[difference.type]])
         if (list.length < shownMax) list.push(difference);
     });
+    const omitted = comparison.isOfFile ? await omittedMaps(this.#client, plan, signal) : [];
+    if (omitted.length > 0)
+      throw new Error(`schema validation failed: ${shortList(omitted, '; ')}`);
     // If there are too many differences to show, list additions last, because they destroy no data.
     const shown = count <= shownMax ? first : Object.values(byType).flat().slice(0, shownMax);
     return { ...plan, shown, notes: [...notes] };

@@ -144,14 +144,13 @@ function fields(
   showsSecrets: boolean,
 ): TemplateResult | typeof nothing {
   if (kind === 'delete' || kind === 'revert' || kind === 'restore') return nothing;
-  const { to, deletes } = transfer.choices;
+  const { to, others } = transfer.choices;
   const label =
     kind === 'import'
       ? 'Destination folder'
       : kind === 'copy' && !exact
         ? 'Destination folder'
         : 'New name';
-  const source = kind === 'import' ? 'the file' : 'the source';
   const moveCaretToEnd = ({ target }: Event) =>
     (target as HTMLInputElement).setSelectionRange(to.length, to.length);
   return html`
@@ -161,7 +160,18 @@ function fields(
       <input id="target" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false" .value=${to}
         @focus=${{ handleEvent: moveCaretToEnd, once: true }} @input=${(event: Event) => transfer.choose({ to: inputValueOf(event) })}>
     </p>
-    ${kind === 'rename' || exact ? nothing : checkbox(`Delete keys that are not in ${source}`, deletes, (checked) => transfer.choose({ deletes: checked }))}`;
+    ${kind === 'import' ? otherKeysField(transfer) : nothing}
+    ${kind === 'copy' && !exact ? checkbox('Delete keys that are not in the source', others === 'delete', (checked) => transfer.choose({ others: checked ? 'delete' : 'keep' })) : nothing}`;
+}
+
+function otherKeysField(transfer: Transfer): TemplateResult {
+  const field = { name: 'others', legend: 'Keys that are not in the file' };
+  const labels = { keep: 'Keep', delete: 'Delete' };
+  return html`
+    <div class="bar">
+      <p aria-hidden="true">${field.legend}</p>
+      ${radioGroup(field, labels, transfer.choices.others, (others) => transfer.choose({ others }))}
+    </div>`;
 }
 
 function timeFields(
@@ -225,6 +235,7 @@ function fileFields(transfer: Transfer, showsSecrets: boolean): TemplateResult {
 }
 
 function summaryOf(plan: Plan): string {
+  if (plan.comparison.leftovers?.length) return 'Choose Keep or Delete';
   if (plan.changes.length === 0) return 'No differences';
   const { length } = plan.transactions;
   return (
@@ -244,13 +255,14 @@ function secretKeyOf(job: BulkOperation, key: ByteString): ByteString {
 type MaskingKeyOf = (key: ByteString) => ByteString | undefined;
 
 function planList(
-  { shown, changes, retyped, notes }: Plan,
+  { shown, changes, retyped, notes, comparison: { leftovers = [] } }: Plan,
   hiddenKey: MaskingKeyOf,
 ): TemplateResult {
   const rest = changes.filter((change) => !isMetadataChange(change)).length - shown.length;
   return html`
     ${notes.length === 0 ? nothing : html`<p class="notice">${shortList(notes, ' ')}</p>`}
-    ${changes.length === 0 ? html`<p class="empty">There is nothing to write.</p>` : nothing}
+    ${leftovers.length === 0 ? nothing : html`<p class="notice">The folder has ${countOf(leftovers.length, 'key')} that the file lacks: ${shortList(leftovers.map(decodedKeyText), ', ')}</p>`}
+    ${changes.length + leftovers.length === 0 ? html`<p class="empty">There is nothing to write.</p>` : nothing}
     <ul>
       ${shown.map((one) => planItem(one, hiddenKey))}
       ${retyped.map(({ key, how }) => html`<li><span class="tag warn">change</span><span class="name">${fullName([decodedKeyText(key)])}</span><p class="quiet">${how}</p></li>`)}

@@ -96,7 +96,7 @@ function both(name, expected, fill, change, options = {}) {
 }
 
 const caught = [held, rejected];
-const notCaught = caught.map((intended) => ({ intended, actual: empty }));
+const notCaught = { intended: held, actual: empty };
 
 // Emptying a map.
 
@@ -109,7 +109,7 @@ for (const [how, fill] of Object.entries({ imported, 'filled by put': puts(full)
   both(`import --delete of {}, ${how}`, empty, fill, replaces(explicit));
   both(`import --delete of a typo, ${how}`, caught, fill, replaces(typo));
   // This file is also what `export` prints for an emptied map.
-  both(`import --delete without the map, ${how}`, notCaught, fill, replaces(omitted));
+  both(`import --delete without the map, ${how}`, [notCaught, rejected], fill, replaces(omitted));
   both(`import of a typo, ${how}`, kept, fill, imports(typo));
   both(`import without the map, ${how}`, kept, fill, imports({ limit: 6 }));
 }
@@ -168,7 +168,7 @@ folderRow('override removed, then the last default entry deleted', '{}', async (
   return stateOf(running, (all) => all.blocked);
 });
 
-// What other readers see. A stored `{}` would survive `import --delete` and hide typos.
+// What other readers see.
 
 async function exportAndReader(folder) {
   await folder.import(full);
@@ -192,12 +192,11 @@ folderRow('keys left after the last entry, with a folder schema', 'limit', async
 
 replicas('import --delete of a typo, valibot', held, imported, replaces(typo), valibot);
 // arktype keeps unknown fields, so it ignores nothing.
-replicas('import --delete of a typo, arktype', notCaught[0], imported, replaces(typo), arktype);
+replicas('import --delete of a typo, arktype', notCaught, imported, replaces(typo), arktype);
 both('import --delete of a typo into the parent', caught, parentImported, typoInParent);
 both('import --delete of a typo, parent imported', caught, parentImported, replaces(typo));
 both('first import of a typo', [noStart, rejected], neverFilled, imports(typo));
-// `import --delete` keeps the stored `{}` while the map has entries, so the map isn't missing.
-both('{} imported, an entry put, then a typo', notCaught, explicitThenPut, replaces(typo));
+both('{} imported, an entry put, then a typo', caught, explicitThenPut, replaces(typo));
 const heldEmpty = ['{} invalid / no start', rejected];
 both('{} imported, then a typo', heldEmpty, imports(explicit), replaces(typo));
 both('last entry deleted, then a typo', heldEmpty, imported, steps(lastEntry, replaces(typo)));
@@ -222,7 +221,7 @@ replicas(
   steps(replaces(typo), replaces({ ...typo, beta: true })),
 );
 const renamed = replaces({ limit: 5, banned: { t7: true } });
-both('import --delete with another name for the map', notCaught, imported, renamed);
+both('import --delete with another name for the map', [notCaught, rejected], imported, renamed);
 replicas('import --delete with another name, strict', rejected, imported, renamed, {
   json: { ...jsonSchema, additionalProperties: false },
 });

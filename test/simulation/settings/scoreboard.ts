@@ -11,6 +11,7 @@ import { GuardedWrite, planOf } from '@lockstep/editing';
 import { revertComparison } from '@lockstep/editing/moves';
 import { DocumentFile } from '@lockstep/editing/read';
 import { readFolder, renderedFile } from '@lockstep/editing/write';
+import { checkSchemas } from '../../../cli/src/configuration/schema-check.ts';
 import { warningsOf } from '../../support/warnings.ts';
 import type { Store } from './store.ts';
 
@@ -44,6 +45,7 @@ export class Folder {
   readonly prefix: string;
   /** True once a folder schema has rejected a write. */
   wasRejected = false;
+  #hasSchema = false;
   readonly #replicas: [LiveDocument | undefined, Client][] = [];
 
   constructor(store: Store, prefix = 'app/') {
@@ -76,9 +78,19 @@ export class Folder {
     });
   }
 
-  import(document: object, into = this.prefix, deletes = false): Promise<void> {
+  /** Does what `import --merge` does. */
+  async import(document: object, into = this.prefix, deletes = false): Promise<void> {
     const file = new DocumentFile(Buffer.from(JSON.stringify(document)), 'json', into);
-    return this.#apply((client) => file.comparison(client, deletes, () => {}));
+    const comparisonOf = (client) => file.comparison(client, deletes ? 'delete' : 'keep', () => {});
+    if (this.#hasSchema && deletes) {
+      await using client = this.store.cluster.client();
+      const plan = await planOf(client, await comparisonOf(client), () => {});
+      await checkSchemas(client, plan, { isWritten: true, isImport: true, note() {} }).catch(
+        this.#noteRejection,
+      );
+      if (this.wasRejected) return;
+    }
+    await this.#apply(comparisonOf);
   }
 
   /** Does what `import --delete` does. */
@@ -96,6 +108,7 @@ export class Folder {
     // Time must stand still, because the member loads its validator in real time.
     await using client = this.store.cluster.client();
     await client.put(`.lockstep-schema/${this.prefix}`, JSON.stringify(schema));
+    this.#hasSchema = true;
   }
 
   revision(): Promise<number> {
@@ -134,11 +147,13 @@ export class Folder {
   }
 
   #change(write: (client: Client) => PromiseLike<unknown>): Promise<void> {
-    return this.store.change(write).catch((error) => {
-      if (error.code !== 'schema_violation') throw error;
-      this.wasRejected = true;
-    });
+    return this.store.change(write).catch(this.#noteRejection);
   }
+
+  readonly #noteRejection = (error): void => {
+    if (error.code !== 'schema_violation') throw error;
+    this.wasRejected = true;
+  };
 
   #apply(comparisonOf): Promise<void> {
     return this.#change(async (client) => {

@@ -57,7 +57,7 @@ export class Store {
   import(folder: string, document: object, deletes = true): Promise<void> {
     const file = new DocumentFile(Buffer.from(JSON.stringify(document)), 'json', folder);
     return this.change(async (client) => {
-      const comparison = await file.comparison(client, deletes, () => {});
+      const comparison = await file.comparison(client, deletes ? 'delete' : 'keep', () => {});
       const plan = await planOf(client, comparison, () => {});
       await new GuardedWrite(client, plan).run(new AbortController().signal);
     });

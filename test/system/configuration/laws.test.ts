@@ -200,7 +200,7 @@ const laws: Record<string, Law> = {
       const [, undo] =
         /to undo: lockstep (.*)/.exec(await folders.import({ a: later }, prefix, '--delete')) ?? [];
       if (undo === undefined) return;
-      await folders.import({ pin: '1234' }, prefix);
+      await folders.import({ pin: '1234' }, prefix, '--merge');
       await folders.succeed(...harmless(undo).split(' '), '--yes');
       assert.deepEqual(await folders.document(prefix), { a: earlier, pin: '1234' });
     }),

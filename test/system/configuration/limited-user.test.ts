@@ -38,7 +38,7 @@ async function withUsers(t, endpoints) {
     team,
     run,
     load: (user, folder, text, format = 'yaml') =>
-      run(user, ['import', '-', folder, `--format=${format}`, '--yes'], text),
+      run(user, ['import', '-', folder, `--format=${format}`, '--merge', '--yes'], text),
     exported: async () => JSON.parse(`${(await run('root', ['export', 'config/'])).stdout}`),
     async settled(live) {
       await live.waitFor((await root.put('other', '')).header.revision, { timeoutMs: 30_000 });

@@ -70,7 +70,11 @@ export function commandOf(step: Step, past: readonly Moment[]): Command | undefi
   const [folder, other] = [`m/${at}/`, at === 'a' ? 'b' : 'a'] as const;
   const now = document[at];
   if ('deletes' in step) {
-    const flags = step.deletes ? ['--yes', '--delete'] : ['--yes'];
+    const flags = step.deletes
+      ? ['--yes', '--delete']
+      : step.verb === 'copy'
+        ? ['--yes']
+        : ['--yes', '--merge'];
     const brought = step.verb === 'copy' ? document[other] : step.tree;
     const section = step.deletes ? brought : merge(now, brought);
     if (step.verb === 'copy') return { words: ['copy', `m/${other}/`, folder, ...flags], section };

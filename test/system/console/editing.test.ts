@@ -522,7 +522,7 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
 
     await button(page, 'Import').click();
     await page.getByLabel('File contents').fill(typo);
-    await dialog(page).getByRole('checkbox').check();
+    await dialog(page).getByText('Delete', { exact: true }).click();
     await shows(page.locator('#summary'), ['1 key to add, 1 to delete']);
     await button(dialog(page), 'Import').click();
     await shows(page.locator('#dialog-fault'), [rejection]);
@@ -533,6 +533,28 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     await confirm(page, 'Import');
     assert.equal(await suite.client.get('maps/blocked/t7'), undefined);
     assert.equal((await suite.client.get('maps/blocked/t8'))?.value, 'true');
+  });
+
+  test('asks what to do with keys that an imported file lacks, and empties no required map', async (t) => {
+    const admins = { additionalProperties: { type: 'boolean' } };
+    const schema = JSON.stringify({ properties: { admins }, required: ['admins'] });
+    await suite.put({ 'team/admins/bob': 'true', '.lockstep-schema/team/': schema });
+    const page = await suite.open(t, 'keys/team/');
+    const choose = (label: string) => dialog(page).getByText(label, { exact: true }).click();
+    await button(page, 'Import').click();
+    await page.getByLabel('File contents').fill('{"limit": 5}');
+    await dialog(page).getByText('1 key that the file lacks: team/admins/bob').waitFor();
+    assert.ok(await button(dialog(page), 'Import').isDisabled());
+
+    await choose('Delete');
+    await shows(page.locator('#dialog-fault'), [/team\/admins is missing .*set it to {}/]);
+    assert.ok(await button(dialog(page), 'Import').isDisabled());
+
+    await choose('Keep');
+    await shows(page.locator('#summary'), ['1 key to add']);
+    await confirm(page, 'Import');
+    assert.equal((await suite.client.get('team/admins/bob'))?.value, 'true');
+    assert.equal((await suite.client.get('team/limit'))?.value, '5');
   });
 
   test('hides a chosen file with a password until the user asks for it', async (t) => {

@@ -28,6 +28,13 @@ for (const items of [$defs.item, { $ref: '#/$defs/item' }]) {
   });
 }
 
+test('more maps may be empty than problems are collected', () => {
+  const tenant = { required: ['flags'], properties: { flags: { additionalProperties: {} } } };
+  const schema = new Schema(Buffer.from(JSON.stringify({ additionalProperties: tenant })), 'p/');
+  const keys = new Map(many.map((_, at) => [`p/t${at}/plan`, 'free']));
+  assert.deepEqual(schema.problems('p/', keys), []);
+});
+
 test('text in a schema is never taken for code', () => {
   const text = '\\" vErrors.push(';
   assert.deepEqual(problemsOf({ items: { const: text } }, [text]), []);
