@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { LiveDocument } from '@lockstep/client';
 import { z } from 'zod';
@@ -94,6 +94,9 @@ test('a replica that starts from its fallback decides about the file once the st
   assert.equal(readFileSync(cacheFile, 'utf8'), before);
   await staging.put({ skipPayment: 'maybe' });
   assert.deepEqual(await startLate(staging), [saved, 'invalid']);
+  writeFileSync(cacheFile, before);
+  await startLate(await startFolder(t, { db: 'new-db', skipPayment: 'false' }, otherSeed));
+  assert.equal(JSON.parse(readFileSync(cacheFile, 'utf8')).document.db, 'new-db');
 });
 
 test("another store's file is no obstacle if the schema rejects it", async (t) => {

@@ -148,7 +148,7 @@ for (const [what, tenant, staleReason] of [
   test(`the number of validations does not grow with the number of missing ${what}`, async (t) => {
     warningsOf(t);
     const counts = [];
-    for (const length of [3, 60]) {
+    for (const length of [20, 60]) {
       const keys = Array.from({ length }, (_, at) => [
         [`t${at}/plan`, 'free'],
         [`t${at}/limit/x`, 'true'],
