@@ -22,12 +22,73 @@ async function releaseAnother(scene: Scene): Promise<void> {
   await scene.pass(12 * minute);
 }
 
+/** Releases a package beside one that only this host has, so that every batch differs. */
+function offerInOwnBatch(server: Server, name: string, version: string): void {
+  server.offer(name, version);
+  server.offer(`app-${server.id}`, '2');
+}
+
+function brokenInOwnBatches(
+  addHosts: (scene: Scene) => Promise<Server[]>,
+  triedMax: number,
+): Scenario {
+  return async (scene) => {
+    const { site } = scene;
+    site.defects.set('nginx=2', 'has a script that fails');
+    for (const server of await addHosts(scene)) {
+      offerInOwnBatch(server, 'nginx', '2');
+      await scene.pass(90 * second);
+    }
+    await scene.pass(8 * minute);
+    const tried = site.acts.filter((act) => act.includes('nginx=2'));
+    assert.ok(tried.length <= triedMax, `${tried}`);
+  };
+}
+
 export const disks: Record<string, Scenario> = {
   async 'tight disks and a broken package'(scene) {
     for (const server of await addGroup(scene, 'web', 4)) server.isDiskTight = true;
     scene.site.release('nginx', '2', 'has a script that fails');
     await scene.pass(12 * minute);
     assert.equal(scene.site.acts.length, 2, 'the hosts that have tried the package');
+  },
+  'differing batches, tight disks and a broken package': brokenInOwnBatches(async (scene) => {
+    const web = await addGroup(scene, 'web', 4);
+    for (const server of web) server.isDiskTight = true;
+    return web;
+  }, 2),
+  'differing batches, five groups and a broken package': brokenInOwnBatches(async ({ site }) => {
+    for (const name of ['a', 'b', 'c', 'd', 'e']) await site.addGroup(name, 1);
+    return site.servers;
+  }, 3),
+  async 'differing batches, full disks, freed and resumed once'(scene) {
+    const web = await addGroup(scene, 'web', 3);
+    for (const server of web) {
+      server.isDiskFull = true;
+      offerInOwnBatch(server, 'linux', 'v2');
+    }
+    await scene.pass(9 * minute);
+    for (const server of web) server.freeDiskSpace();
+    const [block] = (await scene.fleet.status()).stoppedVersions;
+    if (block !== undefined) await scene.resume({ version: block.version });
+    await scene.pass(18 * minute);
+    assert.ok(web.every(({ machine }) => machine.running === 'v2'));
+  },
+  async 'differing batches, two broken packages, and one is resumed'(scene) {
+    const { site } = scene;
+    const groups = {
+      nginx: await addGroup(scene, 'web', 2),
+      postgres: await addGroup(scene, 'db', 2),
+    };
+    for (const [name, servers] of Object.entries(groups)) {
+      site.defects.set(`${name}=2`, 'has a script that fails');
+      for (const server of servers) for (const one of [name, 'tzdata']) server.offer(one, '2');
+    }
+    await scene.pass(3 * minute);
+    site.defects.delete('nginx=2');
+    await scene.resume({ version: 'nginx=2+1more' });
+    await scene.pass(8 * minute);
+    assert.equal(site.acts.filter((act) => act.includes('postgres=2')).length, 1);
   },
   async 'full disks on every host, freed and resumed'(scene) {
     const web = await scene.servers({ installs: true, hasTrials: false });

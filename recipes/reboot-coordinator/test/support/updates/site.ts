@@ -20,6 +20,10 @@ export class Site implements Witness {
   readonly soleGroups = new Set<string>();
   /** How many of the next installations run out of disk space, and the hosts on which one has. */
   readonly fullDisks = { next: 0, servers: [] as Server[] };
+  /** How many hosts of a group may be drained together. */
+  limit = 1;
+  /** Whether each release also updates a package that only this host has, so batches differ. */
+  hasOwnUpdates = false;
   readonly #tried = new Set(['v1']);
 
   constructor(fleet: TestFleet) {
@@ -46,6 +50,7 @@ export class Site implements Witness {
     if (defect !== undefined)
       this.defects.set(name === 'linux' ? version : `${name}=${version}`, defect);
     for (const server of this.servers) {
+      if (this.hasOwnUpdates && server.setUp.installs) server.offer(`app-${server.id}`, version);
       if (leadMs === 0 || this.soleGroups.has(server.group)) server.offer(name, version);
       else this.fleet.cluster.clock.after(leadMs, () => server.offer(name, version));
     }
@@ -62,10 +67,10 @@ export class Site implements Witness {
     const act = `${server.id} ${packages === undefined ? 'reboots' : `installs ${packages}`}`;
     this.acts.push(act);
     if (!server.isDrained) this.violate(`${act} without a drain`);
-    const other = this.servers.find(
+    const others = this.servers.filter(
       (one) => one !== server && one.group === server.group && one.isDrained,
     );
-    if (other !== undefined) this.violate(`${act} while ${other.id} is drained`);
+    if (others.length >= this.limit) this.violate(`${act} while ${others[0].id} is drained`);
     for (const update of packages?.map(updateOf) ?? [server.nextKernel]) {
       if (this.soleGroups.has(server.group) && !this.#tried.has(update))
         this.violate(`${server.id} has no spare, but is the first to get ${update}`);

@@ -38,6 +38,7 @@ class Story {
   async run(): Promise<void> {
     const { site } = this;
     const own = { ...initialPolicy('web'), canaryForMs: 30_000 };
+    site.hasOwnUpdates = true;
     await site.addGroup('web', 3, this.#chance.oneIn(2) ? own : {});
     await site.addGroup('db', 2, { breakAfter: 1 });
     for (let round = 0; round < rounds; round++) {
@@ -86,8 +87,14 @@ class Story {
       this.#chance.pick([undefined, ...packageDefects]),
     ];
     this.#reach(`a package that ${defect ?? 'works'}`);
+    const isTight = defect === 'has a script that fails' && this.#version % 2 === 0;
+    for (const server of site.servers) server.isDiskTight = isTight;
     site.release('nginx', version, defect);
     await this.#rollOut();
+    const tried = ({ id }: Server): boolean =>
+      site.acts.some((act) => act.startsWith(`${id} `) && act.includes(`nginx=${version}`));
+    if (defect !== undefined && site.servers.every(tried))
+      site.violate(`every host has tried nginx=${version}, which ${defect}`);
     const broken = site.servers.filter(({ works }) => !works);
     if (new Set(broken.map(({ group }) => group)).size < broken.length)
       site.violate(`nginx=${version} has broken ${broken.map(({ id }) => id)}`);
