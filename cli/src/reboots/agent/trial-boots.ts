@@ -4,9 +4,11 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
+  areTrialSettingsCurrent,
   areTrialsOn,
   idleTimerText,
   trialsEndedText,
+  updateTrialSettings,
   whyInitrdIsSkipped,
 } from '@lockstep/reboot-coordinator/internal/node';
 import { LinuxHost, switchTrialsOff, switchTrialsOn } from '@lockstep/reboot-coordinator/node';
@@ -31,13 +33,15 @@ export async function syncTrialBoot(
   // files.
   const isInstalling = async (): Promise<boolean> =>
     (await new LinuxHost(system).obstacle(signal))?.cause === 'installing';
-  if (!isWanted || !(await areTrialsOn('/')))
+  const isOn = await areTrialsOn('/');
+  if (!isWanted || !isOn || !(await areTrialSettingsCurrent('/')))
     while (await isInstalling()) await sleep(2_000, undefined, { signal });
   if (isWanted) {
     await writeFile(markerFile, '');
-    const isNew = await switchTrialsOn(system);
-    if (isNew)
+    if (!isOn && (await switchTrialsOn(system)))
       return 'trial boots enabled; GRUB will boot the running kernel until a newer one is verified';
+    const fault = await updateTrialSettings(system).catch(({ message }: Error) => message);
+    if (fault) return `warning: cannot update the kernel options for trial boots: ${fault}`;
     const why = await whyInitrdIsSkipped('/');
     return why && `warning: the next boot may fail, because ${why}`;
   }

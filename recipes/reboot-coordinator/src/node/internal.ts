@@ -9,7 +9,13 @@ export { agentCheckPort } from './balancer/haproxy-agent-check.ts';
 export { servedAddress } from './balancer/served-address.ts';
 export { pageUrl, readPage } from './balancer/stats-page.ts';
 export { trialsEndedText } from './boot/failed-kernel.ts';
-export { areTrialsOn, whyInitrdIsSkipped, whyNoTrials } from './boot/grub-settings.ts';
+export {
+  areTrialSettingsCurrent,
+  areTrialsOn,
+  updateTrialSettings,
+  whyInitrdIsSkipped,
+  whyNoTrials,
+} from './boot/grub-settings.ts';
 export { parseCondition } from './checks/conditions.ts';
 export { parseCheck, runCheck } from './checks/health-checks.ts';
 export { idleTimerText } from './host/conflicting-updaters.ts';

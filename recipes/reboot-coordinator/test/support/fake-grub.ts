@@ -27,7 +27,7 @@ export function addGrub(root: FakeRoot): void {
     'grub-mkconfig',
     `cd ${root.path}; for file in etc/default/grub.d/*.cfg; do [ ! -e $file ] || . $file; done
     default=\${GRUB_DEFAULT:-0}; [ $default != saved ] || default='$saved_entry'
-    echo "set default=\\"$default\\""; cat menu`,
+    echo "set default=\\"$default\\""; sed "/^ linux /s/$/$GRUB_CMDLINE_LINUX/" menu`,
   );
 }
 

@@ -20,11 +20,13 @@ const settingsPath = '/etc/default/grub.d/zz-lockstep.cfg';
 const settings = `# Written by the Lockstep agent for --trial-boot. "lockstep reboot end-trial-boots" removes this file.
 GRUB_DEFAULT=saved
 GRUB_SAVEDEFAULT=false
-# Without this, the kernel hangs after a panic instead of rebooting.
-case " $GRUB_CMDLINE_LINUX " in
-  *" panic="*) ;;
-  *) GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX panic=10" ;;
-esac
+# Without these, the host hangs instead of rebooting after a panic, or if dracut finds no root disk.
+for lockstep_option in panic=10 rd.shell=0 rd.emergency=reboot; do
+  case " $GRUB_CMDLINE_LINUX " in
+    *" \${lockstep_option%=*}"[=\\ ]*) ;;
+    *) GRUB_CMDLINE_LINUX="$GRUB_CMDLINE_LINUX $lockstep_option" ;;
+  esac
+done
 `;
 
 /**
@@ -80,19 +82,41 @@ export async function areTrialsOn(root: string): Promise<boolean> {
   return usesSavedEntry(await textOf(root, configPath, configBytesMax));
 }
 
+/** Returns false for a host whose trial boots were enabled by an earlier release. */
+export async function areTrialSettingsCurrent(root: string): Promise<boolean> {
+  // A power failure may have come between writing the settings and the menu.
+  const config = await textOf(root, configPath, configBytesMax);
+  return (await textOf(root, settingsPath)) === settings && config.includes(' rd.emergency');
+}
+
+/**
+ * Brings the kernel options of enabled trial boots up to date. It leaves GRUB's environment alone,
+ * because the running kernel may be on trial.
+ * @throws Error
+ */
+export async function updateTrialSettings(context: SystemContext): Promise<void> {
+  if (await areTrialSettingsCurrent(context.root)) return;
+  await writeSmallFile(join(context.root, settingsPath), settings, 0o644);
+  await replaceConfig(await newConfig(context), context);
+}
+
 function usesSavedEntry(config: string): boolean {
   return defaultEntryOf(config).includes('saved_entry');
 }
 
 /**
- * Makes GRUB boot the running kernel until another one passes its trial boot. Does nothing if trial
- * boots are already enabled.
+ * Makes GRUB boot the running kernel until another one passes its trial boot. If trial boots are
+ * already enabled, it only tries to update their settings.
  * @throws Error
  */
 export async function switchTrialsOn(context: SystemContext): Promise<boolean> {
   const { root } = context;
   const [path, environment] = [join(root, settingsPath), join(root, environmentPath)];
-  if (await areTrialsOn(root)) return false;
+  if (await areTrialsOn(root)) {
+    // The earlier settings still cover every other failure.
+    await updateTrialSettings(context).catch(() => {});
+    return false;
+  }
   const why = await whyNoTrials(context);
   if (why !== undefined) throw new Error(`this host does not support trial boots because ${why}`);
   const running = await runningKernel(root);

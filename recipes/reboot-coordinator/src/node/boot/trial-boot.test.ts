@@ -233,3 +233,22 @@ for (const [what, [change, reason]] of Object.entries(refusals)) {
     assert.equal(root.read('boot/grub/grubenv'), emptyBlock);
   });
 }
+
+test(
+  "earlier settings get dracut's options without ending a trial, and a host's own win",
+  onLinux,
+  async (t) => {
+    const { root, system, host, boot } = debian(t);
+    await switchTrialsOn(system);
+    await host.reboot(facts, t.signal);
+    assert.equal(await boot(), next);
+    root.write('etc/default/grub.d/own.cfg', 'GRUB_CMDLINE_LINUX=" rd.shell"');
+    root.write('etc/default/grub.d/zz-lockstep.cfg', 'GRUB_DEFAULT=saved');
+    assert.equal(await switchTrialsOn(system), false);
+    assert.match(
+      root.read('boot/grub/grub.cfg'),
+      /amd64 rd\.shell panic=10 rd\.emergency=reboot$/m,
+    );
+    assert.equal(await boot(), old);
+  },
+);
