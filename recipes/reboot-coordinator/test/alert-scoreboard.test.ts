@@ -38,11 +38,12 @@ drain that keeps failing                                        |  0 | 3 v1     
 
 # Outages
 three outages on three days, another host holds a package       |  3 | 4 v1                           | 1 cannot tell, 1 stands still, 1 stands still @25h, 1 stands still @50h
-three outages in a day, the host holds a package (!)            |  0 | 3 v1                           | 2 cannot tell
+three outages in a day, the host holds a package                |  0 | 3 v1                           | 4 cannot tell
 three outages on three days, the host holds a package           |  0 | 3 v1                           | 2 cannot tell, 1 cannot tell @25h, 1 cannot tell @50h
 three outages in a day, the kernel is blocked                   |  3 | 3 v1, 2 v2; v2 blocked         | 1 failed, 1 version blocked, 3 cannot tell
 three outages in a day, the host skips a blocked package        |  4 | 3 v1; nginx=2 blocked          | 1 failed, 1 version blocked, 3 cannot tell
 three outages in a day, the canary group is empty (!)           |  0 | 2 v1, 1 v2                     | 3 stands still
+outage stalls a group, which is paused within seconds           |  0 | 3 v1                           | 1 stands still
 one outage                                                      |  1 | 3 v1                           | 1 cannot tell
 outage, and the host returns unhealthy                          |  0 | 3 v1                           | 1 cannot tell
 outage while coordinators change                                |  1 | 3 v1, 1 v2                     | 1 stands still
@@ -63,6 +64,8 @@ monthly window, opened too briefly                              |  2 | 3 v2     
 monthly window, opened for two weeks in vain                    |  0 | 4 v1                           | 3 long wait @7d, 3 long wait @14d
 monthly window, an urgent reboot                                |  0 | 2 v1, 1 v2                     | none
 monthly window, an urgent reboot that never happens (!)         |  0 | 4 v1                           | none
+monthly window, a condition fails throughout                    |  0 | 3 v1                           | 1 stands still @25d, 3 long wait @25d, 3 long wait @28d
+weekly window, a condition fails in the first                   |  4 | 3 v2                           | 1 stands still @50h, 3 long wait @9d
 monthly window, a halted rollout                                |  0 | 2 v1, 1 v2                     | 1 failed @25d, 1 breaker open @25d, 2 long wait @34d
 monthly window, a blocked package                               |  1 | 4 v1; nginx=2 blocked          | 1 failed, 1 version blocked, 2 long wait @7d, 2 long wait @14d
 monthly window, dropped (!)                                     |  3 | 3 v2                           | 3 long wait @14d
@@ -131,9 +134,24 @@ full disks on every host, freed and resumed                     |  3 | 3 v2     
 full disks on both canaries (!)                                 |  1 | 4 v1; nginx=2 blocked          | 2 failed, 2 cannot tell, 1 version blocked
 full disk on one canary, the other is tight                     |  0 | 3 nginx=2+openssl=9, 1 v1      | 1 failed, 1 cannot tell
 full disk on one canary, freed, and tight followers             |  1 | 4 nginx=2+openssl=9            | 1 failed, 1 cannot tell
-full disk, freed, and another under a later update              |  2 | 3 postgres=3+tzdata=2, 2 tzdata=2 | 1 failed, 1 cannot tell, 1 failed @4d, 1 cannot tell @4d
+full disk, freed, and another under a later update (!)          |  3 | 2 tzdata=2, 3 v1; postgres=3+1more blocked | 1 failed, 1 cannot tell, 1 failed @4d, 1 version blocked @4d, 1 cannot tell @4d
 full disk at the head of a queue with tight ones                |  0 | 4 nginx=2, 1 v1                | 1 failed, 1 cannot tell
 full disk in the group that tests for another group's only host |  0 | 2 nginx=2, 1 v1                | 1 failed, 1 cannot tell
+
+# Hosts whose batches of updates differ
+differing batches, tight disks and a broken package             |  3 | 1 app-web-1=2, 1 app-web-3=2, 1 app-web-4=2, 1 v1; app-web-2=2+1more blocked | 2 failed, 1 version blocked
+differing batches, five groups and a broken package             |  4 | 1 app-a-1=2, 1 app-b-1=2, 1 app-d-1=2, 1 app-e-1=2, 1 v1; app-c-1=2+1more blocked | 3 failed, 1 version blocked
+differing batches, full disks, freed and resumed once           |  4 | 1 app-web-1=2, 1 app-web-2=2, 1 app-web-3=2 | 3 failed, 3 cannot tell, 1 version blocked
+differing batches, two broken packages, and one is resumed      |  4 | 2 nginx=2, 2 v1; postgres=2+1more blocked | 2 failed, 2 version blocked
+
+# Deliberate holds
+three holds and two updates                                     |  0 | 3 curl=4                       | 3 cannot tell
+twelve holds and two updates                                    |  0 | 12 curl=4                      | 10 cannot tell, 2 cannot tell @56h
+twelve holds and an outage                                      |  0 | 12 v1                          | 11 cannot tell
+a hold, and a mirror that keeps failing                         |  0 | 2 v1                           | 3 cannot tell
+a hold is lifted after two updates                              |  1 | 2 curl=4                       | 2 cannot tell
+a hold, and then the mirror is down                             |  0 | 2 v1                           | 3 cannot tell
+a hold that begins during an outage, and two updates            |  2 | 2 curl=4                       | 4 cannot tell
 `;
 
 const rows = table

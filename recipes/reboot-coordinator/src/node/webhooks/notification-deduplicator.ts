@@ -23,6 +23,12 @@ export class Deduplicator {
     this.#sent.set(keyOf(entry), entry);
   }
 
+  /** Lets the next outage of these hosts through, because they have been up since the last one. */
+  endOutages(hosts: ReadonlySet<string | undefined>): void {
+    for (const [name, { host, isDown }] of this.#sent)
+      if (isDown === true && hosts.has(host)) this.#sent.delete(name);
+  }
+
   /** A row that ends a reboot or a problem resets deduplication for its host, group or fleet. */
   resetAfter({ kind, host, group }: HistoryEntry): void {
     if (!historyTraitsOf(kind).resolves) return;

@@ -125,8 +125,13 @@ export function withOpened<Open extends OpenAlert>(
   };
 }
 
-export function topicOf({ kind, group = '' }: Pick<Alert, 'kind' | 'group'>): string {
-  return `${kind}/${group}`;
+/** Outages have a cap of their own, so that a wave of unpatched hosts can't hide one. */
+export function topicOf({
+  kind,
+  group = '',
+  isDown,
+}: Pick<Alert, 'kind' | 'group' | 'isDown'>): string {
+  return `${kind}/${group}${isDown === true ? '/down' : ''}`;
 }
 
 /** Finds the conditions that belong together. */

@@ -65,6 +65,14 @@ export const outages: Record<string, Scenario> = {
     await scene.install('v2', web, 5 * minute);
     return web;
   }),
+  async 'outage stalls a group, which is paused within seconds'(scene) {
+    const [host, ...others] = (await scene.web()).toReversed();
+    await scene.switchOff(host, 0);
+    await scene.install('v2', others, 0);
+    await scene.until(() => scene.heard.length > 0);
+    await scene.pause({ group: 'web' });
+    await scene.pass(15 * minute);
+  },
   async 'one outage'(scene) {
     const [, , host] = await scene.web();
     await scene.switchOff(host, 15 * minute);

@@ -2,6 +2,7 @@ import { canaryLag } from './canary-lag.ts';
 import { canaryPeriods } from './canary-periods.ts';
 import { disks } from './disks.ts';
 import { failures } from './failures.ts';
+import { holds } from './holds.ts';
 import { outages } from './outages.ts';
 import { windows } from './windows.ts';
 
@@ -12,4 +13,5 @@ export const scenarios = {
   ...canaryLag,
   ...canaryPeriods,
   ...disks,
+  ...holds,
 };

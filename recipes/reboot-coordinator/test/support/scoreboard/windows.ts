@@ -112,6 +112,24 @@ export const windows: Record<string, Scenario> = {
     waitForMonthly(scene).then(() => rebootUrgently(scene)),
   'monthly window, an urgent reboot that never happens': (scene) =>
     waitBehindCanary(scene).then(() => rebootUrgently(scene)),
+  'monthly window, a condition fails throughout': month({
+    policy: { conditions: ['alerts:http://prometheus:9090'] },
+    midway: async ({ fleet }) => Object.assign(fleet, { unmet: 'firing: DiskFull' }),
+  }),
+  async 'weekly window, a condition fails in the first'(scene) {
+    const conditions = ['alerts:http://prometheus:9090'];
+    const web = await scene.web({ ...shortCanary, windows: ['Thu 02:00-06:00'], conditions });
+    scene.fleet.unmet = 'firing: DiskFull';
+    await scene.install('v2', web);
+    await scene.skipTo(2 * day + 2 * hour, 10 * minute);
+    await scene.days(2, 3);
+    assert.deepEqual(
+      scene.heard.filter(({ kind }) => kind === 'resolved'),
+      [],
+    );
+    scene.fleet.unmet = undefined;
+    await scene.skipTo(9 * day + 2 * hour, 20 * minute);
+  },
   async 'monthly window, a halted rollout'(scene) {
     const [bad, ...others] = await scene.group('web', { ...monthly, breakAfter: 1 }, 3);
     await scene.skipTo(monthlyOpensAt);
