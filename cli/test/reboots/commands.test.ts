@@ -40,7 +40,7 @@ describe('groups and fleet', () => {
 
   test('groups set changes only the given settings', async () => {
     const first = ['--limit', '2', '--gap', '90s', '--window', 'daily 02:00-04:00'];
-    const shown = await printed(member, 'groups', 'set', 'web', ...first);
+    const shown = await printed(member, 'groups', 'set', 'web', '--no-canary', ...first);
     assert.match(shown, /^web\n {2}limit +2\n {2}windows +daily 02:00-04:00\n/);
     assert.match(shown, /^ {2}gap +90s$/m);
     assert.match(shown, /^ {2}soak +30s \(default\)$/m);
@@ -75,7 +75,17 @@ describe('groups and fleet', () => {
 
   test('groups set --token-file stores only the hash of the token, and --no-token removes it', async () => {
     const path = file('token', 'sesame\n');
-    await printed(member, 'groups', 'set', 'locked', '--limit', '1', '--token-file', path);
+    await printed(
+      member,
+      'groups',
+      'set',
+      'locked',
+      '--limit',
+      '1',
+      '--no-canary',
+      '--token-file',
+      path,
+    );
     const key = new FleetKeys().group('locked');
     const value = (await member.client.get(key))?.value ?? '';
     const hash = createHash('sha256').update('sesame').digest('hex');
@@ -96,6 +106,30 @@ describe('groups and fleet', () => {
     assert.deepEqual(await json(member, 'fleet', 'get'), left);
     assert.match(await printed(member, 'fleet', 'get', '-w', 'table'), /│ zone limit +│ 3 /);
     await printed(member, 'fleet', 'set', '--no-zone-limit', '--break-after', '3');
+  });
+
+  test('a new group is its own canary, until it is told otherwise', async () => {
+    const canaryAfter = async (...words: string[]) => {
+      const set = ['groups', 'set', 'fresh', ...words, '--output', 'json'];
+      const { canary, canaryForMs } = JSON.parse(await printed(member, ...set));
+      return [canary, canaryForMs];
+    };
+    assert.deepEqual(await canaryAfter('--limit', '1'), ['fresh', 3_600_000]);
+    assert.deepEqual(await canaryAfter('--no-canary'), [undefined, undefined]);
+    assert.deepEqual(await canaryAfter('--gap', '1m'), [undefined, undefined]);
+    await printed(member, 'groups', 'remove', 'fresh');
+  });
+
+  test('groups open and close take a group or --all', async () => {
+    const run = async (...words: string[]) =>
+      JSON.parse(await printed(member, 'groups', ...words, '--output', 'json'));
+    assert.deepEqual((await run('open', '--all', '--reason', 'CVE')).opened, ['locked', 'web']);
+    assert.equal((await run('close', 'web')).closed, 'web');
+    assert.deepEqual((await run('close', '--all')).closed, ['locked']);
+    for (const words of [[], ['web', '--all']]) {
+      const { stderr } = await member.at('reboot', 'groups', 'open', ...words, '--reason', 'CVE');
+      assert.match(stderr, /specify either a group or --all/);
+    }
   });
 
   test('groups set and fleet set warn if no reboot can ever begin', async () => {
@@ -174,7 +208,7 @@ describe('status', () => {
 
   async function fill(): Promise<void> {
     const { client } = member;
-    await printed(member, 'groups', 'set', 'web', '--limit', '2', '--gap', '0');
+    await printed(member, 'groups', 'set', 'web', '--limit', '2', '--gap', '0', '--no-canary');
     await writeHost(client, {
       id: 'w1',
       name: 'web-1',

@@ -339,7 +339,7 @@ describe('a fleet that is not patched', () => {
     for (const group of ['web', 'db'])
       await printed(member, 'groups', 'set', group, '--limit', '1');
     await writeHost(member.client, { id: 'w1', group: 'web' });
-    assert.match(await answer(), /^0 patched: 1 host, no reboot needed\n(not checked: .*\n){2}$/);
+    assert.match(await answer(), /^0 patched: 1 host, no reboot needed\nnot checked: .*\n$/);
     const unknownNeed = { since: Date.now(), why: 'exit code 127' };
     await writeHost(member.client, { id: 'd1', group: 'db', unknownNeed, unfit: 'refused' });
     await writeHost(member.client, { id: 'd2', group: 'db', ...waiting('a new kernel') });

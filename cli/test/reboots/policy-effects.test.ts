@@ -11,7 +11,7 @@ describe('changes of policies that let more hosts go down', () => {
   const member = new MemberWithCli();
 
   before(async () => {
-    await member.at('reboot', 'groups', 'set', 'db', '--limit', '1');
+    await member.at('reboot', 'groups', 'set', 'db', '--limit', '1', '--no-canary');
     for (const id of ['d1', 'd2', 'd3']) {
       await writeHost(member.client, { id, group: 'db', ...waiting('a new kernel') });
     }

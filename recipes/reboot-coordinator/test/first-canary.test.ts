@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { missingCanaryOf } from '@lockstep/reboot-coordinator/internal/policy';
 import { startFleet } from './support/fleet.ts';
+import { startScene } from './support/scoreboard/scene.ts';
 
 const minuteMs = 60_000;
 
@@ -89,4 +90,31 @@ test('a group without a canary is pointed out, but only in a fleet that has one'
   assert.deepEqual(await warned(), []);
   await fleet.group('web', { canary: undefined });
   assert.deepEqual(await warned(), []);
+});
+
+test('a default canary delays only a group with several agents', async (t) => {
+  const scene = await startScene(t, 7);
+  const policyOf = (name) => ({ canary: name, canaryForMs: 3_600_000, isDefaultCanary: true });
+  const hosts = [
+    ...(await scene.group('web', policyOf('web'), 3)),
+    ...(await scene.group('db', policyOf('db'))),
+  ];
+  await scene.install('v2', hosts.slice(0, 3), 10 * 60_000);
+  await scene.install('v2', hosts.slice(3), 10 * 60_000);
+  const updated = hosts.filter(({ running }) => running === 'v2').map(({ id }) => id.slice(0, -2));
+  assert.deepEqual(updated, ['web', 'db']);
+});
+
+test('a default canary that is down holds no other group back', async (t) => {
+  const scene = await startScene(t, 7);
+  const [lab] = await scene.group('lab', {
+    canary: 'lab',
+    canaryForMs: 3_600_000,
+    isDefaultCanary: true,
+  });
+  const [db] = await scene.group('db', { canary: 'db', canaryForMs: 3_600_000 });
+  await scene.install('v2', [lab], 6 * 60_000);
+  await scene.switchOff(lab, 2 * 60_000);
+  await scene.install('v2', [db], 8 * 60_000);
+  assert.equal(db.running, 'v2');
 });

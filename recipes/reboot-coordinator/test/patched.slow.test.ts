@@ -31,8 +31,7 @@ test('a broken source shows in the status, the history, a metric and the report,
   const { fleet, machines } = await startWeb(t);
   assert.deepEqual(patchLines(patchReport(await fleet.status()), 10), [
     'patched: 3 hosts, no reboots needed',
-    'not checked: updates that are not installed yet (unless the agent uses --install)',
-    'not checked: services still using outdated libraries (unless the host has needrestart or is like RHEL)',
+    "not checked: updates that are not installed yet, other than apt's security updates (unless the agent uses --install)",
   ]);
   machines[0].need({ needed: 'unknown', why: 'exit code 127' });
   await fleet.pass(300_000);

@@ -28,7 +28,7 @@ slot now. It does not request a slot or write to the store or the state director
   examples: `
 lockstep reboot agent --group web --id w2 --no-member --dry-run
 # only prints a line instead of rebooting; needs no privileges
-lockstep reboot agent --group web --id w2 --state-dir agent --reboot-command 'echo now'`,
+lockstep reboot agent --group web --id w2 --state-dir agent --source debian --reboot-command 'echo now'`,
   async run(context, options) {
     const { runAgent } = await import('./run-agent.ts');
     return runAgent(context, options);

@@ -66,41 +66,56 @@ lockstep reboot groups get web --output json`,
       },
     }),
     defineCommand({
-      usage: 'open <name>',
-      summary: 'temporarily let a group reboot outside its windows',
+      usage: 'open [name]',
+      summary: 'check for updates now, and reboot outside the windows',
       description:
         "Temporarily lets a group's hosts reboot outside the maintenance windows and during " +
-        'blackouts, if they need to. Limits, pauses and checks still apply.',
+        'blackouts, if they need to. Agents with --install check for updates at their next poll, ' +
+        'and "patched" waits for that. Limits, canary periods, pauses and checks still apply.',
       options: {
+        '--all': 'open every group',
         '--for <duration>': { help: 'how long before the windows apply again', default: '1h' },
         '--reason <text>': 'reason to record in the history (required)',
       },
       examples: `
 lockstep reboot groups set web --limit 1 --window 'Sat 02:00-05:00'
-lockstep reboot groups open web --for 4h --reason CVE-2027-1234`,
-      async run(context, { name, reason = '', for: length }) {
+lockstep reboot groups open web --for 4h --reason CVE-2027-1234
+lockstep reboot groups open --all --for 4h --reason CVE-2027-1234`,
+      async run(context, { name, all, reason = '', for: length }) {
         const time = parseForOption(length);
-        await withOperator(context, (operator) => operator.openGroup(name, reason, time));
+        const { changeGroups } = await import('./change-groups.ts');
+        const names = await changeGroups(context, { name, all }, (operator, one) =>
+          operator.openGroup(one, reason, time),
+        );
         return {
-          json: { opened: name, ...time },
-          text: `hosts in group ${name} may reboot outside the maintenance windows for ${length}\n`,
+          json: { opened: name ?? names, ...time },
+          text: names.map(
+            (one) =>
+              `hosts in group ${one} may reboot outside the maintenance windows for ${length}`,
+          ),
         };
       },
     }),
     defineCommand({
-      usage: 'close <name>',
+      usage: 'close [name]',
       summary: 'undo "open" before it expires',
       description:
         'Undoes "open" before it expires, so hosts without a slot wait for a maintenance window again.',
+      options: { '--all': 'close every group that was opened' },
       examples: `
 lockstep reboot groups set web --limit 1
 lockstep reboot groups open web --reason CVE-2027-1234
 lockstep reboot groups close web`,
-      async run(context, { name }) {
-        await withOperator(context, (operator) => operator.closeGroup(name));
+      async run(context, { name, all }) {
+        const { changeGroups } = await import('./change-groups.ts');
+        const names = await changeGroups(
+          context,
+          { name, all, includes: ({ opened }) => opened !== undefined },
+          (operator, one) => operator.closeGroup(one),
+        );
         return {
-          json: { closed: name },
-          text: `the maintenance windows for group ${name} apply again\n`,
+          json: { closed: name ?? names },
+          text: names.map((one) => `the maintenance windows for group ${one} apply again`),
         };
       },
     }),

@@ -49,7 +49,9 @@ export async function planAgentFiles(
   const hasGroup = words.some((word) => /^--group(=|$)/.test(word));
   const all = [
     ...(hasGroup ? [] : ['--group', token.group]),
-    ...(words.includes('--no-store-commands') ? [] : ['--no-store-commands']),
+    ...(words.some((word) => /^--(no|allow)-store-commands$/.test(word))
+      ? []
+      : ['--no-store-commands']),
     ...words,
   ];
   const line = joinWords(all);

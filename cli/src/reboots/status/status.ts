@@ -46,9 +46,9 @@ lockstep reboot status --watch`,
       'Prints the hosts that are waiting to reboot and for how long, the hosts that cannot ' +
       'tell whether they need to, and the groups that need attention. Exits with 0 if there ' +
       'are none, and 5 otherwise. Agents check their sources once per --poll interval, so ' +
-      'wait that long after an update. Updates that are not installed yet are only detected ' +
-      'if the agent uses --install, and services using outdated libraries only if the host ' +
-      'has needrestart or belongs to the RHEL family.',
+      'wait that long after an update. Updates that are not installed yet are detected if ' +
+      'the agent uses --install, and otherwise only among the security updates that apt lists. ' +
+      'While a group is open, its agents with --install must also have refreshed their lists.',
     options: {
       '--group <name>': {
         help: 'check only this group, and print all its hosts',

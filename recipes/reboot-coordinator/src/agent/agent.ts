@@ -124,7 +124,8 @@ export class Agent {
     const bootedAt = uptimeMs === undefined ? undefined : this.#clock.now() - uptimeMs;
     const abilities = await host.abilities();
     const machine = { name, credential, hardware: this.#machine.hardware };
-    const claim = { id, bootId, instance, ttl, abilities, machine };
+    const canRefresh = host.installer?.requestRefresh !== undefined;
+    const claim = { id, bootId, instance, ttl, abilities, canRefresh, machine };
     const identity = await claimIdentity(this.#store, claim, signal);
     const linked = new LinkedController(signal, identity.lost);
     const until = linked.signal;

@@ -16,6 +16,7 @@ export interface IdentityClaim {
   /** The TTL of the session, in seconds. When the session expires, the host is treated as down. */
   readonly ttl: number;
   readonly abilities: Abilities;
+  readonly canRefresh: boolean;
   /** The details to record about this machine if it turns out to be a clone. */
   readonly machine: Omit<Parameters<typeof recordClone>[1], 'bootId'>;
 }
@@ -88,6 +89,7 @@ async function writeClaim(
     tellsFaults: true,
     knowsNewKernel: true,
     ...claim.abilities,
+    canRefresh: claim.canRefresh || undefined,
   };
   const timeoutAt = client.clock.now() + 2 * claim.ttl * 1000;
   for (;;) {

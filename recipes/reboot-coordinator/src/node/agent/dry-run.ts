@@ -249,7 +249,7 @@ function servicesLines(services: Services): string[] {
   if ('fault' in services)
     return [`cannot determine which services are running: ${services.fault}`];
   if (services.names.length === 0) return [];
-  return [`these services must be running again after a reboot: ${services.names.join(', ')}`];
+  return [`these services and mounts must be back after a reboot: ${services.names.join(', ')}`];
 }
 
 function slotFinding(status: HostStatus, isNeeded: boolean): Finding {

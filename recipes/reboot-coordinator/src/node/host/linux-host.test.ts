@@ -286,16 +286,19 @@ test('machine returns the slot and the boot of the last reboot command, but not 
 test('check runs each check of the host and the group once', async (t) => {
   const root = new FakeRoot(t);
   const count = `command:echo x >> ${root.path}/count`;
-  const { host } = hostOn(root, { checks: [count, 'command:exit 2'] });
+  const { host } = hostOn(root, { checks: [count, 'command:exit 2'], runsStoreCommands: true });
   const result = await host.check([count, 'command:exit 3', 'command:exit 3'], signal);
   const why = 'command:exit 2: exit code 2; command:exit 3: exit code 3';
   assert.deepEqual(result, { isGreen: false, why });
   assert.equal(root.read('count'), 'x\n');
-  assert.deepEqual(await hostOn(root).host.check(['command:true'], signal), { isGreen: true });
+  assert.deepEqual(
+    await hostOn(root, { runsStoreCommands: true }).host.check(['command:true'], signal),
+    { isGreen: true },
+  );
 });
 
 test('check fails when the group has an unknown check, and still runs the others', async (t) => {
-  const { host } = hostOn(new FakeRoot(t));
+  const { host } = hostOn(new FakeRoot(t), { runsStoreCommands: true });
   const result = await host.check(['ping:a', 'command:exit 2'], signal);
   assert.match(result.isGreen ? '' : result.why, /"ping:a" is not a valid check.*; command:exit 2/);
   assert.equal((await host.check(['ping:a'], signal)).isGreen, false);
@@ -328,14 +331,14 @@ test('the constructor throws when an option is invalid', () => {
   }
 });
 
-test('a host that refuses commands from the store runs its own checks, and fails those of its group', async (t) => {
+test('by default, a host runs its own command checks, and fails those of its group', async (t) => {
   const root = new FakeRoot(t);
   const [own, stored] = [`${root.path}/own`, `${root.path}/stored`];
-  const { host } = hostOn(root, { checks: [`command:: >${own}`], runsStoreCommands: false });
+  const { host } = hostOn(root, { checks: [`command:: >${own}`] });
   const result = await host.check([`command:: >${stored}`], signal);
   assert.match(
     result.isGreen ? '' : result.why,
-    /was not run because the agent uses --no-store-commands/,
+    /was not run because it comes from the store; .*--allow-store-commands/,
   );
   assert.deepEqual([existsSync(own), existsSync(stored)], [true, false]);
 });

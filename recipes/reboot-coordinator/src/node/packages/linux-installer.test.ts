@@ -273,3 +273,55 @@ test('a package that dpkg has not finished does not count as installed', withDpk
     'done=2',
   ]);
 });
+
+/** Returns a function that starts an installer whose refresh changes the package manager's files. */
+function withMirror(t) {
+  const root = new FakeRoot(t);
+  root.write('proc/uptime', '3600.00 0.00\n');
+  const mirror = { fault: undefined, refreshes: 0, changedAt: 0 };
+  const system = {
+    ...installCommand('true', process.env),
+    changedAt: async () => mirror.changedAt,
+    async refresh() {
+      mirror.changedAt = Date.now() + mirror.refreshes++;
+      return mirror.fault;
+    },
+  };
+  const options = { system, job: { isRunning: async () => false }, versions, env: {} };
+  const start = () =>
+    new LinuxInstaller({ ...options, root: root.path, folder: `${root.path}/state` });
+  return { mirror, start };
+}
+
+test('a requested refresh is immediate, and counts only once it has succeeded', async (t) => {
+  const { mirror, start } = withMirror(t);
+  const installer = start();
+  const look = async () => [(await installer.pending(t.signal)).isRefreshed, mirror.refreshes];
+  assert.deepEqual(
+    [await look(), await look()],
+    [
+      [undefined, 1],
+      [undefined, 1],
+    ],
+  );
+  mirror.fault = 'the mirror is down';
+  installer.requestRefresh();
+  assert.deepEqual(await look(), [undefined, 2]);
+  mirror.fault = undefined;
+  installer.requestRefresh();
+  assert.deepEqual(
+    [await look(), await look()],
+    [
+      [true, 3],
+      [true, 3],
+    ],
+  );
+});
+
+test("a restarted agent waits for another program's changes, but not for its own", async (t) => {
+  const { mirror, start } = withMirror(t);
+  await start().pending(t.signal);
+  assert.equal(await start().obstacle(), undefined);
+  mirror.changedAt++;
+  assert.equal((await start().obstacle()).cause, 'installing');
+});

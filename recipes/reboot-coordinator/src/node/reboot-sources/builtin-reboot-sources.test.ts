@@ -172,9 +172,9 @@ test('autoSources selects sources by the programs and files of the host', async 
   const root = new FakeRoot(t);
   const names = async () =>
     (await autoSources({ root: root.path, env: root.bareEnv })).map(({ name }) => name);
-  assert.deepEqual(await names(), ['debian', 'suse']);
+  assert.deepEqual(await names(), ['debian', 'suse', 'replaced-libraries']);
   root.program('needs-restarting', 'exit 0');
-  assert.deepEqual(await names(), ['debian', 'suse', 'needs-restarting']);
+  assert.deepEqual(await names(), ['debian', 'suse', 'needs-restarting', 'replaced-libraries']);
   root.write('run/ostree-booted');
   assert.deepEqual(await names(), ['debian', 'suse', 'rpm-ostree']);
 });

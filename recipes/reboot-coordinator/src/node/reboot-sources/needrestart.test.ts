@@ -108,3 +108,24 @@ test(
     assert.deepEqual(root.callsOf('needrestart'), ['-l -r a']);
   },
 );
+
+for (const [what, job, isNeeded] of [
+  ['running one-shot job', 'Type=oneshot RemainAfterExit=no ActiveState=activating', false],
+  ['one-shot job that stays active', 'Type=oneshot RemainAfterExit=yes ActiveState=active', true],
+  ['daemon', 'Type=simple RemainAfterExit=no ActiveState=active', true],
+]) {
+  test(`a timer's ${what} with replaced code needs ${isNeeded ? 'a' : 'no'} reboot`, async (t) => {
+    const { root, finds, updated, system } = debian(t);
+    root.write('run/systemd/system/.keep');
+    root.program(
+      'systemctl',
+      `case "$*" in *.timer) echo Unit=backup.service;; show*) printf '%s\\n' Id=backup.service ${job};; esac`,
+    );
+    finds('backup.service');
+    updated(5);
+    assert.equal(
+      (await new LinuxHost(system).needsReboot(t.signal)).needed,
+      isNeeded ? 'yes' : 'no',
+    );
+  });
+}

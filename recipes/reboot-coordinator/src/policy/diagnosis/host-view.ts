@@ -33,6 +33,8 @@ export interface HostView extends HostRecord {
    * disconnected.
    */
   readonly knowsTarget?: boolean | undefined;
+  /** Set if the agent refreshes its package lists when its group is opened. */
+  readonly canRefresh?: true | undefined;
   readonly paused?: Order | undefined;
   readonly isQuarantined: boolean;
   /** When the coordinator will remove the host. Set only if the agent was stopped permanently. */
@@ -94,6 +96,7 @@ function derivedFields(host: FleetHost, policy: GroupPolicy | undefined): Derive
     ...(alive?.hasChecks === false && !policy?.checks?.length ? { hasNoChecks: true } : {}),
     ...(supervisor === undefined || checksApplication(policy?.checks) ? {} : { supervisor }),
     ...(alive?.knowsTarget === undefined ? {} : { knowsTarget: alive.knowsTarget }),
+    ...(alive?.canRefresh === true ? { canRefresh: true } : {}),
     ...(paused === undefined ? {} : { paused }),
     isQuarantined: isQuarantined(record, policy?.bootsMax),
     ...(removalAt === undefined ? {} : { removalAt }),

@@ -22,7 +22,10 @@ export interface Request extends Omit<RebootRequest, 'isOfSource'> {
 }
 
 /** The fields of a `Grant` that aren't specific to one phase. */
-export type Slot = Omit<Grant, 'wait' | 'drained' | 'verdict' | 'isInstalling' | 'isFallingBack'>;
+export type Slot = Omit<
+  Grant,
+  'mounts' | 'wait' | 'drained' | 'verdict' | 'isInstalling' | 'isFallingBack'
+>;
 
 export type Drain = NonNullable<Grant['drained']>;
 
@@ -99,7 +102,7 @@ export type Health =
 export type PhaseField = 'state' | 'since' | 'request' | 'grant' | 'overdueIn' | 'failure';
 export type HealthField = 'unfit' | 'unfitSince' | 'unfitCause' | 'provenIn' | 'askedIn';
 
-export interface RegisteredHost extends Omit<HostRecord, PhaseField | HealthField> {
+export interface RegisteredHost extends Omit<HostRecord, PhaseField | HealthField | 'mounts'> {
   readonly phase: Phase;
   readonly health: Health;
 }

@@ -42,11 +42,28 @@ type StoredHealth = Pick<HostRecord, HealthField>;
 export function decodeHost(record: HostRecord): RegisteredHost {
   const { state, since, request, grant, overdueIn, failure, ...others } = record;
   const { unfit, unfitSince, unfitCause, provenIn, askedIn, ...rest } = others;
-  return { ...rest, phase: decodePhase(record), health: decodeHealth(record) };
+  return { ...joinUnits(rest), phase: decodePhase(record), health: decodeHealth(record) };
 }
 
 export function encodeHost({ phase, health, ...rest }: RegisteredHost): HostRecord {
-  return { ...rest, ...encodePhase(phase), ...encodeHealth(health) };
+  return { ...splitUnits(rest), ...encodePhase(phase), ...encodeHealth(health) };
+}
+
+type Units = Pick<Grant, 'services' | 'mounts'>;
+
+/** Decisions treat mounts like services, but 1.8 would fail a mount that is stored among them. */
+function splitUnits<Holder extends Pick<Units, 'services'>>(holder: Holder): Holder & Units {
+  const { services: all = [] } = holder;
+  const mounts = all.filter((name) => name.endsWith('.mount'));
+  if (mounts.length === 0) return holder;
+  const services = all.filter((name) => !name.endsWith('.mount'));
+  return { ...holder, services: services.length > 0 ? services : undefined, mounts };
+}
+
+function joinUnits<Holder extends Units>(holder: Holder): Omit<Holder, 'mounts'> {
+  if (holder.mounts === undefined) return holder;
+  const { mounts, ...rest } = holder;
+  return { ...rest, services: [...(holder.services ?? []), ...mounts] };
 }
 
 /**
@@ -56,7 +73,7 @@ export function encodeHost({ phase, health, ...rest }: RegisteredHost): HostReco
 export function decodePhase(record: StoredPhase): Phase {
   const { state, since, grant, failure } = record;
   if (grant !== undefined) {
-    const { wait, drained, verdict, isInstalling, isFallingBack, ...stored } = grant;
+    const { wait, drained, verdict, isInstalling, isFallingBack, ...stored } = joinUnits(grant);
     const request = decodeRequest(record);
     // Releases up to 1.8 stored an empty package list for a run.
     const { installed, ...withoutPackages } = stored;
@@ -107,7 +124,7 @@ function encodePhase(phase: Phase): StoredPhase {
     state: stateOf(phase),
     since: phase.since,
     request: request && encodeRequest(request),
-    grant: holdsSlot(phase) ? encodeGrant(phase) : undefined,
+    grant: holdsSlot(phase) ? splitUnits(encodeGrant(phase)) : undefined,
     overdueIn: phase.kind === 'overdue' ? stateOf({ kind: phase.step }) : undefined,
     failure: failureOf(phase),
   };

@@ -99,6 +99,8 @@ export function registerHost(
     ...refusals,
     ...facts,
     ...placed,
+    // A FleetLock client is known only in a group in which it has requested a slot.
+    ...(host.seenAt !== undefined && placed.group !== host.group && { seenAt: undefined }),
     bootId,
     version: host.version,
     hardware,

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FakeRoot } from '../../../test/support/fake-root.ts';
+import { securityUpdatesSource } from './security-updates.ts';
+
+function ask(t, script, policy = '') {
+  const root = new FakeRoot(t);
+  root.program('apt-get', script);
+  root.write('policy', policy);
+  root.program('apt-cache', `cat ${root.path}/policy`);
+  return securityUpdatesSource().ask({
+    root: root.path,
+    env: root.env,
+    signal: t.signal,
+    timeoutMs: 10_000,
+  });
+}
+
+test("only upgrades from Debian's and Ubuntu's security archives count", async (t) => {
+  const lines = [
+    'Inst libssl3 [3.0.15-1] (3.0.16-1 Debian-Security:12/stable-security [amd64])',
+    'Inst curl [8.5.0-2] (8.5.0-3 Ubuntu:24.04/noble-updates, Ubuntu:24.04/noble-security [amd64])',
+    'Inst mod-security [2.9] (3.0 Debian:12.9/stable [amd64])',
+    'Inst new-dependency (1 Debian-Security:12/stable-security [all])',
+  ];
+  assert.deepEqual(await ask(t, lines.map((line) => `echo '${line}'`).join('\n')), {
+    needed: 'no',
+    uninstalled: ['libssl3=3.0.15-1', 'curl=8.5.0-2'],
+  });
+});
+
+test('a security update counts even if a newer ordinary one hides it, or it is kept back', async (t) => {
+  const version = (line, suite) =>
+    `${line} 500\n        500 http://mirror ${suite}/main all Packages\n`;
+  const policy = [
+    `shop:\n${version('     3', 'stable')}${version('     2', 'stable-security')}${version(' *** 1', 'old')}`,
+    `fixed:\n${version('     3', 'stable')}${version(' *** 2', 'stable-security')}`,
+    `kept:\n${version('     2', 'stable-security')}${version(' *** 1', 'stable')}`,
+  ];
+  const plan = `echo 'The following packages have been kept back:'; echo '  kept'
+    echo 'Inst shop [1] (3 Debian:12/stable [all])'; echo 'Inst fixed [2] (3 Debian:12/stable [all])'`;
+  assert.deepEqual((await ask(t, plan, policy.join(''))).uninstalled, ['shop=1', 'kept=1']);
+});
+
+test('a failed simulation proves nothing', async (t) => {
+  assert.equal((await ask(t, 'echo unmet dependencies; exit 100')).needed, 'unknown');
+});
