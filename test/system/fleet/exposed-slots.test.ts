@@ -23,13 +23,13 @@ describe('the port of "lockstep reboot serve"', () => {
     return { program, address };
   }
 
-  async function requestSlot(address, id) {
+  async function requestSlot(address, id, group = 'vault') {
     const response = await fetch(`http://${address}/v1/pre-reboot`, {
       method: 'POST',
       headers: { 'fleet-lock-protocol': 'true' },
-      body: JSON.stringify({ client_params: { id, group: 'vault' } }),
+      body: JSON.stringify({ client_params: { id, group } }),
     });
-    return { status: response.status, ...(await response.json()) };
+    return { status: response.status, ...(response.ok ? {} : await response.json()) };
   }
 
   async function stderrOf({ program, address }) {
@@ -57,6 +57,26 @@ describe('the port of "lockstep reboot serve"', () => {
     await until('it has warned', () => program.stderr.includes('anyone who can reach'));
     assert.match(program.stderr, /through FleetLock: web\. .*--no-fleetlock/);
     assert.doesNotMatch(await stderrOf(await serve(t, '127.0.0.1')), /anyone/);
+  });
+
+  test('in a group with agents, rejects only clients that have never asked', async (t) => {
+    await declare('mixed', { limit: { count: 2 } });
+    const { address } = await serve(t, '127.0.0.1');
+    assert.equal((await requestSlot(address, 'zincati', 'mixed')).status, 200);
+    const agent = JSON.stringify({
+      id: 'a',
+      group: 'mixed',
+      via: 'agent',
+      state: 'idle',
+      since: 1,
+    });
+    await lockstep(['put', 'reboot/hosts/a', agent, '--endpoints', member.address]);
+    await until('it sees the agent', async () =>
+      /group="mixed".*"idle".* 1/.test((await http(address, '/metrics')).body),
+    );
+    const { status, value } = await requestSlot(address, 'stranger', 'mixed');
+    assert.deepEqual([status, /has agents, so it requires a token/.test(value)], [401, true]);
+    assert.equal((await requestSlot(address, 'zincati', 'mixed')).status, 200);
   });
 
   test('with --no-fleetlock, serves metrics but no slots', async (t) => {

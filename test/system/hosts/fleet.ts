@@ -139,7 +139,7 @@ export class Fleet {
     const args = ['serve', '--listen', endpoint, '--data-dir', temporaryDirectory()];
     const executable = this.#plan.command;
     await new Server({ name: 'the store', address: endpoint, executable, args }).run();
-    await this.order('groups', 'set', 'web', '--limit', '1');
+    await this.order('groups', 'set', 'web', '--limit', '1', '--no-canary');
     await this.during(Promise.all(this.guests.map((guest) => installAgent(guest, agentOptions))));
   }
 

@@ -3,7 +3,7 @@
  * updates.
  */
 import { once } from 'node:events';
-import { createReadStream, existsSync } from 'node:fs';
+import { copyFileSync, createReadStream, existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { basename, dirname, join } from 'node:path';
 import { temporaryDirectory } from '../../support/processes/processes.ts';
@@ -42,6 +42,18 @@ export class Repository {
   async offer(fleet: Fleet, ...offered: readonly Package[]): Promise<void> {
     for (const one of offered) await buildDeb(one, this.#folder);
     await this.#publish(fleet);
+  }
+
+  /** Serves a file of this machine, and returns its URL. */
+  share(path: string): string {
+    copyFileSync(path, join(this.#folder, basename(path)));
+    return `http://${outside}:${port}/${basename(path)}`;
+  }
+
+  /** Publishes packages without making the guests check for them. */
+  async upload({ debian }: Fleet, ...offered: readonly Package[]): Promise<void> {
+    for (const one of offered) await buildDeb(one, this.#folder);
+    await indexAsSecurityUpdates(this.#folder, debian.codename);
   }
 
   /**

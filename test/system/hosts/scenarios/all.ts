@@ -11,11 +11,17 @@ import { crashLoop } from './crash-loops.ts';
 import { deployGuide } from './deploy-guide.ts';
 import { badDeploy, rollingDeploys } from './deploys.ts';
 import { dnfLibrary, dnfMonth, dnfWarning } from './dnf-updates.ts';
-import { fullBootEverywhere, tightBoot } from './full-boot.ts';
+import { differingBatches, fullBootEverywhere, tightBoot } from './full-boot.ts';
 import { imageFallback, imageMonth, imageWithoutRuntime } from './images.ts';
 import { failedUpdates, fullDisk, updateInSlot } from './installations.ts';
 import { interruptedRuns } from './interrupted-runs.ts';
 import { flappingServer, replacedNginx } from './nginx-faults.ts';
+import {
+  backupDuringInstallation,
+  libraryWithoutNeedrestart,
+  lostMount,
+  urgentFix,
+} from './patched.ts';
 import { restartingWorkers } from './restarting-workers.ts';
 import { rollout } from './rollout.ts';
 import { routineMonth } from './routine-month.ts';
@@ -25,7 +31,7 @@ import { storeMove, storeRenumber, storeRestore } from './store-relocation.ts';
 import { storeRepairs, upgradedStore } from './store-repairs.ts';
 import { threeMembers } from './three-members.ts';
 import { threeSteps } from './three-steps.ts';
-import { badKernels, failingService, powerCuts } from './trial-boots.ts';
+import { badKernels, dracutWithoutDisk, failingService, powerCuts } from './trial-boots.ts';
 import { pausedVersion, slowDpkg, upgradedAgent } from './updates.ts';
 import { wholeFleet } from './whole-fleet.ts';
 
@@ -54,6 +60,11 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     failedUpdates,
     fullBootEverywhere,
     tightBoot,
+    differingBatches,
+    urgentFix,
+    backupDuringInstallation,
+    libraryWithoutNeedrestart,
+    lostMount,
     repeatedOutage,
     repairedKernel,
     fullDisk,
@@ -84,6 +95,7 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
   kernels: [
     badKernels,
     correctedKernel,
+    dracutWithoutDisk,
     powerCuts,
     missingModule,
     failingService,

@@ -89,6 +89,22 @@ export const fullBootEverywhere: Scenario = {
   },
 };
 
+export const differingBatches: Scenario = {
+  name: 'differing-batches',
+  title: 'a broken package stops at two tight hosts, although each has other updates too',
+  guests: 4,
+  ...withOldKernels(17),
+  async play(fleet) {
+    const apps = (version: string) =>
+      fleet.guests.map(({ name }) => ({ name: `app-${name}`, version }));
+    await repository.offer(fleet, ...apps('1'));
+    for (const guest of fleet.guests) await guest.run(`apt-get -qq install app-${guest.name}`);
+    await repository.offer(fleet, ...apps('2'), { name: 'site', version: '2', postinst: 'exit 1' });
+    await untilBlocked(fleet, 'site=2');
+    assertNoFailedRequest(fleet);
+  },
+};
+
 export const tightBoot: Scenario = {
   name: 'tight-boot',
   title: 'a broken package stops at two hosts, although its kernel leaves /boot nearly full',

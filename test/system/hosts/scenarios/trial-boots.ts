@@ -11,6 +11,7 @@ import {
   timesShown,
   untilFallenBack,
   untilNamed,
+  upgradeAgents,
 } from '../scenario.ts';
 import { pressReset } from '../vm/virtual-machine.ts';
 
@@ -63,6 +64,31 @@ export const badKernels: Scenario = {
       [1, 1],
     );
     assertNoFailedRequest(fleet);
+  },
+};
+
+const { DRACUT_INITRAMFS: dracutImage } = process.env;
+
+export const dracutWithoutDisk: Scenario = {
+  name: 'dracut-without-disk',
+  title: 'an upgraded host falls back when dracut finds no root disk',
+  guests: 1,
+  onlyByName: true,
+  whyUnavailable: () => (dracutImage ? undefined : 'set DRACUT_INITRAMFS; see the README'),
+  beginsWith: 'the latest release',
+  agentOptions: `${serves} --install apt --trial-boot`,
+  prepare: (fleet) => repository.start(fleet),
+  async play(fleet) {
+    const hasOptions = async () =>
+      (await fleet.guest(1).run('cat /boot/grub/grub.cfg')).includes('rd.emergency=reboot');
+    assert.equal(await hasOptions(), false);
+    await upgradeAgents(fleet);
+    await fleet.until('the menu has the new options', hasOptions);
+    fleet.liftRules();
+    const download = `busybox wget -q -O - ${repository.share(dracutImage)}`;
+    await untilFallenBack(fleet, await repository.offerBadKernel(fleet, 1, download));
+    assert.ok(timesShown(fleet, 'dracut') > 0);
+    assert.equal(timesShown(fleet, 'Kernel panic'), 0);
   },
 };
 
