@@ -148,7 +148,7 @@ differing batches, two broken packages, and one is resumed      |  4 | 2 nginx=2
 three holds and two updates                                     |  0 | 3 curl=4                       | 3 cannot tell
 twelve holds and two updates                                    |  0 | 12 curl=4                      | 10 cannot tell, 2 cannot tell @56h
 twelve holds and an outage                                      |  0 | 12 v1                          | 11 cannot tell
-a hold, and a mirror that keeps failing                         |  0 | 2 v1                           | 3 cannot tell
+a hold, and a mirror that keeps failing                         |  0 | 2 v1                           | 5 cannot tell
 a hold is lifted after two updates                              |  1 | 2 curl=4                       | 2 cannot tell
 a hold, and then the mirror is down                             |  0 | 2 v1                           | 3 cannot tell
 a hold that begins during an outage, and two updates            |  2 | 2 curl=4                       | 4 cannot tell

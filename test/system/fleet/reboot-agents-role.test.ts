@@ -124,9 +124,12 @@ test('a command from a policy gets no login, and a command of the agent keeps it
     LOCKSTEP_KEY: '/secret',
   };
   const env = { PATH: process.env.PATH, ...login };
+  const allowed = { runsStoreCommands: true };
   const lacksLogin = 'command:! env | grep secret';
-  assert.equal(await conditionCheck(undefined, env)([lacksLogin], t.signal), undefined);
-  assert.deepEqual(await new LinuxHost({ env }).check([lacksLogin], t.signal), { isGreen: true });
+  assert.equal(await conditionCheck(undefined, env, allowed)([lacksLogin], t.signal), undefined);
+  assert.deepEqual(await new LinuxHost({ env, ...allowed }).check([lacksLogin], t.signal), {
+    isGreen: true,
+  });
   assert.equal(
     (await new LinuxHost({ env, checks: [lacksLogin] }).check([], t.signal)).isGreen,
     false,

@@ -27,7 +27,7 @@ const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] =
   [/^lockstep elect billing --listen/, /"leader":/],
   [/^lockstep reboot status --watch/, /the fleet: /],
   [/^lockstep reboot history --follow/, /"kind":"group set"/],
-  [/^lockstep reboot agent (?!.*--dry-run)/, /started on .*authentication is disabled/s],
+  [/^lockstep reboot agent (?!.*--dry-run)/, /started on .* in group web/],
 ];
 
 const stoppedMember = [
@@ -289,9 +289,9 @@ describe('the examples of the help texts', () => {
     }
     assert.equal(await exit, '0', describe());
     // Ctrl-C may also interrupt the command that a watch runs. An agent warns of this cluster,
-    // which has no users and one host.
+    // which has one host.
     const complaint =
-      /lockstep: (?!authentication is disabled|this host runs 3 of the cluster's 3 voters|shutting down|waiting for the command|the command failed .* signal SIGINT)/;
+      /lockstep: (?!this host runs 3 of the cluster's 3 voters|shutting down|waiting for the command|the command failed .* signal SIGINT)/;
     assert.doesNotMatch(output, complaint, describe());
   }
 });

@@ -33,11 +33,12 @@ test('a security update counts even if a newer ordinary one hides it, or it is k
   const version = (line, suite) =>
     `${line} 500\n        500 http://mirror ${suite}/main all Packages\n`;
   const policy = [
-    `shop:\n${version('     3', 'stable')}${version('     2', 'stable-security')}${version(' *** 1', 'old')}`,
-    `fixed:\n${version('     3', 'stable')}${version(' *** 2', 'stable-security')}`,
-    `kept:\n${version('     2', 'stable-security')}${version(' *** 1', 'stable')}`,
+    `shop:\n  Candidate: 3\n${version('     3', 'stable')}${version('     2', 'stable-security')}${version(' *** 1', 'old')}`,
+    `fixed:\n  Candidate: 3\n${version('     3', 'stable')}${version(' *** 2', 'stable-security')}`,
+    `pinned:\n  Candidate: 2\n${version('     3', 'stable-security')}${version('     2', 'stable')}${version(' *** 1', 'old')}`,
+    `kept:\n  Candidate: 2\n${version('     2', 'stable-security')}${version(' *** 1', 'stable')}`,
   ];
-  const plan = `echo 'The following packages have been kept back:'; echo '  kept'
+  const plan = `echo 'The following packages have been kept back:'; echo '  kept pinned'
     echo 'Inst shop [1] (3 Debian:12/stable [all])'; echo 'Inst fixed [2] (3 Debian:12/stable [all])'`;
   assert.deepEqual((await ask(t, plan, policy.join(''))).uninstalled, ['shop=1', 'kept=1']);
 });

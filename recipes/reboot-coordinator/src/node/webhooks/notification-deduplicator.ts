@@ -23,10 +23,15 @@ export class Deduplicator {
     this.#sent.set(keyOf(entry), entry);
   }
 
-  /** Lets the next outage of these hosts through, because they have been up since the last one. */
-  endOutages(hosts: ReadonlySet<string | undefined>): void {
-    for (const [name, { host, isDown }] of this.#sent)
-      if (isDown === true && hosts.has(host)) this.#sent.delete(name);
+  /**
+   * Resets deduplication for hosts whose only remaining problem is a hold, except for its message.
+   * @param holds the reason of each such host's hold.
+   */
+  resetBeside(holds: ReadonlyMap<string | undefined, string>): void {
+    for (const [name, { host, reason = '' }] of this.#sent) {
+      const hold = holds.get(host);
+      if (hold !== undefined && !reason.startsWith(hold)) this.#sent.delete(name);
+    }
   }
 
   /** A row that ends a reboot or a problem resets deduplication for its host, group or fleet. */

@@ -154,7 +154,7 @@ export class Webhook {
         await this.delivery.deliver(message, this.#sender, signal);
         this.#deduplicator.add(entry);
       }
-      this.#deduplicator.endOutages(new Set(alerts.recoveredHosts));
+      this.#deduplicator.resetBeside(alerts.soleHolds);
       if (JSON.stringify(alerts.stored) !== before) await this.#saveCursor(cursor, signal);
       await pause(this.#client.clock, alertCheckMs, updated.signal);
     }
