@@ -27,8 +27,8 @@ running, so commands must be idempotent.
 slot now. It does not request a slot or write to the store or the state directory.`,
   examples: `
 lockstep reboot agent --group web --id w2 --no-member --dry-run
-# only prints a line instead of rebooting; needs no privileges
-lockstep reboot agent --group web --id w2 --state-dir agent --source debian --reboot-command 'echo now'`,
+# runs echo instead of rebooting; needs no privileges
+lockstep reboot agent --group web --id w2 --state-dir w2 --source debian --reboot-command echo`,
   async run(context, options) {
     const { runAgent } = await import('./run-agent.ts');
     return runAgent(context, options);
