@@ -4,7 +4,6 @@ import {
   type ByteString,
   schemaKeyStart,
 } from '@lockstep/client/internal/protocol';
-import { readScope } from '@lockstep/editing';
 import { bytesOf } from '../page/format.ts';
 import { folderOf, pathTo } from '../page/url-fragment.ts';
 import { parseValue, type ValueFormat } from '../values/value-format.ts';
@@ -127,6 +126,8 @@ export class SchemaCheck {
 async function scopeOf(client: Client, folder: ByteString): Promise<SchemaScope | undefined> {
   const schema = await client.get(arrayFromBytes((schemaKeyStart + folder) as ByteString));
   if (schema === undefined) return undefined;
+  // Loaded on demand, to keep the editing library out of the page's first download.
+  const { readScope } = await import('@lockstep/editing');
   return { folder, schema: bytesOf(schema.wireValue), values: await readScope(client, folder) };
 }
 
