@@ -86,14 +86,16 @@ export const invalidRebootUsage: Readonly<Record<string, readonly InvalidUsage[]
     ['web', 'unknown group "web"; no groups are declared'],
   ],
   'reboot groups open': [
-    ['', "missing required argument 'name'"],
+    ['', 'specify either a group or --all'],
+    ['web --all', 'specify either a group or --all'],
     ['web', 'rebooting outside the maintenance windows requires a reason'],
     ['web --reason CVE', /group web is not declared/],
     ['web --reason CVE --for 14', /--for is 14; add a unit, such as 14h or 14d/],
     ['web --reason CVE --for x', '--for is "x"; it must be a duration such as 5s, 500ms or 1m'],
   ],
   'reboot groups close': [
-    ['', "missing required argument 'name'"],
+    ['', 'specify either a group or --all'],
+    ['web --all', 'specify either a group or --all'],
     ['web', /group web is not declared/],
   ],
   'reboot groups remove': [

@@ -531,7 +531,10 @@ test('a group gets no command as a check while one of its agents would refuse it
   Object.assign(fleet.add('web-1', { group: 'web' }), { abilities });
   await fleet.pass(5_000);
   const checks = ['command:true'];
-  await assert.rejects(fleet.group('web', { checks }), /web-1 uses --no-store-commands/);
+  await assert.rejects(
+    fleet.group('web', { checks }),
+    /the agent on web-1 does not run commands from policies; .* --allow-store-commands/,
+  );
   await fleet.group('web', { checks: ['tcp:127.0.0.1:80'] });
   await fleet.group('db', { checks });
 });

@@ -91,7 +91,7 @@ describe('the four uses, with one member', { concurrency: 2 }, () => {
   });
 
   test('a reboot: the second host goes down when the first is back', async (t) => {
-    await answer('reboot', 'groups', 'set', 'web', '--limit', '1', '--soak', '1s');
+    await answer('reboot', 'groups', 'set', 'web', '--limit', '1', '--soak', '1s', '--no-canary');
     const events = join(temporaryDirectory(), 'events');
     const update = async (id: string): Promise<void> => {
       const root = temporaryDirectory();

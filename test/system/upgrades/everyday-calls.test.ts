@@ -51,10 +51,17 @@ for (const [subject, table] of Object.entries(sessions)) {
   const title = `${subject}: everyday calls have the exit codes and effects of ${latestRelease}`;
   test(title, { skip: noHistory }, async (t) => {
     const commands = [await releasedCommand(), builtCommand];
-    const shells = await Promise.all(commands.map((command) => openShell(t, command)));
+    const [runReleased, runPresent] = await Promise.all(
+      commands.map((command) => openShell(t, command)),
+    );
     for (const row of table.trim().split('\n')) {
-      const [, code, marker, line] = /^\s*(\d+) ([=~]) (.+)$/.exec(row);
-      const [released, present] = await Promise.all(shells.map((run) => run(line)));
+      const [, code, marker, line, remedy = ''] = /^\s*(\d+) ([=~]) (.+?)(?: \[(--\S+)\])?$/.exec(
+        row,
+      );
+      const [released, present] = await Promise.all([
+        runReleased(line),
+        runPresent(`${line} ${remedy}`),
+      ]);
       const outcome = ({ code, keys, stdout }) => ({
         ...{ line, code, keys },
         ...(marker === '=' && { stdout }),
