@@ -1,5 +1,6 @@
 import { render } from 'lit-html';
 import { ConsoleState, connect, fleetBoard } from './console-state.ts';
+import { editingLibrary } from './editor/schema-check.ts';
 import { recipes } from './locks/lock-state.ts';
 import type { User } from './login/login-form.ts';
 import { focusLogin } from './login/login-view.ts';
@@ -63,7 +64,7 @@ function preloadForFailover(): void {
   if (hasPreloaded || isUnderSubpath || console_.cluster.members.length < 2) return;
   hasPreloaded = true;
   setTimeout(() => {
-    for (const part of [transferDialogs, recipes, fleetBoard, fleetView])
+    for (const part of [transferDialogs, recipes, fleetBoard, fleetView, editingLibrary])
       part.load().catch(() => {});
   }, 1_000);
 }

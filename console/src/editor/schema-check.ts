@@ -5,8 +5,11 @@ import {
   schemaKeyStart,
 } from '@lockstep/client/internal/protocol';
 import { bytesOf } from '../page/format.ts';
+import { LazyModule } from '../page/lazy-module.ts';
 import { folderOf, pathTo } from '../page/url-fragment.ts';
 import { parseValue, type ValueFormat } from '../values/value-format.ts';
+
+export const editingLibrary = new LazyModule(() => import('@lockstep/editing'));
 
 const debounceMs = 150;
 /** How long a folder's schemas and other keys are cached. */
@@ -126,8 +129,7 @@ export class SchemaCheck {
 async function scopeOf(client: Client, folder: ByteString): Promise<SchemaScope | undefined> {
   const schema = await client.get(arrayFromBytes((schemaKeyStart + folder) as ByteString));
   if (schema === undefined) return undefined;
-  // Loaded on demand, to keep the editing library out of the page's first download.
-  const { readScope } = await import('@lockstep/editing');
+  const { readScope } = await editingLibrary.load();
   return { folder, schema: bytesOf(schema.wireValue), values: await readScope(client, folder) };
 }
 
