@@ -135,7 +135,7 @@ test('a node waits while another is not Ready or cordoned, and goes when that no
   const variables = { LOCKSTEP_ENDPOINTS: endpoints.join(',') };
   const reboot = async (...words: string[]) =>
     (await lockstep(['reboot', ...words], { variables })).stdout;
-  await reboot('groups', 'set', 'workers', '--limit', '1', '--soak', '1s');
+  await reboot('groups', 'set', 'workers', '--limit', '1', '--soak', '1s', '--no-canary');
   const objects = parseAllDocuments(readFileSync(manifest, 'utf8')).map((one) => one.toJS());
   const podOf = (kind: string) => objects.find((one) => one.kind === kind).spec.template.spec;
   const agent = podOf('DaemonSet');

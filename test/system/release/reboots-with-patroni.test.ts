@@ -47,7 +47,7 @@ test('databases reboot with one switchover, the primary last, and lose no row', 
   for (const node of nodes) node.start();
   const create = () => onPrimary('create table if not exists sales (id int)');
   const { node: primary } = await until('there is a primary', create, { withinMs, describe });
-  await reboot('groups', 'set', 'db', '--limit', '1', '--soak', '2s');
+  await reboot('groups', 'set', 'db', '--limit', '1', '--soak', '2s', '--no-canary');
   for (const host of hosts) host.startAgent();
   for (const host of hosts) host.needReboot();
 

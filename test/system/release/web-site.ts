@@ -92,7 +92,7 @@ export async function startSite(t: TestContext, plan: SitePlan = {}) {
   const all = { front, admin, page, ports, agentPorts };
   const balancer = await startBalancer(t, configure(configurationOf(behind, all)), front);
   const pages = behind === 'page' ? ['--balancer', `http://${login}127.0.0.1:${page}/`] : [];
-  await reboot('groups', 'set', 'web', '--limit', '1', '--soak', '2s', ...pages);
+  await reboot('groups', 'set', 'web', '--limit', '1', '--soak', '2s', '--no-canary', ...pages);
   for (const host of hosts) host.startAgent();
   const address = `127.0.0.1:${front}`;
   const describe = () => hosts.map((host) => host.describe()).join('\n');
