@@ -1,6 +1,6 @@
 # Builds the image from a clone: docker build --tag lockstep .
 # The executable bundles this stage's Node, so the stage must run on the target's CPU architecture.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /src
 COPY . .
 RUN npm ci && npm run build:executable && rm -r node_modules
@@ -9,10 +9,9 @@ FROM debian:12-slim
 
 COPY --from=build /src/LICENSE /src/dist/executable/lockstep.licenses /usr/share/doc/lockstep/
 COPY --from=build /src/dist/executable/lockstep /usr/local/bin/lockstep
-# Node 25 and later need libatomic, which is not in the base image.
-RUN if ldd /usr/local/bin/lockstep | grep -q libatomic; then \
-      apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -r /var/lib/apt/lists/*; \
-    fi && lockstep --version
+# Node needs libatomic, which is not in the base image.
+RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -r /var/lib/apt/lists/* && \
+    lockstep --version
 # Lets existing container commands that invoke etcd keep working.
 RUN ln -s lockstep /usr/local/bin/etcd
 

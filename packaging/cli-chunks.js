@@ -1,5 +1,5 @@
-// Bundles the CLI into chunks that are loaded on demand. They are CommonJS, because Node 20 has no
-// code cache for ES modules.
+// Bundles the CLI into chunks that are loaded on demand. They are CommonJS, because only a script
+// can be loaded from a code cache that the build has written.
 import { basename, join } from 'node:path';
 import { build, transform } from 'esbuild';
 import { bundle } from './bundle.js';

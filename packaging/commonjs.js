@@ -1,11 +1,11 @@
-// Writes a CommonJS copy of each library into its dist/cjs, for Jest and for Node before 20.19:
-// neither can `require` ECMAScript modules. Newer Nodes prefer the condition `module-sync`, so that
-// `import` and `require` share one copy.
+// Writes a CommonJS copy of each library into its dist/cjs, for Jest, which cannot `require`
+// ECMAScript modules. Node prefers the condition `module-sync`, so that `import` and `require` share
+// one copy.
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, sep } from 'node:path';
 import { transform } from 'esbuild';
-import { bundle } from './bundle.js';
-import { bundleInputsOf, libraries } from './libraries.js';
+import { alias, bundle } from './bundle.js';
+import { bundleInputsOf, libraries, root } from './libraries.js';
 
 for (const { folder, manifest } of await libraries()) {
   const dist = join(folder, 'dist');
@@ -31,7 +31,14 @@ for (const { folder, manifest } of await libraries()) {
  */
 async function modulesOf(library, copy) {
   const fileOf = (target) => (target.require ?? target).default.replace(/^\.\/dist\/(cjs\/)?/, '');
-  const files = await bundle({ ...bundleInputsOf(library, fileOf), outdir: copy });
+  const { entryPoints, external } = bundleInputsOf(library, fileOf);
+  const files = await bundle({
+    entryPoints,
+    outdir: copy,
+    // nanoid has no CommonJS build. Its build for browsers works in Node too.
+    external: external.filter((name) => name !== 'nanoid'),
+    alias: { ...alias, nanoid: join(root, 'node_modules/nanoid/index.browser.js') },
+  });
   return Promise.all(
     files.map(async ({ path, contents }) => {
       const { code } = await transform(contents, {
@@ -40,7 +47,7 @@ async function modulesOf(library, copy) {
         sourcefile: 'module.mjs',
         format: 'cjs',
         platform: 'node',
-        target: 'node20',
+        target: 'node26',
         // Jest does not support `import()` in CommonJS modules.
         supported: { 'dynamic-import': false },
         define: { 'import.meta.url': 'moduleUrl' },

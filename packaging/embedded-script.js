@@ -43,7 +43,7 @@ export function buildEmbeddedScript() {
     format: 'iife',
     globalName: 'lockstep',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     conditions: ['lockstep-source'],
     // Names of classes appear in errors, and names of functions in stack traces.
     keepNames: true,

@@ -2,20 +2,14 @@
 // --node PATH --output PATH]`. The executable contains the given Node, by default the one that runs
 // this script.
 import { execFileSync } from 'node:child_process';
-import { chmod, copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
-import { inject } from 'postject';
 import { alias } from './bundle.js';
 import { cliChunks, launcher } from './cli-chunks.js';
 import { writeCodeCaches } from './code-caches.js';
-import {
-  officialBuilds,
-  sentinelFuse,
-  versionOfContainedNode,
-  whyUnmaintained,
-} from './contained-node.js';
+import { officialBuilds, versionOfContainedNode, whyUnmaintained } from './contained-node.js';
 import { root } from './libraries.js';
 import { licenses } from './licenses.js';
 
@@ -26,8 +20,11 @@ const { values } = parseArgs({
   },
 });
 try {
+  const version = versionOfContainedNode(values.node);
+  if (Number.parseInt(version, 10) < 26)
+    throw new Error(`Lockstep requires Node 26 or newer, but ${values.node} is ${version}`);
   // Only `npm run release` rejects an unmaintained Node.
-  const unmaintained = whyUnmaintained(versionOfContainedNode(values.node));
+  const unmaintained = whyUnmaintained(version);
   if (unmaintained !== undefined) {
     console.error(
       `Warning: ${unmaintained}, so don't use this build in production.\n${officialBuilds}`,
@@ -48,7 +45,7 @@ const shared = {
   // Names of classes appear in errors.
   keepNames: true,
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   conditions: ['lockstep-source'],
   alias,
   logLevel: 'warning',
@@ -87,28 +84,19 @@ await build({
   define: { 'import.meta.url': '""' },
 });
 
-const blob = join(parts, 'blob');
 const assets = { 'bcrypt.js': bcrypt, 'schema-thread.js': schemaThread };
 for (const folder of [join(root, 'server/dist/console'), chunks, caches]) {
   for (const name of await readdir(folder)) assets[name] = join(folder, name);
 }
 const config = {
   main,
-  output: blob,
+  output,
   disableExperimentalSEAWarning: true,
   useCodeCache: true,
   assets,
 };
 const configFile = join(parts, 'config.json');
 await writeFile(configFile, JSON.stringify(config));
-execFileSync(values.node, ['--experimental-sea-config', configFile], { stdio: 'pipe' });
-await copyFile(values.node, output);
-await chmod(output, 0o755);
-// postject warns about each of Node's note sections, although it leaves them intact.
-const { warn } = console;
-console.warn = (text) => {
-  if (!/Can't find string offset for section/.test(text)) warn(text);
-};
-await inject(output, 'NODE_SEA_BLOB', await readFile(blob), { sentinelFuse });
+execFileSync(values.node, ['--build-sea', configFile], { stdio: 'pipe' });
 await writeFile(`${output}.licenses`, await licenses(values.node));
 console.log(output);

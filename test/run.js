@@ -1,5 +1,4 @@
-// Entry point of `npm test`. Plain JavaScript, because Node 20 cannot run TypeScript without a
-// loader.
+// Entry point of `npm test`. Plain JavaScript, so that an older Node gets as far as the message.
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
@@ -9,10 +8,11 @@ if (process.platform === 'win32') {
     'The tests need a POSIX system. On Windows, install WSL with "wsl --install", and run ' +
       '"npm ci && npm test" in a clone inside it.',
   );
+} else if (Number.parseInt(process.versions.node, 10) < 26) {
+  fail(`the tests require Node 26 or newer, but this is ${process.version}`);
 } else if (!existsSync(new URL('../node_modules/esbuild', import.meta.url))) {
   fail(`the dependencies are not installed: run "npm ci" in ${root}`);
 } else {
-  await import('./loader/register.js');
   const { main } = await import('./runner/main.ts');
   process.exitCode = await main(root, process.argv.slice(2));
 }

@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 24]
+        node: [26]
     container:
       # .ci/run installs Debian's packages as root.
       image: node:${{ matrix.node }}-bookworm
@@ -34,11 +34,6 @@ jobs:
           persist-credentials: false
       - name: Trust the checkout, which belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Install micromamba, with which tests get other versions of Node
-        uses: mamba-org/setup-micromamba@v3
-        with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
       - run: bash .ci/run
 
   main:
@@ -49,9 +44,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { runner: ubuntu-latest, node: '22' }
           - { runner: ubuntu-latest, node: latest }
-          - { runner: macos-latest, node: '24' }
+          - { runner: macos-latest, node: '26' }
     steps:
       - uses: actions/checkout@v7
         with:
@@ -92,7 +86,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       - run: npm run build:npm
       - uses: actions/upload-artifact@v7
@@ -117,7 +111,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/download-artifact@v8
         with:
           name: tarballs
@@ -134,6 +128,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       # Includes development dependencies, because the console bundles some of them.
       - run: npm audit --audit-level=high

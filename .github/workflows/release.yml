@@ -26,7 +26,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           # The Linux packages bundle this Node, so it needs the latest security fixes.
-          node-version: 24
+          node-version: 26
           check-latest: true
           package-manager-cache: false
       - run: .github/scripts/check-tag.sh "$GITHUB_REF_NAME"

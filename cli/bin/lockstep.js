@@ -5,8 +5,8 @@ const { existsSync } = require('node:fs');
 const { join } = require('node:path');
 
 const main = join(__dirname, '../dist/command/main.cjs');
-if (Number.parseInt(process.versions.node, 10) < 20) {
-  console.error(`lockstep requires Node 20.19 or newer, but this is ${process.version}`);
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  console.error(`lockstep requires Node 26 or newer, but this is ${process.version}`);
   process.exitCode = 1;
 } else if (existsSync(main)) {
   require(main);

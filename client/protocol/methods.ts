@@ -184,11 +184,7 @@ export type ResultOf<Name extends MethodName> = Methods[Name]['result'];
 
 /** Methods that work only over WebSocket; all others work the same in every API. */
 export type ConnectionMethodName =
-  | 'watch.create'
-  | 'watch.cancel'
-  | 'watch.credit'
-  | 'watch.progress'
-  | 'watch.turn';
+  'watch.create' | 'watch.cancel' | 'watch.credit' | 'watch.progress' | 'watch.turn';
 export type UnaryMethodName = Exclude<MethodName, ConnectionMethodName>;
 
 type ChangingMethodName = {

@@ -66,12 +66,7 @@ export interface WatchCancelResult {
 }
 
 export type WatchEndReason =
-  | 'compacted'
-  | 'no_leader'
-  | 'server_stopped'
-  | 'slow_consumer'
-  | 'corrupt'
-  | 'permission_denied';
+  'compacted' | 'no_leader' | 'server_stopped' | 'slow_consumer' | 'corrupt' | 'permission_denied';
 
 /**
  * Notification `watch.events`: events of one revision, sent once for all watches of the connection

@@ -440,7 +440,7 @@ function markDirty(inode: Inode, from: number, to: number): void {
 function dirtyRuns(inode: Inode): SectorRun[] {
   const runs: SectorRun[] = [];
   const sectors = [...inode.dirty.keys()].sort((one, other) => one - other);
-  for (let at = 0; at < sectors.length; ) {
+  for (let at = 0; at < sectors.length;) {
     const first = sectors[at] ?? 0;
     let next = first;
     while (sectors[at] === next) {

@@ -58,7 +58,7 @@ export async function fill(
  */
 export async function scanUnread({ host, port }: Endpoint, keys: number): Promise<void> {
   let after = {};
-  for (let seen = 0; seen < keys; ) {
+  for (let seen = 0; seen < keys;) {
     const body = JSON.stringify({ prefix: 'key-', ...after });
     const answer = await fetch(`http://${host}:${port}/v1/kv.scan`, { method: 'POST', body });
     const text = await answer.text();

@@ -93,7 +93,7 @@ async function bundle(tree: string, entry: string, outfile: string): Promise<voi
     alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     minifyWhitespace: true,
     banner: { js: banner },
     logLevel: 'silent',

@@ -4,7 +4,7 @@ import { closeSync, fstatSync, mkdtempSync, openSync, readSync, rmSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { sourceFlags } from '../loader/flags.ts';
+import { sourceFlags } from '../support/processes/source-flags.ts';
 import { AddedLines } from './added-lines.ts';
 import type { Consumption } from './consumption.ts';
 import { Deadline, describeLoad } from './deadline.ts';

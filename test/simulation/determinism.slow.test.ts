@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { sourceFlags } from '../loader/flags.ts';
+import { sourceFlags } from '../support/processes/source-flags.ts';
 import { adaptiveFaultOf, type Fault, planOf } from './plan.ts';
 import { simulate } from './simulate.ts';
 

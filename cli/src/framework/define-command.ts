@@ -186,8 +186,7 @@ interface Group {
 
 /** A flat list of commands, or lists keyed by their heading in the help. */
 export type CommandDefinitions =
-  | CommandDefinition[]
-  | Readonly<Record<string, readonly CommandDefinition[]>>;
+  CommandDefinition[] | Readonly<Record<string, readonly CommandDefinition[]>>;
 
 export function group({
   name,

@@ -9,13 +9,7 @@ import {
 } from '@lockstep/server/internal/process-output';
 
 export type StopSignal =
-  | 'SIGINT'
-  | 'SIGTERM'
-  | 'SIGHUP'
-  | 'SIGQUIT'
-  | 'SIGTSTP'
-  | 'SIGUSR1'
-  | 'SIGUSR2';
+  'SIGINT' | 'SIGTERM' | 'SIGHUP' | 'SIGQUIT' | 'SIGTSTP' | 'SIGUSR1' | 'SIGUSR2';
 
 export const stopSignals: readonly StopSignal[] = ['SIGINT', 'SIGTERM'];
 

@@ -11,7 +11,6 @@ import { checkGatewayConfig, checkMemberConfig } from './check-config.ts';
 import { managedHostOf, withMoveAdvice } from './managed-host.ts';
 import { type MemberOptions, readConfig } from './member-config.ts';
 import { createSelfSigned } from './self-signed.ts';
-import { optimizeEarly } from './v8-early-optimization.ts';
 import { limitYoungGeneration } from './v8-young-generation.ts';
 
 const stopMsMax = 15_000;
@@ -91,7 +90,6 @@ async function runUntilStopped<Server extends RunningServer>(
       const server = await Promise.race([start(), stopped]);
       // Do not wait for `start`: joining a cluster can take long, and no client is connected yet.
       if (server === 'stop') process.exit(exitCodes.ok);
-      void server.ready.then(optimizeEarly);
       reload = () => void server.reloadCertificates();
       const { clientAddress, peerAddress } = server;
       // `dev` waits for this message.
@@ -116,7 +114,7 @@ async function runUntilStopped<Server extends RunningServer>(
   } finally {
     release();
     forget();
-    if (process.connected) process.disconnect();
+    if (process.connected) process.disconnect?.();
   }
 }
 

@@ -209,7 +209,7 @@ export async function removeStaleFiles(
 }
 
 async function writeAll(handle: FileHandle, bytes: Uint8Array): Promise<void> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     at += (await handle.write(bytes, at)).bytesWritten;
   }
 }

@@ -40,7 +40,7 @@ function escapeBytes(bytes: Uint8Array, also: RegExp): string {
   const whole = textOf(bytes);
   if (whole !== undefined) return Array.from(whole, (one) => escapedCharacter(one, also)).join('');
   let text = '';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = characterLength(bytes, at);
     const character = textOf(bytes.subarray(at, at + length));
     if (character === undefined) {

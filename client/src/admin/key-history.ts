@@ -105,7 +105,7 @@ export class KeyHistory {
   ): Promise<ChangesReply> {
     const { header } = await this.#client.range(selector, { countOnly: true, signal, timeoutMs });
     const lastRevision = before?.revision ?? header.revision;
-    for (let completeRevision = 0; ; ) {
+    for (let completeRevision = 0; ;) {
       const request = { startRevision: completeRevision + 1, prevKv: true, keysOnly, signal };
       const watch = this.#client.watch({ ranges: [selector], ...request });
       const events: WatchEvent[] = [];

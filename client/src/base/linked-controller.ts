@@ -6,8 +6,7 @@ import type { Clock } from './clock.ts';
  * `unlink` when the work is done, so that the sources release it.
  *
  * It replaces `AbortSignal.any` and `AbortSignal.timeout`. Node retains an `any` signal and its
- * listeners for as long as a source lives, and Node 20 can garbage-collect a `timeout` signal
- * before it fires.
+ * listeners for as long as a source lives, and a `timeout` signal ignores the client's clock.
  */
 export class LinkedController {
   readonly #controller = new AbortController();

@@ -86,7 +86,7 @@ export class LifeCycle {
     // again.
     this.state = state;
     this.closing.abort(new ClosedError());
-    for (let waitedMs = 0; waitedMs < this.#drainMs && this.tasks?.size; ) {
+    for (let waitedMs = 0; waitedMs < this.#drainMs && this.tasks?.size;) {
       waitedMs = this.#drainMs;
       await waitAtMost(clock, leftMs(), this.tasks.drain(state));
     }

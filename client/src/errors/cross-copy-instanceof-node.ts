@@ -2,8 +2,7 @@ import { LockstepError } from './errors.ts';
 
 /**
  * Makes `instanceof` accept the errors of other copies of this package. A process has several
- * copies if its packages depend on different versions, or if some of its modules are CommonJS on a
- * Node before 20.19.
+ * copies if its packages depend on different versions, or if a bundler has duplicated it.
  */
 export function acceptErrorsOfOtherCopies(): void {
   Object.defineProperty(LockstepError, Symbol.hasInstance, { value: isInstance });

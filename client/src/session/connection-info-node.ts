@@ -12,7 +12,7 @@ export interface ConnectionInfo {
   readonly defaultCas: readonly string[] | undefined;
 }
 
-/** The functions of `node:tls` since Node 22.19. */
+/** The functions of `node:tls` that other runtimes may lack. */
 interface DefaultCas {
   getCACertificates?(type: 'default'): string[];
   setDefaultCACertificates?(certificates: readonly string[]): void;

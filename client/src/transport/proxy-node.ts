@@ -119,8 +119,7 @@ async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
   if (proxy instanceof Error) throw proxy;
   const login = decodeURIComponent(`${proxy.username}:${proxy.password}`);
   const authorization = `Basic ${Buffer.from(login).toString('base64')}`;
-  // Since Node 22, importing node:http also loads all of `fetch`, which would slow every client's
-  // startup.
+  // Importing node:http also loads all of `fetch`, which would slow every client's startup.
   const { request } = await (proxy.protocol === 'https:'
     ? import('node:https')
     : import('node:http'));

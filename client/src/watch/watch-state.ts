@@ -27,10 +27,7 @@ export const noFailoverReasons: ReadonlySet<WatchEndReason> = new Set([
  * Any phase can lead to `ended`.
  */
 export type WatchPhase =
-  | { readonly kind: 'stopped' }
-  | Listing
-  | MemberWatch
-  | { readonly kind: 'ended' };
+  { readonly kind: 'stopped' } | Listing | MemberWatch | { readonly kind: 'ended' };
 
 /** Reads the existing keys. */
 export interface Listing {
@@ -116,7 +113,7 @@ export function createSubscription(
     ranges,
     options,
     queue: new BatchQueue(bufferBytes, onTaken),
-    started: withResolvers(),
+    started: Promise.withResolvers(),
     phase: { kind: 'stopped' },
     ...startPosition(options),
     acceptedAt: 0,
@@ -157,12 +154,6 @@ interface PartialRevision {
   readonly revision: number;
   readonly events: WatchEvent[];
   bytes: number;
-}
-
-interface PromiseWithResolvers<T> {
-  readonly promise: Promise<T>;
-  readonly resolve: (value: T) => void;
-  readonly reject: (reason: unknown) => void;
 }
 
 type CreateParams = Omit<WatchCreateParams, 'startRevision' | 'watchId' | 'minRevision'>;
@@ -206,14 +197,4 @@ export function createParams(ranges: readonly KeySelector[], options: WatchOptio
     progressNotify: true,
     ...pickNonDefault(options, ['prevKv', 'noPut', 'noDelete', 'keysOnly']),
   };
-}
-
-function withResolvers<T>(): PromiseWithResolvers<T> {
-  let resolve: (value: T) => void = () => {};
-  let reject: (reason: unknown) => void = () => {};
-  const promise = new Promise<T>((yes, no) => {
-    resolve = yes;
-    reject = no;
-  });
-  return { promise, resolve, reject };
 }

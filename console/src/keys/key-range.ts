@@ -34,6 +34,7 @@ export function intersectRanges(ranges: readonly KeyRange[], within: KeyRange): 
   const parts: KeyRange[] = [];
   let start = within.from;
   for (const range of ranges.toSorted((a, b) => (a.from < b.from ? -1 : 1))) {
+    // biome-ignore lint/complexity/useMathMinMax: these are strings.
     const from = range.from > start ? range.from : start;
     const endsFirst = within.to === fromKeyEnd || (range.to !== fromKeyEnd && range.to < within.to);
     const to = endsFirst ? range.to : within.to;

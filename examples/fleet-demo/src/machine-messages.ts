@@ -16,8 +16,7 @@ export interface Ports {
 
 /** The messages from a host to its machine. */
 export type Report =
-  | ({ readonly kind: 'serving' } & Ports)
-  | { readonly kind: 'reboot'; readonly version: string };
+  ({ readonly kind: 'serving' } & Ports) | { readonly kind: 'reboot'; readonly version: string };
 
 /** @throws Error if the process was not started by the demo. */
 export function readBootSettings(text: string | undefined): BootSettings {

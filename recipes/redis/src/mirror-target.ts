@@ -107,7 +107,7 @@ export class MirrorTarget {
    */
   async fill(list: ReadonlyMap<string, string | Buffer>, mark: Checkpoint): Promise<number> {
     let highest = 0;
-    for (let conflicts = 0; conflicts < conflictsMax; ) {
+    for (let conflicts = 0; conflicts < conflictsMax;) {
       const commands = await this.#changesTo(list);
       if (await this.#execute(commands, mark)) return mark.revision;
       const { revision = 0 } = (await this.readMark()) ?? {};

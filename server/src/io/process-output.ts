@@ -118,7 +118,7 @@ export class ProcessOutput {
 
   #flushOnExit(fd: number): void {
     const untilMs = performance.now() + exitMsMax;
-    for (let bytes = this.#takeWaiting(); bytes.length > 0; ) {
+    for (let bytes = this.#takeWaiting(); bytes.length > 0;) {
       try {
         bytes = bytes.subarray(writeSync(fd, bytes));
       } catch (error) {

@@ -281,7 +281,7 @@ class SystemFile implements DiskFile {
 /** Returns the error if the write fails. */
 function writeSync(descriptor: number, offset: number, bytes: Uint8Array): Error | null {
   try {
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       from += fs.writeSync(descriptor, bytes, from, bytes.length - from, offset + from);
     }
     return null;

@@ -90,7 +90,7 @@ interface Moment {
 
 function recalled(machine: Machine, moment: Moment, range = everyKey) {
   const all = { kvs: [] as KeyValue[], unknown: [] as KeyValue[], complete: true };
-  for (let after: ByteString | undefined = none; after !== undefined; ) {
+  for (let after: ByteString | undefined = none; after !== undefined;) {
     const request = { revision: 0, time: 0, ...moment, ...range, after, bytesMax: 2_000 };
     const chunk = finish(readAsOf(machine, request, new YieldBudget(7)));
     all.kvs.push(...chunk.kvs);
@@ -103,7 +103,7 @@ function recalled(machine: Machine, moment: Moment, range = everyKey) {
 
 function changes(machine: Machine, limit: number, range = everyKey): WatchEvent[] {
   const all: WatchEvent[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const { modRevision: revision = 0, key: after = none } = all.at(-1)?.kv ?? {};
     const request = { ...range, revision, after, limit, bytesMax: 20_000, keysOnly: false };
     const chunk = finish(readChanges(machine, request, new YieldBudget(7)));

@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { Server } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { sourceFlags } from '../../../test/loader/flags.ts';
 import { diskTmpdir } from '../../../test/runner/environment.ts';
 import { onLinux } from '../../../test/support/processes/on-linux.ts';
+import { sourceFlags } from '../../../test/support/processes/source-flags.ts';
 import { lockDirectory } from '../../src/io/directory-lock.ts';
 
 const lockModule = new URL('../../src/io/directory-lock.ts', import.meta.url).href;

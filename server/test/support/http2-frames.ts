@@ -108,7 +108,7 @@ export interface ReceivedFrame {
 /** Parses received frames. @throws Error if the last frame is incomplete. */
 export function framesIn(bytes: Buffer): ReceivedFrame[] {
   const frames: ReceivedFrame[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + 9 + bytes.readUIntBE(at, 3);
     if (end > bytes.length) throw new Error('the last frame is incomplete');
     frames.push({

@@ -33,10 +33,7 @@ async function statusOf(session, path) {
 test('a recovering member sends gRPC clients elsewhere until it has caught up', async (t) => {
   const { opened, state, client, dial, renewal } = await recovering(t);
   assert.deepEqual([renewal.code, renewal.message], [14, 'etcdserver: server stopped']);
-  // On a closed session, Node 26 fails the new stream, while earlier versions throw.
-  const { message } = await Promise.resolve()
-    .then(() => client.call(KV.method.range, {}))
-    .catch((error) => error);
+  const { message } = await client.call(KV.method.range, {}).catch((error) => error);
   assert.match(message, /GOAWAY|destroyed|closed/);
   const session = dial();
   let isGreeted = false;

@@ -1,7 +1,7 @@
 /**
  * Records the long steps of the event loop and the garbage collections of a member. `node --import`
  * loads it there, with the folder for the records as a parameter of its URL. Plain JavaScript,
- * because Node 20 cannot load TypeScript.
+ * so that the member loads no type stripper.
  */
 import { createWriteStream, openSync, readSync } from 'node:fs';
 import { PerformanceObserver, performance } from 'node:perf_hooks';

@@ -12,8 +12,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { sourceFlags } from '../../loader/flags.ts';
 import { Queue } from '../../runner/queue.ts';
+import { sourceFlags } from '../../support/processes/source-flags.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const hook = fileURLToPath(new URL('../../support/gateways/through-gateways.js', import.meta.url));

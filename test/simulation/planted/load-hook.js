@@ -17,7 +17,7 @@ export async function load(url, context, nextLoad) {
   const { code } = await transform(`${source}\n${mark}`, {
     loader: 'ts',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     sourcefile: place,
   });
   return { format: 'module', source: code, shortCircuit: true };

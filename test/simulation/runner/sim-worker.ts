@@ -1,8 +1,8 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { sourceFlags } from '../../loader/flags.ts';
 import { Deadline, describeLoad } from '../../runner/deadline.ts';
+import { sourceFlags } from '../../support/processes/source-flags.ts';
 import type { SimReport, SimTask, TaskRunner } from '../cluster/sim-task.ts';
 
 /** Also kills hanging children. */

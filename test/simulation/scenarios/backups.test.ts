@@ -74,7 +74,7 @@ test('a snapshot in the format of etcd shows the state at its start, too', async
   await stage.settled(store.run('kv.compact', { revision: 350, physical: false }));
   const stream = await stage.settled(store.snapshot(local, 'etcd'));
   const parts: Uint8Array[] = [];
-  for (let revision = 0; ; ) {
+  for (let revision = 0; ;) {
     const part = await stage.settled(stream.next());
     if (part === undefined) break;
     parts.push(part);

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
-import { sourceFlags } from '../../loader/flags.ts';
+import { sourceFlags } from './source-flags.ts';
 
 export interface ScriptEnd {
   readonly code: number | null;

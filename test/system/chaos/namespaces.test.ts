@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { sourceFlags } from '../../loader/flags.ts';
 import { write } from '../../support/processes/installed-package.ts';
 import { Program, temporaryDirectory } from '../../support/processes/processes.ts';
+import { sourceFlags } from '../../support/processes/source-flags.ts';
 
 const script = `
   import { writeFileSync } from 'node:fs';

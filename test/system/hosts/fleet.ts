@@ -247,7 +247,7 @@ export class Fleet {
   /** Checks the rules until the work has ended, and returns its result. */
   async during<Result>(work: Promise<Result>): Promise<Result> {
     const ended = Promise.allSettled([work]).then(() => true);
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       isOver = await Promise.race([ended, sleep(lookMs, false)]);
       await this.#look();
     }

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { sourceFlags } from '../../loader/flags.ts';
 import { Program } from '../../support/processes/processes.ts';
+import { sourceFlags } from '../../support/processes/source-flags.ts';
 import { debianForContainers } from './container/image.ts';
 import { whyNoContainers } from './container/requirements.ts';
 import { shellInRoot } from './shell.ts';

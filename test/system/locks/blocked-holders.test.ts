@@ -12,7 +12,6 @@ import { TestAuthority } from '../../support/certificates.ts';
 import { TcpProxy } from '../../support/network/tcp-proxy.ts';
 import { Program, temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { startCluster } from '../../support/processes/real-cluster.ts';
-import { installNode, noNode } from '../runtimes/install.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const preamble = `
@@ -87,12 +86,12 @@ describe('a blocked holder keeps its lock', { concurrency: 3 }, () => {
     await assertStillHeld(start(t, await memberOf(t), source));
   });
 
-  test('if only the main thread trusts the CA', { skip: noNode(24) }, async (t) => {
+  test('if only the main thread trusts the CA', async (t) => {
     const { endpoint, ca } = await tlsMemberOf(t);
     const source = `
       (await import('node:tls')).setDefaultCACertificates([${ca}]);
       await blockUnderLock(Client.fromEnv());`;
-    await assertStillHeld(start(t, endpoint, source, { executable: await installNode(24) }));
+    await assertStillHeld(start(t, endpoint, source));
   });
 
   test('if the TLS settings include a function', async (t) => {

@@ -12,13 +12,13 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Client } from '@lockstep/client';
 import { Random } from '../../../server/src/core/base/random.ts';
-import { sourceFlags } from '../../loader/flags.ts';
 import { startGateways } from '../../support/gateways/gateways.ts';
 import { iterate } from '../../support/members/clients.ts';
 import { Network } from '../../support/network/network.ts';
 import type { Deployment } from '../../support/processes/deployment.ts';
 import { until } from '../../support/processes/processes.ts';
 import { startBehindNetwork } from '../../support/processes/real-cluster.ts';
+import { sourceFlags } from '../../support/processes/source-flags.ts';
 import { cutOff, type Fault, inject, kill, pause } from '../faults/fault.ts';
 import type { ContendersPlan, ContestReport, HeldPeriod } from './contest-process.ts';
 

@@ -7,7 +7,7 @@ import { after, before, describe, type TestContext, test } from 'node:test';
 import { Client, op } from '@lockstep/client';
 import { Fence, Mirror, StaleTokenError } from '@lockstep/redis';
 import { Cluster, Redis } from 'ioredis';
-import { Redis as Redis6 } from 'ioredis-6';
+import { Redis as Redis5 } from 'ioredis-5';
 import type { RedisKind } from '../../../recipes/redis/test/support/redis.ts';
 import { fenceSuite } from '../../../recipes/redis/test/support/redis-fence-suite.ts';
 import { mirrorSuite } from '../../../recipes/redis/test/support/redis-mirror-suite.ts';
@@ -19,20 +19,20 @@ const url = process.env.REDIS_URL ?? '';
 
 describe('a real Redis', { skip: url === '' && noRedis }, () => {
   const server = new RedisProcess();
-  const server5: RedisKind = {
-    name: 'ioredis 5',
-    isServer: true,
-    connect: (options = {}) => (url === '' ? server.connect(options) : new Redis(url, options)),
-  };
   const server6: RedisKind = {
     name: 'ioredis 6',
     isServer: true,
-    connect: (options = {}) => new Redis6(url || server.address, options) as unknown as Redis,
+    connect: (options = {}) => (url === '' ? server.connect(options) : new Redis(url, options)),
+  };
+  const server5: RedisKind = {
+    name: 'ioredis 5',
+    isServer: true,
+    connect: (options = {}) => new Redis5(url || server.address, options) as unknown as Redis,
   };
   before(() => (url === '' ? server.run() : undefined));
   after(() => server.kill());
 
-  for (const kind of [server5, server6]) {
+  for (const kind of [server6, server5]) {
     fenceSuite(kind);
     mirrorSuite(kind);
   }

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { sourceFlags } from '../../loader/flags.ts';
 import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { sourceFlags } from '../../support/processes/source-flags.ts';
 import { parse, planOf, UsageError } from '../chaos/options.ts';
 
 const program = fileURLToPath(new URL('../chaos/run.ts', import.meta.url));

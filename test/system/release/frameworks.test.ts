@@ -16,7 +16,6 @@ import {
 } from '../../support/processes/processes.ts';
 import { startCluster } from '../../support/processes/real-cluster.ts';
 import { codeOf, commandsOf } from '../manual/blocks.ts';
-import { installNode, noNode } from '../runtimes/install.ts';
 
 const guide = 'docs/guide/graceful-shutdown.md';
 const [httpExample] = codeOf(`${guide}: Shut down an HTTP server`, 'ts');
@@ -104,7 +103,6 @@ startJob(client);
 `;
 
 const noTelemetry = { NEXT_TELEMETRY_DISABLED: '1' };
-let node = '';
 let project = '';
 
 interface Launch {
@@ -123,7 +121,7 @@ async function deploy(t: TestContext, { args, variables }: Launch, ...given: str
     const tell = (message: string) => writeFileSync(join(signals, message), '');
     messages.forEach(tell);
     const program = new Program(args, {
-      executable: node,
+      executable: process.execPath,
       directory: project,
       variables: {
         ...noTelemetry,
@@ -187,7 +185,10 @@ const next = 'node_modules/next/dist/bin/next';
 
 async function buildNext(settings: object): Promise<void> {
   write(project, { 'next.config.mjs': `export default ${JSON.stringify(settings)};` });
-  await run(node, [next, 'build'], { cwd: project, env: { ...process.env, ...noTelemetry } });
+  await run(process.execPath, [next, 'build'], {
+    cwd: project,
+    env: { ...process.env, ...noTelemetry },
+  });
 }
 
 function testNext(args: readonly string[]): void {
@@ -213,9 +214,8 @@ function testNext(args: readonly string[]): void {
   });
 }
 
-describe('the recipes for frameworks', { skip: noNode(24), timeout: 600_000 }, () => {
+describe('the recipes for frameworks', { timeout: 600_000 }, () => {
   before(async () => {
-    node = await installNode(24);
     project = diskDirectory();
     cpSync(join(import.meta.dirname, 'frameworks'), project, { recursive: true });
     const [tarball = ''] = await npmPackages('https://git.example/team/lockstep');

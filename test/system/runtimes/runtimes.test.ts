@@ -12,7 +12,7 @@ import { TcpProxy } from '../../support/network/tcp-proxy.ts';
 import { projectWithPacked, run, write } from '../../support/processes/installed-package.ts';
 import { http, Program, temporaryDirectory } from '../../support/processes/processes.ts';
 import { isListening, Server } from '../../support/processes/server.ts';
-import { installNode, installPackage, noNode } from './install.ts';
+import { installPackage } from './install.ts';
 
 const expected = {
   first: 'größer',
@@ -86,13 +86,11 @@ async function noteVersion(t: TestContext, executable: string): Promise<void> {
 }
 
 const likeNode = [
-  { name: 'Node 20', install: () => installNode(20), skip: noNode(20), flags: [] },
-  { name: 'Node 24', install: () => installNode(24), skip: noNode(24), flags: [] },
-  { name: 'Bun', install: () => installPackage('bun'), skip: false, flags: [] },
+  { name: 'Node', install: async () => process.execPath, flags: [] },
+  { name: 'Bun', install: () => installPackage('bun'), flags: [] },
   {
     name: 'Deno',
     install: () => installPackage('deno'),
-    skip: false,
     flags: ['run', ...codeFor('Deno').split(' ')],
   },
 ];
@@ -104,12 +102,10 @@ test('the manual names no runtime that is not tested', () => {
   );
 });
 
-for (const { name, install, skip, flags } of likeNode) {
+for (const { name, install, flags } of likeNode) {
   for (const withTls of [false, true]) {
     const how = withTls ? 'with TLS and a client certificate' : 'without TLS';
-    test(`${name} puts, watches, takes a lock, reconnects and exits, ${how}`, {
-      skip,
-    }, async (t) => {
+    test(`${name} puts, watches, takes a lock, reconnects and exits, ${how}`, {}, async (t) => {
       const executable = await install();
       await noteVersion(t, executable);
       const options = await serve(t, withTls ? new TestAuthority(t) : undefined);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sourceFlags } from '../../loader/flags.ts';
 import { Program } from '../../support/processes/processes.ts';
+import { sourceFlags } from '../../support/processes/source-flags.ts';
 
 const certificates = new URL('../../../cli/src/certificates/certificate.ts', import.meta.url);
 

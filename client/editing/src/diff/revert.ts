@@ -262,7 +262,7 @@ async function* eventsOfChange(
   { selector, moment, until = 0 }: RevertRequest,
 ): AsyncGenerator<WatchEvent, void, undefined> {
   let before: WatchEvent | undefined;
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const options = { before, keysOnly: true, limit: 100_000 };
     const page = await new KeyHistory(client).changes(selector, options);
     yield* page.events.filter(({ revision }) => revision > Number(moment) && revision <= until);

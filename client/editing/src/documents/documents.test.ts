@@ -242,8 +242,6 @@ test('a .env file that is accepted has the values that Node reads', () => {
       assert.ok(error instanceof DocumentError);
       return;
     }
-    // Node 20 continues an empty value on the next line.
-    if (/^ *\n/.test(value)) return;
     accepted++;
     assert.equal(read, parseEnv(text).A);
   });

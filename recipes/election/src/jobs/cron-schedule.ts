@@ -99,7 +99,7 @@ export class CronSchedule {
 
   /** Returns the first scheduled time after `ms`; undefined if there is none. */
   next(ms: number): number | undefined {
-    for (let from = ms; ; ) {
+    for (let from = ms; ;) {
       const found = this.#nextNear(from);
       if (found <= from + dayMs) return found;
       if (found === Infinity) return undefined;

@@ -151,7 +151,7 @@ export async function readFullJobRecord(
   if (record.clusterId !== undefined || record.phase.kind === 'new') return record;
   const records = [record];
   try {
-    for (let at = kv; at !== undefined && at.version > 1 && records.length <= depth; ) {
+    for (let at = kv; at !== undefined && at.version > 1 && records.length <= depth;) {
       at = await client.get(at.key, { ...call, revision: at.modRevision - 1 });
       records.unshift(jobRecordIn(at));
       if (records[0]?.clusterId !== undefined) break;

@@ -37,7 +37,7 @@ export async function waitToCampaign(
   { priority, signal }: { readonly priority: number; readonly signal: AbortSignal },
 ): Promise<void> {
   const { clock } = client;
-  for (let losses = 0; !signal.aborted; ) {
+  for (let losses = 0; !signal.aborted;) {
     let waitMs = pollMs;
     try {
       const admissionKey = `${name}.door`;

@@ -54,8 +54,7 @@ export interface WrittenHost {
  * record has changed.
  */
 export type WriteOutcome =
-  | WrittenHost
-  | { readonly isWritten: false; readonly isConditionFalse: boolean };
+  WrittenHost | { readonly isWritten: false; readonly isConditionFalse: boolean };
 
 /**
  * Reads and writes the records of a fleet. Each write of a host compares the revision of its

@@ -34,7 +34,7 @@ export class Permissions implements AuthPermissions {
    */
   mayWriteAll(keyFrom: (start: string) => string | undefined): boolean {
     if (this.isRoot) return true;
-    for (let key = keyFrom(''); key !== undefined; ) {
+    for (let key = keyFrom(''); key !== undefined;) {
       const span = spanAt(this.#write, key);
       if (span === undefined) return false;
       key = span.end === undefined ? undefined : keyFrom(span.end);

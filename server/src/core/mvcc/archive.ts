@@ -243,7 +243,7 @@ export class Archive {
    * Yields each key in the range with its pages. The caller may modify the archive while iterating.
    */
   *#keysOf(range: KeyRange): Generator<readonly [ByteString, readonly Page[]]> {
-    for (let after: ByteString | undefined = emptyBytes; after !== undefined; ) {
+    for (let after: ByteString | undefined = emptyBytes; after !== undefined;) {
       const slice: (readonly [ByteString, readonly Page[]])[] = [];
       after = this.walk(range, after, (pages, key) => slice.push([key, pages]) === keysPerBatch);
       yield* slice;

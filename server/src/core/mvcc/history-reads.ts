@@ -156,7 +156,7 @@ function* keyTimelines(
   range: KeyRange,
   start: ByteString,
 ): Generator<KeyTimeline, void, undefined> {
-  for (let after: ByteString | undefined = start; after !== undefined; ) {
+  for (let after: ByteString | undefined = start; after !== undefined;) {
     const slice = new Map<ByteString, KeyTimeline>();
     const timelineOf = (key: ByteString): KeyTimeline => {
       const timeline = slice.get(key) ?? new KeyTimeline(key);

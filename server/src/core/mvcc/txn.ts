@@ -22,10 +22,7 @@ import {
 import type { StoreTxn } from './store-txn.ts';
 
 export type RequestRefusal =
-  | 'key_not_found'
-  | 'lease_not_found'
-  | 'too_many_operations'
-  | RevisionRefusal;
+  'key_not_found' | 'lease_not_found' | 'too_many_operations' | RevisionRefusal;
 
 /**
  * The most keys that a write transaction's conditions and ranges may read in total. That takes one

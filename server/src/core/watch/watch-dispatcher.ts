@@ -125,7 +125,7 @@ export class WatchDispatcher {
       return this.#settleSynced();
     }
     const reader = new EventReader(this.#source.events, backlogAt, this.#eventsPerPart);
-    for (let left = this.#eventsPerPart; left > 0; ) {
+    for (let left = this.#eventsPerPart; left > 0;) {
       const part = reader.read();
       if (part === undefined) {
         this.#backlogAt = undefined;

@@ -28,8 +28,7 @@ import { decodeAnswer, encodeRequest } from './message-codec.ts';
 import { callUnary } from './unary-call.ts';
 
 export type EtcdUser =
-  | { readonly name: string; readonly password: string }
-  | { readonly token: string };
+  { readonly name: string; readonly password: string } | { readonly token: string };
 
 export interface EtcdClientOptions extends ClientPorts {
   /** At least one. If an endpoint fails, the client connects to the next endpoint. */
@@ -157,7 +156,7 @@ export class EtcdClient {
   ): Promise<Buffer> {
     const used = token ?? (this.#options.user && (await this.#login()));
     const begunAt = this.#clock.monotonicMs();
-    for (let endpointsLeft = this.#urls.length; ; ) {
+    for (let endpointsLeft = this.#urls.length; ;) {
       const connected = this.#getConnection();
       try {
         if (connected.checking !== undefined) await connected.checking;
@@ -242,7 +241,7 @@ export class EtcdClient {
   ): Promise<EtcdStream<Method>> {
     const token = metadata.token ?? this.#token ?? (await this.#login());
     const all = token === undefined ? metadata : { ...metadata, token };
-    for (let endpointsLeft = this.#urls.length; ; ) {
+    for (let endpointsLeft = this.#urls.length; ;) {
       const connected = this.#getStreamConnection();
       const { connection, headers } = connected;
       try {

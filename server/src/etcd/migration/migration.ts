@@ -246,7 +246,7 @@ export class Migration {
   }
 
   async #untilDone(): Promise<MigrationResult> {
-    for (let busy = 0; busy < finalAttempts; ) {
+    for (let busy = 0; busy < finalAttempts;) {
       const isFinal = this.#isFinishing;
       const revision = await this.#source.revision(this.#range);
       const compared = await this.#compare(revision);

@@ -19,8 +19,7 @@ const retryMs = 1_000;
 const searchPauseMs = 500;
 
 type OpenResult =
-  | { readonly link: MemberLink; readonly hasLeader: boolean }
-  | { readonly reason: string };
+  { readonly link: MemberLink; readonly hasLeader: boolean } | { readonly reason: string };
 
 /**
  * Chooses the member for the calls: a healthy one, until it stops or a search finds a better one.

@@ -3,8 +3,7 @@ import { readFileSync } from 'node:fs';
 import { createContext, Script } from 'node:vm';
 
 export type Attempt<Result> =
-  | { readonly kind: 'done'; readonly result: Result }
-  | { readonly kind: 'interrupted' };
+  { readonly kind: 'done'; readonly result: Result } | { readonly kind: 'interrupted' };
 
 export type Outcome<Result> =
   | { readonly kind: 'done'; readonly result: Result }

@@ -120,21 +120,18 @@ function startWorker(): Worker {
 
 /**
  * Returns the worker's startup code and Node flags, since this process's flags may not suit it. A
- * flag and a loader are needed only when running from source.
+ * flag is needed only when running from source.
  */
 function threadProgram(): { readonly code: string; readonly execArgv: string[] } {
   const embedded = embeddedFile('schema-thread.js');
   if (embedded !== undefined) return { code: embedded.toString(), execArgv: [] };
   // Resolved by package name, because this file may be bundled elsewhere.
   const { resolve } = createRequire(import.meta.url);
-  const load = (file: string): string => `import(${JSON.stringify(pathToFileURL(file))})`;
   const entry = resolve('@lockstep/server/internal');
-  const run = `${load(entry)}.then((all) => (all.default ?? all).answerSchemaJobs())`;
-  if (!entry.endsWith('.ts')) return { code: run, execArgv: [] };
-  const loader = resolve('@lockstep/test/loader/register.js');
+  const url = JSON.stringify(pathToFileURL(entry));
   return {
-    code: `${load(loader)}.then(() => ${run})`,
-    execArgv: ['--conditions=lockstep-source'],
+    code: `import(${url}).then((all) => (all.default ?? all).answerSchemaJobs())`,
+    execArgv: entry.endsWith('.ts') ? ['--conditions=lockstep-source'] : [],
   };
 }
 

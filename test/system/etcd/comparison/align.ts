@@ -24,7 +24,7 @@ export async function align(stores: readonly ComparedApi[]): Promise<number> {
   if (apart > apartMax) throw new Error(`the revisions are ${revisions}: too far apart to align`);
   const ended = await Promise.all(
     stores.map(async (store, at) => {
-      for (let now = revisions[at] ?? 0; now < target; ) now = await revisionAfter(store, put);
+      for (let now = revisions[at] ?? 0; now < target;) now = await revisionAfter(store, put);
       await revisionAfter(store, clear);
       const revision = await revisionAfter(store, put);
       await revisionAfter(store, rpcCall(KV.method.compact, { revision: BigInt(revision) }));

@@ -23,8 +23,7 @@ import { type Connection, isLoopback } from './tcp-connections.ts';
  * whose effect on HAProxy is unknown.
  */
 export type DrainMethod =
-  | { readonly by: 'agent-check'; readonly port: number }
-  | { readonly by: 'other' | 'nothing' };
+  { readonly by: 'agent-check'; readonly port: number } | { readonly by: 'other' | 'nothing' };
 
 export interface HaproxyOptions {
   readonly pages: readonly string[];

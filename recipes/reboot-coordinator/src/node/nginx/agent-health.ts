@@ -4,8 +4,7 @@ import { formatReport, type NginxReport, reportHeader } from '../balancer/nginx-
 import { httpRequest, isSuccess, reasonOf, textOf } from '../http-request.ts';
 
 export type PollResult =
-  | { readonly kind: 'serving' | 'drained' }
-  | { readonly kind: 'failed'; readonly why: string };
+  { readonly kind: 'serving' | 'drained' } | { readonly kind: 'failed'; readonly why: string };
 
 const timeoutMs = 5_000;
 

@@ -81,7 +81,7 @@ export class Webhook {
    * @throws ClosedError when the client is closed.
    */
   async run(options: ElectedOptions): Promise<void> {
-    for (let hasResigned = true; hasResigned && !options.signal.aborted; ) {
+    for (let hasResigned = true; hasResigned && !options.signal.aborted;) {
       const over = new AbortController();
       this.#sender = { identity: options.identity ?? '', resign: () => over.abort() };
       await new LinkedController(options.signal, over.signal).during((signal) =>

@@ -23,7 +23,7 @@ function answers(calendar: Calendar | Schedule, ...times: readonly string[]): st
 function openings(calendar: Calendar, from: string, to: string): string[] {
   const schedule = Schedule.of(calendar);
   const found: string[] = [];
-  for (let at: number | undefined = ms(from); at !== undefined && at < ms(to); ) {
+  for (let at: number | undefined = ms(from); at !== undefined && at < ms(to);) {
     const opening = schedule.at(at);
     const next: number | undefined = opening.isOpen ? opening.until : opening.opensAt;
     if (opening.isOpen) {

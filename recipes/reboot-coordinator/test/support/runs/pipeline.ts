@@ -20,7 +20,7 @@ export class Pipeline {
     { chance, gapMs }: { readonly chance: Chance; readonly gapMs: number },
   ): Promise<Pipeline> {
     const pipeline = new Pipeline(site);
-    for (const left = [...servers]; left.length > 0; ) {
+    for (const left = [...servers]; left.length > 0;) {
       const [server] = left.splice(chance.below(left.length), 1);
       if (server.machine.isUp) pipeline.#startOn(server, commandFor(server));
       if (gapMs > 0 && left.length > 0) await site.fleet.pass(chance.below(gapMs));

@@ -69,7 +69,7 @@ export class Checker extends Site {
   /** Lets time pass until the condition holds, but at most `ms`. Returns whether it holds. */
   async watch(ms: number, isMet = (): boolean => false): Promise<boolean> {
     const { cluster } = this.fleet;
-    for (const end = cluster.now + ms; !isMet(); ) {
+    for (const end = cluster.now + ms; !isMet();) {
       if (cluster.now >= end) return false;
       await this.fleet.pass(lookEveryMs);
       for (const server of this.servers) {

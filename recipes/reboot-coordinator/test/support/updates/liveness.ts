@@ -211,7 +211,7 @@ class Routine {
 
   async #live(ms: number): Promise<void> {
     await this.#settle();
-    for (const end = this.checker.now + ms; this.checker.now < end; )
+    for (const end = this.checker.now + ms; this.checker.now < end;)
       await this.#step(end - this.checker.now);
   }
 

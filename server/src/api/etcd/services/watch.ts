@@ -153,7 +153,7 @@ class CallWatches implements WatchSink {
         if (message.fragment) this.#fragmentingIds.add(watchId);
         this.#send({ watchId, created: true });
       });
-    this.#service.count('watch.create', () => {
+    void this.#service.count('watch.create', () => {
       const prepared = watches.prepare(request, caller);
       if (prepared === undefined) return create();
       this.#waiting = [];

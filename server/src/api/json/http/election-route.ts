@@ -71,7 +71,7 @@ async function readFirstCandidate(
   context: CallContext,
 ): Promise<{ readonly first?: WireKeyValue; readonly record?: WireKeyValue | undefined }> {
   const [candidates, records] = [`${name}/`, `${name}.candidates/`];
-  for (let limit = initialKeyLimit; ; ) {
+  for (let limit = initialKeyLimit; ;) {
     const queue = { prefix: candidates, sortTarget: 'create', sortOrder: 'ascend' } as const;
     const keys = [
       { range: { ...queue, keysOnly: true, limit } },
