@@ -3,6 +3,7 @@
  * after it. It asks systemd and never touches a mount point, which could hang or trigger a mount.
  */
 import type { CheckResult, Services } from '../../agent/host.ts';
+import { isMountUnit } from '../../policy/records/stored-host.ts';
 import { namesText } from '../system/format-text.ts';
 import { querySystemd, type SystemContext, showUnits, type Unit } from '../system/systemd.ts';
 
@@ -20,10 +21,6 @@ const properties = [
   'After',
 ];
 const bootTargets = ['local-fs.target', 'multi-user.target'];
-
-export function isMountUnit(name: string): boolean {
-  return name.endsWith('.mount');
-}
 
 /** Returns the units of the fixed, local file systems that are mounted now and at every boot. */
 export async function activeMounts(context: SystemContext): Promise<Services> {

@@ -49,14 +49,18 @@ export function encodeHost({ phase, health, ...rest }: RegisteredHost): HostReco
   return { ...splitUnits(rest), ...encodePhase(phase), ...encodeHealth(health) };
 }
 
+export function isMountUnit(name: string): boolean {
+  return name.endsWith('.mount');
+}
+
 type Units = Pick<Grant, 'services' | 'mounts'>;
 
 /** Decisions treat mounts like services, but 1.8 would fail a mount that is stored among them. */
 function splitUnits<Holder extends Pick<Units, 'services'>>(holder: Holder): Holder & Units {
   const { services: all = [] } = holder;
-  const mounts = all.filter((name) => name.endsWith('.mount'));
+  const mounts = all.filter(isMountUnit);
   if (mounts.length === 0) return holder;
-  const services = all.filter((name) => !name.endsWith('.mount'));
+  const services = all.filter((name) => !isMountUnit(name));
   return { ...holder, services: services.length > 0 ? services : undefined, mounts };
 }
 
