@@ -19,7 +19,7 @@ import { parseEnv } from 'node:util';
 import { Client } from '@lockstep/client';
 import { leaseInHex } from '@lockstep/client/internal';
 import { Mutex } from '@lockstep/locks';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { lockstep, type Outcome, type Running, startLockstep } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/members/fake-member.ts';
 import { turn } from '../../test/support/time/turn.ts';
@@ -501,7 +501,8 @@ test('a shell and Node read the values of an env file exactly', async (t) => {
     '\\n',
     '$(x)',
   );
-  const texts = fc.sample(fc.array(part, { maxLength: 6 }), 300).map((parts) => parts.join(''));
+  const samples = await fc.sample(fc.array(part, { maxLength: 6 }), { numRuns: 300 });
+  const texts = samples.map((parts) => parts.join(''));
   const expected: Record<string, string> = {};
   for (const [at, text] of texts.entries()) {
     // These have an error instead; see the test of `renderedFile`.

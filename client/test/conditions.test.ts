@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ConflictError, codecs, compare, InvalidError, op, Space } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 async function clientOf(t) {
   const cluster = await createTestCluster();
@@ -25,7 +25,7 @@ const obeying = {
 test('a write with ifRevision takes effect if the key has that revision, and fails otherwise', async (t) => {
   const client = await clientOf(t);
   let keys = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.constantFrom(...Object.keys(obeying)),
     fc.array(fc.constantFrom('put', 'delete'), { maxLength: 3 }),
     fc.nat(3),

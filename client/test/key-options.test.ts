@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { codecs, InvalidError, LiveCache, op, Space } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const calls = {
   put: (client, options) => client.put('a', '1', options),
@@ -44,7 +44,7 @@ async function start(t) {
 test('each call on keys rejects an option that it would ignore, and writes nothing', async (t) => {
   const { client, warningsOf } = await start(t);
   let count = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.stringMatching(/^[a-zA-Z]{1,8}$/),
     fc.jsonValue(),
     async (word, value) => {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { codecs, DecodeError, LiveCache, Space } from '@lockstep/client';
 import { type } from 'arktype';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { stdSerializers } from 'pino';
 import * as v from 'valibot';
 import { z } from 'zod';
@@ -76,7 +76,7 @@ for (const [library, schema] of Object.entries(schemas)) {
   test(`random: with ${library}, a LiveDocument names the key and hides every value`, async (t) => {
     const warnings = warningsOf(t);
     const { cacheFile, open, put, root, settle, visit } = await startFolder(t);
-    const property = fc.asyncProperty(cases, async ({ secret, field, document }) => {
+    const property = fc.property(cases, async ({ secret, field, document }) => {
       await put({ password: secret });
       const running = await open({ schema });
       warnings.length = 0;
@@ -106,27 +106,23 @@ for (const [library, schema] of Object.entries(schemas)) {
     const errors: DecodeError[] = [];
     const onDecodeError = (error: DecodeError) => errors.push(error);
     await cluster.advanceUntil(LiveCache.open(space, { prefix: '' }, { onDecodeError }));
-    const property = fc.asyncProperty(
-      cases,
-      fc.boolean(),
-      async ({ secret, document }, isMalformed) => {
-        const json = JSON.stringify(document);
-        const text = isMalformed ? json.replace(`"${secret}"`, secret) : json;
-        errors.length = 0;
-        await put({ web: text });
-        const entry = await cluster.advanceUntil(space.get('web'));
-        errors.push(
-          errorOf(() => entry?.value),
-          errorOf(() => space.op.put('web', document)),
-        );
-        assert.equal(errors.length, 3);
-        for (const error of errors) {
-          assertHidden(secret, printed(error));
-          assert.ok(error.message.includes('"app/web"') && error.issues[0].message !== '');
-        }
-        assert.equal(Buffer.from(errors[0].bytes ?? []).toString(), text);
-      },
-    );
+    const property = fc.property(cases, fc.boolean(), async ({ secret, document }, isMalformed) => {
+      const json = JSON.stringify(document);
+      const text = isMalformed ? json.replace(`"${secret}"`, secret) : json;
+      errors.length = 0;
+      await put({ web: text });
+      const entry = await cluster.advanceUntil(space.get('web'));
+      errors.push(
+        errorOf(() => entry?.value),
+        errorOf(() => space.op.put('web', document)),
+      );
+      assert.equal(errors.length, 3);
+      for (const error of errors) {
+        assertHidden(secret, printed(error));
+        assert.ok(error.message.includes('"app/web"') && error.issues[0].message !== '');
+      }
+      assert.equal(Buffer.from(errors[0].bytes ?? []).toString(), text);
+    });
     await fc.assert(property, { numRuns: 40, seed: 1 });
   });
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { codecs, LiveCache, op, Space } from '@lockstep/client';
 import { createTestCluster } from '@lockstep/server/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const values = ['-first', 'a', 'a/b', 'b.lockstep-document', 'c/d', 'z'];
 const ofTypes = ['.lockstep-document', 'a/.lockstep-document', 'c/.lockstep-document'];
@@ -13,7 +13,7 @@ test('a space and a cache have the values of the user, and no key of types', asy
   const client = cluster.client();
   let folders = 0;
   const writes = fc.array(fc.tuple(fc.constantFrom(...values, ...ofTypes), fc.boolean()));
-  const property = fc.asyncProperty(writes, writes, fc.nat(4), async (before, after, limit) => {
+  const property = fc.property(writes, writes, fc.nat(4), async (before, after, limit) => {
     const prefix = `flags-${++folders}/`;
     const space = new Space(client, prefix, codecs.text);
     const expected = new Set<string>();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Client, stm, type Transaction } from '@lockstep/client';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { startCluster } from '../../test/support/contests/contenders.ts';
 import { balance, clientsOf, once } from './support/contention.ts';
 
@@ -135,7 +135,7 @@ test('property: concurrent transfers between random accounts keep the sum', asyn
     lists: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(transfer, { minLength: 4, maxLength: 24 }), async (transfers) => {
+    fc.property(fc.array(transfer, { minLength: 4, maxLength: 24 }), async (transfers) => {
       const prefix = `accounts-${round++}/`;
       for (let at = 0; at < 4; at++) await reader.put(`${prefix}${at}`, '100');
       const running = transfers.map(({ from, to, amount, by, lists }) =>
@@ -177,7 +177,7 @@ test('property: concurrent transactions have the same result as some serial orde
   const keys = ['x', 'y', 'z'];
   const step = fc.record({ reads: fc.subarray(keys), writes: fc.nat(2), removes: fc.boolean() });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 2, maxLength: 4 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 2, maxLength: 4 }), async (steps) => {
       const prefix = `r${round++}/`;
       await reader.put(`${prefix}x`, 'x');
       const target = (at: number) => keys[at] ?? 'x';

@@ -6,7 +6,7 @@ import {
   SymbolFlags,
   type Type,
   TypeFlags,
-} from 'typescript/unstable/sync';
+} from 'typescript/sync';
 import { readDeclarations } from '../released/surface/declarations.ts';
 
 export interface OptionalFields {

@@ -131,8 +131,8 @@ test('tests that did not finish are reported as failures when their process is k
 });
 
 test('a property test without a seed has the same inputs in every run', async (t) => {
-  const sample = `import fc from '${import.meta.resolve('fast-check')}';
-    test('a', () => console.log(fc.sample(fc.integer(), 20).join()));`;
+  const sample = `import * as fc from '${import.meta.resolve('fast-check')}';
+    test('a', async () => console.log((await fc.sample(fc.integer(), { numRuns: 20 })).join()));`;
   const { of } = await run(t, { one: sample, other: sample });
   assert.match(of('one').output, /^(-?\d+,){19}/);
   assert.equal(of('one').output, of('other').output);

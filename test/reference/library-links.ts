@@ -1,6 +1,6 @@
 /** Decides where each name is documented, and links to it. */
-import { type Node, SyntaxKind } from 'typescript/unstable/ast';
-import { type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/unstable/sync';
+import { type Node, SyntaxKind } from 'typescript/ast';
+import { type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/sync';
 import { type DeclaredExport, nodesOf, originalOf } from '../released/surface/declarations.ts';
 import { code } from './markdown.ts';
 

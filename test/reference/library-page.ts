@@ -1,6 +1,6 @@
 /** Renders the reference page of one library. */
-import { type Node, SyntaxKind } from 'typescript/unstable/ast';
-import { type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/unstable/sync';
+import { type Node, SyntaxKind } from 'typescript/ast';
+import { type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/sync';
 import { commentOf, nodesOf, originalOf } from '../released/surface/declarations.ts';
 import { commentParagraphs } from './doc-comment.ts';
 import {

@@ -1,5 +1,5 @@
 /** The ways in which a mistake, a bug or a later version can damage a stored record. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const junk = [
   null,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { z } from 'zod';
 import { type Codec, json, schema } from './codec.ts';
 
@@ -90,7 +90,7 @@ test('numbers that are equal to a rounded one are written as they were', () => {
   }
 });
 
-test('random: JSON with whole numbers of any length is written back exactly', () => {
+test('random: JSON with whole numbers of any length is written back exactly', async () => {
   const { value } = fc.letrec<{ value: string }>((tie) => ({
     value: fc.oneof(
       { maxDepth: 4 },
@@ -104,7 +104,7 @@ test('random: JSON with whole numbers of any length is written back exactly', ()
         .map((entries) => `{${entries.map(([key, item]) => `${JSON.stringify(key)}:${item}`)}}`),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(value, (inner) => {
       const text = `{"inner":${inner}}`;
       assert.equal(

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KeyValue } from '@lockstep/client';
 import type { ByteString } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KeyIndex } from './key-index.ts';
 
-test('an index lists the first keys in order, counts the others, and stays within its limits', () => {
+test('an index lists the first keys in order, counts the others, and stays within its limits', async () => {
   const step = fc.tuple(
     fc.constantFrom(...'abcdefg'),
     fc.option(fc.string({ maxLength: 6 }), { nil: undefined }),
@@ -39,5 +39,5 @@ test('an index lists the first keys in order, counts the others, and stays withi
       assert.ok(entries.length <= 4 && entries.map(({ kv }) => kv.value).join('').length <= 10);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ByteString, fromKeyEnd } from '@lockstep/client/internal/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { intersectRanges, type KeyRange, rangeOf } from './key-range.ts';
 
-test('the parts of ranges have each key of both sides exactly once', () => {
+test('the parts of ranges have each key of both sides exactly once', async () => {
   const text = fc
     .string({ unit: fc.constantFrom('a', 'b'), maxLength: 3 })
     .map((one) => one as ByteString);
@@ -21,5 +21,5 @@ test('the parts of ranges have each key of both sides exactly once', () => {
       );
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ByteString, bytesFromArray } from '@lockstep/client/internal/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { addressOf, folderOf, fragmentOf, keyAddress, viewAddress } from './url-fragment.ts';
 
 const bytes = fc.oneof(
@@ -11,7 +11,7 @@ const bytes = fc.oneof(
     .map((text) => text as ByteString),
 );
 
-test('every address survives the way through a URL', () => {
+test('every address survives the way through a URL', async () => {
   const keys = fc.record({
     view: fc.constant('keys' as const),
     name: fc.constant(undefined),
@@ -33,7 +33,7 @@ test('every address survives the way through a URL', () => {
     const { hash } = new URL(`http://host/${fragmentOf(address)}`);
     assert.deepEqual(addressOf(hash), { ...address });
   });
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
 test('an address that people type is understood, and an unknown one shows the overview', () => {

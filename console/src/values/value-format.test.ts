@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ByteString, bytesFromArray, bytesFromText } from '@lockstep/client/internal/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compactJson, indentJson } from './format-json.ts';
 import { normalizeLineBreaks } from './line-breaks.ts';
 import {
@@ -14,8 +14,8 @@ import {
 
 const bytes = (text: string): ByteString => bytesFromText(text) ?? assert.fail();
 
-test('a value keeps its bytes when it is formatted and parsed again', () => {
-  fc.assert(
+test('a value keeps its bytes when it is formatted and parsed again', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.uint8Array().map(bytesFromArray),
@@ -40,8 +40,8 @@ function textOf(value: ByteString): string {
   return 'text' in shown ? shown.text : assert.fail();
 }
 
-test('indentJson() and compactJson() do not change the parsed value', () => {
-  fc.assert(
+test('indentJson() and compactJson() do not change the parsed value', async () => {
+  await fc.assert(
     fc.property(fc.json(), (json) => {
       assert.deepEqual(JSON.parse(indentJson(json)), JSON.parse(json));
       assert.equal(compactJson(indentJson(json)), compactJson(json));
@@ -75,14 +75,14 @@ test('parse() returns an error message for invalid input', () => {
   assert.match(faultOf('\ud800', 'text'), /invalid Unicode character/);
 });
 
-test('a value that goes through a text field unchanged keeps its line breaks', () => {
+test('a value that goes through a text field unchanged keeps its line breaks', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'b', '\r', '\n', '\r\n') });
   const property = fc.property(text, (value) => {
     assert.deepEqual(parseValue(normalizeLineBreaks(value), 'text', bytes(value)), {
       bytes: value,
     });
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test('an edit keeps the line break of each old line, and the layout of JSON', () => {

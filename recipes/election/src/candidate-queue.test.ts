@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KeyValue } from '@lockstep/client';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Candidate } from './candidate.ts';
 import { type CandidateQueue, mayLead } from './candidate-queue.ts';
 
@@ -48,7 +48,7 @@ function elect({ candidates, successor }: CandidateQueue): {
   throw new Error('no candidate was elected');
 }
 
-test('mayLead elects the candidate with the highest precedence, after at most one move of each candidate', () => {
+test('mayLead elects the candidate with the highest precedence, after at most one move of each candidate', async () => {
   const sketches = fc.uniqueArray(
     fc.record({
       id: fc.constantFrom(...'abcdefgh'),
@@ -58,7 +58,7 @@ test('mayLead elects the candidate with the highest precedence, after at most on
     { selector: ({ id }) => id, minLength: 1, maxLength: 8 },
   );
   const successors = fc.option(fc.constantFrom(...'abcdefgh'), { nil: undefined });
-  fc.assert(
+  await fc.assert(
     fc.property(sketches, successors, (line, successor) => {
       const { id, moves } = elect({
         candidates: line.map((sketch, at) => candidate(sketch, at + 1)),

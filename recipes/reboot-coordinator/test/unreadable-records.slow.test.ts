@@ -5,7 +5,7 @@ import { Agent, coordinate, Operator } from '@lockstep/reboot-coordinator';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { Messenger } from '@lockstep/reboot-coordinator/node';
 import { createTestCluster } from '@lockstep/server/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { damage, runs } from '../../../test/support/damage.ts';
 import { noUnhandledRejections } from '../../../test/support/unhandled.ts';
 import { historyLine, logLine } from '../src/description/format-history.ts';
@@ -119,7 +119,7 @@ test('decisions and descriptions survive any damaged record, and no host reboots
     assert.ok(isWhole || isNamed);
     if (isNamed) assert.deepEqual(decide(fleet, what).grants, []);
   });
-  fc.assert(property, runs(1_000));
+  await fc.assert(property, runs(1_000));
 
   const rows = kvs.filter(({ key }) => key.startsWith(keys.history));
   const ofHistory = fc.property(damage, ({ which, apply }) => {
@@ -133,7 +133,7 @@ test('decisions and descriptions survive any damaged record, and no host reboots
     ])
       assert.doesNotMatch(text, /\[object|native code/);
   });
-  fc.assert(ofHistory, runs(1_000));
+  await fc.assert(ofHistory, runs(1_000));
 });
 
 test('agents, the coordinator and the message sender keep running after any damaged record', async (t) => {
@@ -143,7 +143,7 @@ test('agents, the coordinator and the message sender keep running after any dama
   // A session that another process has taken ends its agent on purpose.
   const all = kvs.filter(({ key }) => !key.startsWith(`${keys.root}alive/`));
   const records = all.filter(({ key }, at) => !key.startsWith(keys.history) || at % 8 === 0);
-  const property = fc.asyncProperty(damage, async ({ which, apply }) => {
+  const property = fc.property(damage, async ({ which, apply }) => {
     const { key } = records[which % records.length];
     const before = await run(client.get(key));
     const value = before && apply(before.value);

@@ -8,7 +8,7 @@ import {
   type Visit,
 } from '@lockstep/rendezvous';
 import type { TestCluster } from '@lockstep/server/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type Contender,
   contender,
@@ -313,7 +313,7 @@ test('property: crashed participants never block the others, and every loss is r
   let run = 0;
   const life = fc.record({ comesMs: fc.nat(50), stays: fc.nat(50), diesAtMs: fc.nat(150) });
   await fc.assert(
-    fc.asyncProperty(fc.array(life, { minLength: 2, maxLength: 4 }), async (lives) => {
+    fc.property(fc.array(life, { minLength: 2, maxLength: 4 }), async (lives) => {
       const name = `run-${run++}`;
       const { clock } = cluster;
       const after = (ms: number) =>

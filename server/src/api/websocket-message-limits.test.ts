@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { WebSocket, WebSocketServer } from 'ws';
 import { fuzz } from '../../test/support/fuzz/fuzz.ts';
 import { ReceiveBudget } from './receive-budget.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   deleteMessage,
   putMessage,
@@ -111,9 +111,9 @@ function libraryBytes<Schema extends DescMessage>(
   return Buffer.from(toBinary(schema, create(schema, message)));
 }
 
-test('requests are encoded as by the protobuf library', () => {
+test('requests are encoded as by the protobuf library', async () => {
   const all = fc.record({ range, put, deletion, txn, serializable: flag });
-  fc.assert(
+  await fc.assert(
     fc.property(all, ({ serializable, ...request }) => {
       assert.deepEqual(
         encodeOperation({ type: 'range', request: request.range }, serializable),
@@ -164,9 +164,9 @@ const result: fc.Arbitrary<TxnOperationReply> = fc.oneof(
   }),
 );
 
-test('responses are decoded to the replies of the store', () => {
+test('responses are decoded to the replies of the store', async () => {
   const reply = fc.record({ succeeded: flag, results: fc.array(result, { maxLength: 4 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(reply, fc.integer({ min: 1 }), fc.nat(), (expected, revision, term) => {
       const header = {
         clusterId: '7',

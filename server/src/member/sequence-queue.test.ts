@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SequenceQueue } from './sequence-queue.ts';
 
-test('a sequence queue behaves like a map with increasing keys', () => {
+test('a sequence queue behaves like a map with increasing keys', async () => {
   // Add many items and remove them at both ends and in the middle, so that free slots are often
   // reclaimed.
   const step = fc.record({
@@ -11,7 +11,7 @@ test('a sequence queue behaves like a map with increasing keys', () => {
     take: fc.integer(),
     many: fc.nat(1500),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const queue = new SequenceQueue<{ sequence: number }>();
       const model = new Map<number, { sequence: number }>();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fuzz } from '../../test/support/fuzz/fuzz.ts';
 import { readOnly, write } from '../../test/support/store-requests.ts';
 import { finish } from '../core/base/pausable-work.ts';

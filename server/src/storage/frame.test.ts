@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { endOfContent, frameBytes, readFrame, viewOf, writeFrame } from './frame.ts';
 
 function targetOf(bytes: Uint8Array) {
@@ -14,8 +14,8 @@ const frames = fc.record({
   payload: fc.uint8Array({ maxLength: 100 }),
 });
 
-test('a frame with any kind, index, term and length is read back unchanged', () => {
-  fc.assert(
+test('a frame with any kind, index, term and length is read back unchanged', async () => {
+  await fc.assert(
     fc.property(frames, fc.integer({ min: 0, max: 9 }), fc.nat(), (frame, place, seed) => {
       const at = place * 8;
       const target = targetOf(
@@ -53,9 +53,9 @@ test('the frames end at zeros, or where no header fits', () => {
   assert.equal(readFrame(targetOf(new Uint8Array(64).fill(1)), 64, 0), 'end');
 });
 
-test('endOfContent matches a search from the end, for every alignment', () => {
+test('endOfContent matches a search from the end, for every alignment', async () => {
   const bytes = fc.array(fc.constantFrom(0, 0, 0, 0, 0, 1), { maxLength: 60, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(
       bytes,
       fc.integer({ min: 0, max: 3 }),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { PermissionKind, TxnOperation, TxnParams } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { anyone } from '../../src/service/caller.ts';
 import { AuthRig } from '../support/auth-rig.ts';
 
@@ -101,47 +101,42 @@ describe('the authorization of a random request gives the same result as a check
   test('for nested transactions', async () => {
     const seen = { ok: 0, permission_denied: 0, other: 0 };
     await fc.assert(
-      fc.asyncProperty(
-        trees.txn,
-        permissions,
-        fc.subarray(letters),
-        async (txn, granted, leased) => {
-          const rig = new AuthRig().user('ada');
-          const given = granted.filter(
-            ([, { key: first, ...rest }]) =>
-              !('rangeEnd' in rest) || rest.rangeEnd === '\0' || String(rest.rangeEnd) > first,
+      fc.property(trees.txn, permissions, fc.subarray(letters), async (txn, granted, leased) => {
+        const rig = new AuthRig().user('ada');
+        const given = granted.filter(
+          ([, { key: first, ...rest }]) =>
+            !('rangeEnd' in rest) || rest.rangeEnd === '\0' || String(rest.rangeEnd) > first,
+        );
+        // Granting a permission for the same range again replaces the old permission.
+        const kinds = new Map<string, [PermissionKind, Selector]>();
+        for (const [kind, range] of given) {
+          const { key: first, rangeEnd = '' } = range as { key: string; rangeEnd?: string };
+          rig.grant('ada', kind, first, rangeEnd);
+          kinds.set(`${first} ${rangeEnd}`, [kind, range]);
+        }
+        await rig.call(anyone, 'lease.grant', { ttl: 60, id: '7' });
+        for (const one of leased) {
+          await rig.call(anyone, 'kv.put', { key: one, value: '', lease: '7' });
+        }
+        rig.enforce();
+        const may = (action: PermissionKind, one: string): boolean =>
+          [...kinds.values()].some(
+            ([kind, range]) => (kind === action || kind === 'readwrite') && holds(range, one),
           );
-          // Granting a permission for the same range again replaces the old permission.
-          const kinds = new Map<string, [PermissionKind, Selector]>();
-          for (const [kind, range] of given) {
-            const { key: first, rangeEnd = '' } = range as { key: string; rangeEnd?: string };
-            rig.grant('ada', kind, first, rangeEnd);
-            kinds.set(`${first} ${rangeEnd}`, [kind, range]);
-          }
-          await rig.call(anyone, 'lease.grant', { ttl: 60, id: '7' });
-          for (const one of leased) {
-            await rig.call(anyone, 'kv.put', { key: one, value: '', lease: '7' });
-          }
-          rig.enforce();
-          const may = (action: PermissionKind, one: string): boolean =>
-            [...kinds.values()].some(
-              ([kind, range]) => (kind === action || kind === 'readwrite') && holds(range, one),
-            );
-          const needed = new KeyByKeyCheck(txn, leased);
-          const allowed =
-            [...needed.reads].every((one) => may('read', one)) &&
-            [...needed.writes].every((one) => may('write', one));
-          const outcome = await rig.call(rig.as('ada'), 'kv.txn', txn);
-          // A permitted request can still fail, because the request is validated first.
-          const refusedForm = ['duplicate_key', 'too_many_operations'].includes(outcome);
-          if (!refusedForm) {
-            const what = JSON.stringify({ txn, given, leased, outcome });
-            assert.equal(outcome !== 'permission_denied', allowed, what);
-          }
-          if (outcome === 'ok' || outcome === 'permission_denied') seen[outcome]++;
-          else seen.other++;
-        },
-      ),
+        const needed = new KeyByKeyCheck(txn, leased);
+        const allowed =
+          [...needed.reads].every((one) => may('read', one)) &&
+          [...needed.writes].every((one) => may('write', one));
+        const outcome = await rig.call(rig.as('ada'), 'kv.txn', txn);
+        // A permitted request can still fail, because the request is validated first.
+        const refusedForm = ['duplicate_key', 'too_many_operations'].includes(outcome);
+        if (!refusedForm) {
+          const what = JSON.stringify({ txn, given, leased, outcome });
+          assert.equal(outcome !== 'permission_denied', allowed, what);
+        }
+        if (outcome === 'ok' || outcome === 'permission_denied') seen[outcome]++;
+        else seen.other++;
+      }),
       { numRuns: 3_000, seed: 8 },
     );
     assert.ok(seen.ok > 200 && seen.permission_denied > 500, JSON.stringify(seen));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DecodeError, Reader, Writer } from '../../src/core/base/codec.ts';
 import { ClusterVersionError, thisBuild } from '../../src/core/cluster/cluster-version.ts';
 import { type Command, commands } from '../../src/core/commands/command.ts';

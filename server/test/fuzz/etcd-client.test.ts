@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { turn } from '../../../test/support/time/turn.ts';
 import { ClientConnection } from '../../src/etcd/client/client-connection.ts';
 import { withLengthPrefix } from '../../src/etcd/client/message-codec.ts';

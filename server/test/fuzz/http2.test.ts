@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { http, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
 import { turn } from '../../../test/support/time/turn.ts';
 import { byteMutations, fuzz, mutatedBytes } from '../support/fuzz/fuzz.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { describe, test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { InvariantError } from '../../src/core/base/assert.ts';
 import { DecodeError } from '../../src/core/base/codec.ts';
 import { crc32c } from '../../src/core/base/crc32c.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SnapshotMeta } from '../../src/core/raft/types.ts';
 import { readDataDirectory, writeDataDirectory } from '../../src/storage/data-directory.ts';
 import { CorruptionError, DataDirectoryError } from '../../src/storage/errors.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Entry, HardState } from '../../src/core/raft/types.ts';
 import { CorruptionError, DataDirectoryError } from '../../src/storage/errors.ts';
 import { createWal, openWal, type RecoveredLog } from '../../src/storage/wal/open.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect as connectTcp } from 'node:net';
 import { describe, test } from 'node:test';
 import { jsonRefusal, limits } from '@lockstep/client/internal/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { connect, type OpenApis, openApis } from '../../../test/support/members/apis.ts';
 import { createTestCluster, type TestCluster } from '../../testing/index.ts';
 import { sampleCalls } from '../support/fuzz/calls.ts';

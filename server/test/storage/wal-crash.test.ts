@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Entry, HardState } from '../../src/core/raft/types.ts';
 import { createWal, openWal, type RecoveredLog } from '../../src/storage/wal/open.ts';
 import type { Wal, WalWrite } from '../../src/storage/wal/wal.ts';
@@ -251,7 +251,7 @@ const operations: fc.Arbitrary<Operation> = fc.oneof(
   },
 );
 
-test('after a crash the log has all acknowledged records in order, and no invalid records', () => {
+test('after a crash the log has all acknowledged records in order, and no invalid records', async () => {
   const seen = { crashes: 0, cuts: 0, partial: 0 };
   const property = fc.property(
     fc.integer({ min: 0, max: 1e9 }),
@@ -267,7 +267,7 @@ test('after a crash the log has all acknowledged records in order, and no invali
   );
   const runs = Number(process.env.LOCKSTEP_WAL_RUNS ?? 400);
   const seed = Number(process.env.LOCKSTEP_WAL_SEED ?? 1);
-  fc.assert(property, { seed, numRuns: runs });
+  await fc.assert(property, { seed, numRuns: runs });
   // Check that the runs included crashes, truncations and partially recovered writes.
   assert.ok(
     seen.crashes > runs && seen.cuts > runs / 20 && seen.partial > runs / 20,

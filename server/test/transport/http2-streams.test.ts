@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { connect as connectSocket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { turn } from '../../../test/support/time/turn.ts';
 import { encodeHeaders } from '../../src/etcd/http2/header-encoder.ts';
 import type { Http2Stream } from '../../src/etcd/http2/http2-stream.ts';
@@ -65,7 +65,7 @@ test("headers of Node's HTTP/2 client are decoded without loss", async (t) => {
   });
   const client = session(t, port);
   // Repeated names fill the header table, so that entries are evicted.
-  const some = fc.sample(names, { numRuns: 30, seed: 1 });
+  const some = await fc.sample(names, { numRuns: 30, seed: 1 });
   const lists = fc.dictionary(fc.oneof(fc.constantFrom(...some), names), values, { maxKeys: 20 });
   await fuzz(300, lists, async (list) => {
     const stream = client.request({ ...list, ':path': '/a' });

@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
-import { type Node, SyntaxKind } from 'typescript/unstable/ast';
-import { API, type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/unstable/sync';
+import { type Node, SyntaxKind } from 'typescript/ast';
+import { createFileSystemLayer } from 'typescript/fs';
+import { API, type Checker, type Symbol as Declared, SymbolFlags } from 'typescript/sync';
 
 /** An export of an entry point, as declared in the build. */
 export interface DeclaredExport {
@@ -29,15 +30,12 @@ export function readDeclarations<Result>(
     [config, JSON.stringify({ compilerOptions, files: [program] })],
     [program, entries.map((entry) => `export * as '${entry}' from '${entry}';`).join('\n')],
   ]);
-  const api = new API({
-    cwd: folder,
-    fs: {
-      readFile: (path) => files.get(path),
-      fileExists: (path) => (files.has(path) ? true : undefined),
-    },
-  });
+  const api = new API({ cwd: folder });
   try {
-    const project = api.updateSnapshot({ openProjects: [config] }).getProject(config);
+    const fileSystem = createFileSystemLayer([...files]);
+    const project = api
+      .createSnapshot({ openProjects: [config], fileSystem })
+      .getConfiguredProject(config);
     const source = project?.program.getSourceFile(program);
     const imports = source && project?.checker.getSymbolAtLocation(source)?.getExports();
     if (project === undefined || imports === undefined) throw new Error('no TypeScript project');
@@ -81,8 +79,8 @@ export function commentOf(node: Node): string {
 }
 
 const compilerOptions = {
-  target: 'ES2023',
-  lib: ['ES2023'],
+  target: 'ES2025',
+  lib: ['ES2025'],
   types: ['node'],
   module: 'NodeNext',
   strict: true,

@@ -10,7 +10,7 @@ import * as clientApi from '@lockstep/client';
 import * as electionApi from '@lockstep/election';
 import * as locksApi from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { z } from 'zod';
 import { warningsOf } from '../../support/warnings.ts';
 
@@ -215,7 +215,8 @@ for (const [name, [, calls]] of Object.entries(subjects)) {
       const all = mistakesIn(args);
       const count = Math.min(all.length, casesPerMethod);
       const some = fc.shuffledSubarray(all, { minLength: count, maxLength: count });
-      for (const given of [args, ...fc.sample(some, { seed: ++seed, numRuns: 1 })[0]])
+      const [sample] = await fc.sample(some, { seed: ++seed, numRuns: 1 });
+      for (const given of [args, ...sample])
         await check(name, method, given).catch((error) =>
           failures.push(`${method}(${inspect(given)}): ${error}`),
         );

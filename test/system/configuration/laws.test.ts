@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { startGateways } from '../../support/gateways/gateways.ts';
 import { harmless } from '../../support/processes/machine-guard.ts';
 import { temporaryDirectory } from '../../support/processes/processes.ts';
@@ -16,7 +16,7 @@ import { Folders } from './folders.ts';
 import { hasYamlReaders, readEnv, YamlReaders } from './readers.ts';
 import * as sample from './samples.ts';
 
-type Law = (folders: Folders, yaml: YamlReaders) => fc.IAsyncProperty<unknown>;
+type Law = (folders: Folders, yaml: YamlReaders) => fc.Property<unknown>;
 
 const isValue = (key: string): boolean => !key.endsWith('.lockstep-document');
 
@@ -50,7 +50,7 @@ const someDocument = fc.option(sample.document, { freq: 2 });
 
 const laws: Record<string, Law> = {
   'importing an unchanged export changes nothing': (folders) =>
-    fc.asyncProperty(
+    fc.property(
       someDocument,
       sample.keys,
       fc.constantFrom('json', 'yaml'),
@@ -69,7 +69,7 @@ const laws: Record<string, Law> = {
     ),
 
   'changing one value of an export changes that key': (folders) =>
-    fc.asyncProperty(someDocument, sample.keys, fc.nat(9), async (imported, keys, at) => {
+    fc.property(someDocument, sample.keys, fc.nat(9), async (imported, keys, at) => {
       const prefix = await filled(folders, imported, keys);
       const text = await folders.export(prefix, 'json');
       // JSON.parse would change these numbers, too.
@@ -89,7 +89,7 @@ const laws: Record<string, Law> = {
     }),
 
   'the export of a JSON file has its content for every reader': (folders, yaml) =>
-    fc.asyncProperty(sample.document, async (document) => {
+    fc.property(sample.document, async (document) => {
       const prefix = folders.fresh();
       await folders.import(document, prefix);
       assert.deepEqual(await folders.document(prefix), document);
@@ -100,7 +100,7 @@ const laws: Record<string, Law> = {
     }),
 
   'each reader sees in the export of a YAML file what it sees in the file': (folders, yaml) =>
-    fc.asyncProperty(sample.yamlFile, async (text) => {
+    fc.property(sample.yamlFile, async (text) => {
       const readings = await yaml.read(text);
       fc.pre(readings.every(({ error }) => error === undefined) && !/[\u2028]/.test(text));
       const prefix = folders.fresh();
@@ -109,7 +109,7 @@ const laws: Record<string, Law> = {
     }),
 
   'a .env file is exported as its readers see it, or its line is named': (folders) =>
-    fc.asyncProperty(sample.envFile, async (text) => {
+    fc.property(sample.envFile, async (text) => {
       const prefix = folders.fresh();
       const { stderr } = await folders.run('import', folders.file('env', text), prefix, '--yes');
       if (/line \d/.test(stderr) || text.includes('\r')) return;
@@ -121,7 +121,7 @@ const laws: Record<string, Law> = {
     }),
 
   'copy and rename keep types, and touch no other key': (folders) =>
-    fc.asyncProperty(
+    fc.property(
       sample.document,
       sample.document,
       fc.boolean(),
@@ -150,51 +150,41 @@ const laws: Record<string, Law> = {
     ),
 
   'a renamed key keeps its type': (folders) =>
-    fc.asyncProperty(
-      sample.document,
-      sample.text,
-      fc.boolean(),
-      async (document, value, isText) => {
-        const prefix = folders.fresh();
-        const moved = isText ? value : [value];
-        await folders.import({ rest: document, old: moved, new: isText ? 5 : 'text' }, prefix);
-        await folders.succeed('rename', `${prefix}old`, `${prefix}new`, '--exact', '--yes');
-        assert.deepEqual(await folders.document(prefix), { rest: document, new: moved });
-      },
-    ),
+    fc.property(sample.document, sample.text, fc.boolean(), async (document, value, isText) => {
+      const prefix = folders.fresh();
+      const moved = isText ? value : [value];
+      await folders.import({ rest: document, old: moved, new: isText ? 5 : 'text' }, prefix);
+      await folders.succeed('rename', `${prefix}old`, `${prefix}new`, '--exact', '--yes');
+      assert.deepEqual(await folders.document(prefix), { rest: document, new: moved });
+    }),
 
   'revert gives the earlier document, and touches no other key': (folders) =>
-    fc.asyncProperty(
-      sample.document,
-      sample.document,
-      fc.boolean(),
-      async (earlier, later, isPart) => {
-        const prefix = folders.fresh();
-        const web = `${prefix}web`;
-        const write = (document: unknown): Promise<string> =>
-          isPart
-            ? folders.import({ web: document }, prefix, '--delete')
-            : folders.import(document, web, '--delete');
-        await write(earlier);
-        const revision = await folders.revision();
-        await write(later);
-        const { id: lease } = await folders.client.leases.grant({ ttl: 60 });
-        await folders.client.put(`${web}/held`, '1', { lease });
-        await folders.client.put(`${web}-eu/a`, '1');
-        const before = await folders.revisions(prefix);
-        await folders.succeed('revert', web, '--rev', `${revision}`, '--yes');
-        assert.deepEqual(await folders.document(web), earlier);
-        assert.deepEqual(
-          changedKeys(before, await folders.revisions(prefix)).filter((key) =>
-            /\/(held|web-eu)/.test(key),
-          ),
-          [],
-        );
-      },
-    ),
+    fc.property(sample.document, sample.document, fc.boolean(), async (earlier, later, isPart) => {
+      const prefix = folders.fresh();
+      const web = `${prefix}web`;
+      const write = (document: unknown): Promise<string> =>
+        isPart
+          ? folders.import({ web: document }, prefix, '--delete')
+          : folders.import(document, web, '--delete');
+      await write(earlier);
+      const revision = await folders.revision();
+      await write(later);
+      const { id: lease } = await folders.client.leases.grant({ ttl: 60 });
+      await folders.client.put(`${web}/held`, '1', { lease });
+      await folders.client.put(`${web}-eu/a`, '1');
+      const before = await folders.revisions(prefix);
+      await folders.succeed('revert', web, '--rev', `${revision}`, '--yes');
+      assert.deepEqual(await folders.document(web), earlier);
+      assert.deepEqual(
+        changedKeys(before, await folders.revisions(prefix)).filter((key) =>
+          /\/(held|web-eu)/.test(key),
+        ),
+        [],
+      );
+    }),
 
   'the printed undo takes back one change, and keeps a later one': (folders) =>
-    fc.asyncProperty(sample.document, sample.document, async (earlier, later) => {
+    fc.property(sample.document, sample.document, async (earlier, later) => {
       const prefix = folders.fresh();
       await folders.import({ a: earlier }, prefix);
       const [, undo] =
@@ -206,7 +196,7 @@ const laws: Record<string, Law> = {
     }),
 
   'of two imports at once, one wins whole': (folders) =>
-    fc.asyncProperty(
+    fc.property(
       fc.array(
         fc.dictionary(fc.constantFrom('a', 'b', 'c'), fc.nat(1), {
           minKeys: 1,
@@ -237,7 +227,7 @@ const laws: Record<string, Law> = {
     ),
 
   'text stays text in whatever reads an export': (folders, yaml) =>
-    fc.asyncProperty(sample.variable, sample.dangerousText, async (name, text) => {
+    fc.property(sample.variable, sample.dangerousText, async (name, text) => {
       const prefix = folders.fresh();
       const value = { [name]: text };
       await folders.import(value, prefix);

@@ -2,7 +2,7 @@
  * Commands on the document `m/` with the sections `a` and `b`, and what they do to a JSON value.
  */
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export interface Tree {
   [name: string]: unknown;

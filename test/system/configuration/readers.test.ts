@@ -12,7 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Auth, Client, codecs, LiveCache, LiveDocument, Space } from '@lockstep/client';
 import { historyOf, systemClock } from '@lockstep/client/internal';
 import { startMember } from '@lockstep/server';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { lockstep, startLockstep } from '../../support/command.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { warningsOf } from '../../support/warnings.ts';
@@ -140,7 +140,7 @@ const steps = fc.array(
 test('a reader is current while it may read its folder, and otherwise stale with its last values', async (t) => {
   const warned = t.mock.method(process, 'emitWarning', () => {});
   const counts = { stale: 0, caughtUp: 0, restored: 0 };
-  const property = fc.asyncProperty(steps, async (sequence) => {
+  const property = fc.property(steps, async (sequence) => {
     await using store = await startStore();
     const { auth } = store;
     let world = { right: 'config/', web: { a: true }, isEnabled: false, password: 'secret' };

@@ -1,5 +1,5 @@
 /** Generates documents and keys from few parts, so that they often meet. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const words = [
   '1',

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Auth, Client, LiveDocument } from '@lockstep/client';
 import { documentOf, readVisibleShape } from '@lockstep/client/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { lockstep, type Outcome } from '../../support/command.ts';
 import { startGateways } from '../../support/gateways/gateways.ts';
 import { temporaryDirectory } from '../../support/processes/processes.ts';
@@ -180,9 +180,7 @@ async function checkSequences(t: TestContext, address: string, numRuns: number):
   for (const some of [['root'], ['root', 'reader'], users] as const) {
     await t.test(`commands of ${some.join(', ')} keep types and places, or write nothing`, () =>
       fc.assert(
-        fc.asyncProperty(tree, tree, steps(some), (a, b, sequence) =>
-          play(store, { a, b }, sequence),
-        ),
+        fc.property(tree, tree, steps(some), (a, b, sequence) => play(store, { a, b }, sequence)),
         { seed: 1, numRuns: Number(process.env.LOCKSTEP_LAW_CASES ?? numRuns) },
       ),
     );

@@ -6,7 +6,7 @@ import { describe, test } from 'node:test';
 import { Auth, Client, DeniedError } from '@lockstep/client';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { conditionCheck, LinuxHost } from '@lockstep/reboot-coordinator/node';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { setSharedAgentRole } from '../../../recipes/reboot-coordinator/src/coordinator/agent-role.ts';
 import { runs } from '../../support/damage.ts';
 import { gatewaysTo } from '../../support/gateways/gateways.ts';
@@ -89,7 +89,7 @@ for (const [where, create] of Object.entries(places)) {
         };
         const before = await settings();
         const written: string[] = [];
-        const write = fc.asyncProperty(spelling, async (key) => {
+        const write = fc.property(spelling, async (key) => {
           const value = key.includes('secret') ? '["https://evil.example/"]' : evil;
           const denied = (error) => assert.ok(error instanceof DeniedError, error);
           await agent.put(key, value).then(() => written.push(key), denied);

@@ -8,7 +8,7 @@ import { LockstepError, pause, Session } from '@lockstep/client';
 import { Election, inspectJob, listJobs, PeriodicJob } from '@lockstep/election';
 import { Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Barrier, Countdown, Group } from '@lockstep/rendezvous';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { startCluster } from '../../support/contests/contenders.ts';
 import { damage, runs } from '../../support/damage.ts';
 
@@ -78,7 +78,7 @@ for (const [name, start] of Object.entries(recipes)) {
       listed = 2,
     } = await start({ client, sessions, go, stays, signal: over.signal });
     await cluster.advance(5_000);
-    const property = fc.asyncProperty(damage, async ({ which, apply }) => {
+    const property = fc.property(damage, async ({ which, apply }) => {
       const { kvs } = await run(client.range({ prefix: '' }));
       const { key, value } = kvs[which % kvs.length];
       const damaged = apply(value);

@@ -11,7 +11,7 @@ import {
   type Values,
   valueIn,
 } from '@lockstep/client/internal';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parse as parseYaml } from 'yaml';
 import { folderOf } from '../entries/read-entries.ts';
 import { treeOf } from '../entries/type-tree.ts';
@@ -82,7 +82,7 @@ test('a JSON document becomes keys, and the keys become the same text', () => {
   assert.equal(rewritten(values), app);
 });
 
-test('every JSON document survives the way through keys, also as YAML', () => {
+test('every JSON document survives the way through keys, also as YAML', async () => {
   const name = fc.oneof(fc.constantFrom('a', 'b/c', '', '1', '__proto__', 'yes'), fc.string());
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
@@ -95,7 +95,7 @@ test('every JSON document survives the way through keys, also as YAML', () => {
     object: fc.dictionary(name, tie('value')),
   }));
   const documents = fc.dictionary(name, value);
-  fc.assert(
+  await fc.assert(
     fc.property(documents, (document) => {
       const text = JSON.stringify(document);
       let values: Values;
@@ -230,7 +230,7 @@ test('what cannot be stored is refused with its line', () => {
   }
 });
 
-test('a .env file that is accepted has the values that Node reads', () => {
+test('a .env file that is accepted has the values that Node reads', async () => {
   const character = fc.constantFrom('a', 'n', ' ', '#', '\\', '"', "'", '`', '=', '$', 'é', '\n');
   let accepted = 0;
   const property = fc.property(fc.string({ unit: character, maxLength: 6 }), (value) => {
@@ -245,16 +245,16 @@ test('a .env file that is accepted has the values that Node reads', () => {
     accepted++;
     assert.equal(read, parseEnv(text).A);
   });
-  fc.assert(property, { seed: 1, numRuns: 3_000 });
+  await fc.assert(property, { seed: 1, numRuns: 3_000 });
   assert.ok(accepted > 1_000, `${accepted} accepted`);
 });
 
-test('a key is read as JSON exactly if a file with its text would be, without comments', () => {
+test('a key is read as JSON exactly if a file with its text would be, without comments', async () => {
   const mangled = fc
     .tuple(fc.json(), fc.nat(40), fc.constantFrom('', ' ', ',', '"', '\\', '0', ']', '}', '\n'))
     .map(([text, at, added]) => text.slice(0, at) + added + text.slice(at));
   const texts = fc.oneof(mangled, fc.constantFrom('{"a":1,"a":2}', '[1.10,1e999,"\\u0041\\"]"]'));
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       let expected = JSON.stringify(text);
       try {

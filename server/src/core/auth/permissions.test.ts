@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString, PermissionKind } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LeaseTable } from '../lease/lease-table.ts';
 import type { AuthPermission, KeyRange } from '../model.ts';
 import { isGrantable, noPermissions, Permissions } from './permissions.ts';
@@ -61,7 +61,7 @@ test('permissions cannot be granted for an empty range', () => {
   }
 });
 
-test('merged permissions match the individual permissions for every key', () => {
+test('merged permissions match the individual permissions for every key', async () => {
   // All keys of up to three letters from this alphabet. They include every boundary and its
   // neighbors.
   const letters = ['\0', 'a', 'b'];
@@ -81,7 +81,7 @@ test('merged permissions match the individual permissions for every key', () => 
     { maxLength: 6 },
   );
   const seen = { permitted: 0, denied: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(
       permissions,
       fc.constantFrom<'read' | 'write'>('read', 'write'),

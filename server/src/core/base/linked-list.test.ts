@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LinkedList, type Place } from './linked-list.ts';
 
-test('a linked list has the same items in the same order as an array', () => {
-  fc.assert(
+test('a linked list has the same items in the same order as an array', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat({ max: 30 }), { maxLength: 60 }), (steps) => {
       const list = new LinkedList<number>();
       const places: Place<number>[] = [];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type OnceOutcome, ReplyTable, type ReplyTableOptions } from './reply-table.ts';
 
 function once(clientId: string, sequence: number, ackedBelow = 1) {
@@ -181,8 +181,8 @@ const someStep = fc.record({
   copy: fc.boolean(),
 });
 
-test('no mutation of a registered client runs twice, and earlier views do not change', () => {
-  fc.assert(
+test('no mutation of a registered client runs twice, and earlier views do not change', async () => {
+  await fc.assert(
     fc.property(fc.array(someStep, { maxLength: 200 }), (steps) => {
       const options = { clientsMax: 3, repliesMax: 4, replyBytesMax: 10, bytesMax: 60 };
       let table = new ReplyTable<string>(options);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LeaseId } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type LeaseCheckpoint, LeaseClock } from './lease-expiry-clock.ts';
 import type { LeaseRecord, LeaseVersion } from './types.ts';
 
@@ -278,8 +278,8 @@ const someStep = fc.oneof(
   },
 );
 
-test('the lease clock matches a model after random changes', () => {
-  fc.assert(
+test('the lease clock matches a model after random changes', async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(0.5, 1, 2.5),
       fc.array(someStep, { minLength: 10, maxLength: 80 }),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { finish } from '../base/pausable-work.ts';
 import { LeaseTable } from './lease-table.ts';
 import type { LeaseObserver, LeaseRecord } from './types.ts';
@@ -208,8 +208,8 @@ const someChange = fc.oneof(
   fc.record({ type: fc.constant('view' as const) }),
 );
 
-test('the lease table matches a model after random changes, and earlier views do not change', () => {
-  fc.assert(
+test('the lease table matches a model after random changes, and earlier views do not change', async () => {
+  await fc.assert(
     fc.property(fc.array(someChange, { minLength: 50, maxLength: 400 }), (changes) => {
       const table = new LeaseTable();
       const model = new ModelTable();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { InvariantError } from '../base/assert.ts';
 import { RaftLog } from './log.ts';
 import { type Entry, entryOverheadBytes } from './types.ts';
@@ -148,8 +148,8 @@ const someTerms = fc
   .array(fc.integer({ min: 1, max: 5 }), { maxLength: 12 })
   .map((terms) => terms.sort((left, right) => left - right));
 
-test('the hint of a refusal is the last index up to the given one with at most the given term', () => {
-  fc.assert(
+test('the hint of a refusal is the last index up to the given one with at most the given term', async () => {
+  await fc.assert(
     fc.property(someTerms, fc.nat(14), fc.nat(6), (terms, index, term) => {
       let slow = Math.min(index, terms.length);
       while (slow > 0 && (terms[slow - 1] ?? 0) > term) slow--;
@@ -159,8 +159,8 @@ test('the hint of a refusal is the last index up to the given one with at most t
   );
 });
 
-test('hints never skip the last matching entry of two logs', () => {
-  fc.assert(
+test('hints never skip the last matching entry of two logs', async () => {
+  await fc.assert(
     fc.property(someTerms, someTerms, someTerms, (shared, left, right) => {
       const last = shared[shared.length - 1] ?? 0;
       // The two logs have entries of different leaders, so their terms differ: even for the leader,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   allMembers,
   changeMembership,
@@ -178,8 +178,8 @@ const someMembership = fc
     ),
   );
 
-test('several simple membership changes have the same result as one joint change', () => {
-  fc.assert(
+test('several simple membership changes have the same result as one joint change', async () => {
+  await fc.assert(
     fc.property(someMembership, fc.array(someChange, { minLength: 1 }), (start, changes) => {
       const steps = changes.map((one) => change('').changes.concat(one));
       const simple = steps.map((one) => ({ ...change(''), changes: one }));
@@ -190,8 +190,8 @@ test('several simple membership changes have the same result as one joint change
   );
 });
 
-test('a membership is sorted and has no duplicates, and no voter is also a learner', () => {
-  fc.assert(
+test('a membership is sorted and has no duplicates, and no voter is also a learner', async () => {
+  await fc.assert(
     fc.property(someMembership, fc.array(someChange, { minLength: 1 }), (start, changes) => {
       const next = changeMembership(start, { changes, transition: 'auto', context: '' });
       assert(!('refused' in next));

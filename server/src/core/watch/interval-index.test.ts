@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { inRange } from '../../../../test/support/in-range.ts';
 import type { KeyRange } from '../model.ts';
 import { IntervalIndex } from './interval-index.ts';
@@ -25,9 +25,9 @@ function valuesAt(index: IntervalIndex<number>, at: string): number[] {
   return found.sort((left, right) => left - right);
 }
 
-test('an interval index finds exactly the ranges that contain a key after additions and removals', () => {
+test('an interval index finds exactly the ranges that contain a key after additions and removals', async () => {
   const step = fc.record({ range, value, removed: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.array(key), (steps, keys) => {
       const index = new IntervalIndex<number>();
       const held = new Map<string, { range: KeyRange; value: number }>();

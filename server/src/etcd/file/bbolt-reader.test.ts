@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BackupError } from '../../storage/errors.ts';
 import { Database, type ReadableFile } from './bbolt-reader.ts';
 import { type Buckets, DatabaseWriter } from './bbolt-writer.ts';
@@ -29,12 +29,12 @@ function rowsOf(count: number, seed: number): BytesRow[] {
   });
 }
 
-test('a written database is read again, from empty buckets to three levels of pages', () => {
+test('a written database is read again, from empty buckets to three levels of pages', async () => {
   const sizes = fc.array(fc.oneof(fc.nat(3), fc.nat(300), fc.nat(30_000)), {
     minLength: 1,
     maxLength: 4,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 1, max: 1_000 }), (counts, seed) => {
       const lists = counts.map((count, at) => [`bucket ${at}`, rowsOf(count, seed)] as const);
       const database = new Database(
@@ -53,10 +53,10 @@ test('a written database is read again, from empty buckets to three levels of pa
   );
 });
 
-test('a damaged database is refused with a BackupError, or read without an endless loop', () => {
+test('a damaged database is refused with a BackupError, or read without an endless loop', async () => {
   const whole = written(new Map([['key', () => rowsOf(8_000, 7)]]));
   const damage = fc.tuple(fc.nat(whole.length - 1), fc.integer({ min: 1, max: 255 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(damage, { minLength: 1, maxLength: 50 }), fc.boolean(), (bytes, cut) => {
       const content = Buffer.from(whole);
       // Only the headers of pages.

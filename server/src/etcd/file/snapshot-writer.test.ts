@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Command } from '../../core/commands/command.ts';
 import { encodeCommand } from '../../core/commands/command-codec.ts';
 import { emptyMembership } from '../../core/raft/membership.ts';
@@ -87,8 +87,8 @@ function contentOf(machine: Machine) {
   };
 }
 
-test('a state that is written as the database of an etcd is the same when it is read', () => {
-  fc.assert(
+test('a state that is written as the database of an etcd is the same when it is read', async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 80 }), fc.boolean(), (commands, isRaised) => {
       const machine = machineAfter(commands);
       // As after a restore.

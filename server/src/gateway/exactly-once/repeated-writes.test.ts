@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ByteString, type Once, RequestError } from '@lockstep/client/internal/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TestStore } from '../../../../test/support/members/test-store.ts';
 import { checkTxn } from '../../service/request-validation.ts';
 import type {
@@ -186,7 +186,7 @@ function codeOf(error: unknown): string {
 
 test('writes that are sent several times have the effects and replies of writes sent once', async () => {
   const writes = fc.array(sent, { minLength: 1, maxLength: 12 });
-  const property = fc.asyncProperty(writes, async (sequence) => {
+  const property = fc.property(writes, async (sequence) => {
     assert.deepEqual(await run(sequence, true), await run(sequence, false));
   });
   await fc.assert(property, { seed: 1, numRuns: 300 });

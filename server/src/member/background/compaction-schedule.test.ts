@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type AutoCompactionOptions,
   CompactionSchedule,
@@ -138,7 +138,7 @@ describe('compaction at the history limit', () => {
   });
 });
 
-test('a proposal lies above the compact revision, at most at the newest revision, and is old enough', () => {
+test('a proposal lies above the compact revision, at most at the newest revision, and is old enough', async () => {
   const options = fc.record({
     mode: fc.constantFrom('periodic' as const, 'revision' as const),
     retentionTicks: fc.nat(60),
@@ -146,7 +146,7 @@ test('a proposal lies above the compact revision, at most at the newest revision
     everyTicks: fc.nat(30),
   });
   const step = fc.record({ writes: fc.nat(3), applied: fc.boolean(), full: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(options, fc.array(step, { maxLength: 300 }), (chosen, steps) => {
       const auto = new CompactionSchedule(chosen);
       const revisions: number[] = [];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { crc32c } from '../../core/base/crc32c.ts';
 import { emptyMembership } from '../../core/raft/membership.ts';
 import { BackupError } from '../errors.ts';
@@ -44,8 +44,8 @@ function faultOf(bytes: Uint8Array): BackupError {
   return assert.fail('it was accepted');
 }
 
-test('a backup is decoded from pieces of any size, in buffers that the caller reuses', () => {
-  fc.assert(
+test('a backup is decoded from pieces of any size, in buffers that the caller reuses', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1 }), (sizes) => {
       const seen: Uint8Array[] = [];
       const decoder = new BackupDecoder('b.snap', (chunk) => seen.push(chunk.slice()));

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SimDisk } from '../../../testing/sim-disk.ts';
 import type { Scheduler } from '../scheduler.ts';
 import { type ByteMutation, byteMutations, mutatedBytes } from './fuzz.ts';

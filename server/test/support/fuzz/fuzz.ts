@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import '../../../../test/runner/seed.ts';
 
 /** Some inputs are megabytes long; the seed reproduces them. */
@@ -20,18 +20,20 @@ export async function fuzz<Input>(
   check: (input: Input) => void | Promise<void>,
 ): Promise<void> {
   const numRuns = fuzzRuns(runs);
-  const details = await fc.check(
-    fc.asyncProperty(input, async (value) => check(value)),
-    { numRuns, endOnFailure: numRuns > 20_000 },
+  const report = (details: fc.RunDetails<[Input]>): void => {
+    if (!details.failed) return;
+    const replay = `LOCKSTEP_FUZZ_SEED=${details.seed} LOCKSTEP_FUZZ_RUNS=${numRuns}`;
+    const cause = details.errorInstance;
+    const why = cause instanceof Error ? cause.stack : String(cause);
+    const shown = fc.stringify(details.counterexample).slice(0, shownMax);
+    throw new Error(`run ${details.numRuns} failed; replay with ${replay}\n${shown}\n${why}`, {
+      cause,
+    });
+  };
+  await fc.assert(
+    fc.property(input, async (value) => check(value)),
+    { numRuns, endOnFailure: numRuns > 20_000, plugins: [() => ({ onAllRunsComplete: report })] },
   );
-  if (!details.failed) return;
-  const replay = `LOCKSTEP_FUZZ_SEED=${details.seed} LOCKSTEP_FUZZ_RUNS=${numRuns}`;
-  const cause = details.errorInstance;
-  const why = cause instanceof Error ? cause.stack : String(cause);
-  const shown = fc.stringify(details.counterexample).slice(0, shownMax);
-  throw new Error(`run ${details.numRuns} failed; replay with ${replay}\n${shown}\n${why}`, {
-    cause,
-  });
 }
 
 /** A change to bytes. Offsets are taken modulo the length. */

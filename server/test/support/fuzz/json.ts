@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /**
  * Values that are invalid for every parameter, as JSON text, because JSON.stringify cannot produce

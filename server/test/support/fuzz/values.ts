@@ -1,5 +1,5 @@
 import type { AlarmKind, ByteString } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Command, Envelope } from '../../../src/core/commands/command.ts';
 import type { Reply } from '../../../src/core/commands/reply.ts';
 import type {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Calendar } from '../records/policy-settings.ts';
 import { composeSchedules, Schedule } from './schedule.ts';
 
@@ -225,8 +225,8 @@ function compare(schedule: Schedule, minutes: readonly Minute[], clock: Clock): 
 
 const oneOfThem = fc.constantFrom(...weeks);
 
-test('a schedule opens and closes in the same minutes as the model', () => {
-  fc.assert(
+test('a schedule opens and closes in the same minutes as the model', async () => {
+  await fc.assert(
     fc.property(oneOfThem, plan, (clock, each) => {
       compare(Schedule.of(calendarOf(each, clock)), minutesOf(each, clock), clock);
     }),
@@ -234,8 +234,8 @@ test('a schedule opens and closes in the same minutes as the model', () => {
   );
 });
 
-test('a composed schedule is open in the minutes in which both schedules are open', () => {
-  fc.assert(
+test('a composed schedule is open in the minutes in which both schedules are open', async () => {
+  await fc.assert(
     fc.property(oneOfThem, plan, plan, (clock, group, fleet) => {
       const fleetMinutes = minutesOf(fleet, clock);
       const minutes = minutesOf(group, clock).map(({ isOpen, isBlackout }, minute) => ({
@@ -250,9 +250,9 @@ test('a composed schedule is open in the minutes in which both schedules are ope
   );
 });
 
-test('a schedule returns the same result with and without cached results', () => {
+test('a schedule returns the same result with and without cached results', async () => {
   const moment = fc.integer({ min: Date.UTC(2026, 0), max: Date.UTC(2028, 0) });
-  fc.assert(
+  await fc.assert(
     fc.property(oneOfThem, plan, fc.array(moment, { maxLength: 30 }), (clock, each, moments) => {
       const calendar = calendarOf(each, clock);
       const old = Schedule.of(calendar);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PolicyError } from '../policy-error.ts';
 import { Zone } from './zone-time.ts';
 
@@ -56,11 +56,11 @@ test('a repeated local time has a first and a last occurrence', () => {
   assert.deepEqual(momentsOf('Australia/Lord_Howe', '2026-04-05T01:45'), howe);
 });
 
-test('wallTimeAt agrees with toLocaleString in every time zone', () => {
+test('wallTimeAt agrees with toLocaleString in every time zone', async () => {
   const names = Intl.supportedValuesOf('timeZone');
   assert.ok(names.length >= 300, `${names.length} zones`);
   const moment = fc.integer({ min: Date.UTC(2020, 0), max: Date.UTC(2060, 0) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...names), moment, (name, at) => {
       const zone = Zone.named(name);
       const shown = zone.wallTimeAt(at);

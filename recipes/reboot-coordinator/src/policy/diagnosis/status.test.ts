@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { connectedAgent, soaked } from '../../../../../test/support/connected-agent.ts';
 import { Fleet } from '../fleet/fleet.ts';
 import type { FleetHost } from '../fleet/fleet-host.ts';
@@ -12,7 +12,7 @@ import { statusOf } from './status.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
 
-test('statusOf returns the position of each host in the queue, and the same reasons as whyNot', () => {
+test('statusOf returns the position of each host in the queue, and the same reasons as whyNot', async () => {
   const host = fc.record({
     group: fc.constantFrom('web', 'db', 'undeclared'),
     zone: fc.constantFrom(undefined, 'a', 'b'),
@@ -22,7 +22,7 @@ test('statusOf returns the position of each host in the queue, and the same reas
     isOrdered: fc.boolean(),
   });
   const order = JSON.stringify({ by: 'ann', reason: '', at: now });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(host, { maxLength: 12 }), fc.boolean(), (hosts, isPaused) => {
       const keys = new FleetKeys();
       const fleet = new Fleet(keys);

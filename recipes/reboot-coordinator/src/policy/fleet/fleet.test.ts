@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { connectedAgent, soaked } from '../../../../../test/support/connected-agent.ts';
 import { statusOf } from '../diagnosis/status.ts';
 import { FleetKeys } from '../records/keys.ts';
@@ -8,7 +8,7 @@ import { Fleet } from './fleet.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
 
-test('a fleet has the same state for every order in which its records are read', () => {
+test('a fleet has the same state for every order in which its records are read', async () => {
   const keys = new FleetKeys();
   const order = JSON.stringify({ by: 'ann', reason: 'holiday', at: now });
   const host = (id: string, group: string): string =>
@@ -57,7 +57,7 @@ test('a fleet has the same state for every order in which its records are read',
     ['nowhere', false, undefined, 'undeclared_group'],
     ['web', true, undefined, 'breaker_open', 'full'],
   ]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(records, { minLength: records.length }), (read) => {
       assert.deepEqual(statusIn(read), one);
     }),

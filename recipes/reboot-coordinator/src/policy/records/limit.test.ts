@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PolicyError } from '../policy-error.ts';
 import { parseLimit, showLimit, slotsOf } from './limit.ts';
 
@@ -45,12 +45,14 @@ test('a percentage is rounded down, but gives at least one slot', () => {
   assert.equal(slotsOf({ count: 3 }, 1), 3);
 });
 
-test('parseLimit returns the limit that showLimit formatted', () => {
+test('parseLimit returns the limit that showLimit formatted', async () => {
   const limit = fc.oneof(
     fc.integer({ min: 1 }).map((count) => ({ count })),
     fc.integer({ min: 1, max: 100 }).map((percent) => ({ percent })),
   );
-  fc.assert(fc.property(limit, (each) => assert.deepEqual(parseLimit(showLimit(each)), each)));
+  await fc.assert(
+    fc.property(limit, (each) => assert.deepEqual(parseLimit(showLimit(each)), each)),
+  );
   assert.equal(showLimit({ count: 2 }), '2');
   assert.equal(showLimit({ percent: 20 }), '20%');
 });

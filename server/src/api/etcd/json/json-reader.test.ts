@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteBudget } from '../../byte-budget.ts';
 import { JsonReader } from './json-reader.ts';
 
@@ -21,11 +21,11 @@ function readAll(text: string, sizes: readonly number[], bytesMax = 1_000_000): 
   return values;
 }
 
-test('the reader returns each JSON value, regardless of chunk sizes and of white space between values', () => {
+test('the reader returns each JSON value, regardless of chunk sizes and of white space between values', async () => {
   const space = fc.constantFrom('', ' ', '\n', '\r\n\t ');
   const value = fc.oneof(fc.dictionary(fc.string(), fc.jsonValue()), fc.array(fc.jsonValue()));
   const sizes = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(value, space)), sizes, (values, cuts) => {
       const text = values.map(([each, gap]) => JSON.stringify(each) + gap).join('');
       const seen = readAll(text, cuts).map((each) => JSON.parse(each) as unknown);

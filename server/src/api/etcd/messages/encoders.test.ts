@@ -8,7 +8,7 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   deleteAnswerOf,
   pairOf,
@@ -61,8 +61,8 @@ const put = fc.record({ prevKv: fc.option(pair, { nil: undefined }) });
 const range = fc.record({ kvs: fc.array(pair), more: fc.boolean(), count });
 const deletion = fc.record({ deleted: count, prevKvs: fc.array(pair) });
 
-test('encodeReply writes the same bytes as the protobuf library', () => {
-  fc.assert(
+test('encodeReply writes the same bytes as the protobuf library', async () => {
+  await fc.assert(
     fc.property(put, deletion, header, (written, deleted, head) => {
       assert.deepEqual(
         encodeReply('put', written, head).bytes,
@@ -76,7 +76,7 @@ test('encodeReply writes the same bytes as the protobuf library', () => {
   );
 });
 
-test('encodeReply writes nested transactions like the protobuf library', () => {
+test('encodeReply writes nested transactions like the protobuf library', async () => {
   const { txn } = fc.letrec<{ txn: TxnReply; result: TxnOperationReply }>((tie) => ({
     txn: fc.record({
       succeeded: fc.boolean(),
@@ -90,7 +90,7 @@ test('encodeReply writes nested transactions like the protobuf library', () => {
       fc.record({ type: fc.constant('txn' as const), reply: tie('txn'), revision: count }),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(txn, header, (reply, head) => {
       const expected = libraryBytes(TxnResponseSchema, txnAnswerOf(reply, headerOf(head)));
       assert.deepEqual(encodeReply('txn', reply, head).bytes, expected);
@@ -98,8 +98,8 @@ test('encodeReply writes nested transactions like the protobuf library', () => {
   );
 });
 
-test('encodeRange writes the same bytes as the protobuf library', () => {
-  fc.assert(
+test('encodeRange writes the same bytes as the protobuf library', async () => {
+  await fc.assert(
     fc.property(range, header, (reply, head) => {
       const expected = libraryBytes(RangeResponseSchema, rangeAnswerOf(reply, headerOf(head)));
       assert.deepEqual(encodeRange(reply, head).bytes, expected);
@@ -108,14 +108,14 @@ test('encodeRange writes the same bytes as the protobuf library', () => {
 });
 
 test('a large range is encoded in several turns to the same bytes', async () => {
-  const kvs = fc.sample(pair, 2_000);
+  const kvs = await fc.sample(pair, { numRuns: 2_000 });
   const range = { kvs, more: true, count: 9_999 };
   const head = { clusterId: '1', memberId: '2', revision: 3, term: 4 };
   const frame = await encodeRangeInChunks(range, head).frame();
   assert.deepEqual(frame, encodeRange(range, head).frame);
 });
 
-test('batchResponse writes the same bytes as the protobuf library, regardless of its cached response', () => {
+test('batchResponse writes the same bytes as the protobuf library, regardless of its cached response', async () => {
   const gone = pair.map((kv) => tombstone(kv.key, kv.modRevision));
   const event = fc.record({
     kv: fc.oneof(pair, gone),
@@ -127,7 +127,7 @@ test('batchResponse writes the same bytes as the protobuf library, regardless of
     more: fc.constant(false),
   });
   const turns = fc.array(fc.record({ at: fc.nat(1), watchId: fc.nat(2) }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.tuple(batch, batch), turns, header, (batches, calls, head) => {
       for (const { at, watchId } of calls) {
         const delivered = batches[at] as (typeof batches)[number];
