@@ -9,7 +9,7 @@ import { atEndOf, consumption } from './consumption.ts';
 import { Queue } from './queue.ts';
 import './seed.ts';
 
-const { forgetTests } = await import('./running-tests.ts');
+const { forgetTests } = await import('./finished-tests.ts');
 const { after, describe } = await import('node:test');
 
 // The runner may have been killed.
