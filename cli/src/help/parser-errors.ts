@@ -20,7 +20,8 @@ function rewordError(text: string): string {
     .trimEnd()
     .replace(/^error: /, '')
     .replace(
-      /too many arguments for '(.*)'\. Expected (\d+) .* got (\d+)\./,
+      // Leave out the extra arguments, which may be part of a secret.
+      /too many arguments for '(.*?)'\. Expected (\d+) .*? got (\d+).*/s,
       (_, name, most, got) =>
         most === '0'
           ? `${name} takes no arguments`
