@@ -58,10 +58,9 @@ const codecs = [
   }),
 ];
 
-test('the generator of commands has every kind of command', () => {
-  const generated = fc
-    .sample(envelopes, { seed: 1, numRuns: 1_000 })
-    .map(({ command }) => command.type);
+test('the generator of commands has every kind of command', async () => {
+  const samples = await fc.sample(envelopes, { seed: 1, numRuns: 1_000 });
+  const generated = samples.map(({ command }) => command.type);
   assert.deepEqual([...new Set(generated)].toSorted(), Object.keys(commands).toSorted());
 });
 
