@@ -20,10 +20,51 @@ export class SendBudget extends ByteBudget {
   /** When this iteration's first bytes were added, by `performance.now()`. */
   #begunAt = 0;
   #isScheduled = false;
+  /** The large responses that are being sent, as {@link admit} counts them. */
+  #admittedBytes = 0;
+
+  readonly #responseBytesMax: number;
+
+  /**
+   * @param ownsReplies false if replies mostly refer to data that is in memory anyway. A response
+   * then counts for a quarter of the budget at most, so that it keeps out no other client's.
+   */
+  constructor(bytesMax: number, ownsReplies = false) {
+    super(bytesMax);
+    this.#responseBytesMax = Math.ceil(ownsReplies ? bytesMax : bytesMax / 4);
+  }
 
   /** Whether the budget is exhausted, so that nothing more is sent until some client reads. */
   get isUsedUp(): boolean {
     return this.bytes >= this.bytesMax;
+  }
+
+  /** Whether reads with large responses must be refused. */
+  get isBusy(): boolean {
+    return this.isUsedUp || this.#admittedBytes >= this.bytesMax;
+  }
+
+  /**
+   * Counts a response that is sent in pieces, because it keeps its keys from being freed.
+   * @returns a function that ends this, and may be called repeatedly.
+   */
+  admit(size: number): () => void {
+    let bytes = Math.min(size, this.#responseBytesMax);
+    this.#admittedBytes += bytes;
+    return () => {
+      this.#admittedBytes -= bytes;
+      bytes = 0;
+    };
+  }
+
+  /** Resolves when more may be sent. */
+  turn(): Promise<void> {
+    return new Promise((resolve) => {
+      const retry = (): void => {
+        if (this.canSend(retry)) resolve();
+      };
+      retry();
+    });
   }
 
   get #isFull(): boolean {

@@ -15,6 +15,7 @@ import { type Handlers, methodsOf } from '../../src/api/etcd/grpc/method-handler
 import { OpenCalls } from '../../src/api/etcd/grpc/open-calls.ts';
 import { ReceiveQuota } from '../../src/api/etcd/grpc/receive-quota.ts';
 import { SendQuota } from '../../src/api/etcd/grpc/send-quota.ts';
+import { EncodedResponse } from '../../src/api/etcd/grpc/encoded-response.ts';
 import { StreamedCall } from '../../src/api/etcd/grpc/streamed-call.ts';
 import { UnaryCall } from '../../src/api/etcd/grpc/unary-call.ts';
 import { SendBudget } from '../../src/api/send-budget.ts';
@@ -93,9 +94,10 @@ test('unsent responses use limited memory, and are dropped when their calls are 
   while (unsent() > 0) await turn();
 });
 
-test('when the response budget is exhausted, a range is refused, but a completed put is answered', async (t) => {
+test('when the response budget is exhausted, only a large range is refused', async (t) => {
+  const answer = ({ key }) => new EncodedResponse(() => Buffer.alloc(0), Number(String(key)));
   const methods = methodsOf(KV, {
-    ...Object.fromEntries(KV.methods.map(({ localName }) => [localName, () => ({})])),
+    ...Object.fromEntries(KV.methods.map(({ localName }) => [localName, answer])),
   } as unknown as Handlers<typeof KV>);
   const full = new SendBudget(mebibyte);
   full.hold(mebibyte);
@@ -120,8 +122,9 @@ test('when the response budget is exhausted, a range is refused, but a completed
   });
   const client = new GrpcClient(`127.0.0.1:${port}`);
   t.after(() => client.close());
-  const key = Buffer.from('a');
+  const [key, small] = [Buffer.from(`${mebibyte}`), { key: Buffer.from('60000') }];
   assert.equal((await client.call(KV.method.put, { key })).code, grpcCodes.ok);
+  assert.equal((await client.call(KV.method.range, small)).code, grpcCodes.ok);
   assert.equal((await client.call(KV.method.range, { key })).code, grpcCodes.resourceExhausted);
 });
 
@@ -158,14 +161,16 @@ test('a frozen client with unsent responses does not delay the stop of a member'
   assert.equal(unsent(), 0);
 });
 
-test('the number of unsent bytes decreases while the client reads a response', async (t) => {
+test('only one piece of a large response is buffered until the client reads on', async (t) => {
   const { apis, unsent } = await apisWithLargeValue(t);
   const session = await connected(t, apis.address, 300 * 1024);
   session.setLocalWindowSize(2 * mebibyte);
   const stream = askForA(session);
   await once(stream, 'response');
-  while (unsent() !== mebibyte + 34 - 256 * 1024) await turn();
+  while (stream.readableLength < 300 * 1024) await turn();
+  assert.equal(Math.round(unsent() / 1024), 256);
   stream.resume();
+  await closed(stream);
   while (unsent() > 0) await turn();
 });
 

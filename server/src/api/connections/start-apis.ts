@@ -94,7 +94,8 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   const { service, commonNameOf } = options;
   const { heap_size_limit: heapBytesMax } = getHeapStatistics();
   const bytesMax = Math.min(limits.unsentBytesPerMemberMax, heapBytesMax / 8);
-  const [unsent, unfinished] = [new SendBudget(bytesMax), new ReceiveBudget(bytesMax)];
+  const unsent = new SendBudget(bytesMax, service.ownsReplies);
+  const unfinished = new ReceiveBudget(bytesMax);
   const api = new JsonApi(service, unsent);
   const webSockets = new WebSocketApi({
     api,

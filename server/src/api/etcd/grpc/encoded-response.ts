@@ -1,15 +1,13 @@
 import { prefixBytes, writePrefix } from '../../../etcd/messages/grpc-framing.ts';
 
-/**
- * Encodes a large response over many event loop iterations, so that other requests run in between.
- */
+/** Encodes a large response in parts, each when it is needed. */
 export interface IncrementalEncoder {
   /** The estimated size of the encoded response, in bytes. */
   readonly size: number;
   /** Returns the length-prefixed message. */
-  frame(): Promise<Buffer>;
+  frame(): Iterable<Buffer>;
   /** Returns the message as etcd's JSON. */
-  json(): Promise<string>;
+  json(): Iterable<Buffer>;
 }
 
 /** A response that is encoded when sent, so that a queued response holds no copy of its data. */
@@ -23,7 +21,7 @@ export class EncodedResponse {
   /** Returns a response that is always encoded incrementally. */
   static large(incremental: IncrementalEncoder): EncodedResponse {
     const refuse = (): never => {
-      throw new Error('prepare() was not called');
+      throw new Error('this response can only be encoded in parts');
     };
     return new EncodedResponse(refuse, incremental.size, incremental);
   }
@@ -36,11 +34,6 @@ export class EncodedResponse {
 
   get bytes(): Uint8Array {
     return this.#encode();
-  }
-
-  /** Encodes the {@link frame} of a large response. */
-  async prepare(): Promise<void> {
-    this.#frame ??= await this.incremental?.frame();
   }
 
   /** The length-prefixed message, encoded once for all calls that send the response. */

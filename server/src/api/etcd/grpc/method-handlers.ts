@@ -103,3 +103,11 @@ export function methodsOf<Service extends DescService>(
     return { kind, run, service: service.typeName, name, input, output } as Method;
   });
 }
+
+/**
+ * Returns whether a call may still be refused when its response turns out to be large. Other methods
+ * with such responses may have changed keys, and must not be retried.
+ */
+export function mayBeRefused({ name }: Method): boolean {
+  return name === 'Range';
+}

@@ -5,7 +5,7 @@ export interface SendQuotaOptions {
    * Limit on one connection's unread bytes. Above it, responses are queued without being encoded.
    */
   readonly bytesMax: number;
-  /** The budget shared by all connections. At its limit, range responses are refused. */
+  /** The budget shared by all connections. At its limit, large ranges are refused. */
   readonly all: SendBudget;
 }
 
@@ -16,6 +16,8 @@ export class SendQuota {
   readonly #waiting = new Set<() => void>();
   #unreadBytes = 0;
   #progressAt = 0;
+  /** Whether a response is being sent in pieces. The connection's other ones wait for its end. */
+  #isStreaming = false;
 
   constructor(options: SendQuotaOptions) {
     this.#options = options;
@@ -33,12 +35,25 @@ export class SendQuota {
 
   /** False if a response must wait until the client has read earlier responses. */
   get isFree(): boolean {
-    return this.#unreadBytes < this.#options.bytesMax && this.#waiting.size === 0;
+    return this.#hasRoom && this.#waiting.size === 0;
+  }
+
+  get #hasRoom(): boolean {
+    return this.#unreadBytes < this.#options.bytesMax && !this.#isStreaming;
+  }
+
+  beginStreaming(): void {
+    this.#isStreaming = true;
+  }
+
+  endStreaming(): void {
+    this.#isStreaming = false;
+    this.#resume();
   }
 
   /**
-   * Queues `write` until the connection is under its limit. It must call {@link hold}
-   * synchronously.
+   * Queues `write` until the connection is under its limit. It must call {@link hold} or
+   * {@link beginStreaming} synchronously.
    */
   whenFree(write: () => void): void {
     this.#waiting.add(write);
@@ -62,8 +77,12 @@ export class SendQuota {
     this.#progressAt = now;
     this.#unreadBytes -= bytes;
     this.#options.all.release(bytes);
+    this.#resume();
+  }
+
+  #resume(): void {
     for (const write of this.#waiting) {
-      if (this.#unreadBytes >= this.#options.bytesMax) return;
+      if (!this.#hasRoom) return;
       this.#waiting.delete(write);
       write();
     }

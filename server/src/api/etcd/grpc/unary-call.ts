@@ -1,16 +1,12 @@
 import { RequestError } from '@lockstep/client/internal/protocol';
+import { errorCodes } from '../../../etcd/http2/frames.ts';
 import { grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { largeBytes } from '../../send-budget.ts';
+import { pieceBytes, sendPieces } from '../../send-pieces.ts';
 import { encodeAnswer } from './codec.ts';
-import { EncodedResponse } from './encoded-response.ts';
+import { EncodedResponse, type IncrementalEncoder, sizeOf } from './encoded-response.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
-import type { Method } from './method-handlers.ts';
-
-/**
- * Responses are written in chunks of this size. Each completed write shows that the client is
- * reading.
- */
-const chunkBytes = 256 * 1024;
+import { type Method, mayBeRefused } from './method-handlers.ts';
 
 export class UnaryCall extends GrpcCall {
   /** The deferred write of the response, while it is waiting for send quota. */
@@ -48,29 +44,15 @@ export class UnaryCall extends GrpcCall {
   #answer(method: Method, answer: unknown): void {
     if (this.isOver) return;
     const { sendQuota, setup } = this.host;
-    const bytes = answer instanceof EncodedResponse ? answer.size : 0;
-    const kept = setup.waitingReplies?.bytes ?? 0;
-    const isFull =
-      !sendQuota.isOpen ||
-      (bytes >= largeBytes && kept > 0 && kept + bytes > sendQuota.all.bytesMax);
-    // When the buffers are full, reject only Range. Other methods either have small responses or
-    // have already changed keys and must not be retried.
-    if (method.name === 'Range' && isFull) {
-      this.fail(new RequestError('too_many_requests'));
-      return;
-    }
+    const bytes = sizeOf(answer);
     if (bytes >= largeBytes) {
+      const kept = setup.waitingReplies?.bytes ?? 0;
+      const isFull = sendQuota.all.isBusy || (kept > 0 && kept + bytes > sendQuota.all.bytesMax);
+      if (isFull && mayBeRefused(method)) return this.fail(new RequestError('too_many_requests'));
       this.#quota = sendQuota;
       this.#setWaitingBytes(bytes);
     }
-    if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
-      this.#sendLarge(method, answer).catch((error: unknown) => this.fail(error));
-    } else this.#send(method, answer);
-  }
-
-  async #sendLarge(method: Method, answer: EncodedResponse): Promise<void> {
-    await this.host.sendQuota.all.capacity(answer.size);
-    if (!this.isOver) this.#send(method, answer);
+    this.#send(method, answer);
   }
 
   #send(method: Method, answer: unknown): void {
@@ -89,21 +71,37 @@ export class UnaryCall extends GrpcCall {
     // wakes calls that don't know yet.
     if (this.isOver || this.stream.isOver) return;
     if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
-      void this.#writeLarge(method, answer);
+      void this.#writeLarge(answer.incremental);
     } else this.#writeNow(method, answer);
   }
 
-  async #writeLarge(method: Method, answer: EncodedResponse): Promise<void> {
-    const sendQuota = this.#quota;
-    // Reserve quota while encoding, so that the connection's other responses wait to be encoded.
-    sendQuota.hold(answer.size, performance.now());
+  async #writeLarge(answer: IncrementalEncoder): Promise<void> {
+    const [{ stream }, quota] = [this, this.#quota];
+    const release = quota.all.admit(answer.size);
+    quota.beginStreaming();
+    this.#setWaitingBytes(0);
+    // From here on, neither the deadline nor a shutdown replaces the response with an error.
+    this.over(grpcCodes.ok);
+    stream.respond(responseHead);
     try {
-      await answer.prepare();
-      if (!this.isOver && !this.stream.isOver) this.#writeNow(method, answer);
+      await sendPieces(answer.frame(), quota.all, {
+        isGone: () => stream.isOver,
+        write: (piece, taken) => {
+          this.host.setup.counts.sentBytes += piece.length;
+          quota.hold(piece.length, performance.now());
+          stream.write(piece, () => {
+            quota.release(piece.length, performance.now());
+            taken();
+          });
+        },
+      });
+      stream.end(okTrailers);
     } catch (error) {
-      this.fail(error);
+      this.host.setup.failure(error, this);
+      stream.reset(errorCodes.cancel);
     } finally {
-      sendQuota.release(answer.size, performance.now());
+      release();
+      quota.endStreaming();
     }
   }
 
@@ -121,7 +119,7 @@ export class UnaryCall extends GrpcCall {
     const sendQuota = this.#quota;
     sendQuota.hold(frame.length, performance.now());
     this.stream.respond(responseHead);
-    this.stream.writePieces(frame, chunkBytes, (taken) =>
+    this.stream.writePieces(frame, pieceBytes, (taken) =>
       sendQuota.release(taken, performance.now()),
     );
     this.stream.end(okTrailers);

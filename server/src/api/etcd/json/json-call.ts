@@ -3,10 +3,17 @@ import { RequestError } from '@lockstep/client/internal/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import { largeBytes, type SendBudget } from '../../send-budget.ts';
+import { sendPieces } from '../../send-pieces.ts';
 import type { CallCounts, CallRecorder } from '../grpc/call-counts.ts';
 import { timeoutMsOf } from '../grpc/deadline.ts';
-import { EncodedResponse, sizeOf } from '../grpc/encoded-response.ts';
-import type { Call, Method, RequestHandler, ResponseSink } from '../grpc/method-handlers.ts';
+import { EncodedResponse, type IncrementalEncoder, sizeOf } from '../grpc/encoded-response.ts';
+import {
+  type Call,
+  type Method,
+  mayBeRefused,
+  type RequestHandler,
+  type ResponseSink,
+} from '../grpc/method-handlers.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
 export interface CallSink {
@@ -14,6 +21,11 @@ export interface CallSink {
   readonly canSend: boolean;
   /** Sends the only response of a unary call. */
   answer(json: string): void;
+  /** Sends a piece of that response instead. {@link endAnswer} follows the last. */
+  answerPiece(piece: Buffer, taken: () => void): void;
+  endAnswer(): void;
+  /** Cuts the connection, because a response that has begun cannot be completed. */
+  terminate(): void;
   /** Sends one response of a stream. */
   result(json: string): void;
   end(): void;
@@ -47,6 +59,8 @@ export class JsonCall implements Call {
   #onWritable: (() => void)[] = [];
   #hasRun = false;
   #isOver = false;
+  #isClosed = false;
+  #release: (() => void) | undefined;
   #caller: Caller | undefined;
 
   constructor(method: Method, setup: JsonCallSetup, sink: CallSink) {
@@ -117,6 +131,9 @@ export class JsonCall implements Call {
   }
 
   closed(): void {
+    this.#isClosed = true;
+    // The callback of a write to a closed connection may never run.
+    this.#release?.();
     this.#finish(grpcCodes.canceled);
   }
 
@@ -146,15 +163,38 @@ export class JsonCall implements Call {
   async #answer(answer: unknown): Promise<void> {
     const { unread } = this.#setup;
     const size = sizeOf(answer);
-    if (unread.isUsedUp && size >= largeBytes) throw new RequestError('too_many_requests');
+    if (size >= largeBytes && unread.isBusy && mayBeRefused(this.#method))
+      throw new RequestError('too_many_requests');
+    if (answer instanceof EncodedResponse && answer.incremental !== undefined)
+      return this.#answerInPieces(answer.incremental);
     await unread.capacity(size);
     if (this.#isOver) return;
-    const incremental = answer instanceof EncodedResponse ? answer.incremental : undefined;
-    const json = incremental ? await incremental.json() : encodeJson(this.#method.output, answer);
-    if (this.#isOver) return;
+    const json = encodeJson(this.#method.output, answer);
     this.#finish(grpcCodes.ok);
     this.#setup.counts.sentBytes += json.length;
     this.#sink.answer(json);
+  }
+
+  async #answerInPieces(answer: IncrementalEncoder): Promise<void> {
+    if (this.#isOver) return;
+    const { unread, counts } = this.#setup;
+    this.#release = unread.admit(answer.size);
+    this.#finish(grpcCodes.ok);
+    try {
+      await sendPieces(answer.json(), unread, {
+        isGone: () => this.#isClosed,
+        write: (piece, taken) => {
+          counts.sentBytes += piece.length;
+          this.#sink.answerPiece(piece, taken);
+        },
+      });
+      if (!this.#isClosed) this.#sink.endAnswer();
+    } catch (error) {
+      this.#setup.failure(error);
+      this.#sink.terminate();
+    } finally {
+      this.#release();
+    }
   }
 
   #sendResult(json: string): void {

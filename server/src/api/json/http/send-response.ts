@@ -1,5 +1,7 @@
 import type { ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
 import { methodNames, type RequestError } from '@lockstep/client/internal/protocol';
+import { pieceBytes, piecesOf } from '../../send-pieces.ts';
 
 /** Sends JSON with a trailing newline, for terminals. */
 export function sendJson(response: ServerResponse, status: number, value: unknown): void {
@@ -32,7 +34,9 @@ export function sendText(
     'x-content-type-options': 'nosniff',
     'cache-control': 'no-store',
   });
-  response.end(body);
+  if (body.length <= pieceBytes) response.end(body);
+  // Within one large write, a slow client looks like one that has stopped reading.
+  else Readable.from(piecesOf([Buffer.from(body)])).pipe(response);
 }
 
 export interface StaticResponse {
