@@ -15,6 +15,8 @@ const { metafile } = await build({
   format: 'esm',
   platform: 'node',
   conditions: ['lockstep-source'],
+  // It always loads node:child_process, which no declaration can change.
+  external: ['commander'],
 });
 
 /**

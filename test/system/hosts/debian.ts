@@ -31,7 +31,7 @@ export const updatePackage = '/srv/updates/update.deb';
 
 const basePackages = [
   ...['systemd', 'systemd-sysv', 'dbus', 'libpam-systemd', 'unattended-upgrades'],
-  ...['needrestart', 'openssh-server', 'busybox-static', 'iproute2', 'socat'],
+  ...['needrestart', 'openssh-server', 'busybox-static', 'iproute2', 'socat', 'libatomic1'],
 ];
 
 /**
