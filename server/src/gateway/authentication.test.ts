@@ -175,6 +175,17 @@ test('too many logins at the same time are refused', async () => {
   await gateway.login('ada', 'ada');
 });
 
+test('concurrent logins with the same password share one, and later ones do not', async () => {
+  const cluster = new Cluster();
+  const gateway = cluster.gateway();
+  const logins = Array.from({ length: 200 }, () => gateway.login('ada', 'ada'));
+  await assert.rejects(gateway.login('ada', 'wrong'), refused('auth_failed'));
+  await Promise.all(logins);
+  assert.equal(cluster.logins, 2);
+  await gateway.login('ada', 'ada');
+  assert.equal(cluster.logins, 3);
+});
+
 test('callers without a token are anonymous, also with a certificate', async () => {
   const cluster = new Cluster();
   const gateway = cluster.gateway();

@@ -7,6 +7,7 @@ import type {
   Login,
   Ticket,
 } from '../service/auth/authenticator.ts';
+import { SharedCalls } from '../service/auth/shared-calls.ts';
 import type { UpstreamUser } from '../service/caller.ts';
 import { anyone, type Caller } from '../service/caller.ts';
 import { GatewayTokens, type ParsedToken } from './auth-tokens.ts';
@@ -49,6 +50,7 @@ export class UpstreamAuthentication implements Authenticator {
   readonly #fingerprintKey = randomBytes(32);
   /** Cached logins, keyed by a fingerprint of the name and password, least recently used first. */
   readonly #logins = new Map<string, CachedLogin>();
+  readonly #pending = new SharedCalls<UpstreamUser>();
   #running = 0;
 
   constructor({ calls, isAuthEnabled, wallMs }: UpstreamAuthenticationOptions) {
@@ -101,8 +103,7 @@ export class UpstreamAuthentication implements Authenticator {
    * login.
    */
   #cachedLogin(name: string, password: string): Promise<UpstreamUser> {
-    const text = JSON.stringify([name, password]);
-    const fingerprint = createHmac('sha256', this.#fingerprintKey).update(text).digest('base64');
+    const fingerprint = this.#fingerprintOf(name, password);
     const known = this.#logins.get(fingerprint);
     this.#logins.delete(fingerprint);
     const now = this.#wallMs();
@@ -144,7 +145,17 @@ export class UpstreamAuthentication implements Authenticator {
     }
   }
 
+  #fingerprintOf(name: string, password: string): string {
+    const text = JSON.stringify([name, password]);
+    return createHmac('sha256', this.#fingerprintKey).update(text).digest('base64');
+  }
+
   async #logIn(name: string, password: string): Promise<UpstreamUser> {
+    const fingerprint = this.#fingerprintOf(name, password);
+    return { ...(await this.#pending.run(fingerprint, () => this.#authenticate(name, password))) };
+  }
+
+  async #authenticate(name: string, password: string): Promise<UpstreamUser> {
     if (this.#running >= runningMax) {
       throw new RequestError(
         'too_many_requests',

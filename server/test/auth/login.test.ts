@@ -169,6 +169,17 @@ describe('[W-104] a login', () => {
     assert.equal(codes.filter((code) => code === 'auth_failed').length, 64);
   });
 
+  test('shares its check with any number of pending logins that have the same password', async () => {
+    const rig = await new Rig().begin();
+    rig.credentials.hold();
+    const logins = Array.from({ length: 400 }, () => rig.login('ada', 'a'));
+    const wrong = assert.rejects(rig.login('ada', 'b'), failed);
+    await new Promise(setImmediate);
+    rig.credentials.release();
+    await Promise.all([...logins, wrong]);
+    assert.equal(rig.credentials.checks, 2);
+  });
+
   test('with a wrong password that was checked before needs no bcrypt check', async () => {
     const rig = await new Rig().begin();
     await assert.rejects(rig.login('ada', 'old'), failed);

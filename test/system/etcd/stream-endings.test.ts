@@ -6,15 +6,17 @@ import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
 import { RequestError } from '@lockstep/client/internal/protocol';
 import { Etcd3 } from 'etcd3';
-import { KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
+import { Auth, KV, Lease } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import { noEtcd } from '../../support/etcd/etcd-process.ts';
 import { GrpcClient } from '../../support/etcd/grpc-client.ts';
 import { startGateways } from '../../support/gateways/gateways.ts';
 import { openApis } from '../../support/members/apis.ts';
+import { enforcePermissions } from '../../support/members/secured-apis.ts';
 import { Program, until } from '../../support/processes/processes.ts';
 import { startBehindNetwork } from '../../support/processes/real-cluster.ts';
 import { noEtcdctl } from './etcdctl/suite.ts';
 
+const root = { name: 'root', password: 'root' };
 const python = '/usr/bin/python3';
 const noPython =
   spawnSync(python, ['-c', 'import etcd3']).status !== 0 && "install Debian's python3-etcd3";
@@ -53,10 +55,11 @@ function etcd3Watch(t, address) {
 }
 
 /** Returns a member whose status the test controls. */
-async function openMember(t) {
+async function openMember(t, auth) {
   const { apis, store } = await openApis(t, { limits: { heartbeatMs: 40 } });
+  if (auth !== undefined) enforcePermissions(store);
   const state = {};
-  const client = new Client({ endpoints: apis.address, learnEndpoints: false });
+  const client = new Client({ endpoints: apis.address, learnEndpoints: false, auth });
   t.after(() => client.close());
   const status = store.status.bind(store);
   store.status = () => ({ ...status(), ...state });
@@ -120,6 +123,20 @@ describe("streams of etcd's clients", { skip: noEtcdctl || noPython }, () => {
       assert.match(go.stderr, /etcdserver: no leader/);
     });
   }
+
+  test('that require a leader survive a catch-up with a password too', async (t) => {
+    const { address, store, client, state, watched } = await openMember(t, root);
+    const go = etcdctl(t, address, '--user=root:root', 'watch', 'color');
+    await watched(1);
+    let rejections = 0;
+    const { status } = store;
+    store.status = () => ({ ...status(), mayMissChanges: rejections++ < 20 });
+    state.unhealthy = 'catching_up';
+    store.endWatches('no_leader');
+    await watched(1);
+    await client.put('color', 'blue');
+    await go.said(/blue/);
+  });
 
   test('are resumed although their next member rejects them at first', async (t) => {
     const { address, store, client, watched } = await openMember(t);
@@ -210,5 +227,35 @@ describe("streams of etcd's clients", { skip: noEtcdctl || noPython }, () => {
       return node.length > 0;
     });
     assert.equal(node[0], 'blue');
+  });
+});
+
+describe('a login that fails for now gets a status that the Go client retries', () => {
+  const retried = [14, 'cannot log in right now'];
+  async function statusOf(t, address, request = root, metadata = { hasleader: 'true' }) {
+    const client = new GrpcClient(address);
+    t.after(() => client.close());
+    const { code, message } = await client.call(Auth.method.authenticate, request, metadata);
+    return [code, message.replace(/: etcdserver.*/, '')];
+  }
+
+  test('on a member that is catching up, unlike one without a leader', async (t) => {
+    const { address, state } = await openMember(t, root);
+    Object.assign(state, { mayMissChanges: true, unhealthy: 'catching_up' });
+    assert.deepEqual(await statusOf(t, address), retried);
+    state.leaderId = undefined;
+    assert.deepEqual(await statusOf(t, address), [14, 'etcdserver: no leader']);
+  });
+
+  test('if too many other passwords are waiting, or the member stops', async (t) => {
+    const { apis, store, credentials } = await openApis(t);
+    enforcePermissions(store);
+    credentials.hold();
+    const logins = Array.from({ length: 66 }, (_, at) =>
+      statusOf(t, apis.address, { name: 'root', password: `${at}` }),
+    );
+    assert.deepEqual(await Promise.race(logins), retried);
+    await apis.stop();
+    for (const status of await Promise.all(logins)) assert.deepEqual(status, retried);
   });
 });

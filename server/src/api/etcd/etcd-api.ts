@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { limits, RequestError } from '@lockstep/client/internal/protocol';
-import { Watch } from '../../etcd/gen/rpc_pb.ts';
+import { Auth, Watch } from '../../etcd/gen/rpc_pb.ts';
 import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
 import { grpcErrorOf } from '../../etcd/messages/grpc-status.ts';
 import type { Service } from '../../service/service.ts';
@@ -13,7 +13,7 @@ import type { GrpcCallSetup } from './grpc/grpc-call.ts';
 import { GrpcServer } from './grpc/grpc-server.ts';
 import { HeldConnections } from './grpc/held-connections.ts';
 import type { Call, Method } from './grpc/method-handlers.ts';
-import { requiresLeader, streamStatusOf } from './stream-endings.ts';
+import { loginStatusOf, requiresLeader, streamStatusOf } from './stream-endings.ts';
 
 export interface EtcdApiOptions {
   readonly service: Service;
@@ -53,10 +53,12 @@ export class EtcdApi {
     this.#service = options.service;
     const { service, commonNameOf, methods, counts, unsent, unfinished, other } = options;
     const { silenceMs, firstRequestMs, requestMs } = options;
-    const failure: GrpcCallSetup['failure'] = (thrown, call) =>
-      call.method?.kind === 'duplex'
-        ? streamStatusOf(service.failure(thrown), call, service.status())
-        : grpcErrorOf(service.failure(thrown));
+    const failure: GrpcCallSetup['failure'] = (thrown, call) => {
+      const error = service.failure(thrown);
+      if (call.method?.kind === 'duplex') return streamStatusOf(error, call, service.status());
+      const isLogin = call.method?.name === Auth.method.authenticate.name;
+      return isLogin ? loginStatusOf(error, call, service.status()) : grpcErrorOf(error);
+    };
     const admit = (call: Call): void => {
       if (!requiresLeader(call)) return;
       const { leaderId, mayMissChanges } = service.status();
@@ -118,7 +120,7 @@ export class EtcdApi {
   async stop(): Promise<void> {
     this.#held.destroyAll();
     const stopped = this.#server.stop();
-    this.#server.endCalls(grpcErrorOf(new RequestError('server_stopped')));
+    this.#server.endCalls(new RequestError('server_stopped'));
     await stopped;
   }
 

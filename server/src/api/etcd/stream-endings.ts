@@ -22,9 +22,26 @@ export function isWorthReopening({ kind }: RequestError, call: Call): boolean {
 export function streamStatusOf(failure: RequestError, call: Call, member: StoreStatus): GrpcError {
   if (failure.code === 'too_many_requests')
     return new GrpcError(grpcCodes.unavailable, grpcErrorOf(failure).message);
-  const shouldReopen =
-    failure.code === 'no_leader' && (!requiresLeader(call) || isCatchingUp(member));
+  const shouldReopen = failure.code === 'no_leader' && toleratesNoLeader(call, member);
   return grpcErrorOf(shouldReopen ? new RequestError('server_stopped') : failure);
+}
+
+/**
+ * Returns the status of a failed login. Since 3.5, the Go client logs in before it reopens a stream,
+ * and gives the stream up unless the login fails with `Unavailable` and a text that isn't etcd's.
+ */
+export function loginStatusOf(failure: RequestError, call: Call, member: StoreStatus): GrpcError {
+  const status = grpcErrorOf(failure);
+  const isTemporary =
+    failure.code === 'no_leader'
+      ? toleratesNoLeader(call, member)
+      : failure.code === 'too_many_requests' || status.code === grpcCodes.unavailable;
+  if (!isTemporary) return status;
+  return new GrpcError(grpcCodes.unavailable, `cannot log in right now: ${failure.message}`);
+}
+
+function toleratesNoLeader(call: Call, member: StoreStatus): boolean {
+  return !requiresLeader(call) || isCatchingUp(member);
 }
 
 function isCatchingUp({ leaderId, unhealthy }: StoreStatus): boolean {

@@ -1,6 +1,7 @@
 import { limits, RequestError } from '@lockstep/client/internal/protocol';
 import type { Credentials } from '../../io-interfaces.ts';
 import type { AuthUser } from '../../store.ts';
+import { SharedCalls } from './shared-calls.ts';
 
 /** How many results are cached per outcome, to avoid running bcrypt for every request. */
 const cachedMax = 1_000;
@@ -13,6 +14,7 @@ const dummyHash = '$2b$10$hJLTR4XZCscpqvcJqPr7H.cZ6488cUa0RQR2QgREX8EXYbAJLGM6a'
 export class PasswordChecks {
   readonly #credentials: Credentials;
   readonly #queue = new PasswordQueue();
+  readonly #pending = new SharedCalls<boolean>();
   readonly #correct = new HashCache();
   readonly #wrong = new HashCache();
 
@@ -27,17 +29,15 @@ export class PasswordChecks {
     const fingerprint = this.#credentials.fingerprint(JSON.stringify([name, password]));
     const kept = this.#cachedResult(fingerprint, hash);
     if (kept !== undefined) return kept;
-    const isShort = new TextEncoder().encode(password).length <= limits.passwordBytesMax;
-    const matches = await this.#queue.run(
-      isKnown ? name : unknownUsers,
-      // Check the cache again, since an earlier request in the queue may have had the same
-      // password.
-      async () =>
-        this.#cachedResult(fingerprint, hash) ?? this.#credentials.matches(password, hash),
-    );
-    const isCorrect = matches && isKnown && isShort;
-    (isCorrect ? this.#correct : this.#wrong).add(fingerprint, hash);
-    return isCorrect;
+    return this.#pending.run(`${fingerprint} ${hash}`, async () => {
+      const isShort = new TextEncoder().encode(password).length <= limits.passwordBytesMax;
+      const matches = await this.#queue.run(isKnown ? name : unknownUsers, () =>
+        this.#credentials.matches(password, hash),
+      );
+      const isCorrect = matches && isKnown && isShort;
+      (isCorrect ? this.#correct : this.#wrong).add(fingerprint, hash);
+      return isCorrect;
+    });
   }
 
   hash(password: string): Promise<string> {

@@ -134,7 +134,7 @@ export class GrpcServer {
     }
   }
 
-  endCalls(error: GrpcError): void {
+  endCalls(error: Error): void {
     for (const call of this.#calls.list()) call.fail(error);
   }
 
