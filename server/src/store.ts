@@ -158,6 +158,11 @@ export interface ReadOptions {
 export interface BackupOptions extends ReadOptions {
   /** The caller will call `maintenance.confirmSnapshot` when the file is safe. */
   readonly confirms?: boolean | undefined;
+  /**
+   * Creates the backup's own secret for signing tokens. The service sets it, unless the store is a
+   * gateway.
+   */
+  readonly generateSecret?: (() => string) | undefined;
 }
 
 export type Stamped<Reply> = Reply & { readonly stamp: Stamp };

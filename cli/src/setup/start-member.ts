@@ -41,10 +41,7 @@ async function createCluster(
   const { restoreWithLogins } = await import('@lockstep/server/internal/backup');
   const { file, logins } = restore;
   const { walSegmentBytes: segmentBytes } = config;
-  await restoreWithLogins(
-    { ...config, file, segmentBytes, revisionBump: 'clock', inPlace: true },
-    logins,
-  );
+  await restoreWithLogins({ ...config, file, segmentBytes, inPlace: true }, logins);
 }
 
 /** Writes the files, starts the service, and resolves when the member answers. */

@@ -4,7 +4,7 @@ import { defineCommand, type Io, pluralize, UsageError } from '../framework/inde
 
 export const bumpOption = {
   '--bump-revision <count>':
-    'amount to add to the revision (0 keeps the history), or "clock" to derive the revision from the current time so that it never repeats (default: 1000000000)',
+    'amount to add to the revision (0 keeps the history), or "clock" to derive the revision from the current time so that it never repeats (default: clock, or 1000000000 if several members are restored)',
 };
 
 export const restore = defineCommand({

@@ -11,7 +11,7 @@ import { backupBlockBytes, backupDigestBytes } from '../storage/snapshots/snapsh
 const readBufferBytes = 256 * 1024;
 
 export interface BackupStatus {
-  /** Hash of the state, identical on every member at the same log index. */
+  /** Hash of the contents. With authentication, it differs for each backup, which has its own key. */
   readonly hash: number;
   readonly revision: number;
   readonly compactRevision: number;

@@ -20,7 +20,7 @@ import {
   restoreOldFiles,
   restoreOwnership,
 } from './replace-member-files.ts';
-import { replaceMember, revisionBumpDefault, segmentBytesDefault } from './restore.ts';
+import { replaceMember, segmentBytesDefault } from './restore.ts';
 
 export interface RecoverOptions {
   readonly dataDir: string;
@@ -29,7 +29,7 @@ export interface RecoverOptions {
    * recovery is reverted either way.
    */
   readonly confirmed: boolean;
-  /** Bumps the revision, as in a restore. */
+  /** Bumps the revision, as in a restore. Default: `clock`. */
   readonly revisionBump?: RevisionBump | undefined;
   /** The size of a WAL segment. Default: 64 MiB. */
   readonly segmentBytes?: number | undefined;
@@ -64,7 +64,7 @@ export interface Recovery {
  */
 export async function recoverMember(options: RecoverOptions): Promise<Recovery> {
   const dataDir = existingDirectory(options.dataDir);
-  const { revisionBump = revisionBumpDefault, segmentBytes = segmentBytesDefault } = options;
+  const { revisionBump = 'clock', segmentBytes = segmentBytesDefault } = options;
   const disk = new SystemDisk(dataDir);
   const lock = await lockDirectory(dataDir);
   try {

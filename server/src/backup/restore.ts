@@ -35,7 +35,7 @@ import {
 import { type Login, resetPasswords } from './reset-passwords.ts';
 
 /**
- * The amount that a restore adds to the revision. As etcd recommends, it is large enough that none
+ * The amount that a restore of several members adds to the revision. As etcd recommends, it is large enough that none
  * of the old cluster's revisions is reused.
  */
 export const revisionBumpDefault = 1_000_000_000;
@@ -50,8 +50,8 @@ export interface RestoreOptions {
   readonly initialCluster: readonly InitialMember[];
   readonly initialClusterToken: string;
   /**
-   * The amount to add to the revision. Default: 1,000,000,000. Use 0 to preserve revisions and
-   * history.
+   * The amount to add to the revision. Default: `clock` for a cluster of one member, and otherwise
+   * 1,000,000,000. Use 0 to preserve revisions and history.
    */
   readonly revisionBump?: RevisionBump | undefined;
   /**
@@ -117,7 +117,7 @@ export async function restoreWithLogins(
 }
 
 function memberFromBackup(options: RestoreOptions): NewMember {
-  const { file, name, revisionBump = revisionBumpDefault, inPlace = false } = options;
+  const { file, name, inPlace = false } = options;
   const listed = [...options.initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1));
   const own = listed.find((member) => member.name === name);
   if (own === undefined) {
@@ -125,6 +125,7 @@ function memberFromBackup(options: RestoreOptions): NewMember {
     throw new Error(`the initial cluster has no member named "${name}"; valid names are ${names}`);
   }
   const members = inPlace ? [own] : listed;
+  const { revisionBump = members.length === 1 ? 'clock' : revisionBumpDefault } = options;
   if (revisionBump === 'clock' && members.length > 1) {
     throw new Error(
       '--bump-revision clock would give each separately restored member a different ' +
@@ -149,9 +150,15 @@ function memberFromBackup(options: RestoreOptions): NewMember {
   readBackup(file, (chunk) => state.push(chunk));
   const memberId = memberIds[members.indexOf(own)] ?? '';
   const origin = inPlace ? 'recovered' : 'restored';
+  const machine = state.finish(revisionBump);
+  // Members that are restored separately must share the backup's secret. A sole one need not.
+  if (members.length === 1)
+    machine.auth.restore(
+      machine.auth.state.withNewSecret(() => randomBytes(32).toString('base64url')),
+    );
   return {
     identity: { clusterId, memberId, directoryId, name, origin },
-    machine: state.finish(revisionBump),
+    machine,
     snapshot: { index: genesisIndex, term: genesisTerm, membership: membershipOf(memberIds) },
     segmentBytes: options.segmentBytes ?? segmentBytesDefault,
   };

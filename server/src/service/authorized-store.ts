@@ -95,7 +95,8 @@ export class AuthorizedStore implements CallerStore {
   async snapshot(options: ReadOptions, format?: 'etcd'): Promise<SnapshotStream> {
     const view = this.#store.auth();
     requireAdministrator(this.#caller);
-    const stream = await this.#store.snapshot(options, format);
+    const generateSecret = (): string => this.#setup.secrets.generateSecret();
+    const stream = await this.#store.snapshot({ ...options, generateSecret }, format);
     try {
       this.#authorizeAgain(view, requireAdministrator, undefined);
       return stream;

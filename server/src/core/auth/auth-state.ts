@@ -33,6 +33,11 @@ export class AuthState implements AuthRecords, AuthView {
     return this.users.get(name);
   }
 
+  /** Returns the same users and roles, for whom no earlier token is valid. */
+  withNewSecret(generate: () => string): AuthState {
+    return this.enabled ? new AuthState({ ...this, secret: generate() }) : this;
+  }
+
   role(name: string): AuthRole | undefined {
     return this.roles.get(name);
   }

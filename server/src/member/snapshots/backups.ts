@@ -40,12 +40,13 @@ export class Backups {
    * Starts a backup of the current state.
    * @throws RequestError `too_many_requests` if too many backups are open.
    */
-  begin(stamp: Stamp, format?: 'etcd'): SnapshotStream {
+  begin(stamp: Stamp, format?: 'etcd', generateSecret?: () => string): SnapshotStream {
     if (this.#open.size >= openBackupsMax) {
       const message = `this member is already streaming ${openBackupsMax} snapshots; try again when one has finished`;
       throw new RequestError('too_many_requests', message);
     }
-    const backup = new Backup(this.#member, stamp, format, (isComplete) => {
+    const source = openSource(this.#member, format, generateSecret);
+    const backup = new Backup(this.#member, stamp, source, (isComplete) => {
       this.#open.delete(backup);
       if (isComplete) this.#cancellation = undefined;
     });
@@ -102,13 +103,13 @@ class Backup implements SnapshotStream {
   constructor(
     member: BackupContext,
     stamp: Stamp,
-    format: 'etcd' | undefined,
+    source: Source,
     closed: (isComplete: boolean) => void,
   ) {
     this.#member = member;
     this.stamp = stamp;
     this.#closed = closed;
-    this.#source = openSource(member, format);
+    this.#source = source;
   }
 
   get retainedBytes(): number {
@@ -147,7 +148,11 @@ class Backup implements SnapshotStream {
   }
 }
 
-function openSource(member: BackupContext, format: 'etcd' | undefined): Source {
+function openSource(
+  member: BackupContext,
+  format: 'etcd' | undefined,
+  generateSecret: (() => string) | undefined,
+): Source {
   const { options, machine } = member;
   const position = member.position();
   if (format === 'etcd') {
@@ -156,7 +161,10 @@ function openSource(member: BackupContext, format: 'etcd' | undefined): Source {
     const etcdWriter = new EtcdSnapshotWriter({ tables, position, ...options });
     return { store: tables.store, etcdWriter, parts: etcdWriter.parts() };
   }
-  const tables = machine.tables('once');
+  // With the cluster's own secret, whoever has the file could sign tokens. etcd's format has none.
+  const { state } = machine.auth;
+  const auth = generateSecret === undefined ? state : state.withNewSecret(generateSecret);
+  const tables = { ...machine.tables('once'), auth };
   const parts = partsOf(new MachineImage(tables), new SnapshotEncoder(options, position));
   return { store: tables.store, etcdWriter: undefined, parts };
 }
