@@ -4,10 +4,10 @@ import { tracingChannel } from 'node:diagnostics_channel';
 import { context, SpanStatusCode, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import {
-  BasicTracerProvider,
   InMemorySpanExporter,
   SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-base';
+  TracerProvider,
+} from '@opentelemetry/sdk-trace';
 import { Client } from 'lockstep/client';
 import { PeriodicJob } from 'lockstep/election';
 import { Mutex } from 'lockstep/locks';
@@ -16,7 +16,7 @@ import { Mutex } from 'lockstep/locks';
 const contextManager = new AsyncLocalStorageContextManager();
 context.setGlobalContextManager(contextManager);
 const exporter = new InMemorySpanExporter();
-const provider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
+const provider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] });
 const tracer = provider.getTracer('lockstep');
 
 const running = new WeakMap();

@@ -23,7 +23,7 @@ export const modules: readonly ModuleRule[] = [
       '@opentelemetry/api',
       '@opentelemetry/context-async-hooks',
       '@opentelemetry/sdk-metrics',
-      '@opentelemetry/sdk-trace-base',
+      '@opentelemetry/sdk-trace',
       'ioredis',
       'ioredis-mock',
       'zod',
