@@ -52,7 +52,12 @@ export interface Subscription {
   ranges: readonly KeySelector[];
   readonly options: WatchOptions;
   readonly queue: BatchQueue<WatchItem>;
-  readonly started: PromiseWithResolvers<number>;
+  /** Spelled out, so that the declarations need no newer `lib` than ES2022. */
+  readonly started: {
+    readonly promise: Promise<number>;
+    resolve(revision: number): void;
+    reject(reason: unknown): void;
+  };
   /** Changed only by {@link enterPhase}. */
   phase: WatchPhase;
   /**
