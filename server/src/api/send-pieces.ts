@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import type { SendBudget } from './send-budget.ts';
 
 /** About a millisecond of encoding. Each piece that a client takes shows that it is reading. */
@@ -28,7 +27,7 @@ export async function sendPieces(
     if (sink.isGone()) return;
     previous = new Promise<void>((taken) => sink.write(piece, taken));
     // Let other requests run before the next piece is encoded.
-    if (piece.length > pieceBytes / 2) await setImmediate();
+    if (piece.length > pieceBytes / 2) await new Promise((resolve) => setImmediate(resolve));
   }
 }
 

@@ -1,5 +1,4 @@
 import type { ServerResponse } from 'node:http';
-import { Readable } from 'node:stream';
 import { methodNames, type RequestError } from '@lockstep/client/internal/protocol';
 import { pieceBytes, piecesOf } from '../../send-pieces.ts';
 
@@ -36,7 +35,13 @@ export function sendText(
   });
   if (body.length <= pieceBytes) response.end(body);
   // Within one large write, a slow client looks like one that has stopped reading.
-  else Readable.from(piecesOf([Buffer.from(body)])).pipe(response);
+  else endInPieces(response, piecesOf([Buffer.from(body)]));
+}
+
+function endInPieces(response: ServerResponse, pieces: Iterator<Buffer>): void {
+  const { done, value } = pieces.next();
+  if (done) response.end();
+  else response.write(value, (error) => error || endInPieces(response, pieces));
 }
 
 export interface StaticResponse {
