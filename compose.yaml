@@ -17,6 +17,8 @@ x-member: &member
 
 x-environment: &environment
   LOCKSTEP_INITIAL_CLUSTER: lockstep-1=lockstep-1:2380,lockstep-2=lockstep-2:2380,lockstep-3=lockstep-3:2380
+  # Without a password, the image listens on the network only if told to.
+  LOCKSTEP_LISTEN: 0.0.0.0:2379
   # For the health check, which then also works with TLS.
   LOCKSTEP_METRICS_LISTEN: 127.0.0.1:2381
   # For the CLI under `docker compose exec`.

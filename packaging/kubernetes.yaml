@@ -1,5 +1,5 @@
-# A three-member cluster; see docs/operate/containers.md. Any pod that can reach its ports can read and write all keys
-# until you enable authentication and TLS, or add a NetworkPolicy.
+# A three-member cluster. Its pods start once the Secrets lockstep-root and lockstep-peers exist; see
+# docs/operate/containers.md.
 
 # Clients connect to lockstep-client.NAMESPACE.svc:2379, which routes only to ready members.
 apiVersion: v1
@@ -88,9 +88,13 @@ spec:
             - { name: LOCKSTEP_PEER_ADVERTISE, value: '$(LOCKSTEP_NAME).lockstep:2380' }
             - name: LOCKSTEP_INITIAL_CLUSTER
               value: lockstep-0=lockstep-0.lockstep:2380,lockstep-1=lockstep-1.lockstep:2380,lockstep-2=lockstep-2.lockstep:2380
-            # If this Secret exists when the cluster first starts, authentication is enabled.
+            # Enables authentication when the cluster first starts.
             - name: ETCD_ROOT_PASSWORD
-              valueFrom: { secretKeyRef: { name: lockstep-root, key: password, optional: true } }
+              valueFrom: { secretKeyRef: { name: lockstep-root, key: password } }
+            # The members share one self-signed certificate, and accept only each other on the peer port.
+            - { name: LOCKSTEP_PEER_CERT_FILE, value: /etc/lockstep/peers/tls.crt }
+            - { name: LOCKSTEP_PEER_KEY_FILE, value: /etc/lockstep/peers/tls.key }
+            - { name: LOCKSTEP_PEER_TRUSTED_CA_FILE, value: /etc/lockstep/peers/tls.crt }
             # Lets probes and Prometheus connect even when client certificates are required.
             - { name: LOCKSTEP_METRICS_LISTEN, value: '0.0.0.0:2381' }
           ports:
@@ -106,6 +110,10 @@ spec:
             timeoutSeconds: 10
           volumeMounts:
             - { name: data, mountPath: /var/lib/lockstep }
+            - { name: peers, mountPath: /etc/lockstep/peers, readOnly: true }
+      volumes:
+        - name: peers
+          secret: { secretName: lockstep-peers }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

@@ -5,7 +5,8 @@ set -euo pipefail
 image=${1:?usage: smoke-test-image.sh IMAGE}
 docker=${DOCKER:-docker}
 
-container=$("$docker" run --detach --pull=never --read-only --cap-drop=ALL "$image")
+container=$("$docker" run --detach --pull=never --read-only --cap-drop=ALL \
+  --env ETCD_ROOT_PASSWORD=smoke --env LOCKSTEP_USER=root --env LOCKSTEP_PASSWORD=smoke "$image")
 trap '"$docker" logs "$container" >&2; "$docker" rm --force --volumes "$container" >/dev/null' EXIT
 
 lockstep() {

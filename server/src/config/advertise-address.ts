@@ -17,7 +17,14 @@ export function usesImageDefault(
   nameOf: SettingWording,
 ): boolean {
   const source = listenKeys[key];
-  return given[key] === undefined && nameOf(source) === defaultVariable(source);
+  return given[key] === undefined && isImageDefault(source, nameOf);
+}
+
+export function isImageDefault(
+  key: Parameters<SettingWording>[0],
+  nameOf: SettingWording,
+): boolean {
+  return nameOf(key) === defaultVariable(key);
 }
 
 /** Returns an error message if other hosts could not connect to the advertised address. */

@@ -3,6 +3,7 @@ import { limits } from '@lockstep/client/internal/protocol';
 import { schemeProblems, tlsMetricsAddresses } from './address-schemes.ts';
 import {
   hostPart,
+  isImageDefault,
   isLoopback,
   isWildcard,
   portOf,
@@ -50,6 +51,11 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
    * loopback as long as there are no peers.
    */
   readonly isPeerPortOnlyForPeers?: boolean | undefined;
+  /**
+   * True if only the container image has put the client port on the network. The member then exits
+   * unless authentication is enabled.
+   */
+  readonly requiresAuth?: boolean | undefined;
   /** The initial members, including this one, sorted by name. Empty when using DNS discovery. */
   readonly initialCluster: readonly ClusterEntry[];
   /** `existing` if this member joins a running cluster. */
@@ -176,19 +182,14 @@ export function resolveConfig(
     );
   }
   const tls = tlsConfig(given, diagnostics);
-  const isPeerPortOpen = tls.peerTls === undefined && !isLoopback(splitAddress(peerListen).host);
-  const lacksOnlyPeerTls = tls.clientTls !== undefined && isPeerPortOpen;
-  const isPeerPortOnlyForPeers =
-    lacksOnlyPeerTls && peerKeys.every((key) => given[key] === undefined);
-  if (lacksOnlyPeerTls && !isPeerPortOnlyForPeers)
-    warnings.push(openPeerPortWarning(peerListen, nameOf));
+  const exposure = exposureOf({ ...given, ...tls }, peerListen, diagnostics);
   problems.push(...schemeProblems(raw, nameOf));
   if (problems.length > 0) throw new ConfigError(problems);
   return {
     ...given,
     ...own,
     hasPeerSetting: portOf(given.peerAdvertise ?? given.peerListen ?? ':0') !== 0,
-    ...(isPeerPortOnlyForPeers ? { isPeerPortOnlyForPeers } : {}),
+    ...exposure,
     initialClusterState: join === undefined ? 'new' : 'existing',
     join,
     ...tls,
@@ -209,6 +210,27 @@ export function resolveConfig(
     ),
     initialCluster: [...initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1)),
     warnings,
+  };
+}
+
+/** Decides about ports that are on the network although the user has not asked for that. */
+function exposureOf(
+  given: TlsConfig & { readonly [Key in (typeof peerKeys)[number]]?: unknown },
+  peerListen: string,
+  { warnings, nameOf }: Diagnostics,
+): Pick<MemberConfig, 'isPeerPortOnlyForPeers' | 'requiresAuth'> {
+  const { clientTls, peerTls } = given;
+  const isPeerPortOpen = peerTls === undefined && !isLoopback(splitAddress(peerListen).host);
+  const lacksOnlyPeerTls = clientTls !== undefined && isPeerPortOpen;
+  const isPeerPortOnlyForPeers =
+    lacksOnlyPeerTls &&
+    peerKeys.every((key) => given[key] === undefined || isImageDefault(key, nameOf));
+  if (lacksOnlyPeerTls && !isPeerPortOnlyForPeers)
+    warnings.push(openPeerPortWarning(peerListen, nameOf));
+  const requiresAuth = isImageDefault('listen', nameOf) && clientTls?.caFile === undefined;
+  return {
+    ...(isPeerPortOnlyForPeers && { isPeerPortOnlyForPeers }),
+    ...(requiresAuth && { requiresAuth }),
   };
 }
 

@@ -19,7 +19,7 @@ export interface MemberServiceOptions extends ServiceOptions {
   /** Checks passwords and signs tokens. Without credentials, logins are refused. */
   readonly credentials?: Credentials;
   readonly schemaValidator?: AsyncSchemaValidator;
-  /** Refuses all requests until {@link MemberService.enableAuthIfNew} has succeeded. */
+  /** Refuses all requests until authentication is enabled, or {@link MemberService.admitRequests}. */
   readonly needsAuth?: boolean;
 }
 
@@ -112,10 +112,10 @@ export class MemberService extends Service {
    * @returns whether authentication is enabled.
    * @throws RequestError (rejects) without a quorum, or if the password is too long.
    */
-  async enableAuthIfNew(rootPassword: string): Promise<boolean> {
+  async enableAuthIfNew(rootPassword: string | undefined): Promise<boolean> {
     const store = new AuthorizedStore(this.#setup, anyone);
     const { enabled, stamp } = await store.run('auth.status', {});
-    const isNew = stamp.revision === 1;
+    const isNew = stamp.revision === 1 && rootPassword !== undefined;
     if (!enabled && isNew) {
       const root = { name: 'root', role: 'root' };
       const user = { name: root.name, password: { password: rootPassword } };
@@ -125,8 +125,12 @@ export class MemberService extends Service {
       await store.run('auth.userGrantRole', root);
       await store.run('auth.enable', {});
     }
-    this.#access.needsAuth = false;
     return enabled || isNew;
+  }
+
+  /** Ends the wait that `needsAuth` has asked for. */
+  admitRequests(): void {
+    this.#access.needsAuth = false;
   }
 
   override startRequestHistory(): () => void {

@@ -1,19 +1,20 @@
 import { RequestError } from '@lockstep/client/internal/protocol';
 import pRetry from 'p-retry';
+import type { MemberConfig } from '../config/config.ts';
 import type { MemberService } from '../service/member-service.ts';
 
 /**
  * Enables authentication in a new store if there is a password for root, and retries until the
  * cluster has a quorum.
  * @returns a warning if the password has no effect.
- * @throws Error (rejects) if the password cannot be used, or when the signal aborts.
+ * @throws Error (rejects) if the password cannot be used, if the store would be open to the network by default, or when the signal aborts.
  */
 export async function enableAuth(
   service: MemberService,
-  rootPassword: string | undefined,
+  { rootPassword, requiresAuth = false, listen }: MemberConfig,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  if (rootPassword === undefined) return undefined;
+  if (rootPassword === undefined && !requiresAuth) return undefined;
   const isEnabled = await pRetry(() => service.enableAuthIfNew(rootPassword), {
     retries: Infinity,
     minTimeout: 50,
@@ -24,6 +25,16 @@ export async function enableAuth(
     shouldRetry: ({ error }) =>
       error instanceof RequestError && (error.kind.retryable || error.code === 'user_name_empty'),
   });
+  if (!isEnabled && requiresAuth) throw new Error(openStoreMessage(listen));
+  service.admitRequests();
   if (isEnabled) return undefined;
   return 'ETCD_ROOT_PASSWORD has no effect on a store that is already in use without authentication; run "lockstep auth enable" instead';
+}
+
+function openStoreMessage(listen: string): string {
+  return (
+    `authentication is disabled, so anyone who can reach ${listen} could read and write every key. ` +
+    `For a new store, set ETCD_ROOT_PASSWORD. To serve without a password, set LOCKSTEP_LISTEN=${listen}. ` +
+    'A store that already has data needs that setting until you have run "lockstep user add root" and "lockstep auth enable"'
+  );
 }

@@ -156,13 +156,13 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     store: new MemberStore(running),
     version,
     credentials,
-    needsAuth: config.rootPassword !== undefined,
+    needsAuth: config.rootPassword !== undefined || config.requiresAuth === true,
     onInternalError: (error) => log.internalError(error),
   });
   const served = { service, port, clock, advertise: clientAddress };
   const { address } = await serveClients(config, tls, served, closers);
   running.start();
-  const ready = lifecycle.untilReady((signal) => enableAuth(service, config.rootPassword, signal));
+  const ready = lifecycle.untilReady((signal) => enableAuth(service, config, signal));
   const started = `member ${config.name} is serving clients on ${address} and peers on ${peerAddress}`;
   log.process('started', started, {
     memberId,
