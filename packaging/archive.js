@@ -10,6 +10,8 @@ const files = [
   'LICENSE',
   'packaging/linux/install.sh',
   'packaging/linux/lockstep.service',
+  'packaging/linux/lockstep-backup.service',
+  'packaging/linux/lockstep-backup.timer',
   'packaging/linux/member.yaml',
   'packaging/linux/reboot-agent.env',
   'recipes/reboot-coordinator/systemd/lockstep-nginx.service',

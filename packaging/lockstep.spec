@@ -23,6 +23,8 @@ cp -a %{tree}/. %{buildroot}
 %files
 /usr/bin/lockstep
 /usr/lib/systemd/system/lockstep.service
+/usr/lib/systemd/system/lockstep-backup.service
+/usr/lib/systemd/system/lockstep-backup.timer
 /usr/lib/systemd/system/lockstep-reboot-agent.service
 /usr/lib/systemd/system/lockstep-nginx.service
 /usr/share/lockstep
@@ -61,13 +63,13 @@ if [ "$1" -eq 0 ] && [ -d /run/systemd/system ]; then
     echo 'The fleet will treat this host as down until you run this on another host:'
     echo "  lockstep reboot decommission $(uname -n)"
   fi
-  systemctl disable --now lockstep.service lockstep-reboot-agent.service lockstep-nginx.service
+  systemctl disable --now lockstep-backup.timer lockstep.service lockstep-reboot-agent.service lockstep-nginx.service
 fi
 
 %postun
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 if [ "$1" -eq 0 ]; then
-  for data in /var/lib/lockstep /var/lib/lockstep-reboot-agent; do
+  for data in /var/lib/lockstep /var/lib/lockstep-reboot-agent /var/backups/lockstep; do
     if [ -d "$data" ]; then echo "The data in $data was kept, because it may be the only copy."; fi
   done
 fi

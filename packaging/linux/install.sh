@@ -95,7 +95,9 @@ put 755 lockstep "$prefix/bin/lockstep"
 put_documents "$prefix/share/doc/lockstep"
 put_settings 644 member.yaml /etc/lockstep/member.yaml
 put_settings 600 reboot-agent.env /etc/lockstep/reboot-agent.env
-sed "s|/usr/bin/|$prefix/bin/|" lockstep.service | put 644 - /etc/systemd/system/lockstep.service
+for unit in lockstep.service lockstep-backup.service lockstep-backup.timer; do
+  sed "s|/usr/bin/|$prefix/bin/|" "$unit" | put 644 - "/etc/systemd/system/$unit"
+done
 put_service lockstep-reboot-agent.service
 put_service lockstep-nginx.service
 for script in kubernetes-check.sh kubernetes-drain.sh kubernetes-undrain.sh; do

@@ -9,6 +9,7 @@ import {
   UsageError,
   withClient,
 } from '../framework/index.ts';
+import { localBackupDirectory } from '../setup/paths.ts';
 
 /**
  * Timeout for erasing, which is slow: the members archive an hour of history and then write a full
@@ -71,7 +72,10 @@ lockstep erase app/password --yes`,
       const stays = count === 0 ? '' : `; kept the current value of ${pluralize(count, 'key')}`;
       const answer = {
         json: { header, pending },
-        text: `erased the previous values of ${what}${stays}\n`,
+        text: [
+          `erased the previous values of ${what}${stays}`,
+          `earlier backups still have them; if you used init or join, delete those in ${localBackupDirectory} on every member`,
+        ],
       };
       if (pending.length === 0) return answer;
       const warning = `the values may still be on disk on ${pending.map(printableText).join(', ')}: each member erases them once it is running, has caught up and has enough free space`;

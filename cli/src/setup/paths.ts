@@ -1,5 +1,8 @@
 import { join } from 'node:path';
 
+/** Where lockstep-backup.service saves its backups. */
+export const localBackupDirectory = '/var/backups/lockstep';
+
 export type Paths = ReturnType<typeof pathsBelow>;
 
 /** Returns the paths, under `root`, of the files that the OS packages, `init` and `join` write. */

@@ -54,6 +54,10 @@ export function isActive(machine: Machine, unit: string): Promise<boolean> {
   return succeeds(machine.run('systemctl', 'is-active', '--quiet', unit));
 }
 
+export function isEnabled(machine: Machine, unit: string): Promise<boolean> {
+  return succeeds(machine.run('systemctl', 'is-enabled', '--quiet', unit));
+}
+
 /** Unlike `isActive`, this includes a service that is starting or waiting to be restarted. */
 export async function isStarted(machine: Machine, unit: string): Promise<boolean> {
   const state = await machine.run('systemctl', 'show', '--property=ActiveState', '--value', unit);

@@ -15,6 +15,7 @@ import { syncDirectory } from '@lockstep/client/internal/node';
 import { setAttributes } from '../files/atomic-file.ts';
 import { type Context, warn, withClient } from '../framework/index.ts';
 import { formatBytes, hexHash } from './format-bytes.ts';
+import { NoRoomError } from './no-room-error.ts';
 
 const noQuorumCodes: ReadonlySet<unknown> = new Set(['no_leader', 'deadline_exceeded']);
 
@@ -33,13 +34,13 @@ export function savedLine({ file, revision, bytes, endpoint, hash }: SavedSnapsh
 export interface SaveOptions {
   readonly force?: boolean;
   readonly serializable?: boolean;
+  /** The data directory of a member on this host, to ask instead of the endpoints. */
+  readonly dataDir?: string | undefined;
   readonly signal: AbortSignal;
 }
 
 /** The member has begun to send a snapshot, but not finished. */
 class BrokenTransfer extends Error {}
-
-export class NoRoomError extends Error {}
 
 const attemptsMax = 3;
 
@@ -85,7 +86,7 @@ async function saveOnce(
   file: string,
   options: SaveOptions,
 ): Promise<SavedSnapshot> {
-  const { force = false, serializable = false, signal } = options;
+  const { force = false, serializable = false, dataDir, signal } = options;
   const present = statSync(file, { throwIfNoEntry: false });
   // Reject special files, which the rename would replace rather than write to. /dev is checked too,
   // as /dev/stdout may point to a regular file.
@@ -105,33 +106,26 @@ async function saveOnce(
       (await handle.stat()).mtimeMs,
     );
     const decoder = new BackupDecoder(file);
-    const saved = await withClient(context, async (client) => {
-      const snapshot = await startDownload(client, {
-        serializable,
-        signal,
-        confirms: true,
-      });
-      let bytes = 0;
-      const endpoint = client.endpoint ?? '';
-      try {
-        for await (const piece of snapshot) {
-          decoder.push(piece);
-          await writeAll(handle, piece);
-          bytes += piece.length;
-        }
-      } catch (cause) {
-        if (!(cause instanceof UnavailableError)) throw cause;
-        await warnOfMemberProblems(context, client, signal);
-        throw new BrokenTransfer(`${endpoint}: ${cause.message}`, { cause });
-      }
-      decoder.finish();
-      return { file, revision: snapshot.revision, bytes, endpoint };
-    });
+    let bytes = 0;
+    const write = async (piece: Uint8Array): Promise<void> => {
+      decoder.push(piece);
+      await writeAll(handle, piece);
+      bytes += piece.length;
+    };
+    const { revision, endpoint } =
+      dataDir === undefined
+        ? await download(context, write, { serializable, signal })
+        : await (await import('./local-source.ts')).downloadLocal(
+            { dataDir, directory: dirname(file) },
+            write,
+            signal,
+          );
+    decoder.finish();
     if (force) await keepAttributes(handle, file);
     await handle.sync();
     await handle.close();
     await moveInto(temporary, file, force);
-    return { ...saved, hash: decoder.hash };
+    return { file, revision, bytes, endpoint, hash: decoder.hash };
   } catch (error) {
     // A lost quorum shows up as either error code, depending on whether the member or this client
     // times out first.
@@ -143,6 +137,26 @@ async function saveOnce(
     await handle.close().catch(() => {});
     await rm(temporary, { force: true });
   }
+}
+
+/** Passes a backup from one of the endpoints to `write`. */
+function download(
+  context: Context,
+  write: (piece: Uint8Array) => Promise<void>,
+  { serializable, signal }: { readonly serializable: boolean; readonly signal: AbortSignal },
+): Promise<Pick<SavedSnapshot, 'revision' | 'endpoint'>> {
+  return withClient(context, async (client) => {
+    const snapshot = await startDownload(client, { serializable, signal, confirms: true });
+    const endpoint = client.endpoint ?? '';
+    try {
+      for await (const piece of snapshot) await write(piece);
+    } catch (cause) {
+      if (!(cause instanceof UnavailableError)) throw cause;
+      await warnOfMemberProblems(context, client, signal);
+      throw new BrokenTransfer(`${endpoint}: ${cause.message}`, { cause });
+    }
+    return { revision: snapshot.revision, endpoint };
+  });
 }
 
 /**

@@ -15,6 +15,7 @@ import {
 } from '../framework/index.ts';
 import { serveLiveness } from '../framework/liveness.ts';
 import { formatBytes, hexHash } from './format-bytes.ts';
+import { NoRoomError } from './no-room-error.ts';
 import {
   backupNamePattern,
   backupsWithLostWrites,
@@ -23,7 +24,6 @@ import {
 } from './retention.ts';
 import {
   confirmSaved,
-  NoRoomError,
   removeStaleFiles,
   type SavedSnapshot,
   type SaveOptions,
@@ -37,6 +37,7 @@ interface BackupSchedule {
   readonly keep: number;
   readonly once: boolean;
   readonly serializable: boolean;
+  readonly dataDir: string | undefined;
 }
 
 /** The wait after a failed backup, which doubles up to an hour. */
@@ -44,7 +45,7 @@ const retryOptions = { retries: Infinity, minTimeout: 60_000, maxTimeout: 3_600_
 
 export async function saveOnSchedule(
   context: Context,
-  { directory, everyMs, keep, once, serializable }: BackupSchedule,
+  { directory, everyMs, keep, once, serializable, dataDir }: BackupSchedule,
 ): Promise<number> {
   await access(directory, constants.W_OK).catch((error: Error) => {
     throw new Error(`cannot write to the directory ${directory}: ${error.message}`);
@@ -58,6 +59,7 @@ export async function saveOnSchedule(
     const backup = async (): Promise<void> => {
       const { saved, deleted } = await saveAndPrune(loggedIn, directory, keep, {
         serializable,
+        dataDir,
         signal,
       });
       const text = [savedLine(saved), ...deleted.map((file) => `Deleted ${file}`)];
@@ -112,18 +114,24 @@ async function saveAndPrune(
     );
     return saveVerified(context, directory, options);
   });
-  await confirmSaved(context, saved);
+  // A backup on a member's own host is lost with it, so it must not silence the alert.
+  if (options.dataDir === undefined) await confirmSaved(context, saved);
   const unique = await backupsWithLostWrites(directory, saved.file);
   deleted.push(...(await deleteOld(directory, keep, saved.file, unique, note)));
   return { saved, deleted };
 }
 
 /** Returns the files with writes that the store lacks. Reads only the start of a new backup. */
-function backupsAheadOfStore(
+async function backupsAheadOfStore(
   context: Context,
   directory: string,
   options: SaveOptions,
 ): Promise<Set<string>> {
+  if (options.dataDir !== undefined) {
+    const { requestLocalBackup } = await import('@lockstep/server/internal/backup');
+    const { pieces } = await requestLocalBackup(options.dataDir, options.signal);
+    return backupsWithLostWrites(directory, 'the new backup', pieces);
+  }
   return withClient(context, async (client) => {
     const pieces = await new Maintenance(client).snapshot(undefined, {
       ...options,

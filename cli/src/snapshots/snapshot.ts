@@ -49,6 +49,8 @@ export const snapshot = group({
         '--every <duration>': { help: 'interval between backups, such as 6h', default: '1d' },
         '--keep <count>': { help: 'number of backups to keep', default: '7' },
         '--once': 'save one backup and exit, for cron and timers',
+        '--config <file>':
+          'back up the member on this host that has this configuration, without logging in',
         ...serializableOption,
       },
       examples: 'lockstep snapshot schedule . --once --keep 14',
@@ -56,7 +58,8 @@ export const snapshot = group({
         const everyMs = durationMs(options.every, '--every');
         const keep = wholeNumber(options.keep, '--keep', 1);
         const { saveOnSchedule } = await import('./schedule.ts');
-        return saveOnSchedule(context, { directory, everyMs, keep, once, serializable });
+        const dataDir = options.config === undefined ? undefined : await dataDirIn(options.config);
+        return saveOnSchedule(context, { directory, everyMs, keep, once, serializable, dataDir });
       },
     }),
     defineCommand({
@@ -81,3 +84,11 @@ lockstep snapshot status backup.snap --output table`,
     restore,
   ],
 });
+
+async function dataDirIn(config: string): Promise<string> {
+  const [{ dataDirOf }, { pathsBelow }] = await Promise.all([
+    import('../setup/data-directory.ts'),
+    import('../setup/paths.ts'),
+  ]);
+  return dataDirOf({ ...pathsBelow('/'), member: config });
+}

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
@@ -19,6 +20,8 @@ import path from 'node:path';
  * Not covered: a directory shared between machines.
  */
 export interface DirectoryLock {
+  /** Passes on the connections to the socket file, which only its owner and root can open. */
+  accept(listener: (socket: net.Socket) => void): void;
   release(): Promise<void>;
 }
 
@@ -38,13 +41,24 @@ export async function lockDirectory(
 ): Promise<DirectoryLock> {
   const root = fs.realpathSync(directory);
   const servers: net.Server[] = [];
+  const sockets = new Set<net.Socket>();
+  let inDirectory: net.Server | undefined;
+  const accept = (listener: (socket: net.Socket) => void): void => {
+    if (inDirectory === undefined) return;
+    fs.chmodSync(path.join(root, lockFile), 0o600);
+    inDirectory.removeAllListeners('connection').on('connection', (socket) => {
+      sockets.add(socket.once('close', () => sockets.delete(socket)));
+      listener(socket);
+    });
+  };
   const release = async () => {
+    for (const socket of sockets) socket.destroy();
     for (const server of servers.splice(0)) await close(server);
   };
   try {
     for (const name of abstractSocketNames(root)) servers.push(await listen(name));
-    const server = await listenInDirectory(root, warn);
-    if (server !== undefined) servers.push(server);
+    inDirectory = await listenInDirectory(root, warn);
+    if (inDirectory !== undefined) servers.push(inDirectory);
   } catch (error) {
     await release();
     if (codeOf(error) !== 'EADDRINUSE') throw error;
@@ -59,7 +73,15 @@ export async function lockDirectory(
     // Ignore the failure: the PID file only improves the error message above, and other writes
     // report a full disk.
   }
-  return { release };
+  return { accept, release };
+}
+
+/** Connects to the process that has locked a directory. */
+export async function connectToOwner(directory: string): Promise<net.Socket> {
+  const { address, done } = shortAddress(fs.realpathSync(directory));
+  const socket = net.connect({ path: address });
+  await once(socket, 'connect').finally(done);
+  return socket;
 }
 
 function abstractSocketNames(root: string): string[] {

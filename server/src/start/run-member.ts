@@ -4,7 +4,7 @@ import { refuseUnfinished, setAsideForReplacement } from '../backup/replace-memb
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { stateBytesMax } from '../config/member.ts';
 import { chooseLatin1 } from '../core/base/latin1.ts';
-import { lockDirectory } from '../io/directory-lock.ts';
+import { type DirectoryLock, lockDirectory } from '../io/directory-lock.ts';
 import { nodeLatin1 } from '../io/node-latin1.ts';
 import type { SystemCredentials } from '../io/passwords-and-tokens.ts';
 import { SystemClock } from '../io/system-clock.ts';
@@ -23,6 +23,7 @@ import { type Closers, closeAll, openClientPort, serveClients } from './client-p
 import { enableAuth } from './enable-auth.ts';
 import { hasPeers, type ManagedHost } from './explicit-bootstrap.ts';
 import { heapBytesMax } from './heap-limit.ts';
+import { serveLocalBackups } from './local-backups.ts';
 import { type Log, openServeLog } from './logger.ts';
 import { memberOptions, requestLimitsOf } from './member-options.ts';
 import {
@@ -74,6 +75,7 @@ export async function runMember(
 interface MemberHost {
   readonly log: Log;
   readonly disk: SystemDisk;
+  readonly lock: DirectoryLock;
   readonly credentials: SystemCredentials;
   readonly closers: Closers;
   readonly managed: ManagedHost | undefined;
@@ -91,7 +93,7 @@ async function openMember(
   const lock = await lockDirectory(config.dataDir, warn).catch(rethrowWithAdvice(disk));
   const closers: Closers = [() => lock.release(), () => credentials.close()];
   try {
-    return await serveMember(config, { log, disk, credentials, closers, managed });
+    return await serveMember(config, { log, disk, lock, credentials, closers, managed });
   } catch (error) {
     await closeAll(closers);
     throw error;
@@ -150,10 +152,12 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   closers.push(closeMember, monitorDataFiles(disk.location, running.health));
   const schemaValidator = new SchemaThread();
   closers.push(() => schemaValidator.close());
+  const store = new MemberStore(running);
+  serveLocalBackups(host.lock, store, () => credentials.generateSecret());
   const service = new MemberService({
     schemaValidator,
     limits: requestLimitsOf(config),
-    store: new MemberStore(running),
+    store,
     version,
     credentials,
     needsAuth: config.rootPassword !== undefined || config.requiresAuth === true,

@@ -53,6 +53,7 @@ describe('store setup', { concurrency: 2 }, () => {
       assert.doesNotMatch(notes, /--tls-san/);
       await host.memberJoin(invitation);
     }
+    for (const host of [a, b, c]) assert.ok(host.enabled.has('lockstep-backup.timer'));
     await destroy(c);
     const { notes } = await notesFor(c);
     assert.match(notes, /will replace it.*--tls-san 'store\.test'/s);

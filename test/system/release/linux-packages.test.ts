@@ -144,6 +144,8 @@ exit 1
   test('systemd accepts the units', { skip: noAnalyze }, async () => {
     const names = readdirSync(units).sort();
     assert.deepEqual(names, [
+      'lockstep-backup.service',
+      'lockstep-backup.timer',
       'lockstep-nginx.service',
       'lockstep-reboot-agent.service',
       'lockstep.service',
@@ -223,6 +225,8 @@ exit 1
       'kubernetes-undrain.sh',
       'licenses',
       'lockstep',
+      'lockstep-backup.service',
+      'lockstep-backup.timer',
       'lockstep-nginx.service',
       'lockstep-reboot-agent.service',
       'lockstep.service',

@@ -143,6 +143,7 @@ export class SetupHost implements Machine {
 
   async #start(unit: string): Promise<void> {
     const { agent, agentState, member, dropIn } = this.paths;
+    if (unit.endsWith('.timer')) return;
     if (unit !== agentUnit) {
       const text = existsSync(dropIn) ? readFileSync(dropIn, 'utf8') : '';
       const variables = {

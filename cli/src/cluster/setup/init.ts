@@ -4,6 +4,7 @@ import { pauseIfRestored } from '@lockstep/reboot-coordinator/internal';
 import { type Answer, type Context, withClient } from '../../framework/index.ts';
 import { agentSteps, clientSteps } from '../../reboots/setup/reconnect-steps.ts';
 import { HostChanges } from '../../setup/host-changes.ts';
+import { withLocalBackups } from '../../setup/local-backups.ts';
 import { type LocalMember, type MemberOptions, planMember } from '../../setup/local-member.ts';
 import type { Paths } from '../../setup/paths.ts';
 import { startMember } from '../../setup/start-member.ts';
@@ -36,7 +37,7 @@ export async function init(
   const members = await withClient(context, listMembersRequiringAuth, { enablesAuth: true });
   const { voters, survives, sentence, warnings } = await faultToleranceOf(context, members);
   const reconnectSteps = await finishRelocation(context, paths, member);
-  return {
+  return withLocalBackups(machine, {
     json: { address: endpoints[0], voters, survives, files: written },
     text: [
       ...written.map((path) => `wrote ${path}`),
@@ -50,7 +51,7 @@ export async function init(
       ...reconnectSteps,
     ],
     warnings: [...planWarnings, ...warnings],
-  };
+  });
 }
 
 async function planInit(

@@ -10,6 +10,7 @@ import {
 import { tryListen } from '../../framework/try-listen.ts';
 import { dataDirOf, prepareDataDir } from '../../setup/data-directory.ts';
 import { HostChanges, type PlannedFile } from '../../setup/host-changes.ts';
+import { withLocalBackups } from '../../setup/local-backups.ts';
 import { checkPorts, type MemberAddress, parseMemberAddress } from '../../setup/member-address.ts';
 import { untilServed } from '../../setup/member-certificate.ts';
 import { contextOf } from '../../setup/store-access.ts';
@@ -66,7 +67,7 @@ export async function join(given: Context, operand: string, machine: Machine): P
   const isUnchanged = running !== undefined && written.length === 0 && setAside.length === 0;
   const name = all.find((member) => member.memberId === memberId)?.name;
   const { voters, survives, sentence, warnings } = await faultToleranceOf(joining.context, all);
-  return {
+  return withLocalBackups(machine, {
     json: { name, memberId, address: address.client, voters, survives, files: written },
     text: [
       ...written.map((path) => `wrote ${path}`),
@@ -74,7 +75,7 @@ export async function join(given: Context, operand: string, machine: Machine): P
       sentence,
     ],
     warnings: [...setAside, ...certificate.warnings, ...warnings],
-  };
+  });
 }
 
 /**

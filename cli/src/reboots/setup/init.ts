@@ -22,6 +22,7 @@ import {
 import { adminFile } from '../../setup/admin-credentials.ts';
 import { hasSetupMarker, markerIn, markerOf, variablesIn } from '../../setup/env-file.ts';
 import { HostChanges, type PlannedFile, readIfAny, secretMode } from '../../setup/host-changes.ts';
+import { type LinesAnswer, withLocalBackups } from '../../setup/local-backups.ts';
 import { type LocalMember, planMember } from '../../setup/local-member.ts';
 import type { Paths } from '../../setup/paths.ts';
 import { startMember } from '../../setup/start-member.ts';
@@ -106,7 +107,7 @@ export async function init(
     await checkWebhook(plan, found);
     return dryRunAnswer(plan, fleetLines(plan, found));
   }
-  return HostChanges.make(machine, async (changes) => {
+  const answer = await HostChanges.make(machine, async (changes) => {
     if (member !== undefined) await startMember(given, member, { machine, changes });
     return withClient(context, async (client) => {
       const found = await inspectStore(client, plan);
@@ -129,6 +130,7 @@ export async function init(
       return answerOf(plan, found, { token, text, written: changes.written, statsWarnings });
     });
   });
+  return member === undefined ? answer : withLocalBackups(machine, answer);
 }
 
 /**
@@ -365,7 +367,7 @@ function answerOf(
   plan: InitPlan,
   found: StoreState,
   { token, text, written, statsWarnings }: InitResult,
-): Answer {
+): LinesAnswer {
   const { endpoints, group, login } = token;
   const pages = statsPagesOf(plan, found);
   const isLocal = endpoints.some((one) => /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/.test(one));

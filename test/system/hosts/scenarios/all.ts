@@ -27,7 +27,7 @@ import { rollout } from './rollout.ts';
 import { routineMonth } from './routine-month.ts';
 import { soleHost } from './sole-host.ts';
 import { sshDeploys } from './ssh-deploys.ts';
-import { storeMove, storeRenumber, storeRestore } from './store-relocation.ts';
+import { localBackups, storeMove, storeRenumber, storeRestore } from './store-relocation.ts';
 import { storeRepairs, upgradedStore } from './store-repairs.ts';
 import { threeMembers } from './three-members.ts';
 import { threeSteps } from './three-steps.ts';
@@ -54,6 +54,7 @@ export const scenarios: Readonly<Record<PlatformName, readonly Scenario[]>> = {
     storeRepairs,
     upgradedStore,
     storeRestore,
+    localBackups,
     storeMove,
     storeRenumber,
     behindCaddy,

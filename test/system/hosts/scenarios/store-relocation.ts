@@ -81,6 +81,52 @@ export const storeRestore: Scenario = {
   },
 };
 
+export const localBackups: Scenario = {
+  name: 'local-backups',
+  title:
+    'members back up unattended, spare a nearly full disk, and are restored from such a backup',
+  guests: 3,
+  withoutAgents: true,
+
+  async play(fleet) {
+    const guests = [1, 2, 3].map((number) => fleet.guest(number));
+    const [first, ...others] = guests;
+    const backups = '/var/backups/lockstep';
+    assert.match(
+      await first.run(`lockstep member init; ${asRoot} put color blue`),
+      /^enabled lockstep-backup.timer/,
+    );
+    await addMembers(first, others);
+    for (const guest of guests) {
+      const listing = await guest.run(`systemctl is-active --quiet lockstep-backup.timer
+        for run in 1 2 3 4 5 6; do systemctl reset-failed; systemctl start lockstep-backup; sleep 1; done
+        stat --format '%U %a' ${backups} ${backups}/*`);
+      assert.equal(listing, `root 700${'\nroot 600'.repeat(5)}`);
+    }
+
+    for (const guest of guests)
+      await guest.run('systemctl stop lockstep; rm -r /var/lib/lockstep/*');
+    await first.run(`lockstep snapshot restore $(ls ${backups}/* | tail -1) --config /etc/lockstep/member.yaml
+      systemctl start lockstep`);
+    await addMembers(first, others);
+    assert.match(
+      await first.run(`${asRoot} get color --endpoints ${others[1].address}:2379`),
+      /blue/,
+    );
+
+    const small = await others[0].run(`systemctl stop lockstep
+      mkdir /small; mount -t tmpfs -o size=300m tmpfs /small
+      cp -a /var/lib/lockstep /small/data; mkdir /small/backups
+      mount --bind /small/data /var/lib/lockstep; mount --bind /small/backups ${backups}
+      systemctl start lockstep
+      fallocate --length $(($(df --output=avail -B1 /small | tail -1) - 120000000)) /small/filler
+      systemctl reset-failed; ! systemctl start lockstep-backup 2>/dev/null
+      ls ${backups} | wc -l; journalctl --sync; journalctl --unit lockstep-backup --lines 6 --output cat
+      rm /small/filler; systemctl start lockstep-backup; ls ${backups} | wc -l`);
+    assert.match(small, /^0\n.*skipped this backup, because the member needs.*\n1$/s);
+  },
+};
+
 export const storeMove: Scenario = {
   name: 'store-move',
   title: 'a sole member moves to a new address, and its agents follow',

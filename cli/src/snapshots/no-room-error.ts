@@ -1,0 +1,1 @@
+export class NoRoomError extends Error {}
