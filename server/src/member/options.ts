@@ -14,8 +14,6 @@ export interface MemberOptions {
   readonly clientAddress: string;
   /** Set if peers cannot reach this member. Explains what to do before adding a member. */
   readonly whyNoPeers?: string | undefined;
-  /** Returns true if clients must authenticate, but peers cannot. */
-  readonly distrustsDialers?: ((isAuthEnabled: boolean) => boolean) | undefined;
   readonly seed: number;
   /** A number below 2^48 that differs from the numbers of earlier starts of this member. */
   readonly incarnation: number;

@@ -13,5 +13,14 @@ export function heapBytesMax(): number {
   // Without a container limit, Node reports either 0 or more memory than any host has.
   const containerBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY;
   const { heap_size_limit: limit } = getHeapStatistics();
-  return Math.min(limit, heapShare * Math.min(containerBytes, totalmem()));
+  return Math.min(asOnNode24(limit), heapShare * Math.min(containerBytes, totalmem()));
+}
+
+/**
+ * An upgrade must not shrink a store's quota. With 1 GiB or more, Node 26 gives the store as much
+ * room as Node 24 did, but its limit includes a young generation of half the size.
+ */
+export function asOnNode24(limit: number): number {
+  const mebibyte = 2 ** 20;
+  return limit < 536 * mebibyte ? limit : limit + Math.min(96 * mebibyte, (limit * 24) / 536);
 }

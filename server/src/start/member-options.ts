@@ -108,11 +108,6 @@ export function memberOptions(
       .sort()
       .join(),
     ...instance,
-    distrustsDialers: (isAuthEnabled) =>
-      config.peerTls?.caFile === undefined &&
-      (isAuthEnabled ||
-        config.rootPassword !== undefined ||
-        config.clientTls?.caFile !== undefined),
     tickMs,
     callTicks: Math.ceil(callTimeoutMs / tickMs),
     raft: {

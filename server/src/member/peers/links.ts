@@ -30,8 +30,6 @@ export interface LinksEvents {
    * member table.
    */
   isInRaftConfiguration(memberId: string): boolean;
-  /** Returns true if clients must authenticate, but peers cannot. */
-  distrustsDialers(): boolean;
   /** The current term, and whether this member leads. */
   raftStatus(): { readonly term: number; readonly leads: boolean };
   /** Called with the Raft messages of an accepted peer. */
@@ -218,12 +216,6 @@ export class Links {
         sentence: `this is member ${self.name} (${self.memberId}), not ${to}; check the configured peer addresses`,
       };
     }
-    if (this.#isStranger(other.memberId)) {
-      return {
-        kind: 'member',
-        sentence: `${self.name} is the only member of its cluster; to join it, run "lockstep member add" first`,
-      };
-    }
     // Close any older link from the same member. Each member dials only one, so it is dead or
     // unused.
     for (const incoming of [...this.#incoming])
@@ -237,17 +229,6 @@ export class Links {
     const peer = this.#peers.get(other.memberId);
     if (peer !== undefined && !peer.isUp) peer.redialSoon();
     return undefined;
-  }
-
-  /**
-   * An unknown dialer may be a new member that this one has yet to hear of, unless this one is alone:
-   * nobody else could have added it. Its link would bypass the passwords.
-   */
-  #isStranger(memberId: string): boolean {
-    const members = this.#events.members();
-    const isKnown =
-      members.get(memberId) !== undefined || this.#events.isInRaftConfiguration(memberId);
-    return !isKnown && members.list().length === 1 && this.#events.distrustsDialers();
   }
 
   /** Returns why the link must be refused, or undefined. */
