@@ -21,7 +21,7 @@ export async function checkMemberConfig(
   ${isNew ? describeFirstStart(config, isManaged) : `resume from the data in ${resolve(config.dataDir)}`}
   serve clients at ${formatListener(config.clientTls, config.advertise, [config.listen, ...config.alsoListen])}
   serve other members at ${formatListener(config.peerTls, config.peerAdvertise, [config.peerListen])}${config.isPeerPortOnlyForPeers ? ' (loopback only until it has peers)' : ''}
-${config.rootPassword === undefined ? '' : '  enable authentication\n'}`;
+${config.rootPassword === undefined ? '' : '  enable authentication\n'}${config.requiresAuth ? '  exit unless authentication is enabled, because LOCKSTEP_LISTEN is not set\n' : ''}`;
 }
 
 /**

@@ -47,8 +47,8 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
   /** True if a fixed peer address is configured, which other members may already know. */
   readonly hasPeerSetting?: boolean | undefined;
   /**
-   * True if client TLS is enabled and no peer settings are configured. The peer port then binds to
-   * loopback as long as there are no peers.
+   * True if clients need TLS or a password, and no peer settings are configured. The peer port then
+   * binds to loopback as long as there are no peers.
    */
   readonly isPeerPortOnlyForPeers?: boolean | undefined;
   /**
@@ -215,19 +215,20 @@ export function resolveConfig(
 
 /** Decides about ports that are on the network although the user has not asked for that. */
 function exposureOf(
-  given: TlsConfig & { readonly [Key in (typeof peerKeys)[number]]?: unknown },
+  given: TlsConfig & { readonly [Key in (typeof peerKeys)[number] | 'rootPassword']?: unknown },
   peerListen: string,
   { warnings, nameOf }: Diagnostics,
 ): Pick<MemberConfig, 'isPeerPortOnlyForPeers' | 'requiresAuth'> {
   const { clientTls, peerTls } = given;
   const isPeerPortOpen = peerTls === undefined && !isLoopback(splitAddress(peerListen).host);
-  const lacksOnlyPeerTls = clientTls !== undefined && isPeerPortOpen;
+  const requiresAuth = isImageDefault('listen', nameOf) && clientTls?.caFile === undefined;
+  const guardsClients = clientTls !== undefined || given.rootPassword !== undefined || requiresAuth;
+  const lacksOnlyPeerTls = guardsClients && isPeerPortOpen;
   const isPeerPortOnlyForPeers =
     lacksOnlyPeerTls &&
     peerKeys.every((key) => given[key] === undefined || isImageDefault(key, nameOf));
   if (lacksOnlyPeerTls && !isPeerPortOnlyForPeers)
     warnings.push(openPeerPortWarning(peerListen, nameOf));
-  const requiresAuth = isImageDefault('listen', nameOf) && clientTls?.caFile === undefined;
   return {
     ...(isPeerPortOnlyForPeers && { isPeerPortOnlyForPeers }),
     ...(requiresAuth && { requiresAuth }),

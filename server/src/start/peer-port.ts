@@ -49,7 +49,12 @@ export async function restrictPeerPort(
   const { network, log } = host;
   const { address, recovered } = opened;
   if (config.isPeerPortOnlyForPeers !== true) return { address };
-  if (latestMembers(recovered).length > 1) {
+  // After a restore, the former members must reach this one, to avoid split brain and to rejoin.
+  const hasFormerPeers =
+    config.clientTls === undefined &&
+    isReachable(config.peerAdvertise) &&
+    recovered.machine.history.formerClusterIds.length > 0;
+  if (latestMembers(recovered).length > 1 || hasFormerPeers) {
     log.process('configured', openPeerPortWarning(address));
     return { address };
   }
@@ -61,12 +66,16 @@ export async function restrictPeerPort(
   return { address: formatAddress(bound), whyNoPeers: peerPortAdvice(config, portOf(address)) };
 }
 
+function isReachable(address: string): boolean {
+  return !isLoopback(splitAddress(address).host) && portOf(address) !== 0;
+}
+
 function peerPortAdvice({ name, peerAdvertise }: MemberConfig, port: number): string {
-  const isKnown = !isLoopback(splitAddress(peerAdvertise).host) && portOf(peerAdvertise) !== 0;
+  const isKnown = isReachable(peerAdvertise);
   const address = isKnown ? peerAdvertise : `HOST:${port}`;
   const update = isKnown ? '' : `, run "lockstep member update ${name} --peer-address ${address}"`;
   return (
-    `member ${name} has TLS configured only for clients, so its peer port is bound ` +
+    `member ${name} protects its client port but has no peer settings, so its peer port is bound ` +
     `to loopback. Restart it with --peer-listen ${address}, --peer-cert-file, ` +
     `--peer-key-file and --peer-trusted-ca-file${update}, and then add the new member`
   );

@@ -2,15 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Client } from '@lockstep/client';
-import { TcpPeerNetwork } from '../../../server/src/io/tcp-peer-network.ts';
-import {
-  decodeFrame,
-  encodeFrame,
-  peerProtocolVersion,
-} from '../../../server/src/member/peers/frame.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { lockstep, temporaryDirectory } from '../../support/processes/processes.ts';
-import { planMembers, RealCluster } from '../../support/processes/real-cluster.ts';
 import { Server } from '../../support/processes/server.ts';
 
 const auth = { name: 'root', password: 'secret' };
@@ -34,7 +27,7 @@ async function openImage(t) {
     });
     t.after(() => server.kill());
     await server.run();
-    await use?.();
+    await use?.(server);
     await server.stop();
   };
   const assertExits = async (variables) => {
@@ -63,48 +56,20 @@ test('a container without a password exits, and a password or users in its data 
 
 test('a container with open data needs a listen address, even if a password is set', async (t) => {
   const { address, serve, assertExits, put } = await openImage(t);
-  await serve({ LOCKSTEP_LISTEN: address }, put);
+  await serve({ LOCKSTEP_LISTEN: address }, () => put());
   await assertExits(password);
 });
 
-test('a sole member with a password accepts no peer until one has been added', async (t) => {
-  const [a, b] = await planMembers(2);
-  const first = new RealCluster([
-    { ...a, initialCluster: `a=${a.peerAddress}`, variables: password },
-  ]);
-  t.after(() => first.kill());
-  await first.start();
-  const { clusterId, memberId } = (await first.member(0).status()).header;
-  const network = new TcpPeerNetwork({});
-  t.after(() => network.close());
-  const self = {
-    ...{
-      protocol: peerProtocolVersion,
-      clusterId,
-      initialCluster: '',
-      memberId: '7',
-      directoryId: 'x',
-    },
-    ...{ name: 'x', peerAddress: b.peerAddress, clientAddress: '', fresh: false },
-    ...{ versions: { lowest: 1, highest: 7 }, clusterVersion: 7 },
-  };
-  const { promise: reply, resolve } = Promise.withResolvers();
-  const link = network.dial(a.peerAddress, {
-    opened: () => link.send(encodeFrame({ type: 'hello', to: memberId, self })),
-    frame: (bytes) => resolve(decodeFrame(bytes)),
-    drained: () => {},
-    closed: () => resolve({}),
-  });
-  assert.match(String((await reply).sentence), /a is the only member of its cluster/);
-
-  const login = ['--endpoints', a.clientAddress, '--user', 'root:secret'];
-  const added = await lockstep(['member', 'add', 'b', '--peer-address', b.peerAddress, ...login]);
-  assert.equal(added.code, 0, added.stderr);
-  const second = new RealCluster([
-    { ...b, flags: [...b.flags, '--initial-cluster-state', 'existing'] },
-  ]);
-  t.after(() => second.kill());
-  await second.start();
-  await using client = new Client({ endpoints: b.clientAddress, auth, learnEndpoints: false });
-  await client.put('a', '1');
+test("a single container's peer port is on loopback", async (t) => {
+  const { serve, address } = await openImage(t);
+  const peers = { LOCKSTEP_DEFAULT_PEER_LISTEN: `0.0.0.0:${await freePorts(1)}` };
+  // The second start has its password only in its data.
+  for (const variables of [password, {}]) {
+    await serve({ ...peers, ...variables }, async (server) => {
+      assert.match(server.program.stdout, /and peers on 127\.0\.0\.1:/);
+      const add = ['member', 'add', 'b', '--peer-address', '127.0.0.1:1', '--user', 'root:secret'];
+      const { stderr } = await lockstep([...add, '--endpoints', address]);
+      assert.match(stderr, /its peer port is bound to loopback\. Restart it with --peer-listen/);
+    });
+  }
 });
