@@ -20,18 +20,15 @@ export class SendBudget extends ByteBudget {
   /** When this iteration's first bytes were added, by `performance.now()`. */
   #begunAt = 0;
   #isScheduled = false;
-  /** The large responses that are being sent, as {@link admit} counts them. */
-  #admittedBytes = 0;
+  /** See {@link keep}. */
+  #keptBytes = 0;
 
-  readonly #responseBytesMax: number;
+  readonly #ownsReplies: boolean;
 
-  /**
-   * @param ownsReplies false if replies mostly refer to data that is in memory anyway. A response
-   * then counts for a quarter of the budget at most, so that it keeps out no other client's.
-   */
+  /** @param ownsReplies false if replies only refer to data that is in memory anyway. */
   constructor(bytesMax: number, ownsReplies = false) {
     super(bytesMax);
-    this.#responseBytesMax = Math.ceil(ownsReplies ? bytesMax : bytesMax / 4);
+    this.#ownsReplies = ownsReplies;
   }
 
   /** Whether the budget is exhausted, so that nothing more is sent until some client reads. */
@@ -39,29 +36,29 @@ export class SendBudget extends ByteBudget {
     return this.bytes >= this.bytesMax;
   }
 
-  /** Whether reads with large responses must be refused. */
+  /** Whether reads with large responses must be refused, and stalled clients disconnected early. */
   get isBusy(): boolean {
-    return this.isUsedUp || this.#admittedBytes >= this.bytesMax;
+    return this.isUsedUp || this.#keptBytes >= 2 * this.bytesMax;
   }
 
   /**
-   * Counts a response that is sent in pieces, because it keeps its keys from being freed.
+   * Counts the memory of a reply while it is sent in pieces.
    * @returns a function that ends this, and may be called repeatedly.
    */
-  admit(size: number): () => void {
-    let bytes = Math.min(size, this.#responseBytesMax);
-    this.#admittedBytes += bytes;
+  keep(size: number): () => void {
+    let bytes = this.#ownsReplies ? size : 0;
+    this.#keptBytes += bytes;
     return () => {
-      this.#admittedBytes -= bytes;
+      this.#keptBytes -= bytes;
       bytes = 0;
     };
   }
 
-  /** Resolves when more may be sent. */
-  turn(): Promise<void> {
+  /** Calls `send` as soon as more may be sent, so that its bytes count before the next caller's. */
+  inTurn<Result>(send: () => Result): Promise<Result> {
     return new Promise((resolve) => {
       const retry = (): void => {
-        if (this.canSend(retry)) resolve();
+        if (this.canSend(retry)) resolve(Promise.try(send));
       };
       retry();
     });

@@ -20,14 +20,18 @@ export async function sendPieces(
   budget: SendBudget,
   sink: PieceSink,
 ): Promise<void> {
-  let previous: Promise<unknown> | undefined;
-  for (const piece of piecesOf(parts)) {
-    await previous;
-    await budget.turn();
-    if (sink.isGone()) return;
-    previous = new Promise<void>((taken) => sink.write(piece, taken));
+  const pieces = piecesOf(parts);
+  for (;;) {
+    const { promise: isTaken, resolve: taken } = Promise.withResolvers<void>();
+    const length = await budget.inTurn(() => {
+      const piece: Buffer | undefined = sink.isGone() ? undefined : pieces.next().value;
+      if (piece !== undefined) sink.write(piece, taken);
+      return piece?.length ?? 0;
+    });
+    // Only the last piece can be this short.
+    if (length < pieceBytes / 2) return;
     // Let other requests run before the next piece is encoded.
-    if (piece.length > pieceBytes / 2) await new Promise((resolve) => setImmediate(resolve));
+    await Promise.all([isTaken, new Promise((resolve) => setImmediate(resolve))]);
   }
 }
 

@@ -174,6 +174,15 @@ test('only one piece of a large response is buffered until the client reads on',
   while (unsent() > 0) await turn();
 });
 
+test('an unread response does not hold up a large one on the same connection', async (t) => {
+  const { apis } = await apisWithLargeValue(t);
+  const session = await connected(t, apis.address, 64 * 1024);
+  session.setLocalWindowSize(8 * mebibyte);
+  await once(askForA(session), 'response');
+  const { length } = Buffer.concat(await askForA(session).toArray());
+  assert.ok(length > mebibyte, `${length} bytes`);
+});
+
 /** Sends a put of 2 MB without the last tenth, and resolves with the status of the call. */
 async function unfinishedPut(session: ClientHttp2Session): Promise<string> {
   const part = Buffer.alloc(1_800_000);

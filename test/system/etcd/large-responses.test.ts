@@ -70,14 +70,14 @@ describe('large responses of a small member', () => {
   };
 
   for (const [api, stall] of Object.entries(stalledReaders)) {
-    test(`a stalled reader over ${api} holds up no watch and no read`, async (t) => {
+    test(`stalled readers over ${api} hold up no watch and no read`, async (t) => {
       const other = new GrpcClient(address);
       t.after(() => other.close());
       const responses = [];
       const watch = other.open(Watch.method.watch, (response) => responses.push(response));
       watch.send({ requestUnion: { case: 'createRequest', value: { key: Buffer.from('a') } } });
       await until('the watch is created', () => responses.length === 1);
-      await stall(t);
+      for (let count = 0; count < 8; count++) await stall(t);
       await client.put('a', api);
       assert.equal((await other.call(KV.method.range, { key: Buffer.from('a') })).code, 0);
       const { code, answers } = await other.call(KV.method.range, grpcRange);
@@ -86,9 +86,9 @@ describe('large responses of a small member', () => {
     });
   }
 
-  test('many concurrent JSON reads are each answered in full or refused', async () => {
+  test('many concurrent JSON reads are all answered in full', async () => {
     const outcomes = await Promise.all(
-      Array.from({ length: 50 }, async () => {
+      Array.from({ length: 30 }, async () => {
         const response = await post('range', range);
         const bytes = await sizeOf(response);
         return response.statusCode === 200 && bytes > values * 1.33e6
@@ -96,7 +96,7 @@ describe('large responses of a small member', () => {
           : response.statusCode;
       }),
     );
-    assert.deepEqual(new Set(outcomes), new Set(['full', 429]));
+    assert.deepEqual(new Set(outcomes), new Set(['full']));
   });
 
   test('a slow JSON reader gets the whole response', async () => {

@@ -201,13 +201,13 @@ function sweep(
   unsent: SendBudget,
   allowed: ApiLimits,
 ): void {
-  const stallMs = unsent.isUsedUp ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
+  const stallMs = unsent.isBusy ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
   webSockets.sweep(Math.ceil(stallMs / sweepMsOf(allowed)));
   gateway.sweep(stallMs);
   etcd.sweep(stallMs);
   // Plain HTTP responses need sweeping only under overload; normally Node's socket timeout handles
   // stalls.
-  if (unsent.isUsedUp) responses.sweep(stallMs);
+  if (unsent.isBusy) responses.sweep(stallMs);
 }
 
 interface OpenApis {

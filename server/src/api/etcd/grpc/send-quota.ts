@@ -1,4 +1,5 @@
 import type { SendBudget } from '../../send-budget.ts';
+import { pieceBytes } from '../../send-pieces.ts';
 
 export interface SendQuotaOptions {
   /**
@@ -16,8 +17,8 @@ export class SendQuota {
   readonly #waiting = new Set<() => void>();
   #unreadBytes = 0;
   #progressAt = 0;
-  /** Whether a response is being sent in pieces. The connection's other ones wait for its end. */
-  #isStreaming = false;
+  /** The responses that are being sent in pieces. Each keeps its place between two of them. */
+  #streaming = 0;
 
   constructor(options: SendQuotaOptions) {
     this.#options = options;
@@ -39,15 +40,15 @@ export class SendQuota {
   }
 
   get #hasRoom(): boolean {
-    return this.#unreadBytes < this.#options.bytesMax && !this.#isStreaming;
+    return Math.max(this.#unreadBytes, this.#streaming * pieceBytes) < this.#options.bytesMax;
   }
 
   beginStreaming(): void {
-    this.#isStreaming = true;
+    this.#streaming++;
   }
 
   endStreaming(): void {
-    this.#isStreaming = false;
+    this.#streaming--;
     this.#resume();
   }
 

@@ -77,7 +77,7 @@ export class UnaryCall extends GrpcCall {
 
   async #writeLarge(answer: IncrementalEncoder): Promise<void> {
     const [{ stream }, quota] = [this, this.#quota];
-    const release = quota.all.admit(answer.size);
+    const release = quota.all.keep(answer.size);
     quota.beginStreaming();
     this.#setWaitingBytes(0);
     // From here on, neither the deadline nor a shutdown replaces the response with an error.

@@ -93,7 +93,7 @@ export class HttpCall implements CallSink {
   answerPiece(piece: Buffer, taken: () => void): void {
     if (!this.#response.headersSent) this.#response.writeHead(200, responseHeaders);
     const release = this.#unread.add(piece.length);
-    this.#response.write(piece, () => {
+    this.#isFull = !this.#response.write(piece, () => {
       release();
       taken();
     });

@@ -178,7 +178,7 @@ export class JsonCall implements Call {
   async #answerInPieces(answer: IncrementalEncoder): Promise<void> {
     if (this.#isOver) return;
     const { unread, counts } = this.#setup;
-    this.#release = unread.admit(answer.size);
+    this.#release = unread.keep(answer.size);
     this.#finish(grpcCodes.ok);
     try {
       await sendPieces(answer.json(), unread, {
