@@ -1,4 +1,5 @@
 import { ByteBudget } from './byte-budget.ts';
+import { KeptReplies } from './kept-replies.ts';
 
 /**
  * Responses of at least this size count as large, and are paced. Smaller ones encode in under a
@@ -20,15 +21,13 @@ export class SendBudget extends ByteBudget {
   /** When this iteration's first bytes were added, by `performance.now()`. */
   #begunAt = 0;
   #isScheduled = false;
-  /** See {@link keep}. */
-  #keptBytes = 0;
 
-  readonly #ownsReplies: boolean;
+  readonly replies: KeptReplies;
 
   /** @param ownsReplies false if replies only refer to data that is in memory anyway. */
   constructor(bytesMax: number, ownsReplies = false) {
     super(bytesMax);
-    this.#ownsReplies = ownsReplies;
+    this.replies = new KeptReplies(bytesMax, ownsReplies);
   }
 
   /** Whether the budget is exhausted, so that nothing more is sent until some client reads. */
@@ -36,22 +35,9 @@ export class SendBudget extends ByteBudget {
     return this.bytes >= this.bytesMax;
   }
 
-  /** Whether reads with large responses must be refused, and stalled clients disconnected early. */
+  /** Whether stalled clients hold up others. */
   get isBusy(): boolean {
-    return this.isUsedUp || this.#keptBytes >= 2 * this.bytesMax;
-  }
-
-  /**
-   * Counts the memory of a reply while it is sent in pieces.
-   * @returns a function that ends this, and may be called repeatedly.
-   */
-  keep(size: number): () => void {
-    let bytes = this.#ownsReplies ? size : 0;
-    this.#keptBytes += bytes;
-    return () => {
-      this.#keptBytes -= bytes;
-      bytes = 0;
-    };
+    return this.isUsedUp || this.replies.isFull;
   }
 
   /** Calls `send` as soon as more may be sent, so that its bytes count before the next caller's. */

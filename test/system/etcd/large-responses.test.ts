@@ -70,14 +70,14 @@ describe('large responses of a small member', () => {
   };
 
   for (const [api, stall] of Object.entries(stalledReaders)) {
-    test(`stalled readers over ${api} hold up no watch and no read`, async (t) => {
+    test(`a stalled reader over ${api} holds up no watch and no read`, async (t) => {
       const other = new GrpcClient(address);
       t.after(() => other.close());
       const responses = [];
       const watch = other.open(Watch.method.watch, (response) => responses.push(response));
       watch.send({ requestUnion: { case: 'createRequest', value: { key: Buffer.from('a') } } });
       await until('the watch is created', () => responses.length === 1);
-      for (let count = 0; count < 8; count++) await stall(t);
+      await stall(t);
       await client.put('a', api);
       assert.equal((await other.call(KV.method.range, { key: Buffer.from('a') })).code, 0);
       const { code, answers } = await other.call(KV.method.range, grpcRange);
@@ -97,6 +97,24 @@ describe('large responses of a small member', () => {
       }),
     );
     assert.deepEqual(new Set(outcomes), new Set(['full']));
+  });
+
+  test('stalled readers that fill the limit hold up no read of one piece, and give way to larger ones', async (t) => {
+    await client.put('medium', 'x'.repeat(100_000));
+    for (const stall of Object.values(stalledReaders)) await stall(t);
+    const other = new GrpcClient(address);
+    t.after(() => other.close());
+    const order = [];
+    await Promise.all(
+      [grpcRange, { key: Buffer.from('medium') }].map(async (request) => {
+        const { code, answers } = await other.call(KV.method.range, request);
+        order.push([code, answers[0]?.kvs.length]);
+      }),
+    );
+    assert.deepEqual(order, [
+      [0, 1],
+      [0, values],
+    ]);
   });
 
   test('a slow JSON reader gets the whole response', async () => {

@@ -7,6 +7,8 @@ import type {
 } from '@bufbuild/protobuf';
 import type { DerivedEtcdName } from '../../../passthrough-methods.ts';
 import type { Caller } from '../../../service/caller.ts';
+import type { SendBudget } from '../../send-budget.ts';
+import { pieceBytes } from '../../send-pieces.ts';
 import type { EncodedResponse } from './encoded-response.ts';
 
 export interface Call {
@@ -110,4 +112,9 @@ export function methodsOf<Service extends DescService>(
  */
 export function mayBeRefused({ name }: Method): boolean {
   return name === 'Range';
+}
+
+/** Returns whether a call must drop its reply, and run again once there is room for it. */
+export function mustWait(method: Method, size: number, { replies }: SendBudget): boolean {
+  return size > pieceBytes && replies.isFull && mayBeRefused(method);
 }

@@ -1,12 +1,13 @@
 import { RequestError } from '@lockstep/client/internal/protocol';
 import { errorCodes } from '../../../etcd/http2/frames.ts';
 import { grpcCodes } from '../../../etcd/messages/grpc-status.ts';
+import type { KeptReply } from '../../kept-replies.ts';
 import { largeBytes } from '../../send-budget.ts';
 import { pieceBytes, sendPieces } from '../../send-pieces.ts';
 import { encodeAnswer } from './codec.ts';
 import { EncodedResponse, type IncrementalEncoder, sizeOf } from './encoded-response.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
-import { type Method, mayBeRefused } from './method-handlers.ts';
+import { type Method, mayBeRefused, mustWait } from './method-handlers.ts';
 
 export class UnaryCall extends GrpcCall {
   /** The deferred write of the response, while it is waiting for send quota. */
@@ -14,17 +15,35 @@ export class UnaryCall extends GrpcCall {
   #quota = this.host.smallQuota;
   /** The bytes that this call has added to `waitingReplies`. */
   #waitingBytes = 0;
+  #request: unknown;
+  #kept: KeptReply | undefined;
 
   protected override begin(method: Method & { kind: 'unary' }): void {
     this.takeOne(method, (request) => {
-      const answer = method.run(request, this);
-      if (answer instanceof Promise) {
-        answer.then(
-          (settled) => this.#answer(method, settled),
-          (error: unknown) => this.fail(error),
-        );
-      } else this.#answer(method, answer);
+      this.#request = request;
+      this.#run(method);
     });
+  }
+
+  #run(method: Method & { kind: 'unary' }): void {
+    const answer = method.run(this.#request as never, this);
+    if (answer instanceof Promise) {
+      answer.then(
+        (settled) => this.#answer(method, settled),
+        (error: unknown) => this.fail(error),
+      );
+    } else this.#answer(method, answer);
+  }
+
+  async #runAgainLater(method: Method & { kind: 'unary' }, size: number): Promise<void> {
+    this.#setWaitingBytes(0);
+    try {
+      this.#kept = await this.host.sendQuota.all.replies.whenRoom(size, this.signal);
+      if (this.isOver) this.#kept.release();
+      else this.#run(method);
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   protected override flush(): void {}
@@ -33,6 +52,7 @@ export class UnaryCall extends GrpcCall {
     if (this.#deferredWrite !== undefined) this.#quota.forget(this.#deferredWrite);
     this.#deferredWrite = undefined;
     this.#setWaitingBytes(0);
+    this.#kept?.release();
   }
 
   #setWaitingBytes(bytes: number): void {
@@ -47,7 +67,7 @@ export class UnaryCall extends GrpcCall {
     const bytes = sizeOf(answer);
     if (bytes >= largeBytes) {
       const kept = setup.waitingReplies?.bytes ?? 0;
-      const isFull = sendQuota.all.isBusy || (kept > 0 && kept + bytes > sendQuota.all.bytesMax);
+      const isFull = sendQuota.all.isUsedUp || (kept > 0 && kept + bytes > sendQuota.all.bytesMax);
       if (isFull && mayBeRefused(method)) return this.fail(new RequestError('too_many_requests'));
       this.#quota = sendQuota;
       this.#setWaitingBytes(bytes);
@@ -70,14 +90,17 @@ export class UnaryCall extends GrpcCall {
     // Check the stream too: when a connection closes, the first stream to close releases quota and
     // wakes calls that don't know yet.
     if (this.isOver || this.stream.isOver) return;
-    if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
-      void this.#writeLarge(answer.incremental);
-    } else this.#writeNow(method, answer);
+    const large = answer instanceof EncodedResponse ? answer.incremental : undefined;
+    if (large === undefined) this.#writeNow(method, answer);
+    else if (this.#kept === undefined && mustWait(method, large.size, this.#quota.all))
+      void this.#runAgainLater(method as Method & { kind: 'unary' }, large.size);
+    else void this.#writeLarge(large);
   }
 
   async #writeLarge(answer: IncrementalEncoder): Promise<void> {
     const [{ stream }, quota] = [this, this.#quota];
-    const release = quota.all.keep(answer.size);
+    this.#kept ??= quota.all.replies.keep(answer.size);
+    const kept = this.#kept;
     quota.beginStreaming();
     this.#setWaitingBytes(0);
     // From here on, neither the deadline nor a shutdown replaces the response with an error.
@@ -89,6 +112,7 @@ export class UnaryCall extends GrpcCall {
         write: (piece, taken) => {
           this.host.setup.counts.sentBytes += piece.length;
           quota.hold(piece.length, performance.now());
+          kept.sent(piece.length);
           stream.write(piece, () => {
             quota.release(piece.length, performance.now());
             taken();
@@ -100,7 +124,7 @@ export class UnaryCall extends GrpcCall {
       this.host.setup.failure(error, this);
       stream.reset(errorCodes.cancel);
     } finally {
-      release();
+      kept.release();
       quota.endStreaming();
     }
   }

@@ -2,6 +2,7 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { RequestError } from '@lockstep/client/internal/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Caller } from '../../../service/caller.ts';
+import type { KeptReply } from '../../kept-replies.ts';
 import { largeBytes, type SendBudget } from '../../send-budget.ts';
 import { sendPieces } from '../../send-pieces.ts';
 import type { CallCounts, CallRecorder } from '../grpc/call-counts.ts';
@@ -11,6 +12,7 @@ import {
   type Call,
   type Method,
   mayBeRefused,
+  mustWait,
   type RequestHandler,
   type ResponseSink,
 } from '../grpc/method-handlers.ts';
@@ -60,7 +62,7 @@ export class JsonCall implements Call {
   #hasRun = false;
   #isOver = false;
   #isClosed = false;
-  #release: (() => void) | undefined;
+  #kept: KeptReply | undefined;
   #caller: Caller | undefined;
 
   constructor(method: Method, setup: JsonCallSetup, sink: CallSink) {
@@ -113,7 +115,7 @@ export class JsonCall implements Call {
       } else if (!this.#hasRun) {
         this.#hasRun = true;
         const request = decodeJson(method.input, text);
-        if (method.kind === 'unary') await this.#answer(await method.run(request, this));
+        if (method.kind === 'unary') await this.#runUnary(method, request);
         else await this.#runStreaming(method, request);
       }
     } catch (error) {
@@ -133,7 +135,7 @@ export class JsonCall implements Call {
   closed(): void {
     this.#isClosed = true;
     // The callback of a write to a closed connection may never run.
-    this.#release?.();
+    this.#kept?.release();
     this.#finish(grpcCodes.canceled);
   }
 
@@ -160,10 +162,27 @@ export class JsonCall implements Call {
     for (const go of this.#onWritable.splice(0)) go();
   }
 
+  async #runUnary(method: Method & { kind: 'unary' }, request: never): Promise<void> {
+    const { unread } = this.#setup;
+    // The reply stays inside this callback, so that it is freed during the wait.
+    const size = await Promise.resolve(method.run(request, this)).then(async (answer) => {
+      const large = answer instanceof EncodedResponse ? answer.incremental : undefined;
+      if (large !== undefined && mustWait(method, large.size, unread)) return large.size;
+      return void (await this.#answer(answer));
+    });
+    if (size === undefined || this.#isOver) return;
+    this.#kept = await unread.replies.whenRoom(size, this.signal);
+    try {
+      if (!this.#isOver) await this.#answer(await method.run(request, this));
+    } finally {
+      this.#kept.release();
+    }
+  }
+
   async #answer(answer: unknown): Promise<void> {
     const { unread } = this.#setup;
     const size = sizeOf(answer);
-    if (size >= largeBytes && unread.isBusy && mayBeRefused(this.#method))
+    if (size >= largeBytes && unread.isUsedUp && mayBeRefused(this.#method))
       throw new RequestError('too_many_requests');
     if (answer instanceof EncodedResponse && answer.incremental !== undefined)
       return this.#answerInPieces(answer.incremental);
@@ -178,13 +197,15 @@ export class JsonCall implements Call {
   async #answerInPieces(answer: IncrementalEncoder): Promise<void> {
     if (this.#isOver) return;
     const { unread, counts } = this.#setup;
-    this.#release = unread.keep(answer.size);
+    this.#kept ??= unread.replies.keep(answer.size);
+    const kept = this.#kept;
     this.#finish(grpcCodes.ok);
     try {
       await sendPieces(answer.json(), unread, {
         isGone: () => this.#isClosed,
         write: (piece, taken) => {
           counts.sentBytes += piece.length;
+          kept.sent(piece.length);
           this.#sink.answerPiece(piece, taken);
         },
       });
@@ -193,7 +214,7 @@ export class JsonCall implements Call {
       this.#setup.failure(error);
       this.#sink.terminate();
     } finally {
-      this.#release();
+      kept.release();
     }
   }
 
