@@ -17,10 +17,16 @@ export function heapBytesMax(): number {
 }
 
 /**
- * An upgrade must not shrink a store's quota. With 1 GiB or more, Node 26 gives the store as much
+ * An upgrade must not shrink a store's quota. Above 512 MiB of memory, Node 26 gives the store as much
  * room as Node 24 did, but its limit includes a young generation of half the size.
  */
 export function asOnNode24(limit: number): number {
   const mebibyte = 2 ** 20;
-  return limit < 536 * mebibyte ? limit : limit + Math.min(96 * mebibyte, (limit * 24) / 536);
+  const steps = [
+    [1072, 96],
+    [536, 48],
+    [268, 24],
+  ] as const;
+  const [, young = 0] = steps.find(([above]) => limit > above * mebibyte) ?? [];
+  return limit + young * mebibyte;
 }
