@@ -45,7 +45,12 @@ export async function lockDirectory(
   let inDirectory: net.Server | undefined;
   const accept = (listener: (socket: net.Socket) => void): void => {
     if (inDirectory === undefined) return;
-    fs.chmodSync(path.join(root, lockFile), 0o600);
+    try {
+      fs.chmodSync(path.join(root, lockFile), 0o600);
+    } catch {
+      // Some shared file systems reject this for sockets. Others might then connect, so accept nobody.
+      return;
+    }
     inDirectory.removeAllListeners('connection').on('connection', (socket) => {
       sockets.add(socket.once('close', () => sockets.delete(socket)));
       listener(socket);
