@@ -23,7 +23,7 @@ export async function downloadLocal(
     spare -= piece.length;
     if (spare < 0)
       throw new NoRoomError(
-        `skipped this backup, because the member needs ${formatBytes(reserved)} of free disk space and only ${formatBytes(bavail * bsize)} is left; free some space, or mount another disk at ${directory}`,
+        `skipped this backup, because the member needs ${formatBytes(reserved)} of free disk space, and the backup would leave less; free some space, or mount another disk at ${directory}`,
       );
     await write(piece);
   }
