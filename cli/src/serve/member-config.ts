@@ -51,10 +51,10 @@ export async function readConfig(
     : merged.warnings;
   if (raw.upstream !== undefined) return gatewayOf(merged, io.env);
   const { heapBytesMax } = await import('@lockstep/server/internal/start');
-  const config = resolveConfig(raw, heapBytesMax(), nameOf);
   const rootPassword = await rootPasswordOf(io.env);
+  const config = resolveConfig(raw, heapBytesMax(), nameOf, rootPassword);
   return {
-    config: { ...config, rootPassword },
+    config,
     configFile: path,
     selfSigned,
     warnings: [

@@ -128,8 +128,12 @@ export function resolveConfig(
   raw: RawConfig,
   heapBytesMax = Number.POSITIVE_INFINITY,
   nameOf: SettingWording = asFlag,
+  rootPassword?: string,
 ): MemberConfig {
-  const given = parseSettings(raw, nameOf);
+  const given = {
+    ...parseSettings(raw, nameOf),
+    ...(rootPassword !== undefined && { rootPassword }),
+  };
   const problems: string[] = [];
   const warnings: string[] = [];
   const peerListen = given.peerListen ?? defaultPeerListen(given.listen, problems, nameOf);

@@ -5,7 +5,7 @@ import { isLoopback, portOf } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { openPeerPortWarning } from '../config/member.ts';
 import type { TcpPeerNetwork } from '../io/tcp-peer-network.ts';
-import { latestMembers, type Recovered } from '../member/bootstrap.ts';
+import { latestMembers, peerAddressesIn, type Recovered } from '../member/bootstrap.ts';
 import type { Log } from './logger.ts';
 
 export interface PeerPort {
@@ -49,12 +49,11 @@ export async function restrictPeerPort(
   const { network, log } = host;
   const { address, recovered } = opened;
   if (config.isPeerPortOnlyForPeers !== true) return { address };
-  // After a restore, the former members must reach this one, to avoid split brain and to rejoin.
-  const hasFormerPeers =
-    config.clientTls === undefined &&
-    isReachable(config.peerAdvertise) &&
-    recovered.machine.history.formerClusterIds.length > 0;
-  if (latestMembers(recovered).length > 1 || hasFormerPeers) {
+  // A member whose address others may know can't be sure that it is alone: after a restore or a
+  // rollback of its disk, its former peers must reach it to avoid split brain.
+  const mayHavePeers =
+    config.clientTls === undefined && peerAddressesIn(recovered).some(isReachable);
+  if (latestMembers(recovered).length > 1 || mayHavePeers) {
     log.process('configured', openPeerPortWarning(address));
     return { address };
   }
@@ -75,7 +74,7 @@ function peerPortAdvice({ name, peerAdvertise }: MemberConfig, port: number): st
   const address = isKnown ? peerAdvertise : `HOST:${port}`;
   const update = isKnown ? '' : `, run "lockstep member update ${name} --peer-address ${address}"`;
   return (
-    `member ${name} protects its client port but has no peer settings, so its peer port is bound ` +
+    `member ${name} has no peer settings, so its peer port is bound ` +
     `to loopback. Restart it with --peer-listen ${address}, --peer-cert-file, ` +
     `--peer-key-file and --peer-trusted-ca-file${update}, and then add the new member`
   );

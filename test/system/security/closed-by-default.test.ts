@@ -64,7 +64,7 @@ test("a single container's peer port is on loopback", async (t) => {
   const { serve, address } = await openImage(t);
   const peers = { LOCKSTEP_DEFAULT_PEER_LISTEN: `0.0.0.0:${await freePorts(1)}` };
   // The second start has its password only in its data.
-  for (const variables of [password, {}]) {
+  for (const variables of [password, {}, { ...password, LOCKSTEP_LISTEN: address }]) {
     await serve({ ...peers, ...variables }, async (server) => {
       assert.match(server.program.stdout, /and peers on 127\.0\.0\.1:/);
       const add = ['member', 'add', 'b', '--peer-address', '127.0.0.1:1', '--user', 'root:secret'];
@@ -72,4 +72,8 @@ test("a single container's peer port is on loopback", async (t) => {
       assert.match(stderr, /its peer port is bound to loopback\. Restart it with --peer-listen/);
     });
   }
+  const update = ['member', 'update', 'default', '--peer-address', 'a.invalid:2380'];
+  await serve(peers, () => lockstep([...update, '--user', 'root:secret', '--endpoints', address]));
+  // Now that others may know its address, they must be able to reach it.
+  await serve(peers, (server) => assert.match(server.program.stdout, /and peers on 0\.0\.0\.0:/));
 });
