@@ -1,5 +1,4 @@
 import { ByteBudget } from './byte-budget.ts';
-import { KeptReplies } from './kept-replies.ts';
 
 /**
  * Responses of at least this size count as large, and are paced. Smaller ones encode in under a
@@ -22,32 +21,9 @@ export class SendBudget extends ByteBudget {
   #begunAt = 0;
   #isScheduled = false;
 
-  readonly replies: KeptReplies;
-
-  /** @param ownsReplies false if replies only refer to data that is in memory anyway. */
-  constructor(bytesMax: number, ownsReplies = false) {
-    super(bytesMax);
-    this.replies = new KeptReplies(bytesMax, ownsReplies);
-  }
-
   /** Whether the budget is exhausted, so that nothing more is sent until some client reads. */
   get isUsedUp(): boolean {
     return this.bytes >= this.bytesMax;
-  }
-
-  /** Whether stalled clients hold up others. */
-  get isBusy(): boolean {
-    return this.isUsedUp || this.replies.isFull;
-  }
-
-  /** Calls `send` as soon as more may be sent, so that its bytes count before the next caller's. */
-  inTurn<Result>(send: () => Result): Promise<Result> {
-    return new Promise((resolve) => {
-      const retry = (): void => {
-        if (this.canSend(retry)) resolve(Promise.try(send));
-      };
-      retry();
-    });
   }
 
   get #isFull(): boolean {

@@ -94,10 +94,9 @@ test('unsent responses use limited memory, and are dropped when their calls are 
   while (unsent() > 0) await turn();
 });
 
-test('when the response budget is exhausted, only a large range is refused', async (t) => {
-  const answer = ({ key }) => new EncodedResponse(() => Buffer.alloc(0), Number(String(key)));
+test('when the response budget is exhausted, a range is refused, but a completed put is answered', async (t) => {
   const methods = methodsOf(KV, {
-    ...Object.fromEntries(KV.methods.map(({ localName }) => [localName, answer])),
+    ...Object.fromEntries(KV.methods.map(({ localName }) => [localName, () => ({})])),
   } as unknown as Handlers<typeof KV>);
   const full = new SendBudget(mebibyte);
   full.hold(mebibyte);
@@ -122,9 +121,8 @@ test('when the response budget is exhausted, only a large range is refused', asy
   });
   const client = new GrpcClient(`127.0.0.1:${port}`);
   t.after(() => client.close());
-  const [key, small] = [Buffer.from(`${mebibyte}`), { key: Buffer.from('60000') }];
+  const key = Buffer.from('a');
   assert.equal((await client.call(KV.method.put, { key })).code, grpcCodes.ok);
-  assert.equal((await client.call(KV.method.range, small)).code, grpcCodes.ok);
   assert.equal((await client.call(KV.method.range, { key })).code, grpcCodes.resourceExhausted);
 });
 
@@ -161,26 +159,15 @@ test('a frozen client with unsent responses does not delay the stop of a member'
   assert.equal(unsent(), 0);
 });
 
-test('only one piece of a large response is buffered until the client reads on', async (t) => {
+test('the number of unsent bytes decreases while the client reads a response', async (t) => {
   const { apis, unsent } = await apisWithLargeValue(t);
   const session = await connected(t, apis.address, 300 * 1024);
   session.setLocalWindowSize(2 * mebibyte);
   const stream = askForA(session);
   await once(stream, 'response');
-  while (stream.readableLength < 300 * 1024) await turn();
-  assert.equal(Math.round(unsent() / 1024), 256);
+  while (unsent() !== mebibyte + 34 - 256 * 1024) await turn();
   stream.resume();
-  await closed(stream);
   while (unsent() > 0) await turn();
-});
-
-test('an unread response does not hold up a large one on the same connection', async (t) => {
-  const { apis } = await apisWithLargeValue(t);
-  const session = await connected(t, apis.address, 64 * 1024);
-  session.setLocalWindowSize(8 * mebibyte);
-  await once(askForA(session), 'response');
-  const { length } = Buffer.concat(await askForA(session).toArray());
-  assert.ok(length > mebibyte, `${length} bytes`);
 });
 
 /** Sends a put of 2 MB without the last tenth, and resolves with the status of the call. */

@@ -10,12 +10,7 @@ export class StalledResponses {
   readonly #open = new Map<ServerResponse, ReadProgress>();
 
   add(response: ServerResponse): void {
-    const progress = { unreadBytes: 0, since: 0 };
-    this.#open.set(response, progress);
-    // A response that is written in equal pieces always has the same number of unread bytes.
-    response.on('drain', () => {
-      progress.unreadBytes = 0;
-    });
+    this.#open.set(response, { unreadBytes: 0, since: 0 });
     response.once('close', () => this.#open.delete(response));
   }
 

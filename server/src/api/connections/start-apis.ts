@@ -94,8 +94,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   const { service, commonNameOf } = options;
   const { heap_size_limit: heapBytesMax } = getHeapStatistics();
   const bytesMax = Math.min(limits.unsentBytesPerMemberMax, heapBytesMax / 8);
-  const unsent = new SendBudget(bytesMax, service.ownsReplies);
-  const unfinished = new ReceiveBudget(bytesMax);
+  const [unsent, unfinished] = [new SendBudget(bytesMax), new ReceiveBudget(bytesMax)];
   const api = new JsonApi(service, unsent);
   const webSockets = new WebSocketApi({
     api,
@@ -201,13 +200,13 @@ function sweep(
   unsent: SendBudget,
   allowed: ApiLimits,
 ): void {
-  const stallMs = unsent.isBusy ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
+  const stallMs = unsent.isUsedUp ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
   webSockets.sweep(Math.ceil(stallMs / sweepMsOf(allowed)));
   gateway.sweep(stallMs);
   etcd.sweep(stallMs);
   // Plain HTTP responses need sweeping only under overload; normally Node's socket timeout handles
   // stalls.
-  if (unsent.isBusy) responses.sweep(stallMs);
+  if (unsent.isUsedUp) responses.sweep(stallMs);
 }
 
 interface OpenApis {

@@ -1,13 +1,15 @@
 import { prefixBytes, writePrefix } from '../../../etcd/messages/grpc-framing.ts';
 
-/** Encodes a large response in parts, each when it is needed. */
+/**
+ * Encodes a large response over many event loop iterations, so that other requests run in between.
+ */
 export interface IncrementalEncoder {
   /** The estimated size of the encoded response, in bytes. */
   readonly size: number;
   /** Returns the length-prefixed message. */
-  frame(): Iterable<Buffer>;
+  frame(): Promise<Buffer>;
   /** Returns the message as etcd's JSON. */
-  json(): Iterable<Buffer>;
+  json(): Promise<string>;
 }
 
 /** A response that is encoded when sent, so that a queued response holds no copy of its data. */
@@ -21,7 +23,7 @@ export class EncodedResponse {
   /** Returns a response that is always encoded incrementally. */
   static large(incremental: IncrementalEncoder): EncodedResponse {
     const refuse = (): never => {
-      throw new Error('this response can only be encoded in parts');
+      throw new Error('prepare() was not called');
     };
     return new EncodedResponse(refuse, incremental.size, incremental);
   }
@@ -34,6 +36,11 @@ export class EncodedResponse {
 
   get bytes(): Uint8Array {
     return this.#encode();
+  }
+
+  /** Encodes the {@link frame} of a large response. */
+  async prepare(): Promise<void> {
+    this.#frame ??= await this.incremental?.frame();
   }
 
   /** The length-prefixed message, encoded once for all calls that send the response. */

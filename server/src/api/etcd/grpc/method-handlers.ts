@@ -7,8 +7,6 @@ import type {
 } from '@bufbuild/protobuf';
 import type { DerivedEtcdName } from '../../../passthrough-methods.ts';
 import type { Caller } from '../../../service/caller.ts';
-import type { SendBudget } from '../../send-budget.ts';
-import { pieceBytes } from '../../send-pieces.ts';
 import type { EncodedResponse } from './encoded-response.ts';
 
 export interface Call {
@@ -104,17 +102,4 @@ export function methodsOf<Service extends DescService>(
     // The cast is safe: `Handlers` matched this handler's type to the method's descriptor.
     return { kind, run, service: service.typeName, name, input, output } as Method;
   });
-}
-
-/**
- * Returns whether a call may still be refused when its response turns out to be large. Other methods
- * with such responses may have changed keys, and must not be retried.
- */
-export function mayBeRefused({ name }: Method): boolean {
-  return name === 'Range';
-}
-
-/** Returns whether a call must drop its reply, and run again once there is room for it. */
-export function mustWait(method: Method, size: number, { replies }: SendBudget): boolean {
-  return size > pieceBytes && replies.isFull && mayBeRefused(method);
 }

@@ -1,12 +1,11 @@
 import type { SendBudget } from '../../send-budget.ts';
-import { pieceBytes } from '../../send-pieces.ts';
 
 export interface SendQuotaOptions {
   /**
    * Limit on one connection's unread bytes. Above it, responses are queued without being encoded.
    */
   readonly bytesMax: number;
-  /** The budget shared by all connections. At its limit, large ranges are refused. */
+  /** The budget shared by all connections. At its limit, range responses are refused. */
   readonly all: SendBudget;
 }
 
@@ -17,8 +16,6 @@ export class SendQuota {
   readonly #waiting = new Set<() => void>();
   #unreadBytes = 0;
   #progressAt = 0;
-  /** The responses that are being sent in pieces. Each keeps its place between two of them. */
-  #streaming = 0;
 
   constructor(options: SendQuotaOptions) {
     this.#options = options;
@@ -36,25 +33,12 @@ export class SendQuota {
 
   /** False if a response must wait until the client has read earlier responses. */
   get isFree(): boolean {
-    return this.#hasRoom && this.#waiting.size === 0;
-  }
-
-  get #hasRoom(): boolean {
-    return Math.max(this.#unreadBytes, this.#streaming * pieceBytes) < this.#options.bytesMax;
-  }
-
-  beginStreaming(): void {
-    this.#streaming++;
-  }
-
-  endStreaming(): void {
-    this.#streaming--;
-    this.#resume();
+    return this.#unreadBytes < this.#options.bytesMax && this.#waiting.size === 0;
   }
 
   /**
-   * Queues `write` until the connection is under its limit. It must call {@link hold} or
-   * {@link beginStreaming} synchronously.
+   * Queues `write` until the connection is under its limit. It must call {@link hold}
+   * synchronously.
    */
   whenFree(write: () => void): void {
     this.#waiting.add(write);
@@ -78,12 +62,8 @@ export class SendQuota {
     this.#progressAt = now;
     this.#unreadBytes -= bytes;
     this.#options.all.release(bytes);
-    this.#resume();
-  }
-
-  #resume(): void {
     for (const write of this.#waiting) {
-      if (!this.#hasRoom) return;
+      if (this.#unreadBytes >= this.#options.bytesMax) return;
       this.#waiting.delete(write);
       write();
     }

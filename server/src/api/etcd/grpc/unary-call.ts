@@ -1,13 +1,16 @@
 import { RequestError } from '@lockstep/client/internal/protocol';
-import { errorCodes } from '../../../etcd/http2/frames.ts';
 import { grpcCodes } from '../../../etcd/messages/grpc-status.ts';
-import type { KeptReply } from '../../kept-replies.ts';
 import { largeBytes } from '../../send-budget.ts';
-import { pieceBytes, sendPieces } from '../../send-pieces.ts';
 import { encodeAnswer } from './codec.ts';
-import { EncodedResponse, type IncrementalEncoder, sizeOf } from './encoded-response.ts';
+import { EncodedResponse } from './encoded-response.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
-import { type Method, mayBeRefused, mustWait } from './method-handlers.ts';
+import type { Method } from './method-handlers.ts';
+
+/**
+ * Responses are written in chunks of this size. Each completed write shows that the client is
+ * reading.
+ */
+const chunkBytes = 256 * 1024;
 
 export class UnaryCall extends GrpcCall {
   /** The deferred write of the response, while it is waiting for send quota. */
@@ -15,35 +18,17 @@ export class UnaryCall extends GrpcCall {
   #quota = this.host.smallQuota;
   /** The bytes that this call has added to `waitingReplies`. */
   #waitingBytes = 0;
-  #request: unknown;
-  #kept: KeptReply | undefined;
 
   protected override begin(method: Method & { kind: 'unary' }): void {
     this.takeOne(method, (request) => {
-      this.#request = request;
-      this.#run(method);
+      const answer = method.run(request, this);
+      if (answer instanceof Promise) {
+        answer.then(
+          (settled) => this.#answer(method, settled),
+          (error: unknown) => this.fail(error),
+        );
+      } else this.#answer(method, answer);
     });
-  }
-
-  #run(method: Method & { kind: 'unary' }): void {
-    const answer = method.run(this.#request as never, this);
-    if (answer instanceof Promise) {
-      answer.then(
-        (settled) => this.#answer(method, settled),
-        (error: unknown) => this.fail(error),
-      );
-    } else this.#answer(method, answer);
-  }
-
-  async #runAgainLater(method: Method & { kind: 'unary' }, size: number): Promise<void> {
-    this.#setWaitingBytes(0);
-    try {
-      this.#kept = await this.host.sendQuota.all.replies.whenRoom(size, this.signal);
-      if (this.isOver) this.#kept.release();
-      else this.#run(method);
-    } catch (error) {
-      this.fail(error);
-    }
   }
 
   protected override flush(): void {}
@@ -52,7 +37,6 @@ export class UnaryCall extends GrpcCall {
     if (this.#deferredWrite !== undefined) this.#quota.forget(this.#deferredWrite);
     this.#deferredWrite = undefined;
     this.#setWaitingBytes(0);
-    this.#kept?.release();
   }
 
   #setWaitingBytes(bytes: number): void {
@@ -64,15 +48,29 @@ export class UnaryCall extends GrpcCall {
   #answer(method: Method, answer: unknown): void {
     if (this.isOver) return;
     const { sendQuota, setup } = this.host;
-    const bytes = sizeOf(answer);
+    const bytes = answer instanceof EncodedResponse ? answer.size : 0;
+    const kept = setup.waitingReplies?.bytes ?? 0;
+    const isFull =
+      !sendQuota.isOpen ||
+      (bytes >= largeBytes && kept > 0 && kept + bytes > sendQuota.all.bytesMax);
+    // When the buffers are full, reject only Range. Other methods either have small responses or
+    // have already changed keys and must not be retried.
+    if (method.name === 'Range' && isFull) {
+      this.fail(new RequestError('too_many_requests'));
+      return;
+    }
     if (bytes >= largeBytes) {
-      const kept = setup.waitingReplies?.bytes ?? 0;
-      const isFull = sendQuota.all.isUsedUp || (kept > 0 && kept + bytes > sendQuota.all.bytesMax);
-      if (isFull && mayBeRefused(method)) return this.fail(new RequestError('too_many_requests'));
       this.#quota = sendQuota;
       this.#setWaitingBytes(bytes);
     }
-    this.#send(method, answer);
+    if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
+      this.#sendLarge(method, answer).catch((error: unknown) => this.fail(error));
+    } else this.#send(method, answer);
+  }
+
+  async #sendLarge(method: Method, answer: EncodedResponse): Promise<void> {
+    await this.host.sendQuota.all.capacity(answer.size);
+    if (!this.isOver) this.#send(method, answer);
   }
 
   #send(method: Method, answer: unknown): void {
@@ -90,42 +88,22 @@ export class UnaryCall extends GrpcCall {
     // Check the stream too: when a connection closes, the first stream to close releases quota and
     // wakes calls that don't know yet.
     if (this.isOver || this.stream.isOver) return;
-    const large = answer instanceof EncodedResponse ? answer.incremental : undefined;
-    if (large === undefined) this.#writeNow(method, answer);
-    else if (this.#kept === undefined && mustWait(method, large.size, this.#quota.all))
-      void this.#runAgainLater(method as Method & { kind: 'unary' }, large.size);
-    else void this.#writeLarge(large);
+    if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
+      void this.#writeLarge(method, answer);
+    } else this.#writeNow(method, answer);
   }
 
-  async #writeLarge(answer: IncrementalEncoder): Promise<void> {
-    const [{ stream }, quota] = [this, this.#quota];
-    this.#kept ??= quota.all.replies.keep(answer.size);
-    const kept = this.#kept;
-    quota.beginStreaming();
-    this.#setWaitingBytes(0);
-    // From here on, neither the deadline nor a shutdown replaces the response with an error.
-    this.over(grpcCodes.ok);
-    stream.respond(responseHead);
+  async #writeLarge(method: Method, answer: EncodedResponse): Promise<void> {
+    const sendQuota = this.#quota;
+    // Reserve quota while encoding, so that the connection's other responses wait to be encoded.
+    sendQuota.hold(answer.size, performance.now());
     try {
-      await sendPieces(answer.frame(), quota.all, {
-        isGone: () => stream.isOver,
-        write: (piece, taken) => {
-          this.host.setup.counts.sentBytes += piece.length;
-          quota.hold(piece.length, performance.now());
-          kept.sent(piece.length);
-          stream.write(piece, () => {
-            quota.release(piece.length, performance.now());
-            taken();
-          });
-        },
-      });
-      stream.end(okTrailers);
+      await answer.prepare();
+      if (!this.isOver && !this.stream.isOver) this.#writeNow(method, answer);
     } catch (error) {
-      this.host.setup.failure(error, this);
-      stream.reset(errorCodes.cancel);
+      this.fail(error);
     } finally {
-      kept.release();
-      quota.endStreaming();
+      sendQuota.release(answer.size, performance.now());
     }
   }
 
@@ -143,7 +121,7 @@ export class UnaryCall extends GrpcCall {
     const sendQuota = this.#quota;
     sendQuota.hold(frame.length, performance.now());
     this.stream.respond(responseHead);
-    this.stream.writePieces(frame, pieceBytes, (taken) =>
+    this.stream.writePieces(frame, chunkBytes, (taken) =>
       sendQuota.release(taken, performance.now()),
     );
     this.stream.end(okTrailers);

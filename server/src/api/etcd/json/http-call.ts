@@ -90,23 +90,6 @@ export class HttpCall implements CallSink {
     this.#sendBody(200, json);
   }
 
-  answerPiece(piece: Buffer, taken: () => void): void {
-    if (!this.#response.headersSent) this.#response.writeHead(200, responseHeaders);
-    const release = this.#unread.add(piece.length);
-    this.#isFull = !this.#response.write(piece, () => {
-      release();
-      taken();
-    });
-  }
-
-  endAnswer(): void {
-    this.#end('');
-  }
-
-  terminate(): void {
-    this.#response.destroy();
-  }
-
   result(json: string): void {
     this.#sendHeaders();
     const line = `{"result":${json}}\n`;

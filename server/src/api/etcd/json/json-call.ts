@@ -2,20 +2,11 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { RequestError } from '@lockstep/client/internal/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Caller } from '../../../service/caller.ts';
-import type { KeptReply } from '../../kept-replies.ts';
 import { largeBytes, type SendBudget } from '../../send-budget.ts';
-import { sendPieces } from '../../send-pieces.ts';
 import type { CallCounts, CallRecorder } from '../grpc/call-counts.ts';
 import { timeoutMsOf } from '../grpc/deadline.ts';
-import { EncodedResponse, type IncrementalEncoder, sizeOf } from '../grpc/encoded-response.ts';
-import {
-  type Call,
-  type Method,
-  mayBeRefused,
-  mustWait,
-  type RequestHandler,
-  type ResponseSink,
-} from '../grpc/method-handlers.ts';
+import { EncodedResponse, sizeOf } from '../grpc/encoded-response.ts';
+import type { Call, Method, RequestHandler, ResponseSink } from '../grpc/method-handlers.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
 export interface CallSink {
@@ -23,11 +14,6 @@ export interface CallSink {
   readonly canSend: boolean;
   /** Sends the only response of a unary call. */
   answer(json: string): void;
-  /** Sends a piece of that response instead. {@link endAnswer} follows the last. */
-  answerPiece(piece: Buffer, taken: () => void): void;
-  endAnswer(): void;
-  /** Cuts the connection, because a response that has begun cannot be completed. */
-  terminate(): void;
   /** Sends one response of a stream. */
   result(json: string): void;
   end(): void;
@@ -61,8 +47,6 @@ export class JsonCall implements Call {
   #onWritable: (() => void)[] = [];
   #hasRun = false;
   #isOver = false;
-  #isClosed = false;
-  #kept: KeptReply | undefined;
   #caller: Caller | undefined;
 
   constructor(method: Method, setup: JsonCallSetup, sink: CallSink) {
@@ -115,7 +99,7 @@ export class JsonCall implements Call {
       } else if (!this.#hasRun) {
         this.#hasRun = true;
         const request = decodeJson(method.input, text);
-        if (method.kind === 'unary') await this.#runUnary(method, request);
+        if (method.kind === 'unary') await this.#answer(await method.run(request, this));
         else await this.#runStreaming(method, request);
       }
     } catch (error) {
@@ -133,9 +117,6 @@ export class JsonCall implements Call {
   }
 
   closed(): void {
-    this.#isClosed = true;
-    // The callback of a write to a closed connection may never run.
-    this.#kept?.release();
     this.#finish(grpcCodes.canceled);
   }
 
@@ -162,60 +143,18 @@ export class JsonCall implements Call {
     for (const go of this.#onWritable.splice(0)) go();
   }
 
-  async #runUnary(method: Method & { kind: 'unary' }, request: never): Promise<void> {
-    const { unread } = this.#setup;
-    // The reply stays inside this callback, so that it is freed during the wait.
-    const size = await Promise.resolve(method.run(request, this)).then(async (answer) => {
-      const large = answer instanceof EncodedResponse ? answer.incremental : undefined;
-      if (large !== undefined && mustWait(method, large.size, unread)) return large.size;
-      return void (await this.#answer(answer));
-    });
-    if (size === undefined || this.#isOver) return;
-    this.#kept = await unread.replies.whenRoom(size, this.signal);
-    try {
-      if (!this.#isOver) await this.#answer(await method.run(request, this));
-    } finally {
-      this.#kept.release();
-    }
-  }
-
   async #answer(answer: unknown): Promise<void> {
     const { unread } = this.#setup;
     const size = sizeOf(answer);
-    if (size >= largeBytes && unread.isUsedUp && mayBeRefused(this.#method))
-      throw new RequestError('too_many_requests');
-    if (answer instanceof EncodedResponse && answer.incremental !== undefined)
-      return this.#answerInPieces(answer.incremental);
+    if (unread.isUsedUp && size >= largeBytes) throw new RequestError('too_many_requests');
     await unread.capacity(size);
     if (this.#isOver) return;
-    const json = encodeJson(this.#method.output, answer);
+    const incremental = answer instanceof EncodedResponse ? answer.incremental : undefined;
+    const json = incremental ? await incremental.json() : encodeJson(this.#method.output, answer);
+    if (this.#isOver) return;
     this.#finish(grpcCodes.ok);
     this.#setup.counts.sentBytes += json.length;
     this.#sink.answer(json);
-  }
-
-  async #answerInPieces(answer: IncrementalEncoder): Promise<void> {
-    if (this.#isOver) return;
-    const { unread, counts } = this.#setup;
-    this.#kept ??= unread.replies.keep(answer.size);
-    const kept = this.#kept;
-    this.#finish(grpcCodes.ok);
-    try {
-      await sendPieces(answer.json(), unread, {
-        isGone: () => this.#isClosed,
-        write: (piece, taken) => {
-          counts.sentBytes += piece.length;
-          kept.sent(piece.length);
-          this.#sink.answerPiece(piece, taken);
-        },
-      });
-      if (!this.#isClosed) this.#sink.endAnswer();
-    } catch (error) {
-      this.#setup.failure(error);
-      this.#sink.terminate();
-    } finally {
-      kept.release();
-    }
   }
 
   #sendResult(json: string): void {

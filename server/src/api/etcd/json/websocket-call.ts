@@ -70,18 +70,6 @@ export class WebSocketCall implements CallSink {
     this.#webSocket.close(closeCodes.normal);
   }
 
-  answerPiece(piece: Buffer, taken: () => void): void {
-    const release = this.#unread.add(piece.length);
-    this.#webSocket.send(piece, { binary: false, fin: false }, () => {
-      release();
-      taken();
-    });
-  }
-
-  endAnswer(): void {
-    this.answer('');
-  }
-
   result(json: string): void {
     this.#hasAnswered = true;
     this.#send(`{"result":${json}}`);

@@ -5,7 +5,6 @@ import {
   type OperationType,
   operations,
   operationTypes,
-  pairsIn,
   type ReplyTo,
 } from '../../../core/messages/requests.ts';
 import { writeFields, writeNested } from '../../../etcd/messages/proto-codec.ts';
@@ -13,24 +12,27 @@ import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, RangeReply, TxnReply } from '../../../store.ts';
 import { largeBytes } from '../../send-budget.ts';
 import { EncodedResponse } from '../grpc/encoded-response.ts';
-import { encodeReplyInChunks, itemOverheadBytes } from './incremental-encoders.ts';
+import { encodeRangeInChunks } from './incremental-encoders.ts';
 import { writeHeader } from './response-header.ts';
-
-/** Below this size, the reply to a write overtakes its connection's large responses. */
-const largeWriteBytes = 4 * 1024 * 1024;
 
 export function encodeReply<Type extends OperationType>(
   type: Type,
   reply: ReplyTo<Type>,
   header: Header,
 ): EncodedResponse {
-  const pairs = pairsIn(reply);
+  return new EncodedResponse(() => encode(header, (writer) => writeReply(writer, type, reply)));
+}
+
+/** Encodes a Range response. A large one is spread over many event loop iterations. */
+export function encodeRange(reply: RangeReply, header: Header): EncodedResponse {
   let size = 0;
-  for (const { key, value } of pairs) size += key.length + value.length;
-  const write = (): Buffer => encode(header, (writer) => writeReply(writer, type, reply));
-  if (size < (type === 'range' ? largeBytes : largeWriteBytes)) return new EncodedResponse(write);
-  const encodedSize = size + pairs.length * itemOverheadBytes;
-  return new EncodedResponse(write, size, encodeReplyInChunks(type, reply, header, encodedSize));
+  for (const { key, value } of reply.kvs) size += key.length + value.length;
+  const write = (): Buffer => encode(header, (writer) => writeReply(writer, 'range', reply));
+  return new EncodedResponse(
+    write,
+    size,
+    size >= largeBytes ? encodeRangeInChunks(reply, header) : undefined,
+  );
 }
 
 /** Encodes a part of a streamed range. Only the last part has a header, as in etcd. */

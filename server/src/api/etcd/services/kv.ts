@@ -11,7 +11,7 @@ import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { ReadOptions, ScanReply, Stamped } from '../../../store.ts';
 import type { Handlers } from '../grpc/method-handlers.ts';
-import { encodeRangePart, encodeReply } from '../messages/replies.ts';
+import { encodeRange, encodeRangePart, encodeReply } from '../messages/replies.ts';
 import {
   deleteRangeRequestOf,
   isSerializable,
@@ -33,7 +33,7 @@ export function kvHandlers(service: Service): Handlers<typeof KV> {
         rangeRequestOf(message),
         optionsOf(message),
       );
-      return encodeReply('range', reply, service.header(reply.stamp));
+      return encodeRange(reply, service.header(reply.stamp));
     },
     rangeStream: (message, { caller }) => rangeChunks(service, caller, message),
     put: async (message, { caller }) => {

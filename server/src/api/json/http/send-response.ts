@@ -1,6 +1,5 @@
 import type { ServerResponse } from 'node:http';
 import { methodNames, type RequestError } from '@lockstep/client/internal/protocol';
-import { pieceBytes, piecesOf } from '../../send-pieces.ts';
 
 /** Sends JSON with a trailing newline, for terminals. */
 export function sendJson(response: ServerResponse, status: number, value: unknown): void {
@@ -33,15 +32,7 @@ export function sendText(
     'x-content-type-options': 'nosniff',
     'cache-control': 'no-store',
   });
-  if (body.length <= pieceBytes) response.end(body);
-  // Within one large write, a slow client looks like one that has stopped reading.
-  else endInPieces(response, piecesOf([Buffer.from(body)]));
-}
-
-function endInPieces(response: ServerResponse, pieces: Iterator<Buffer>): void {
-  const { done, value } = pieces.next();
-  if (done) response.end();
-  else response.write(value, (error) => error || endInPieces(response, pieces));
+  response.end(body);
 }
 
 export interface StaticResponse {
