@@ -230,6 +230,8 @@ function exposureOf(
   const lacksOnlyPeerTls = guardsClients && isPeerPortOpen;
   const isPeerPortOnlyForPeers =
     lacksOnlyPeerTls &&
+    // Without TLS, a member at a specific address may have been given peers without any settings.
+    (clientTls !== undefined || isWildcard(peerListen)) &&
     peerKeys.every((key) => given[key] === undefined || isImageDefault(key, nameOf));
   if (lacksOnlyPeerTls && !isPeerPortOnlyForPeers)
     warnings.push(openPeerPortWarning(peerListen, nameOf));

@@ -1,6 +1,6 @@
 import { type Build, checkSupported, thisBuild } from '../core/cluster/cluster-version.ts';
 import type { MemberRecord } from '../core/cluster/member-table.ts';
-import { decodeCommand, raisedVersion } from '../core/commands/command-codec.ts';
+import { raisedVersion } from '../core/commands/command-codec.ts';
 import { decodeChange, emptyMembership, membershipOf } from '../core/raft/membership.ts';
 import type { RaftRecovery } from '../core/raft/state.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
@@ -120,16 +120,6 @@ export function latestMembers({ machine, raft }: Recovered): readonly MemberReco
     if (kind === 'membership') latest.applyMembership(decodeChange(payload));
   }
   return latest.members.list();
-}
-
-/** Yields the peer addresses in the snapshot, and those that `member update` has set since. */
-export function* peerAddressesIn({ machine, raft }: Recovered): Generator<string> {
-  for (const { peerAddress } of machine.members.list()) yield peerAddress;
-  for (const { kind, payload } of raft.entries) {
-    if (kind === 'membership' || payload.length === 0) continue;
-    const { command } = decodeCommand(payload);
-    if (command.type === 'register' && command.peerAddress !== '') yield command.peerAddress;
-  }
 }
 
 /**

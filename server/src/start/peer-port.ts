@@ -1,11 +1,11 @@
 /** Opens the peer port of a member. */
 import { formatAddress } from '@lockstep/client/internal/base';
 import { describeListenError, isHostError, requireAddress } from '../api/connections/listeners.ts';
-import { isLoopback, portOf } from '../config/advertise-address.ts';
+import { isLoopback, isWildcard, portOf } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { openPeerPortWarning } from '../config/member.ts';
 import type { TcpPeerNetwork } from '../io/tcp-peer-network.ts';
-import { latestMembers, peerAddressesIn, type Recovered } from '../member/bootstrap.ts';
+import { latestMembers, type Recovered } from '../member/bootstrap.ts';
 import type { Log } from './logger.ts';
 
 export interface PeerPort {
@@ -40,6 +40,7 @@ export async function listenForPeers(
  * Moves an unconfigured peer port to loopback, unless the member has peers. The port must stay
  * reachable until the data directory is open, because only there can a founding member that lost
  * its disk hear from its cluster.
+ * @throws Error (rejects) if the member needs peer settings.
  */
 export async function restrictPeerPort(
   config: MemberConfig,
@@ -49,11 +50,14 @@ export async function restrictPeerPort(
   const { network, log } = host;
   const { address, recovered } = opened;
   if (config.isPeerPortOnlyForPeers !== true) return { address };
-  // A member whose address others may know can't be sure that it is alone: after a restore or a
-  // rollback of its disk, its former peers must reach it to avoid split brain.
-  const mayHavePeers =
-    config.clientTls === undefined && peerAddressesIn(recovered).some(isReachable);
-  if (latestMembers(recovered).length > 1 || mayHavePeers) {
+  if (latestMembers(recovered).length > 1) {
+    // After a restore or a rollback of its disk, it would seem to be alone and close the port, on
+    // which its former peers must reach it to avoid split brain.
+    if (isWildcard(config.peerListen)) {
+      throw new Error(
+        `member ${config.name} has peers but no peer settings; set LOCKSTEP_PEER_ADVERTISE to its address in "lockstep member list"`,
+      );
+    }
     log.process('configured', openPeerPortWarning(address));
     return { address };
   }
@@ -65,12 +69,8 @@ export async function restrictPeerPort(
   return { address: formatAddress(bound), whyNoPeers: peerPortAdvice(config, portOf(address)) };
 }
 
-function isReachable(address: string): boolean {
-  return !isLoopback(splitAddress(address).host) && portOf(address) !== 0;
-}
-
 function peerPortAdvice({ name, peerAdvertise }: MemberConfig, port: number): string {
-  const isKnown = isReachable(peerAdvertise);
+  const isKnown = !isLoopback(splitAddress(peerAdvertise).host) && portOf(peerAdvertise) !== 0;
   const address = isKnown ? peerAdvertise : `HOST:${port}`;
   const update = isKnown ? '' : `, run "lockstep member update ${name} --peer-address ${address}"`;
   return (

@@ -30,12 +30,15 @@ async function openImage(t) {
     await use?.(server);
     await server.stop();
   };
-  const assertExits = async (variables) => {
+  const assertExits = async (
+    variables,
+    why = /set ETCD_ROOT_PASSWORD\..* set LOCKSTEP_LISTEN=/,
+  ) => {
     const { code, stderr } = await lockstep(['serve'], {
       variables: { ...defaults, ...variables },
     });
     assert.equal(code, 1);
-    assert.match(stderr, /set ETCD_ROOT_PASSWORD\..* set LOCKSTEP_LISTEN=/);
+    assert.match(stderr, why);
   };
   const put = async (auth) => {
     await using client = new Client({ endpoints: address, auth });
@@ -72,8 +75,24 @@ test("a single container's peer port is on loopback", async (t) => {
       assert.match(stderr, /its peer port is bound to loopback\. Restart it with --peer-listen/);
     });
   }
-  const update = ['member', 'update', 'default', '--peer-address', 'a.invalid:2380'];
-  await serve(peers, () => lockstep([...update, '--user', 'root:secret', '--endpoints', address]));
-  // Now that others may know its address, they must be able to reach it.
-  await serve(peers, (server) => assert.match(server.program.stdout, /and peers on 0\.0\.0\.0:/));
+});
+
+test('a container with peers needs a peer setting, which outlasts a rollback of its volume', async (t) => {
+  const { serve, assertExits, address } = await openImage(t);
+  const port = await freePorts(1);
+  const image = { ...password, LOCKSTEP_DEFAULT_PEER_LISTEN: `0.0.0.0:${port}` };
+  const configured = { ...image, LOCKSTEP_PEER_ADVERTISE: `127.0.0.1:${port}` };
+  await serve(configured, async () => {
+    const add = ['member', 'add', 'b', '--peer-address', '127.0.0.1:1', '--learner'];
+    const { code, stderr } = await lockstep([
+      ...add,
+      '--user',
+      'root:secret',
+      '--endpoints',
+      address,
+    ]);
+    assert.equal(code, 0, stderr);
+  });
+  await assertExits(image, /has peers but no peer settings; set LOCKSTEP_PEER_ADVERTISE/);
+  await serve(configured);
 });
