@@ -50,14 +50,17 @@ export async function restrictPeerPort(
   const { network, log } = host;
   const { address, recovered } = opened;
   if (config.isPeerPortOnlyForPeers !== true) return { address };
-  if (latestMembers(recovered).length > 1) {
-    // After a restore or a rollback of its disk, it would seem to be alone and close the port, on
-    // which its former peers must reach it to avoid split brain.
-    if (isWildcard(config.peerListen)) {
-      throw new Error(
-        `member ${config.name} has peers but no peer settings; set LOCKSTEP_PEER_ADVERTISE to its address in "lockstep member list"`,
-      );
-    }
+  const members = latestMembers(recovered);
+  const own = members.find(({ memberId }) => memberId === recovered.identity.memberId)?.peerAddress;
+  const isKnown = own !== undefined && isReachable(own);
+  // After a restore or a rollback of its disk, it would seem to be alone and close the port, on which
+  // its former peers must reach it to avoid split brain.
+  if (isWildcard(config.peerListen) && (members.length > 1 || isKnown)) {
+    throw new Error(
+      `member ${config.name} has had peers but has no peer settings; set LOCKSTEP_PEER_ADVERTISE to the address at which they reach it${isKnown ? `, ${own}` : ', as HOST:PORT'}`,
+    );
+  }
+  if (members.length > 1) {
     log.process('configured', openPeerPortWarning(address));
     return { address };
   }
@@ -69,8 +72,12 @@ export async function restrictPeerPort(
   return { address: formatAddress(bound), whyNoPeers: peerPortAdvice(config, portOf(address)) };
 }
 
+function isReachable(address: string): boolean {
+  return !isLoopback(splitAddress(address).host) && portOf(address) !== 0;
+}
+
 function peerPortAdvice({ name, peerAdvertise }: MemberConfig, port: number): string {
-  const isKnown = !isLoopback(splitAddress(peerAdvertise).host) && portOf(peerAdvertise) !== 0;
+  const isKnown = isReachable(peerAdvertise);
   const address = isKnown ? peerAdvertise : `HOST:${port}`;
   const update = isKnown ? '' : `, run "lockstep member update ${name} --peer-address ${address}"`;
   return (

@@ -93,6 +93,6 @@ test('a container with peers needs a peer setting, which outlasts a rollback of 
     ]);
     assert.equal(code, 0, stderr);
   });
-  await assertExits(image, /has peers but no peer settings; set LOCKSTEP_PEER_ADVERTISE/);
+  await assertExits(image, /has had peers but has no peer settings; set LOCKSTEP_PEER_ADVERTISE/);
   await serve(configured);
 });
