@@ -53,9 +53,12 @@ export async function restrictPeerPort(
   const members = latestMembers(recovered);
   const own = members.find(({ memberId }) => memberId === recovered.identity.memberId)?.peerAddress;
   const isKnown = own !== undefined && isReachable(own);
+  // A member with client TLS may omit its peer settings, unless the image supplies one.
+  const needsSetting =
+    isWildcard(config.peerListen) && (config.clientTls === undefined || config.hasPeerSetting);
   // After a restore or a rollback of its disk, it would seem to be alone and close the port, on which
   // its former peers must reach it to avoid split brain.
-  if (isWildcard(config.peerListen) && (members.length > 1 || isKnown)) {
+  if (needsSetting && (members.length > 1 || isKnown)) {
     throw new Error(
       `member ${config.name} has had peers but has no peer settings; set LOCKSTEP_PEER_ADVERTISE to the address at which they reach it${isKnown ? `, ${own}` : ', as HOST:PORT'}`,
     );
