@@ -10,7 +10,6 @@ import { turn } from '../../../test/support/time/turn.ts';
 import { ByteBudget } from '../../src/api/byte-budget.ts';
 import type { ApiLimits } from '../../src/api/connections/api-limits.ts';
 import { CallCounts } from '../../src/api/etcd/grpc/call-counts.ts';
-import { EncodedResponse } from '../../src/api/etcd/grpc/encoded-response.ts';
 import type { GrpcCall } from '../../src/api/etcd/grpc/grpc-call.ts';
 import { type Handlers, methodsOf } from '../../src/api/etcd/grpc/method-handlers.ts';
 import { OpenCalls } from '../../src/api/etcd/grpc/open-calls.ts';

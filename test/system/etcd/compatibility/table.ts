@@ -169,6 +169,10 @@ export const streamEndings: readonly (readonly [situation: string, outcome: stri
   ],
   ['The member or gateway stops.', 'They are resumed.'],
   [
+    'More than 64 different passwords are waiting to be verified.',
+    'The login fails with `Unavailable`, and they are resumed.',
+  ],
+  [
     "The member has no leader, can't reach it or has a stalled disk, or a gateway can't reach its cluster.",
     'Those with `WithRequireLeader` end with `etcdserver: no leader`. Other watches stay open.',
   ],
