@@ -29,7 +29,8 @@ function directory(t: TestContext): string {
 }
 
 test('snapshot save supports TLS and authentication', async (t) => {
-  const { authority, certificate, apis, store } = await openSecuredApis(t);
+  const { authority, certificate, apis, store, credentials } = await openSecuredApis(t);
+  credentials.generateSecret = () => 'of the backup';
   const into = directory(t);
   const file = join(into, 'backup.snap');
   const tls = ['--cacert', authority.caFile, '--cert', certificate.certFile];
@@ -44,7 +45,10 @@ test('snapshot save supports TLS and authentication', async (t) => {
   assert.deepEqual(readdirSync(into), []);
   const { exitCode, stderr } = await lockstep([...save, '--user', 'root:root']);
   assert.equal(exitCode, 0, stderr);
-  assert.deepEqual(new Uint8Array(readFileSync(file)), await backupOf(store));
+  assert.deepEqual(
+    new Uint8Array(readFileSync(file)),
+    await backupOf(store, credentials.generateSecret),
+  );
 });
 
 test('a new backup is private, and a replaced one keeps its mode', async (t) => {

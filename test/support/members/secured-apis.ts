@@ -5,8 +5,11 @@ import { type OpenApis, openApis } from './apis.ts';
 import type { TestStore } from './test-store.ts';
 
 /** Returns the file that a backup of the store creates. */
-export async function backupOf(store: TestStore): Promise<Uint8Array> {
-  const stream = await store.snapshot({ serializable: true, minRevision: 0 });
+export async function backupOf(
+  store: TestStore,
+  generateSecret?: () => string,
+): Promise<Uint8Array> {
+  const stream = await store.snapshot({ serializable: true, minRevision: 0, generateSecret });
   const parts: Uint8Array[] = [];
   for (let part = await stream.next(); part !== undefined; part = await stream.next()) {
     parts.push(part);

@@ -6,7 +6,7 @@ import { Client } from '@lockstep/client';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
 import { freePortRun } from '../../support/network/ports.ts';
 import { openBrowser, record } from '../../support/processes/browser.ts';
-import { temporaryDirectory } from '../../support/processes/processes.ts';
+import { temporaryDirectory, until } from '../../support/processes/processes.ts';
 import { Server } from '../../support/processes/server.ts';
 
 export interface PageOptions {
@@ -62,6 +62,10 @@ export class ConsoleSuite {
     [this.#browser] = await Promise.all([openBrowser(), this.serve()]);
     this.#browser.setDefaultTimeout(20_000);
     this.client = new Client({ endpoints: this.address });
+    // A write in a new cluster's first 100 ms has no timestamp.
+    await until('the cluster version has risen', async () =>
+      this.#member.program.stdout.includes('cluster_version_raised'),
+    );
   }
 
   serve(): Promise<void> {
