@@ -23,7 +23,8 @@ process.once('message', async () => {
     semiSpaceBytes = Math.max(semiSpaceBytes, young.space_used_size + young.space_available_size);
   }
   process.send({
-    semiSpaceMiB: Math.round(semiSpaceBytes / 2 ** 20),
+    // V8 sizes a semi-space in powers of two, but its statistics sometimes include a few more pages.
+    semiSpaceMiB: 2 ** Math.round(Math.log2(semiSpaceBytes / 2 ** 20)),
     loadsUndici: hasReadAllExports || process.moduleLoadList.some((name) => /undici/.test(name)),
   });
 });
