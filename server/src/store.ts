@@ -521,6 +521,8 @@ export interface Store {
    * array keeps its identity until it changes.
    */
   epochs(): readonly Epoch[] | undefined;
+  /** Returns the total size of the versions that writes and snapshots have replaced. Only grows. */
+  replacedBytes(): number;
   /** Returns metrics since the process started. */
   readings(): StoreReadings;
   /**

@@ -7,6 +7,10 @@ export class ByteBudget {
     this.bytesMax = bytesMax;
   }
 
+  get isUsedUp(): boolean {
+    return this.bytes >= this.bytesMax;
+  }
+
   /** Reserves bytes. Returns false and reserves nothing if that would exceed the limit. */
   hold(bytes: number): boolean {
     if (this.bytes + bytes > this.bytesMax) return false;

@@ -27,11 +27,11 @@ test('callers wait while the unread bytes are used up, and until the next turn a
   const share = new SendBudgetShare(unread);
   const retried: string[] = [];
   const retry = () => void retried.push('retried');
-  const read = share.add(2_000_000);
+  const read = new SendBudgetShare(unread).add(1_500_000);
   assert.equal(unread.canSend(retry), false);
   while (retried.length === 0) await turn();
   assert.equal(unread.canSend(retry), true);
-  share.add(1_000_000);
+  share.add(1_500_000);
   assert.equal(unread.canSend(retry), false);
   for (let turns = 0; turns < 100; turns++) await turn();
   assert.equal(retried.length, 1);
@@ -39,4 +39,17 @@ test('callers wait while the unread bytes are used up, and until the next turn a
   while (retried.length === 1) await turn();
   share.close();
   assert.equal(unread.bytes, 0);
+});
+
+test('[W-8] one client never uses up the budget', () => {
+  const unread = new SendBudget(1_000);
+  const [first, second] = [new SendBudgetShare(unread), new SendBudgetShare(unread)];
+  const read = first.add(50_000);
+  second.add(499);
+  assert.deepEqual([unread.isUsedUp, unread.bytes], [false, 50_499]);
+  second.add(1);
+  assert.equal(unread.isUsedUp, true);
+  read();
+  second.close();
+  assert.deepEqual([unread.bytes, unread.exemptBytes], [0, 0]);
 });

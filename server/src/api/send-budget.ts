@@ -15,6 +15,8 @@ const resumedMax = 64;
  * responses wait while the budget is exhausted, and yield to other requests after each megabyte.
  */
 export class SendBudget extends ByteBudget {
+  /** The bytes that don't count toward the limit; see {@link SendBudgetShare}. */
+  exemptBytes = 0;
   readonly #waiting = new Set<() => void>();
   #iterationBytes = 0;
   /** When this iteration's first bytes were added, by `performance.now()`. */
@@ -22,8 +24,8 @@ export class SendBudget extends ByteBudget {
   #isScheduled = false;
 
   /** Whether the budget is exhausted, so that nothing more is sent until some client reads. */
-  get isUsedUp(): boolean {
-    return this.bytes >= this.bytesMax;
+  override get isUsedUp(): boolean {
+    return this.bytes - this.exemptBytes >= this.bytesMax;
   }
 
   get #isFull(): boolean {
@@ -104,7 +106,11 @@ export class SendBudget extends ByteBudget {
   };
 }
 
-/** The part of {@link SendBudget} that belongs to one response or connection. */
+/**
+ * The part of {@link SendBudget} that belongs to one response or connection, which stops sending
+ * when it has too many unread bytes. A single revision can be larger than the whole budget, so a
+ * share counts for at most half of it.
+ */
 export class SendBudgetShare {
   readonly #budget: SendBudget;
   #bytes = 0;
@@ -118,14 +124,19 @@ export class SendBudgetShare {
    * Counts bytes as unread. Returns a function that releases them, for use as the write callback.
    */
   add(bytes: number): () => void {
-    if (this.#isClosed) return () => {};
+    this.change(bytes);
+    return () => this.change(-bytes);
+  }
+
+  /** Adds unread bytes, or releases them if the number is negative. */
+  change(bytes: number): void {
+    if (this.#isClosed) return;
+    const budget = this.#budget;
+    const half = budget.bytesMax / 2;
+    budget.exemptBytes += Math.max(0, this.#bytes + bytes - half) - Math.max(0, this.#bytes - half);
     this.#bytes += bytes;
-    this.#budget.add(bytes);
-    return () => {
-      if (this.#isClosed) return;
-      this.#bytes -= bytes;
-      this.#budget.release(bytes);
-    };
+    if (bytes > 0) budget.add(bytes);
+    else budget.release(-bytes);
   }
 
   /**
@@ -133,8 +144,7 @@ export class SendBudgetShare {
    * callbacks may never run.
    */
   close(): void {
-    if (this.#isClosed) return;
+    this.change(-this.#bytes);
     this.#isClosed = true;
-    this.#budget.release(this.#bytes);
   }
 }

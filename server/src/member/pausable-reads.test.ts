@@ -5,6 +5,7 @@ import { write } from '../../test/support/store-requests.ts';
 import { emptyBytes, noLease } from '../core/model.ts';
 import { MvccStore } from '../core/mvcc/store.ts';
 import type { RangeRequest } from '../store.ts';
+import { CollectedResults } from './collected-results.ts';
 import { readRange, readScan } from './pausable-reads.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
@@ -36,7 +37,8 @@ function rig(count: number) {
     );
   for (let at = 0; at < count; at++) put(at, 'old');
   const turns: (() => void)[] = [];
-  const member = { machine: { store }, pause: (done: () => void) => void turns.push(done) };
+  const pause = (done: () => void) => void turns.push(done);
+  const member = { machine: { store }, pause, results: new CollectedResults(0) };
   return { store, put, turns, member };
 }
 

@@ -34,15 +34,16 @@ function readBudgetOf(perSlice: number): YieldBudget {
   return new YieldBudget(perSlice, perSlice / 10);
 }
 
-export type Reader = Pick<Member, 'pause'> & { readonly machine: { readonly store: MvccStore } };
+export type Reader = Pick<Member, 'pause' | 'results'> & {
+  readonly machine: { readonly store: MvccStore };
+};
 
 /** Reads a range. A small range is returned without a promise. */
 export function readRange(member: Reader, request: RangeRequest): RangeReply | Promise<RangeReply> {
   const { store } = member.machine;
   const txn = store.read(readBudgetOf(keysPerSlice));
-  return runInSlices(member, txn.range(request), () =>
-    store.pins.pin(request.revision || txn.revision),
-  );
+  const pin = (): (() => void) => store.pins.pin(request.revision || txn.revision);
+  return runInSlices(member, txn.range(request), pin, txn);
 }
 
 /** Returns the keys after `after` in key order, until `bytesMax` or `limit` is reached. */
@@ -75,7 +76,7 @@ export async function readTxn(
   const txn = store.read(readBudgetOf(keysPerSlice));
   // Keep all uncompacted history in memory, because the transaction may read earlier revisions.
   const pin = (): (() => void) => store.pins.pin(store.compactRevision);
-  const outcome = await runInSlices(member, runTxn(store, txn, request, Infinity), pin);
+  const outcome = await runInSlices(member, runTxn(store, txn, request, Infinity), pin, txn);
   return { outcome, revision: txn.revision };
 }
 
@@ -126,7 +127,7 @@ export async function readPastState(
 
 /** Returns the ids of all leases. */
 export function readLeaseIds(
-  member: Pick<Member, 'pause' | 'machine'>,
+  member: Pick<Member, 'pause' | 'results' | 'machine'>,
 ): readonly LeaseId[] | Promise<readonly LeaseId[]> {
   return runInSlices(member, member.machine.leases.ids());
 }
@@ -134,28 +135,35 @@ export function readLeaseIds(
 /**
  * Runs the first step now, and any others in later event loop iterations.
  * @param pin keeps the revisions that the steps read in memory.
+ * @param txn the transaction that collects the result, if its size has no limit.
  */
 function runInSlices<Result>(
   member: Reader,
   steps: Steps<Result>,
   pin: () => () => void = () => () => {},
+  txn?: StoreTxn,
 ): Result | Promise<Result> {
   const first = steps.next();
-  return first.done ? first.value : runRemaining(member, steps, pin());
+  return first.done ? first.value : runRemaining(member, steps, pin(), txn);
 }
 
 async function runRemaining<Result>(
   member: Reader,
   steps: Steps<Result>,
   release: () => void,
+  txn: StoreTxn | undefined,
 ): Promise<Result> {
+  const read = member.results.begin();
   try {
     for (;;) {
+      const turn = read.grown(txn?.resultBytes ?? 0);
+      if (turn !== undefined) await turn;
       await new Promise<void>((resolve) => member.pause(resolve));
       const step = steps.next();
       if (step.done) return step.value;
     }
   } finally {
+    read.end();
     release();
   }
 }

@@ -8,6 +8,7 @@ import { finish } from '../core/base/pausable-work.ts';
 import { type Compare, noLease, type TxnOperation, type TxnRequest } from '../core/model.ts';
 import { MvccStore } from '../core/mvcc/store.ts';
 import { runTxn } from '../core/mvcc/txn.ts';
+import { CollectedResults } from './collected-results.ts';
 import { readTxn } from './pausable-reads.ts';
 
 const bytes = (text: string): ByteString => text as ByteString;
@@ -77,7 +78,10 @@ test('a read-only transaction reads one revision despite writes and compactions 
   await fuzz(100, requests, async (request) => {
     const { revision } = store;
     const expected = finish(runTxn(store, readOnly(store), request, Infinity));
-    const read = await readTxn({ machine: { store }, pause }, request);
+    const read = await readTxn(
+      { machine: { store }, pause, results: new CollectedResults(0) },
+      request,
+    );
     assert.deepEqual(read, { outcome: expected, revision });
   });
   assert.ok(paused > 10, `${paused} pauses`);

@@ -133,6 +133,10 @@ export class MemberService extends Service {
     this.#access.needsAuth = false;
   }
 
+  override replacedBytes(): number {
+    return this.#store.replacedBytes();
+  }
+
   override startRequestHistory(): () => void {
     this.#store.shareRequests(() => this.requests.totals());
     return super.startRequestHistory();

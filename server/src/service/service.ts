@@ -222,6 +222,11 @@ export abstract class Service {
     return this.#store.status();
   }
 
+  /** See {@link Store.replacedBytes}. A gateway has no data of its own. */
+  replacedBytes(): number {
+    return 0;
+  }
+
   epochs(): readonly Epoch[] | undefined {
     return this.#store.epochs();
   }

@@ -17,7 +17,10 @@ import { ReceiveQuota } from '../../src/api/etcd/grpc/receive-quota.ts';
 import { SendQuota } from '../../src/api/etcd/grpc/send-quota.ts';
 import { StreamedCall } from '../../src/api/etcd/grpc/streamed-call.ts';
 import { UnaryCall } from '../../src/api/etcd/grpc/unary-call.ts';
+import { encodeReply } from '../../src/api/etcd/messages/replies.ts';
+import { LargeResponses } from '../../src/api/large-responses.ts';
 import { SendBudget } from '../../src/api/send-budget.ts';
+import { tombstone } from '../../src/core/mvcc/key-value.ts';
 import { Health } from '../../src/etcd/gen/health_pb.ts';
 import { KV, Lease } from '../../src/etcd/gen/rpc_pb.ts';
 import { GrpcError, grpcCodes } from '../../src/etcd/messages/grpc-status.ts';
@@ -93,24 +96,33 @@ test('unsent responses use limited memory, and are dropped when their calls are 
   while (unsent() > 0) await turn();
 });
 
-test('when the response budget is exhausted, a range is refused, but a completed put is answered', async (t) => {
+test('when the response budgets are exhausted, only a large read is refused', async (t) => {
+  const header = { clusterId: '1', memberId: '2', revision: 3, term: 4 };
+  const pairOf = ({ key }) => ({ ...tombstone('a', 1), value: 'x'.repeat(Number(String(key))) });
   const methods = methodsOf(KV, {
     ...Object.fromEntries(KV.methods.map(({ localName }) => [localName, () => ({})])),
+    put: (request) => encodeReply('put', { prevKv: pairOf(request) }, header),
+    range: (request) =>
+      encodeReply('range', { kvs: [pairOf(request)], more: false, count: 1 }, header),
   } as unknown as Handlers<typeof KV>);
   const full = new SendBudget(mebibyte);
   full.hold(mebibyte);
+  const large = new LargeResponses(mebibyte, { ownsReplies: false, replacedBytes: () => 0 });
+  t.after(large.keep({ ownBytes: mebibyte, dataBytes: 0 }, {}).close);
   const { port } = await openHttp2(t, (stream) => {
     const method = methods.find(({ name }) => stream.headers[':path']?.endsWith(`/${name}`));
     assert.ok(method?.kind === 'unary');
     const call = new UnaryCall(stream, {
       calls: new OpenCalls<GrpcCall>(),
       commonName: undefined,
-      sendQuota: new SendQuota({ bytesMax: mebibyte, all: full }),
-      smallQuota: new SendQuota({ bytesMax: mebibyte, all: full }),
+      unsent: full,
+      sendQuota: new SendQuota(mebibyte),
+      smallQuota: new SendQuota(mebibyte),
       receiveQuota: new ReceiveQuota({ bytesMax: mebibyte, all: new ByteBudget(mebibyte) }),
       setup: {
         requestBytesMax: mebibyte,
         counts: new CallCounts(methods),
+        large,
         admit: () => {},
         callerOf: () => assert.fail('unexpected call'),
         failure: (error) => new GrpcError(grpcCodes.resourceExhausted, String(error)),
@@ -120,8 +132,12 @@ test('when the response budget is exhausted, a range is refused, but a completed
   });
   const client = new GrpcClient(`127.0.0.1:${port}`);
   t.after(() => client.close());
-  const key = Buffer.from('a');
-  assert.equal((await client.call(KV.method.put, { key })).code, grpcCodes.ok);
+  const [key, small] = [Buffer.from(`${mebibyte}`), { key: Buffer.from('60000') }];
+  assert.equal(
+    (await client.call(KV.method.put, { key })).answers[0].prevKv.value.length,
+    mebibyte,
+  );
+  assert.equal((await client.call(KV.method.range, small)).code, grpcCodes.ok);
   assert.equal((await client.call(KV.method.range, { key })).code, grpcCodes.resourceExhausted);
 });
 
@@ -160,11 +176,15 @@ test('a frozen client with unsent responses does not delay the stop of a member'
 
 test('the number of unsent bytes decreases while the client reads a response', async (t) => {
   const { apis, unsent } = await apisWithLargeValue(t);
-  const session = await connected(t, apis.address, 300 * 1024);
-  session.setLocalWindowSize(2 * mebibyte);
-  const stream = askForA(session);
+  const writer = new GrpcClient(apis.address);
+  t.after(() => writer.close());
+  await writer.call(KV.method.put, { key: Buffer.from('b'), value: Buffer.alloc(mebibyte) });
+  const session = await connected(t, apis.address, 1.25 * mebibyte);
+  session.setLocalWindowSize(4 * mebibyte);
+  const stream = call(session, '/etcdserverpb.KV/Range');
+  stream.end(Buffer.from([0, 0, 0, 0, 6, 0x0a, 1, 0x61, 0x12, 1, 0x63]));
   await once(stream, 'response');
-  while (unsent() !== mebibyte + 34 - 256 * 1024) await turn();
+  while (Math.round(unsent() / 1024) !== 1024) await turn();
   stream.resume();
   while (unsent() > 0) await turn();
 });

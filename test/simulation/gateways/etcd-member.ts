@@ -6,6 +6,7 @@ import { messageBytesMax } from '../../../server/src/api/etcd/grpc/codec.ts';
 import { GrpcServer } from '../../../server/src/api/etcd/grpc/grpc-server.ts';
 import type { Method } from '../../../server/src/api/etcd/grpc/method-handlers.ts';
 import { etcdMethods } from '../../../server/src/api/etcd/services/all-services.ts';
+import { LargeResponses } from '../../../server/src/api/large-responses.ts';
 import { SendBudget } from '../../../server/src/api/send-budget.ts';
 import { KV, Maintenance, type StatusResponse } from '../../../server/src/etcd/gen/rpc_pb.ts';
 import {
@@ -162,6 +163,7 @@ export class EtcdMember {
       setup: {
         requestBytesMax: messageBytesMax,
         counts: new CallCounts(methods),
+        large: new LargeResponses(Number.POSITIVE_INFINITY, service),
         failure: (thrown) =>
           thrown instanceof GrpcError ? thrown : grpcErrorOf(service.failure(thrown)),
         callerOf: (call) =>

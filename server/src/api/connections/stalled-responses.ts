@@ -10,7 +10,12 @@ export class StalledResponses {
   readonly #open = new Map<ServerResponse, ReadProgress>();
 
   add(response: ServerResponse): void {
-    this.#open.set(response, { unreadBytes: 0, since: 0 });
+    const progress = { unreadBytes: 0, since: 0 };
+    this.#open.set(response, progress);
+    // A response that is written in equal pieces always has the same number of unread bytes.
+    response.on('drain', () => {
+      progress.unreadBytes = 0;
+    });
     response.once('close', () => this.#open.delete(response));
   }
 

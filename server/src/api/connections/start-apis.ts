@@ -12,6 +12,7 @@ import { apiVersion, clusterVersion, storageVersion } from '../etcd/version.ts';
 import { HttpApi } from '../json/http/http-api.ts';
 import { JsonApi } from '../json/json-api.ts';
 import { WebSocketApi } from '../json/ws/websocket-api.ts';
+import { LargeResponses } from '../large-responses.ts';
 import { renderMetrics } from '../metrics/render-metrics.ts';
 import { ReceiveBudget } from '../receive-budget.ts';
 import { SendBudget } from '../send-budget.ts';
@@ -92,9 +93,8 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   const { server } = port;
   const sweepMs = sweepMsOf(allowed);
   const { service, commonNameOf } = options;
-  const { heap_size_limit: heapBytesMax } = getHeapStatistics();
-  const bytesMax = Math.min(limits.unsentBytesPerMemberMax, heapBytesMax / 8);
-  const [unsent, unfinished] = [new SendBudget(bytesMax), new ReceiveBudget(bytesMax)];
+  const budgets = createBudgets(service);
+  const { unsent, large, unfinished } = budgets;
   const api = new JsonApi(service, unsent);
   const webSockets = new WebSocketApi({
     api,
@@ -111,8 +111,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   });
   const etcdApi = {
     service,
-    unsent,
-    unfinished,
+    ...budgets,
     methods,
     counts: new CallCounts(methods),
     silenceMs: allowed.quietMs,
@@ -121,7 +120,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   const gateway = new EtcdJsonApi(etcdApi);
   const counts = (): ApiReadings => ({
     webSockets: webSockets.connections,
-    unsentBytes: unsent.bytes,
+    unsentBytes: unsent.bytes + large.unsentBytes,
   });
   const guard = originGuard(options, port.address);
   const page = consoleHandler(options.console, port.tls === undefined ? 'ws' : 'wss');
@@ -152,9 +151,10 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   });
   port.http2.open((socket, begunAt) => etcd.accept(socket, begunAt));
   port.early.release();
+  const isOverloaded = (): boolean => unsent.isUsedUp || large.isUsedUp;
   const timers = [
     setInterval(service.startRequestHistory(), rateSampleMs),
-    setInterval(() => sweep({ ...apis, etcd }, responses, unsent, allowed), sweepMs),
+    setInterval(() => sweep({ ...apis, etcd }, responses, isOverloaded(), allowed), sweepMs),
   ];
   let stopped: Promise<void> | undefined;
   const stop = async () => {
@@ -172,6 +172,23 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
       stopped ??= stop();
       return stopped;
     },
+  };
+}
+
+interface Budgets {
+  readonly unsent: SendBudget;
+  readonly large: LargeResponses;
+  readonly unfinished: ReceiveBudget;
+}
+
+/** Returns the limits on the memory that all clients together can take. */
+function createBudgets(service: Service): Budgets {
+  const { heap_size_limit: heapBytesMax } = getHeapStatistics();
+  const bytesMax = Math.min(limits.unsentBytesPerMemberMax, Math.floor(heapBytesMax / 8));
+  return {
+    unsent: new SendBudget(bytesMax),
+    large: new LargeResponses(Math.floor(heapBytesMax / 4), service),
+    unfinished: new ReceiveBudget(bytesMax),
   };
 }
 
@@ -197,16 +214,16 @@ const etcdVersions = {
 function sweep(
   { webSockets, gateway, etcd }: OpenApis,
   responses: StalledResponses,
-  unsent: SendBudget,
+  isOverloaded: boolean,
   allowed: ApiLimits,
 ): void {
-  const stallMs = unsent.isUsedUp ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
+  const stallMs = isOverloaded ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
   webSockets.sweep(Math.ceil(stallMs / sweepMsOf(allowed)));
   gateway.sweep(stallMs);
   etcd.sweep(stallMs);
   // Plain HTTP responses need sweeping only under overload; normally Node's socket timeout handles
   // stalls.
-  if (unsent.isUsedUp) responses.sweep(stallMs);
+  if (isOverloaded) responses.sweep(stallMs);
 }
 
 interface OpenApis {

@@ -6,6 +6,7 @@ import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
 import { grpcErrorOf } from '../../etcd/messages/grpc-status.ts';
 import type { Service } from '../../service/service.ts';
 import type { ByteBudget } from '../byte-budget.ts';
+import type { LargeResponses } from '../large-responses.ts';
 import type { SendBudget } from '../send-budget.ts';
 import type { CallCounts } from './grpc/call-counts.ts';
 import { messageBytesFor } from './grpc/codec.ts';
@@ -28,6 +29,7 @@ export interface EtcdApiOptions {
   readonly requestMs: number;
   /** Unread response bytes across all connections and APIs. */
   readonly unsent: SendBudget;
+  readonly large: LargeResponses;
   readonly unfinished: ByteBudget;
   other(stream: Http2Stream, socket: Socket): void;
 }
@@ -82,7 +84,7 @@ export class EtcdApi {
         admit,
         counts,
         requestBytesMax: messageBytesFor(service.limits.bytesMax),
-        waitingReplies: service.ownsReplies ? { bytes: 0 } : undefined,
+        large: options.large,
       },
       commonNameOf,
       other,

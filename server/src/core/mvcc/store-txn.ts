@@ -31,6 +31,8 @@ export class StoreTxn {
   readonly #pace: YieldBudget;
   readonly #origin: WriteOrigin | undefined;
   readonly events: KeyValue[] = [];
+  /** Estimated memory that the results of {@link range} take in addition to the store's. */
+  resultBytes = 0;
 
   /** @param before the revision that the request reads. Its writes get the next one. */
   constructor(
@@ -84,8 +86,10 @@ export class StoreTxn {
   /** Reads at the revision of the request, or at the current one if it has none. */
   *range(request: RangeRequest): Steps<RangeReply> {
     const collector = new RangeCollector(request);
+    const before = this.resultBytes;
     const take = (kv: KeyValue): boolean => {
       collector.take(kv);
+      this.resultBytes = before + collector.bytes;
       return false;
     };
     yield* this.visit(request, take, request.revision || this.revision);
@@ -155,6 +159,11 @@ class RangeCollector {
     this.#compare = needsSorting(request) ? comparatorFor(request) : undefined;
     this.#trimAt = 2 * this.#kvsMax <= trimThreshold ? trimThreshold : Infinity;
     this.#dropsValues = keysOnly && sortTarget !== 'value';
+  }
+
+  /** Each pair takes a reference, and a copy if its value is dropped. */
+  get bytes(): number {
+    return this.#kvs.length * (this.#request.keysOnly ? 96 : 8);
   }
 
   take(kv: KeyValue): void {

@@ -70,6 +70,7 @@ export class MvccStore {
   #liveKeyCount = 0;
   #stateBytes = 0;
   #liveBytes = 0;
+  #replacedBytes = 0;
   #repeatedKeyBytes = 0;
 
   constructor(leases: LeaseKeys = noLeases) {
@@ -130,6 +131,11 @@ export class MvccStore {
   /** Estimated memory of the existing keys with their latest versions. */
   get liveBytes(): number {
     return this.#liveBytes;
+  }
+
+  /** Estimated memory of all versions that have ever been overwritten or deleted. */
+  get replacedBytes(): number {
+    return this.#replacedBytes;
   }
 
   hasLease(id: string): boolean {
@@ -233,6 +239,7 @@ export class MvccStore {
 
   #removeLatest(kv: KeyValue): void {
     this.#liveKeyCount--;
+    this.#replacedBytes += versionBytes(kv);
     this.#liveBytes -= versionBytes(kv) + keyBytes(kv.key);
     if (kv.lease !== noLease) this.#leases.detach(kv.lease, kv.key);
   }

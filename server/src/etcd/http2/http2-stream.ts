@@ -25,6 +25,8 @@ export interface StreamHost {
 interface QueuedChunk {
   readonly bytes: Buffer;
   readonly taken: () => void;
+  /** Whether later chunks wait until this one is written to the socket. */
+  readonly blocks: boolean;
 }
 
 /** A request and its response (RFC 9113, 5.1). Calls on a closed stream do nothing. */
@@ -48,8 +50,7 @@ export class Http2Stream {
   readonly #contentLength: string | undefined;
   /** Data that waits for the send window. */
   #unsent: QueuedChunk[] = [];
-  /** Whether {@link writePieces} has more pieces to queue. */
-  #hasMorePieces = false;
+  #isBlocked = false;
   #isEnding = false;
   #trailers: Buffer | undefined;
 
@@ -93,28 +94,28 @@ export class Http2Stream {
 
   /** @param taken called once, when the bytes are written to the socket or the stream is closed. */
   write(bytes: Buffer, taken: () => void): void {
-    if (this.isOver) {
-      process.nextTick(taken);
-      return;
-    }
-    this.#unsent.push({ bytes, taken });
-    this.push();
+    this.#queue(bytes, taken, false);
   }
 
   /**
    * Writes one piece at a time, so that the progress of a large response shows that the client
-   * reads. Do not call {@link write} before the last piece is written.
-   * @param taken called with the size of each written piece; if the stream closes, with the number
-   * of remaining bytes.
+   * reads.
+   * @param taken called with the size of each piece, when it is written or the stream is closed.
    */
   writePieces(bytes: Buffer, size: number, taken: (bytes: number) => void): void {
-    const piece = bytes.subarray(0, size);
-    this.#hasMorePieces = piece.length < bytes.length;
-    this.write(piece, () => {
-      const count = this.isOver ? bytes.length : piece.length;
-      taken(count);
-      if (count < bytes.length) this.writePieces(bytes.subarray(size), size, taken);
-    });
+    let rest = bytes;
+    for (; rest.length > size; rest = rest.subarray(size))
+      this.#queue(rest.subarray(0, size), () => taken(size), true);
+    this.#queue(rest, () => taken(rest.length), false);
+  }
+
+  #queue(bytes: Buffer, taken: () => void, blocks: boolean): void {
+    if (this.isOver) {
+      process.nextTick(taken);
+      return;
+    }
+    this.#unsent.push({ bytes, taken, blocks });
+    this.push();
   }
 
   /**
@@ -139,7 +140,8 @@ export class Http2Stream {
   push(): void {
     const { sender } = this.#host;
     while (this.#unsent.length > 0) {
-      const [{ bytes, taken }] = this.#unsent as [QueuedChunk];
+      if (this.#isBlocked) return;
+      const [{ bytes, taken, blocks }] = this.#unsent as [QueuedChunk];
       const ownWindow = sender.streamWindow + this.#sendWindowDelta;
       const available = Math.min(ownWindow, sender.window);
       if (available <= 0 && bytes.length > 0) {
@@ -149,13 +151,21 @@ export class Http2Stream {
       const part = bytes.subarray(0, available);
       this.#sendWindowDelta -= part.length;
       sender.data(this.id, part, false);
-      if (part.length < bytes.length) this.#unsent[0] = { bytes: bytes.subarray(available), taken };
-      else {
+      if (part.length < bytes.length) {
+        this.#unsent[0] = { bytes: bytes.subarray(available), taken, blocks };
+      } else {
         this.#unsent.shift();
-        sender.whenTaken(taken);
+        this.#isBlocked = blocks;
+        sender.whenTaken(blocks ? () => this.#unblock(taken) : taken);
       }
     }
-    if (this.#isEnding && !this.#hasMorePieces) this.#finish();
+    if (this.#isEnding) this.#finish();
+  }
+
+  #unblock(taken: () => void): void {
+    this.#isBlocked = false;
+    taken();
+    if (!this.isOver) this.push();
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { Message } from '../../core/messages/message-schema.ts';
 import { ProtoReader } from './proto-reader.ts';
-import { type ProtoWriter, varintBytes } from './proto-writer.ts';
+import { bigVarintBytes, type ProtoWriter, varintBytes } from './proto-writer.ts';
 import { bytesOf, countOf } from './scalars.ts';
 
 /** Writes a message of the store in protobuf, with the fields in the order of their numbers. */
@@ -70,10 +70,8 @@ export function lengthOf<Value extends object>(
       const { length: bytes } = value as string;
       length += varintBytes(bytes) + bytes;
     } else if (kind === 'count') length += varintBytes(value as number);
-    else if (kind === 'lease') {
-      const bits = BigInt.asUintN(64, BigInt(value as string)).toString(2);
-      length += Math.ceil(bits.length / 7);
-    } else length++;
+    else if (kind === 'lease') length += bigVarintBytes(BigInt(value as string));
+    else length++;
   }
   return length;
 }

@@ -90,9 +90,15 @@ export class ProtoWriter {
   /** Like {@link bytes}, but also writes an empty string. */
   bytesOperand(field: number, value: string): void {
     this.#reserve(16 + value.length);
-    this.#varint(field * 8 + 2);
-    this.#varint(value.length);
+    this.announce(field, value.length);
     this.#length += this.#buffer.write(value, this.#length, 'latin1');
+  }
+
+  /** Writes the tag and the length of a nested message whose fields are written elsewhere. */
+  announce(field: number, length: number): void {
+    this.#reserve(16);
+    this.#varint(field * 8 + 2);
+    this.#varint(length);
   }
 
   text(field: number, value: string): void {
@@ -134,6 +140,11 @@ export class ProtoWriter {
     this.#varint(length);
     this.#length += length;
   }
+}
+
+/** Returns the size of a 64-bit integer, signed or unsigned. */
+export function bigVarintBytes(value: bigint): number {
+  return Math.ceil(BigInt.asUintN(64, value).toString(2).length / 7);
 }
 
 /** Returns the size of an integer from 0 to 2^53-1. */

@@ -1,46 +1,37 @@
 import { prefixBytes, writePrefix } from '../../../etcd/messages/grpc-framing.ts';
+import type { ReplyWeight } from '../../large-responses.ts';
+import type { Parts } from '../../transfer.ts';
 
-/**
- * Encodes a large response over many event loop iterations, so that other requests run in between.
- */
+/** Encodes a large response in parts, each when it is needed. */
 export interface IncrementalEncoder {
-  /** The estimated size of the encoded response, in bytes. */
-  readonly size: number;
+  readonly weight: ReplyWeight;
   /** Returns the length-prefixed message. */
-  frame(): Promise<Buffer>;
+  frame(): Parts;
   /** Returns the message as etcd's JSON. */
-  json(): Promise<string>;
+  json(): Parts;
 }
 
 /** A response that is encoded when sent, so that a queued response holds no copy of its data. */
 export class EncodedResponse {
   readonly #encode: () => Uint8Array;
   readonly incremental: IncrementalEncoder | undefined;
-  /** The estimated size of the encoded response, in bytes. */
-  readonly size: number;
   #frame: Buffer | undefined;
 
   /** Returns a response that is always encoded incrementally. */
   static large(incremental: IncrementalEncoder): EncodedResponse {
     const refuse = (): never => {
-      throw new Error('prepare() was not called');
+      throw new Error('this response can only be encoded in parts');
     };
-    return new EncodedResponse(refuse, incremental.size, incremental);
+    return new EncodedResponse(refuse, incremental);
   }
 
-  constructor(write: () => Uint8Array, size = 0, incremental?: IncrementalEncoder) {
-    this.size = size;
-    this.incremental = incremental;
+  constructor(write: () => Uint8Array, incremental?: IncrementalEncoder) {
     this.#encode = write;
+    this.incremental = incremental;
   }
 
   get bytes(): Uint8Array {
     return this.#encode();
-  }
-
-  /** Encodes the {@link frame} of a large response. */
-  async prepare(): Promise<void> {
-    this.#frame ??= await this.incremental?.frame();
   }
 
   /** The length-prefixed message, encoded once for all calls that send the response. */
@@ -50,9 +41,14 @@ export class EncodedResponse {
   }
 }
 
-/** Returns the estimated size of a response; 0 if it is unknown. */
+/** Returns undefined for a small response. */
+export function incrementalOf(answer: unknown): IncrementalEncoder | undefined {
+  return answer instanceof EncodedResponse ? answer.incremental : undefined;
+}
+
+/** Returns the estimated size of a large response, and 0 for others. */
 export function sizeOf(answer: unknown): number {
-  return answer instanceof EncodedResponse ? answer.size : 0;
+  return incrementalOf(answer)?.weight.encodedBytes ?? 0;
 }
 
 export function frameOf(bytes: Uint8Array): Buffer {

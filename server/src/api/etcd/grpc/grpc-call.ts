@@ -4,6 +4,8 @@ import { MessageReader } from '../../../etcd/messages/grpc-framing.ts';
 import { encodeMessage, GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Caller } from '../../../service/caller.ts';
 import { headerValue } from '../../http-headers.ts';
+import type { LargeResponses } from '../../large-responses.ts';
+import type { SendBudget } from '../../send-budget.ts';
 import type { CallCounts, CallRecorder } from './call-counts.ts';
 import { decodeRequest } from './codec.ts';
 import { timeoutMsOf } from './deadline.ts';
@@ -24,15 +26,12 @@ export interface GrpcCallSetup {
   admit(call: Call): void;
   failure(thrown: unknown, call: GrpcCall): GrpcError;
   readonly counts: CallCounts;
-  /**
-   * Total bytes of large replies waiting to be encoded. Undefined if replies only reference the
-   * store's data, and so take no extra memory.
-   */
-  readonly waitingReplies?: { bytes: number } | undefined;
+  readonly large: LargeResponses;
 }
 
 export interface CallConnection {
   readonly setup: GrpcCallSetup;
+  readonly unsent: SendBudget;
   readonly sendQuota: SendQuota;
   /** A separate quota for small responses, so that they can overtake large ones. */
   readonly smallQuota: SendQuota;

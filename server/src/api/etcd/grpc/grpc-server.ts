@@ -24,10 +24,7 @@ export interface GrpcServerOptions {
   readonly firstRequestMs: number;
   /** Unread response bytes per connection; above this limit, responses wait. */
   readonly answerBytesMax: number;
-  /**
-   * The budget for unread response bytes, shared by all connections and APIs. Range calls are
-   * rejected while it is exhausted.
-   */
+  /** The budget for unread response bytes, shared by all connections and APIs. */
   readonly unsent: SendBudget;
   readonly requestMs: number;
   /** Bytes of incomplete requests per connection; above this limit, requests are refused. */
@@ -90,8 +87,9 @@ export class GrpcServer {
       http2,
       first: new FirstRequestTimer(http2, socket, begunAt, firstRequestMs),
       keepalive: new Keepalive(http2, socket, silenceMs),
-      sendQuota: new SendQuota({ bytesMax: answerBytesMax, all: unsent }),
-      smallQuota: new SendQuota({ bytesMax: answerBytesMax, all: unsent }),
+      unsent,
+      sendQuota: new SendQuota(answerBytesMax),
+      smallQuota: new SendQuota(answerBytesMax),
       receiveQuota: new ReceiveQuota({ bytesMax: requestBytesMax, all: unfinished }),
     };
     this.#connections.add(connection);

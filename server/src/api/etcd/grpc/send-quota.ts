@@ -1,44 +1,30 @@
-import type { SendBudget } from '../../send-budget.ts';
-
-export interface SendQuotaOptions {
-  /**
-   * Limit on one connection's unread bytes. Above it, responses are queued without being encoded.
-   */
-  readonly bytesMax: number;
-  /** The budget shared by all connections. At its limit, range responses are refused. */
-  readonly all: SendBudget;
-}
-
 /** Limits the response bytes of one connection that its client has not read yet. */
 export class SendQuota {
-  readonly #options: SendQuotaOptions;
+  readonly #bytesMax: number;
   /** Waiting writes in order, at most one per stream. */
   readonly #waiting = new Set<() => void>();
   #unreadBytes = 0;
+  /** The size of the responses that are being sent in parts. */
+  #reservedBytes = 0;
   #progressAt = 0;
 
-  constructor(options: SendQuotaOptions) {
-    this.#options = options;
-  }
-
-  /** Whether the budget shared by all connections still has capacity. */
-  get isOpen(): boolean {
-    return !this.#options.all.isUsedUp;
-  }
-
-  /** The unread bytes of all connections. */
-  get all(): SendBudget {
-    return this.#options.all;
+  /** @param bytesMax above this limit, responses are queued without being encoded. */
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
   }
 
   /** False if a response must wait until the client has read earlier responses. */
   get isFree(): boolean {
-    return this.#unreadBytes < this.#options.bytesMax && this.#waiting.size === 0;
+    return this.#hasRoom && this.#waiting.size === 0;
+  }
+
+  get #hasRoom(): boolean {
+    return Math.max(this.#unreadBytes, this.#reservedBytes) < this.#bytesMax;
   }
 
   /**
-   * Queues `write` until the connection is under its limit. It must call {@link hold}
-   * synchronously.
+   * Queues `write` until the connection is under its limit. It must call {@link hold} or
+   * {@link reserve} synchronously.
    */
   whenFree(write: () => void): void {
     this.#waiting.add(write);
@@ -55,15 +41,23 @@ export class SendQuota {
   hold(bytes: number, now: number): void {
     if (this.#unreadBytes === 0) this.#progressAt = now;
     this.#unreadBytes += bytes;
-    this.#options.all.add(bytes);
   }
 
   release(bytes: number, now: number): void {
     this.#progressAt = now;
     this.#unreadBytes -= bytes;
-    this.#options.all.release(bytes);
+    this.#resume();
+  }
+
+  /** Counts a response whose parts aren't encoded yet, or ends that if the number is negative. */
+  reserve(bytes: number): void {
+    this.#reservedBytes += bytes;
+    if (bytes < 0) this.#resume();
+  }
+
+  #resume(): void {
     for (const write of this.#waiting) {
-      if (this.#unreadBytes >= this.#options.bytesMax) return;
+      if (!this.#hasRoom) return;
       this.#waiting.delete(write);
       write();
     }

@@ -1,6 +1,8 @@
 import { MessageReader, prefixBytes, writePrefix } from '../../../etcd/messages/grpc-framing.ts';
 import { grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { GrowableBuffer } from '../../../io/growable-buffer.ts';
+import { SendBudgetShare } from '../../send-budget.ts';
+import { pieceBytes } from '../../write-pieces.ts';
 import { decodeRequest, encodeAnswer } from './codec.ts';
 import { joinFrames, sizeOf } from './encoded-response.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
@@ -15,6 +17,7 @@ export class StreamedCall extends GrpcCall {
   #unsent: Buffer[] = [];
   /** Response bytes that the client has not read yet. */
   #unreadBytes = 0;
+  readonly #share = new SendBudgetShare(this.host.unsent);
   readonly #onWritable = new Set<() => void>();
   /** The incoming requests of a bidirectional call; undefined for a server-streaming call. */
   #requests: RequestStream | undefined;
@@ -47,7 +50,7 @@ export class StreamedCall extends GrpcCall {
 
   async #runStreaming(method: Method & { kind: 'streaming' }, request: never): Promise<void> {
     for await (const answer of method.run(request, this)) {
-      await this.host.sendQuota.all.capacity(sizeOf(answer));
+      await this.host.unsent.capacity(sizeOf(answer));
       // Leaving the loop also ends the generator.
       if (this.isOver) return;
       if (!this.#send(encodeAnswer(method.output, answer))) await this.#waitForDrain();
@@ -58,7 +61,7 @@ export class StreamedCall extends GrpcCall {
   #runDuplex(method: Method & { kind: 'duplex' }): void {
     const resume = (): void => answers.onWritable();
     const answers: ResponseSink<unknown> = {
-      canSend: () => this.#canSend && this.host.sendQuota.all.canSend(resume),
+      canSend: () => this.#canSend && this.host.unsent.canSend(resume),
       onWritable: () => {},
       send: (answer) => {
         try {
@@ -145,11 +148,12 @@ export class StreamedCall extends GrpcCall {
     if (this.#unsent.length === 0) queueMicrotask(() => this.flush());
     this.#unsent.push(bytes);
     this.#unreadBytes += bytes.length;
+    this.#share.change(bytes.length);
     this.host.sendQuota.hold(bytes.length, performance.now());
   }
 
   get #canSend(): boolean {
-    return this.#unreadBytes < (this.host.sendQuota.isOpen ? unreadBytesMax : 1);
+    return this.#unreadBytes < (this.host.unsent.isUsedUp ? 1 : unreadBytesMax);
   }
 
   /**
@@ -163,9 +167,10 @@ export class StreamedCall extends GrpcCall {
     this.stream.respond(responseHead);
     const all = joinFrames(frames);
     this.host.setup.counts.sentBytes += all.length;
-    this.stream.write(all, () => {
-      this.#unreadBytes -= all.length;
-      this.host.sendQuota.release(all.length, performance.now());
+    this.stream.writePieces(all, pieceBytes, (taken) => {
+      this.#unreadBytes -= taken;
+      this.#share.change(-taken);
+      this.host.sendQuota.release(taken, performance.now());
       if (this.#canSend) for (const go of this.#onWritable) go();
     });
   }

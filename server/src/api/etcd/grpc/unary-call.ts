@@ -1,23 +1,21 @@
-import { RequestError } from '@lockstep/client/internal/protocol';
+import { errorCodes } from '../../../etcd/http2/frames.ts';
 import { grpcCodes } from '../../../etcd/messages/grpc-status.ts';
-import { largeBytes } from '../../send-budget.ts';
+import type { KeptReply } from '../../large-responses.ts';
+import { pieceBytes } from '../../write-pieces.ts';
 import { encodeAnswer } from './codec.ts';
-import { EncodedResponse } from './encoded-response.ts';
+import { type IncrementalEncoder, incrementalOf } from './encoded-response.ts';
 import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
 import type { Method } from './method-handlers.ts';
 
-/**
- * Responses are written in chunks of this size. Each completed write shows that the client is
- * reading.
- */
-const chunkBytes = 256 * 1024;
+/** Below this size, the response to a write doesn't wait for its connection's large ranges. */
+const urgentBytesMax = 4 * 1024 * 1024;
 
 export class UnaryCall extends GrpcCall {
   /** The deferred write of the response, while it is waiting for send quota. */
   #deferredWrite: (() => void) | undefined;
   #quota = this.host.smallQuota;
-  /** The bytes that this call has added to `waitingReplies`. */
-  #waitingBytes = 0;
+  #kept: KeptReply | undefined;
+  #reservedBytes = 0;
 
   protected override begin(method: Method & { kind: 'unary' }): void {
     this.takeOne(method, (request) => {
@@ -36,51 +34,31 @@ export class UnaryCall extends GrpcCall {
   protected override release(): void {
     if (this.#deferredWrite !== undefined) this.#quota.forget(this.#deferredWrite);
     this.#deferredWrite = undefined;
-    this.#setWaitingBytes(0);
+    this.#kept?.close();
+    if (this.#reservedBytes > 0) this.#quota.reserve(-this.#reservedBytes);
+    this.#reservedBytes = 0;
   }
 
-  #setWaitingBytes(bytes: number): void {
-    const { waitingReplies } = this.host.setup;
-    if (waitingReplies !== undefined) waitingReplies.bytes += bytes - this.#waitingBytes;
-    this.#waitingBytes = bytes;
+  override fail(thrown: unknown): void {
+    if (this.isOver) return;
+    super.fail(thrown);
+    this.release();
   }
 
   #answer(method: Method, answer: unknown): void {
     if (this.isOver) return;
-    const { sendQuota, setup } = this.host;
-    const bytes = answer instanceof EncodedResponse ? answer.size : 0;
-    const kept = setup.waitingReplies?.bytes ?? 0;
-    const isFull =
-      !sendQuota.isOpen ||
-      (bytes >= largeBytes && kept > 0 && kept + bytes > sendQuota.all.bytesMax);
-    // When the buffers are full, reject only Range. Other methods either have small responses or
-    // have already changed keys and must not be retried.
-    if (method.name === 'Range' && isFull) {
-      this.fail(new RequestError('too_many_requests'));
-      return;
+    const weight = incrementalOf(answer)?.weight;
+    if (weight !== undefined) {
+      try {
+        this.#kept = this.host.setup.large.keep(weight, this);
+      } catch (error) {
+        return this.fail(error);
+      }
+      if (weight.isRead || weight.encodedBytes >= urgentBytesMax) this.#quota = this.host.sendQuota;
     }
-    if (bytes >= largeBytes) {
-      this.#quota = sendQuota;
-      this.#setWaitingBytes(bytes);
-    }
-    if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
-      this.#sendLarge(method, answer).catch((error: unknown) => this.fail(error));
-    } else this.#send(method, answer);
-  }
-
-  async #sendLarge(method: Method, answer: EncodedResponse): Promise<void> {
-    await this.host.sendQuota.all.capacity(answer.size);
-    if (!this.isOver) this.#send(method, answer);
-  }
-
-  #send(method: Method, answer: unknown): void {
-    const sendQuota = this.#quota;
-    if (sendQuota.isFree) {
-      this.#write(method, answer);
-      return;
-    }
+    if (this.#quota.isFree) return this.#write(method, answer);
     this.#deferredWrite = () => this.#write(method, answer);
-    sendQuota.whenFree(this.#deferredWrite);
+    this.#quota.whenFree(this.#deferredWrite);
   }
 
   #write(method: Method, answer: unknown): void {
@@ -88,26 +66,35 @@ export class UnaryCall extends GrpcCall {
     // Check the stream too: when a connection closes, the first stream to close releases quota and
     // wakes calls that don't know yet.
     if (this.isOver || this.stream.isOver) return;
-    if (answer instanceof EncodedResponse && answer.incremental !== undefined) {
-      void this.#writeLarge(method, answer);
-    } else this.#writeNow(method, answer);
+    const large = incrementalOf(answer);
+    if (large === undefined) this.#writeWhole(method, answer);
+    else this.#writeInParts(large);
   }
 
-  async #writeLarge(method: Method, answer: EncodedResponse): Promise<void> {
-    const sendQuota = this.#quota;
-    // Reserve quota while encoding, so that the connection's other responses wait to be encoded.
-    sendQuota.hold(answer.size, performance.now());
-    try {
-      await answer.prepare();
-      if (!this.isOver && !this.stream.isOver) this.#writeNow(method, answer);
-    } catch (error) {
-      this.fail(error);
-    } finally {
-      sendQuota.release(answer.size, performance.now());
-    }
+  #writeInParts(answer: IncrementalEncoder): void {
+    this.#reservedBytes = answer.weight.encodedBytes;
+    this.#quota.reserve(this.#reservedBytes);
+    this.#kept?.send(answer.frame(), {
+      write: (buffers, taken, isLast) => {
+        // From here on, neither the deadline nor a shutdown replaces the response with an error.
+        this.over(grpcCodes.ok);
+        let left = buffers.reduce((sum, { length }) => sum + length, 0);
+        for (const buffer of buffers) {
+          this.#send(buffer, (bytes) => {
+            left -= bytes;
+            if (left === 0) taken();
+          });
+        }
+        if (isLast) this.stream.end(okTrailers);
+      },
+      abort: (thrown) => {
+        this.host.setup.failure(thrown, this);
+        this.stream.reset(errorCodes.cancel);
+      },
+    });
   }
 
-  #writeNow(method: Method, answer: unknown): void {
+  #writeWhole(method: Method, answer: unknown): void {
     let frame: Buffer;
     try {
       frame = encodeAnswer(method.output, answer);
@@ -116,14 +103,20 @@ export class UnaryCall extends GrpcCall {
       return;
     }
     this.over(grpcCodes.ok);
-    this.host.setup.counts.sentBytes += frame.length;
-    this.#setWaitingBytes(0);
-    const sendQuota = this.#quota;
-    sendQuota.hold(frame.length, performance.now());
-    this.stream.respond(responseHead);
-    this.stream.writePieces(frame, chunkBytes, (taken) =>
-      sendQuota.release(taken, performance.now()),
-    );
+    const { unsent } = this.host;
+    unsent.add(frame.length);
+    this.#send(frame, (bytes) => unsent.release(bytes));
     this.stream.end(okTrailers);
+  }
+
+  #send(bytes: Buffer, taken: (bytes: number) => void): void {
+    const quota = this.#quota;
+    this.host.setup.counts.sentBytes += bytes.length;
+    quota.hold(bytes.length, performance.now());
+    this.stream.respond(responseHead);
+    this.stream.writePieces(bytes, pieceBytes, (count) => {
+      taken(count);
+      quota.release(count, performance.now());
+    });
   }
 }

@@ -5,6 +5,7 @@ import { WebSocketServer } from 'ws';
 import { GrpcError, grpcCodes, grpcErrorOf } from '../../../etcd/messages/grpc-status.ts';
 import type { Service } from '../../../service/service.ts';
 import { closeAfterwards } from '../../http-headers.ts';
+import type { LargeResponses } from '../../large-responses.ts';
 import type { SendBudget } from '../../send-budget.ts';
 import {
   type IncompleteMessageLimits,
@@ -23,6 +24,7 @@ import { type SocketTimeouts, WebSocketCall } from './websocket-call.ts';
 export interface EtcdJsonApiOptions extends IncompleteMessageLimits {
   readonly silenceMs: SocketTimeouts['silenceMs'];
   readonly unsent: SendBudget;
+  readonly large: LargeResponses;
   readonly service: Service;
   readonly methods: readonly Method[];
   readonly counts: CallCounts;
@@ -151,6 +153,7 @@ export class EtcdJsonApi {
       failure: this.#failure,
       counts: this.#options.counts,
       unread: this.#options.unsent,
+      large: this.#options.large,
       // Allow twice the request size limit, since base64 makes values larger.
       jsonBytesMax: Math.max(limits.frameBytesMax, 2 * this.#options.service.limits.bytesMax),
       unfinished: this.#options.unfinished,

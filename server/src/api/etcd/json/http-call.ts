@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { closeAfterwards, droppedBytesMax, streamHeaders } from '../../http-headers.ts';
 import { SendBudgetShare } from '../../send-budget.ts';
+import { endInPieces, PieceWriter, pieceBytes } from '../../write-pieces.ts';
 import type { Method } from '../grpc/method-handlers.ts';
 import { errorBody, errorLine, httpStatusOf } from './http-status.ts';
 import { type CallSink, JsonCall, type JsonCallSetup } from './json-call.ts';
@@ -23,7 +24,7 @@ const responseHeaders = {
 
 export function sendBody(response: ServerResponse, status: number, body: string): void {
   response.writeHead(status, { 'content-length': Buffer.byteLength(body), ...responseHeaders });
-  response.end(body);
+  endInPieces(response, body);
 }
 
 export function sendFailure(response: ServerResponse, error: GrpcError): void {
@@ -40,6 +41,9 @@ export class HttpCall implements CallSink {
   readonly #reader: JsonReader;
   readonly #isLongRunning: boolean;
   readonly #unread: SendBudgetShare;
+  readonly #writer = new PieceWriter((piece, taken) => {
+    this.#isFull = !this.#response.write(piece, taken);
+  });
   #isFull = false;
   #closesConnection = false;
   #progressAt = performance.now();
@@ -65,7 +69,7 @@ export class HttpCall implements CallSink {
     this.#call = new JsonCall(method, setup, this);
     response.on('drain', () => {
       this.#isFull = false;
-      this.#call.drained();
+      this.#resume();
     });
     response.on('close', () => {
       this.#reader.close();
@@ -82,7 +86,11 @@ export class HttpCall implements CallSink {
   }
 
   get canSend(): boolean {
-    return !this.#isFull;
+    return !this.#isFull && !this.#writer.isBusy;
+  }
+
+  #resume(): void {
+    if (this.canSend) this.#call.drained();
   }
 
   answer(json: string): void {
@@ -90,10 +98,28 @@ export class HttpCall implements CallSink {
     this.#sendBody(200, json);
   }
 
+  answerPart(part: Buffer, taken: () => void, isLast: boolean): void {
+    if (!this.#response.headersSent) {
+      const length = isLast ? { 'content-length': part.length } : {};
+      this.#response.writeHead(200, { ...length, ...responseHeaders });
+    }
+    this.#writer.write(part, taken);
+    if (isLast) this.#end('');
+  }
+
+  terminate(): void {
+    this.#response.destroy();
+  }
+
   result(json: string): void {
     this.#sendHeaders();
     const line = `{"result":${json}}\n`;
-    this.#isFull = !this.#response.write(line, this.#unread.add(line.length));
+    const release = this.#unread.add(line.length);
+    this.#writer.write(line, () => {
+      release();
+      // The last piece of a long line may be too short to cause a 'drain' event.
+      if (line.length > pieceBytes) this.#resume();
+    });
   }
 
   end(): void {
@@ -152,7 +178,7 @@ export class HttpCall implements CallSink {
   }
 
   #end(last: string): void {
-    this.#response.end(last);
+    this.#writer.afterwards(() => this.#response.end(last));
     this.#discardBody();
   }
 

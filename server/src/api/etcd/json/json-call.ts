@@ -1,11 +1,11 @@
 import { messageOf } from '@lockstep/client/internal/base';
-import { RequestError } from '@lockstep/client/internal/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Caller } from '../../../service/caller.ts';
-import { largeBytes, type SendBudget } from '../../send-budget.ts';
+import type { KeptReply, LargeResponses } from '../../large-responses.ts';
+import type { SendBudget } from '../../send-budget.ts';
 import type { CallCounts, CallRecorder } from '../grpc/call-counts.ts';
 import { timeoutMsOf } from '../grpc/deadline.ts';
-import { EncodedResponse, sizeOf } from '../grpc/encoded-response.ts';
+import { type IncrementalEncoder, incrementalOf, sizeOf } from '../grpc/encoded-response.ts';
 import type { Call, Method, RequestHandler, ResponseSink } from '../grpc/method-handlers.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
@@ -14,6 +14,10 @@ export interface CallSink {
   readonly canSend: boolean;
   /** Sends the only response of a unary call. */
   answer(json: string): void;
+  /** Sends a part of that response instead. */
+  answerPart(part: Buffer, taken: () => void, isLast: boolean): void;
+  /** Cuts the connection, because a response that has begun cannot be completed. */
+  terminate(): void;
   /** Sends one response of a stream. */
   result(json: string): void;
   end(): void;
@@ -23,6 +27,7 @@ export interface CallSink {
 export interface JsonCallSetup {
   /** The unread bytes of all clients. */
   readonly unread: SendBudget;
+  readonly large: LargeResponses;
   /** Identifies the caller. @throws RequestError for an invalid token. */
   callerOf(call: Call): Caller;
   readonly metadata: (name: string) => string | undefined;
@@ -45,6 +50,7 @@ export class JsonCall implements Call {
   #abort: AbortController | undefined;
   #deadline: NodeJS.Timeout | undefined;
   #onWritable: (() => void)[] = [];
+  #kept: KeptReply | undefined;
   #hasRun = false;
   #isOver = false;
   #caller: Caller | undefined;
@@ -99,7 +105,7 @@ export class JsonCall implements Call {
       } else if (!this.#hasRun) {
         this.#hasRun = true;
         const request = decodeJson(method.input, text);
-        if (method.kind === 'unary') await this.#answer(await method.run(request, this));
+        if (method.kind === 'unary') this.#answer(await method.run(request, this));
         else await this.#runStreaming(method, request);
       }
     } catch (error) {
@@ -118,6 +124,7 @@ export class JsonCall implements Call {
 
   closed(): void {
     this.#finish(grpcCodes.canceled);
+    this.#kept?.close();
   }
 
   /** Called when {@link CallSink.canSend} is true again. */
@@ -130,6 +137,7 @@ export class JsonCall implements Call {
     if (this.#isOver) return;
     const error = thrown instanceof GrpcError ? thrown : this.#setup.failure(thrown);
     this.#finish(error.code);
+    this.#kept?.close();
     this.#sink.fail(error);
   }
 
@@ -143,18 +151,33 @@ export class JsonCall implements Call {
     for (const go of this.#onWritable.splice(0)) go();
   }
 
-  async #answer(answer: unknown): Promise<void> {
-    const { unread } = this.#setup;
-    const size = sizeOf(answer);
-    if (unread.isUsedUp && size >= largeBytes) throw new RequestError('too_many_requests');
-    await unread.capacity(size);
+  #answer(answer: unknown): void {
     if (this.#isOver) return;
-    const incremental = answer instanceof EncodedResponse ? answer.incremental : undefined;
-    const json = incremental ? await incremental.json() : encodeJson(this.#method.output, answer);
-    if (this.#isOver) return;
+    const large = incrementalOf(answer);
+    if (large !== undefined) return this.#answerInParts(large);
+    const json = encodeJson(this.#method.output, answer);
     this.#finish(grpcCodes.ok);
     this.#setup.counts.sentBytes += json.length;
     this.#sink.answer(json);
+  }
+
+  #answerInParts(answer: IncrementalEncoder): void {
+    // Base64 takes four bytes for three.
+    const encodedBytes = Math.ceil((answer.weight.encodedBytes * 4) / 3);
+    this.#kept = this.#setup.large.keep({ ...answer.weight, encodedBytes }, this);
+    this.#kept.send(answer.json(), {
+      write: (buffers, taken, isLast) => {
+        // From here on, neither the deadline nor a shutdown replaces the response with an error.
+        this.#finish(grpcCodes.ok);
+        const part = buffers.length === 1 ? (buffers[0] as Buffer) : Buffer.concat(buffers);
+        this.#setup.counts.sentBytes += part.length;
+        this.#sink.answerPart(part, taken, isLast);
+      },
+      abort: (thrown) => {
+        this.#setup.failure(thrown);
+        this.#sink.terminate();
+      },
+    });
   }
 
   #sendResult(json: string): void {

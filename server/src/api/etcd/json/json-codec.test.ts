@@ -22,7 +22,7 @@ import {
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import { frameOf } from '../grpc/encoded-response.ts';
 import { encodeLeaseKeysInChunks, encodeLeasesInChunks } from '../messages/incremental-encoders.ts';
-import { encodeRange } from '../messages/replies.ts';
+import { encodeReply } from '../messages/replies.ts';
 import { headerOf } from '../messages/response-header.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
@@ -130,7 +130,9 @@ test('encodeJson writes the same JSON as the protobuf library', () => {
   }
 });
 
-test('a large range is encoded in several turns to the same JSON', async () => {
+const joined = (parts) => Buffer.concat([...parts].filter(Boolean));
+
+test('a large range is encoded in parts to the same JSON', () => {
   const kvs = Array.from({ length: 2_000 }, (_, at) => ({
     key: `key/${at}\xff` as ByteString,
     value: 'x'.repeat(at % 300) as ByteString,
@@ -141,12 +143,15 @@ test('a large range is encoded in several turns to the same JSON', async () => {
   }));
   const header = { clusterId: '18446744073709551615', memberId: '2', revision: 3, term: 4 };
   for (const more of [false, true]) {
-    const encoded = encodeRange({ kvs, more, count: 5_000 }, header);
-    assert.equal(await encoded.incremental?.json(), encodeJson(RangeResponseSchema, encoded));
+    const encoded = encodeReply('range', { kvs, more, count: 5_000 }, header);
+    assert.equal(
+      joined(encoded.incremental.json()).toString(),
+      encodeJson(RangeResponseSchema, encoded),
+    );
   }
 });
 
-test('long lists of leases and of their keys are encoded in several turns to the same messages', async () => {
+test('long lists of leases and of their keys are encoded in parts to the same messages', () => {
   const header = { clusterId: '1', memberId: '2', revision: 3, term: 4 };
   const ids = Array.from({ length: 9_000 }, (_, at) => String(at % 2 === 0 ? at + 1 : -at));
   const lease = { ttl: 0, grantedTtl: 60, keys: ids.map((id) => `key ${id}` as ByteString) };
@@ -160,8 +165,8 @@ test('long lists of leases and of their keys are encoded in several turns to the
       { ...keys, header: headerOf(header) },
     ],
   ] as const) {
-    assert.equal(await incremental.json(), encodeJson(schema, message));
+    assert.equal(joined(incremental.json()).toString(), encodeJson(schema, message));
     const bytes = toBinary<DescMessage>(schema, create<DescMessage>(schema, message));
-    assert.deepEqual(await incremental.frame(), frameOf(bytes));
+    assert.deepEqual(joined(incremental.frame()), frameOf(bytes));
   }
 });

@@ -3,6 +3,7 @@ import { limits } from '@lockstep/client/internal/protocol';
 import type { WebSocket } from 'ws';
 import type { GrpcError } from '../../../etcd/messages/grpc-status.ts';
 import { SendBudgetShare } from '../../send-budget.ts';
+import { PieceWriter } from '../../write-pieces.ts';
 import type { Method } from '../grpc/method-handlers.ts';
 import { errorBody, errorLine } from './http-status.ts';
 import { type CallSink, JsonCall, type JsonCallSetup } from './json-call.ts';
@@ -29,9 +30,13 @@ export class WebSocketCall implements CallSink {
   readonly #call: JsonCall;
   readonly #reader: JsonReader;
   readonly #unread: SendBudgetShare;
+  readonly #writer = new PieceWriter((piece, taken, fin) =>
+    this.#webSocket.send(piece, { binary: false, fin }, taken),
+  );
   #frames = Promise.resolve();
   #pending = 0;
   #hasAnswered = false;
+  #isInParts = false;
   #isFull = false;
   #readBytes = 0;
   #receivedAt = performance.now();
@@ -67,7 +72,13 @@ export class WebSocketCall implements CallSink {
 
   answer(json: string): void {
     this.#send(json);
-    this.#webSocket.close(closeCodes.normal);
+    this.end();
+  }
+
+  answerPart(part: Buffer, taken: () => void, isLast: boolean): void {
+    this.#isInParts = true;
+    this.#writer.write(part, taken, isLast);
+    if (isLast) this.end();
   }
 
   result(json: string): void {
@@ -76,21 +87,24 @@ export class WebSocketCall implements CallSink {
   }
 
   end(): void {
-    this.#webSocket.close(closeCodes.normal);
+    this.#close(closeCodes.normal);
   }
 
   fail(error: GrpcError): void {
     this.#send(this.#hasAnswered ? errorLine(error) : errorBody(error));
     this.#webSocket.resume();
-    this.#webSocket.close(
-      closeCodes.internal,
-      error.message.slice(0, reasonMax).replaceAll(/[^ -~]/g, '?'),
-    );
+    this.#close(closeCodes.internal, error.message.slice(0, reasonMax).replaceAll(/[^ -~]/g, '?'));
   }
 
   stop(error: GrpcError): void {
+    // A response that has begun is completed first.
+    if (this.#isInParts) return;
     this.#call.fail(error);
-    this.#webSocket.close(closeCodes.goingAway, 'the member is shutting down');
+    this.#close(closeCodes.goingAway, 'the member is shutting down');
+  }
+
+  #close(code: number, reason?: string): void {
+    this.#writer.afterwards(() => this.#webSocket.close(code, reason));
   }
 
   terminate(): void {
@@ -139,13 +153,15 @@ export class WebSocketCall implements CallSink {
     const webSocket = this.#webSocket;
     if (webSocket.readyState !== webSocket.OPEN) return;
     const taken = this.#unread.add(text.length);
-    webSocket.send(text, () => {
+    this.#writer.write(text, () => {
       taken();
-      if (!this.#isFull || webSocket.bufferedAmount > limits.unsentBytesMax / 2) return;
+      if (!this.#isFull || this.#writer.isBusy) return;
+      if (webSocket.bufferedAmount > limits.unsentBytesMax / 2) return;
       this.#isFull = false;
       this.#call.drained();
     });
-    if (webSocket.bufferedAmount > limits.unsentBytesMax) this.#isFull = true;
+    if (this.#writer.isBusy || webSocket.bufferedAmount > limits.unsentBytesMax)
+      this.#isFull = true;
   }
 }
 

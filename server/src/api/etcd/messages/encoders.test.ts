@@ -27,8 +27,9 @@ import {
 } from '../../../etcd/gen/rpc_pb.ts';
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
 import type { KeyValue, TxnOperationReply, TxnReply, WatchEvent } from '../../../store.ts';
-import { encodeRangeInChunks } from './incremental-encoders.ts';
-import { encodeRange, encodeReply } from './replies.ts';
+import { encodeJson } from '../json/json-codec.ts';
+import { encodeReplyInChunks, weightOfList } from './incremental-encoders.ts';
+import { encodeReply } from './replies.ts';
 import { headerField, headerOf } from './response-header.ts';
 import { batchResponse, encodeEvents, encodeFragments } from './watch-encoder.ts';
 
@@ -55,6 +56,15 @@ function libraryBytes<Schema extends DescMessage>(
   answer: MessageInitShape<Schema>,
 ): Buffer {
   return Buffer.from(toBinary(schema, create(schema, answer)));
+}
+
+function assertSameInParts(type, schema, reply, head) {
+  const [whole, parts] = [
+    encodeReply(type, reply, head),
+    encodeReplyInChunks(type, reply, head, weightOfList(0, 0)),
+  ];
+  assert.deepEqual(Buffer.concat([...parts.frame()].filter(Boolean)), whole.frame);
+  assert.equal(Buffer.concat([...parts.json()]).toString(), encodeJson(schema, whole));
 }
 
 const put = fc.record({ prevKv: fc.option(pair, { nil: undefined }) });
@@ -94,25 +104,25 @@ test('encodeReply writes nested transactions like the protobuf library', async (
     fc.property(txn, header, (reply, head) => {
       const expected = libraryBytes(TxnResponseSchema, txnAnswerOf(reply, headerOf(head)));
       assert.deepEqual(encodeReply('txn', reply, head).bytes, expected);
+      assertSameInParts('txn', TxnResponseSchema, reply, head);
     }),
   );
 });
 
-test('encodeRange writes the same bytes as the protobuf library', async () => {
+test('encodeReply writes ranges like the protobuf library', async () => {
   await fc.assert(
     fc.property(range, header, (reply, head) => {
       const expected = libraryBytes(RangeResponseSchema, rangeAnswerOf(reply, headerOf(head)));
-      assert.deepEqual(encodeRange(reply, head).bytes, expected);
+      assert.deepEqual(encodeReply('range', reply, head).bytes, expected);
     }),
   );
 });
 
-test('a large range is encoded in several turns to the same bytes', async () => {
+test('a large range is encoded in parts to the same bytes', async () => {
   const kvs = await fc.sample(pair, { numRuns: 2_000 });
   const range = { kvs, more: true, count: 9_999 };
   const head = { clusterId: '1', memberId: '2', revision: 3, term: 4 };
-  const frame = await encodeRangeInChunks(range, head).frame();
-  assert.deepEqual(frame, encodeRange(range, head).frame);
+  assertSameInParts('range', RangeResponseSchema, range, head);
 });
 
 test('batchResponse writes the same bytes as the protobuf library, regardless of its cached response', async () => {

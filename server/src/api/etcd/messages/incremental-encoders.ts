@@ -1,68 +1,84 @@
-/**
- * Responses with long lists are encoded over many event loop iterations, so that other requests run
- * in between.
- */
+/** The fields of the responses that may be large. */
 import type { ByteString, Header, LeaseId } from '@lockstep/client/protocol';
-import { keyValueMessage } from '../../../core/messages/requests.ts';
-import { prefixBytes, writePrefix } from '../../../etcd/messages/grpc-framing.ts';
-import { writeNested } from '../../../etcd/messages/proto-codec.ts';
-import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
-import type { KeyValue, LeaseTimeToLiveReply, RangeReply } from '../../../store.ts';
+import {
+  keyValueMessage,
+  type OperationType,
+  operationTypes,
+  type ReplyTo,
+} from '../../../core/messages/requests.ts';
+import { withoutValue } from '../../../core/model.ts';
+import { lengthOf, writeNested } from '../../../etcd/messages/proto-codec.ts';
+import { bigVarintBytes } from '../../../etcd/messages/proto-writer.ts';
+import type {
+  KeyValue,
+  LeaseTimeToLiveReply,
+  RangeReply,
+  TxnOperationReply,
+} from '../../../store.ts';
+import type { ReplyWeight } from '../../large-responses.ts';
 import type { IncrementalEncoder } from '../grpc/encoded-response.ts';
+import {
+  type Field,
+  type Fields,
+  flagField,
+  type ItemCodec,
+  itemsField,
+  largeMessage,
+  listField,
+  messageField,
+  messagesField,
+  numberField,
+  smallField,
+} from './large-message.ts';
 import { writeHeader } from './response-header.ts';
 
-/** Bytes to encode before yielding to the event loop: about a millisecond of work. */
-const sliceBytes = 256 * 1024;
 /** Size of an item without its key and value. */
 const itemOverheadBytes = 64;
+/** What a list needs to refer to an item. */
+const referenceBytes = 8;
 
-interface LongList<Item> {
-  readonly items: readonly Item[];
-  /** Size of the keys and values of an item. */
-  size(item: Item): number;
-  /** Writes the fields between the header and the list. */
-  writeStart?(writer: ProtoWriter): void;
-  writeItem(writer: ProtoWriter, item: Item): void;
-  /** Writes the fields after the list. */
-  writeEnd?(writer: ProtoWriter): void;
-  readonly jsonStart: string;
-  jsonItem(item: Item): string;
-  readonly jsonEnd: string;
+export function weightOfList(items: number, textBytes: number, isRead = true): ReplyWeight {
+  const dataBytes = textBytes + items * itemOverheadBytes;
+  return { ownBytes: items * referenceBytes, dataBytes, encodedBytes: dataBytes, isRead };
 }
 
-/** Encodes the response of a large range. */
-export function encodeRangeInChunks(
-  { kvs, more, count }: RangeReply,
+/** Encodes a response of the KV service. */
+export function encodeReplyInChunks<Type extends OperationType>(
+  type: Type,
+  reply: ReplyTo<Type>,
   header: Header,
+  weight: ReplyWeight,
 ): IncrementalEncoder {
-  return createEncoder(header, {
-    items: kvs,
-    size: ({ key, value }) => key.length + value.length,
-    writeItem: (writer, kv) => writeNested(writer, 2, keyValueMessage, kv),
-    writeEnd: (writer) => {
-      writer.flag(3, more);
-      writer.number(4, count);
-    },
-    jsonStart: '"kvs":[',
-    jsonItem: keyValueJson,
-    jsonEnd: `]${more ? ',"more":true' : ''},"count":"${count}"`,
-  });
+  return largeMessage(weight, [headerField(header), ...replyFields[type](reply)]);
+}
+
+/** Encodes a Range response without the values of its pairs. */
+export function encodeKeysInChunks(
+  reply: RangeReply,
+  header: Header,
+  weight: ReplyWeight,
+): IncrementalEncoder {
+  return largeMessage(weight, [headerField(header), ...rangeFields(reply, withoutValue)]);
+}
+
+/** Encodes the response of Election.Leader. */
+export function encodeLeaderInChunks(kv: KeyValue, header: Header): IncrementalEncoder {
+  const weight = weightOfList(1, kv.value.length);
+  return largeMessage(weight, [headerField(header), pairField(2, 'kv', kv)]);
 }
 
 /** Encodes the response of Lease.LeaseLeases. */
 export function encodeLeasesInChunks(ids: readonly LeaseId[], header: Header): IncrementalEncoder {
-  return createEncoder(header, {
-    items: ids,
-    size: () => 0,
-    writeItem: (writer, id) => {
+  const leases = listField('leases', ids, {
+    length: (id) => 1 + bigVarintBytes(BigInt(id)),
+    write: (writer, id) => {
       const start = writer.begin(2);
       writer.big(1, BigInt(id));
       writer.end(start);
     },
-    jsonStart: '"leases":[',
-    jsonItem: (id) => `{"ID":"${id}"}`,
-    jsonEnd: ']',
+    json: (id) => `{"ID":"${id}"}`,
   });
+  return largeMessage(weightOfList(ids.length, 0), [headerField(header), leases]);
 }
 
 /** Encodes the response of Lease.LeaseTimeToLive for a lease that exists and has keys. */
@@ -71,55 +87,88 @@ export function encodeLeaseKeysInChunks(
   { ttl, grantedTtl, keys }: LeaseTimeToLiveReply,
   header: Header,
 ): IncrementalEncoder {
-  const ttlJson = ttl === 0 ? '' : `"TTL":"${ttl}",`;
-  return createEncoder<ByteString>(header, {
-    items: keys,
-    size: (key) => key.length,
-    writeStart: (writer) => {
-      writer.big(2, BigInt(id));
-      writer.number(3, ttl);
-      writer.number(4, grantedTtl);
-    },
-    writeItem: (writer, key) => writer.bytes(5, key),
-    jsonStart: `"ID":"${id}",${ttlJson}"grantedTTL":"${grantedTtl}","keys":[`,
-    jsonItem: (key) => `"${btoa(key)}"`,
-    jsonEnd: ']',
-  });
+  const size = keys.reduce((sum, key) => sum + key.length, 0);
+  return largeMessage(weightOfList(keys.length, size), [
+    headerField(header),
+    smallField(`"ID":"${id}"`, (writer) => writer.big(2, BigInt(id))),
+    numberField(3, 'TTL', ttl),
+    numberField(4, 'grantedTTL', grantedTtl),
+    listField<ByteString>('keys', keys, {
+      length: (key) => key.length,
+      write: (writer, key) => writer.bytes(5, key),
+      json: (key) => `"${btoa(key)}"`,
+    }),
+  ]);
 }
 
-function createEncoder<Item>(header: Header, list: LongList<Item>): IncrementalEncoder {
-  const { items } = list;
-  let size = items.length * itemOverheadBytes;
-  for (const item of items) size += list.size(item);
-  const inSlices = async (write: (item: Item) => void): Promise<void> => {
-    let left = sliceBytes;
-    for (const item of items) {
-      write(item);
-      left -= list.size(item) + itemOverheadBytes;
-      if (left > 0) continue;
-      await new Promise((resolve) => setImmediate(resolve));
-      left = sliceBytes;
-    }
+type ShowPair = (kv: KeyValue) => KeyValue;
+
+function rangeFields({ kvs, more, count }: RangeReply, show?: ShowPair): Fields {
+  return [
+    pairsField(2, 'kvs', kvs, show),
+    flagField(3, 'more', more),
+    numberField(4, 'count', count),
+  ];
+}
+
+const replyFields: { readonly [Type in OperationType]: (reply: ReplyTo<Type>) => Fields } = {
+  range: rangeFields,
+  put: ({ prevKv }) => [prevKv && pairField(2, 'prev_kv', prevKv)],
+  deleteRange: ({ deleted, prevKvs }) => [
+    numberField(2, 'deleted', deleted),
+    pairsField(3, 'prev_kvs', prevKvs),
+  ],
+  txn: ({ succeeded, results }) => [
+    flagField(2, 'succeeded', succeeded),
+    messagesField(3, 'responses', results.map(resultFields)),
+  ],
+};
+
+const resultNames: Readonly<Record<OperationType, string>> = {
+  range: 'response_range',
+  put: 'response_put',
+  deleteRange: 'response_delete_range',
+  txn: 'response_txn',
+};
+
+function resultFields<Type extends OperationType>({
+  type,
+  reply,
+  revision,
+}: Pick<TxnOperationReply, 'revision'> & { type: Type; reply: ReplyTo<Type> }): Fields {
+  const header = type === 'txn' ? [] : [numberField(3, 'revision', revision)];
+  const fields = [messageField(1, 'header', header), ...replyFields[type](reply)];
+  return [messageField(operationTypes.indexOf(type) + 1, resultNames[type], fields)];
+}
+
+function headerField(header: Header): Field {
+  const { clusterId, memberId, revision, term } = header;
+  const numbers = { cluster_id: clusterId, member_id: memberId, revision, raft_term: term };
+  const texts = Object.entries(numbers).flatMap(([name, value]) =>
+    String(value) === '0' ? [] : `"${name}":"${value}"`,
+  );
+  return smallField(`"header":{${texts.join()}}`, (writer) => writeHeader(writer, header));
+}
+
+function pairField(number: number, name: string, kv: KeyValue): Field {
+  return itemsField([kv], pairCodec(number), `"${name}":`, '');
+}
+
+function pairsField(
+  number: number,
+  name: string,
+  kvs: readonly KeyValue[],
+  show?: ShowPair,
+): Field | undefined {
+  return listField(name, kvs, pairCodec(number, show));
+}
+
+function pairCodec(number: number, show: ShowPair = (kv) => kv): ItemCodec<KeyValue> {
+  return {
+    length: (kv) => lengthOf(keyValueMessage, show(kv)),
+    write: (writer, kv) => writeNested(writer, number, keyValueMessage, show(kv)),
+    json: (kv) => keyValueJson(show(kv)),
   };
-  const frame = async (): Promise<Buffer> => {
-    const writer = new ProtoWriter(512 + size);
-    writer.raw(Buffer.alloc(prefixBytes));
-    writeHeader(writer, header);
-    list.writeStart?.(writer);
-    await inSlices((item) => list.writeItem(writer, item));
-    list.writeEnd?.(writer);
-    const bytes = writer.finish();
-    writePrefix(bytes, bytes.length - prefixBytes);
-    return bytes;
-  };
-  const json = async (): Promise<string> => {
-    const { clusterId, memberId, revision, term } = header;
-    const head = `"cluster_id":"${clusterId}","member_id":"${memberId}","revision":"${revision}","raft_term":"${term}"`;
-    const texts: string[] = [];
-    await inSlices((item) => texts.push(list.jsonItem(item)));
-    return `{"header":{${head}},${list.jsonStart}${texts.join()}${list.jsonEnd}}`;
-  };
-  return { size, frame, json };
 }
 
 const keyValueFields = keyValueMessage.byNumber.map(({ name, kind, empty }) => ({

@@ -5,34 +5,79 @@ import {
   type OperationType,
   operations,
   operationTypes,
+  pairsIn,
   type ReplyTo,
 } from '../../../core/messages/requests.ts';
+import { withoutValue } from '../../../core/model.ts';
 import { writeFields, writeNested } from '../../../etcd/messages/proto-codec.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, RangeReply, TxnReply } from '../../../store.ts';
 import { largeBytes } from '../../send-budget.ts';
+import { pieceBytes } from '../../write-pieces.ts';
 import { EncodedResponse } from '../grpc/encoded-response.ts';
-import { encodeRangeInChunks } from './incremental-encoders.ts';
+import {
+  encodeKeysInChunks,
+  encodeLeaderInChunks,
+  encodeReplyInChunks,
+  weightOfList,
+} from './incremental-encoders.ts';
 import { writeHeader } from './response-header.ts';
 
+/** The memory of a pair that was copied to remove its value. */
+const copyBytes = 96;
+
+/** @param isRead whether the request can't have changed keys. */
 export function encodeReply<Type extends OperationType>(
   type: Type,
   reply: ReplyTo<Type>,
   header: Header,
+  isRead = type === 'range',
 ): EncodedResponse {
-  return new EncodedResponse(() => encode(header, (writer) => writeReply(writer, type, reply)));
+  const write = (): Buffer => encode(header, (writer) => writeReply(writer, type, reply));
+  const { pairs, keyBytes, valueBytes, bare } = totalsOf(reply);
+  if (keyBytes + valueBytes < (type === 'range' ? largeBytes : pieceBytes)) {
+    return new EncodedResponse(write);
+  }
+  const list = weightOfList(pairs, keyBytes + valueBytes, isRead);
+  // Any pair without a value may come from a transaction's keys-only range.
+  const weight = type === 'txn' ? { ...list, ownBytes: list.ownBytes + bare * copyBytes } : list;
+  return new EncodedResponse(write, encodeReplyInChunks(type, reply, header, weight));
 }
 
-/** Encodes a Range response. A large one is spread over many event loop iterations. */
-export function encodeRange(reply: RangeReply, header: Header): EncodedResponse {
-  let size = 0;
-  for (const { key, value } of reply.kvs) size += key.length + value.length;
-  const write = (): Buffer => encode(header, (writer) => writeReply(writer, 'range', reply));
-  return new EncodedResponse(
-    write,
-    size,
-    size >= largeBytes ? encodeRangeInChunks(reply, header) : undefined,
-  );
+/** Encodes a keys-only range from pairs that may still have their values. */
+export function encodeKeys(reply: RangeReply, header: Header): EncodedResponse {
+  const { pairs, keyBytes, valueBytes } = totalsOf(reply);
+  if (keyBytes < largeBytes) {
+    return encodeReply('range', { ...reply, kvs: reply.kvs.map(withoutValue) }, header);
+  }
+  const keys = weightOfList(pairs, keyBytes);
+  const weight = { ...keys, dataBytes: keys.dataBytes + valueBytes };
+  return EncodedResponse.large(encodeKeysInChunks(reply, header, weight));
+}
+
+interface Totals {
+  pairs: number;
+  keyBytes: number;
+  valueBytes: number;
+  /** The number of pairs without a value. */
+  bare: number;
+}
+
+function totalsOf(
+  reply: ReplyTo<OperationType>,
+  totals: Totals = { pairs: 0, keyBytes: 0, valueBytes: 0, bare: 0 },
+): Totals {
+  if ('results' in reply) {
+    for (const result of reply.results) totalsOf(result.reply, totals);
+    return totals;
+  }
+  for (const { key, value } of pairsIn(reply)) {
+    totals.pairs++;
+    totals.keyBytes += key.length;
+    totals.valueBytes += value.length;
+    if (value.length === 0) totals.bare++;
+  }
+  return totals;
 }
 
 /** Encodes a part of a streamed range. Only the last part has a header, as in etcd. */
@@ -50,7 +95,8 @@ export function encodeRangePart(reply: RangeReply, header?: Header): EncodedResp
 /** Encodes the leader of an election. */
 export function encodeLeader(kv: KeyValue, header: Header): EncodedResponse {
   const write = (writer: ProtoWriter): void => writeNested(writer, 2, keyValueMessage, kv);
-  return new EncodedResponse(() => encode(header, write), kv.value.length);
+  const large = kv.value.length < largeBytes ? undefined : encodeLeaderInChunks(kv, header);
+  return new EncodedResponse(() => encode(header, write), large);
 }
 
 function encode(header: Header, write: (writer: ProtoWriter) => void): Buffer {

@@ -9,9 +9,9 @@ import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import { countOf } from '../../../etcd/messages/scalars.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
-import type { ReadOptions, ScanReply, Stamped } from '../../../store.ts';
+import { isReadOnly, type ReadOptions, type ScanReply, type Stamped } from '../../../store.ts';
 import type { Handlers } from '../grpc/method-handlers.ts';
-import { encodeRange, encodeRangePart, encodeReply } from '../messages/replies.ts';
+import { encodeKeys, encodeRangePart, encodeReply } from '../messages/replies.ts';
 import {
   deleteRangeRequestOf,
   isSerializable,
@@ -27,13 +27,13 @@ const chunkBytes = 256 * 1024;
 export function kvHandlers(service: Service): Handlers<typeof KV> {
   return {
     range: async (message, { caller }) => {
-      const reply = await service.run(
-        'kv.range',
-        caller,
-        rangeRequestOf(message),
-        optionsOf(message),
-      );
-      return encodeRange(reply, service.header(reply.stamp));
+      const request = rangeRequestOf(message);
+      // A member's reply can refer to the store's pairs, which saves a copy of each without its value.
+      const read =
+        request.keysOnly && !service.ownsReplies ? { ...request, keysOnly: false } : request;
+      const reply = await service.run('kv.range', caller, read, optionsOf(message));
+      const header = service.header(reply.stamp);
+      return read === request ? encodeReply('range', reply, header) : encodeKeys(reply, header);
     },
     rangeStream: (message, { caller }) => rangeChunks(service, caller, message),
     put: async (message, { caller }) => {
@@ -51,7 +51,7 @@ export function kvHandlers(service: Service): Handlers<typeof KV> {
       const reply = await service.run('kv.txn', caller, request, {
         serializable: isSerializable(message),
       });
-      return encodeReply('txn', reply, service.header(reply.stamp));
+      return encodeReply('txn', reply, service.header(reply.stamp), isReadOnly(request));
     },
     compact: async ({ revision, physical }, { caller }) => {
       const request = { revision: countOf(revision), physical };

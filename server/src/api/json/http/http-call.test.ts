@@ -10,7 +10,8 @@ test('when the response budget is exhausted, large reads are refused, but comple
   const unread = new SendBudget(100_000);
   const response = Object.assign(new EventEmitter(), { destroyed: false });
   const call = new HttpCall(anyone, response as unknown as ServerResponse, unread);
-  assert.equal(call.reserveAnswer(100_000, false), undefined);
+  assert.equal(call.reserveAnswer(50_000, false), undefined);
+  assert.equal(call.reserveAnswer(50_000, false), undefined);
   assert.throws(() => call.reserveAnswer(70_000, false), { code: 'too_many_requests' });
   assert.equal(call.reserveAnswer(1_000, false), undefined);
   const write = call.reserveAnswer(70_000, true);

@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import { methodNames, type RequestError } from '@lockstep/client/internal/protocol';
+import { endInPieces } from '../../write-pieces.ts';
 
 /** Sends JSON with a trailing newline, for terminals. */
 export function sendJson(response: ServerResponse, status: number, value: unknown): void {
@@ -32,7 +33,7 @@ export function sendText(
     'x-content-type-options': 'nosniff',
     'cache-control': 'no-store',
   });
-  response.end(body);
+  endInPieces(response, body);
 }
 
 export interface StaticResponse {

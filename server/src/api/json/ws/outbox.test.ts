@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { ByteBudget } from '../../byte-budget.ts';
+import { SendBudget } from '../../send-budget.ts';
 import { encoded, messageOf } from './frames.ts';
 import { type ByteSink, FlushScheduler, Outbox } from './outbox.ts';
 
@@ -58,7 +58,7 @@ class Recorder implements ByteSink {
 
 function bench(unsentBytesMax = 1000, bytesMax = 1_000_000) {
   const sink = new Recorder();
-  const budget = new ByteBudget(bytesMax);
+  const budget = new SendBudget(bytesMax);
   const rooms: number[] = [];
   const outbox = new Outbox({
     sink,

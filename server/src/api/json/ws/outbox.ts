@@ -1,5 +1,6 @@
 import type { ByteString } from '@lockstep/client/protocol';
-import type { ByteBudget } from '../../byte-budget.ts';
+import { type SendBudget, SendBudgetShare } from '../../send-budget.ts';
+import { pieceBytes } from '../../write-pieces.ts';
 import {
   continuationFrame,
   finalBit,
@@ -45,7 +46,7 @@ export interface OutboxOptions {
   readonly sink: ByteSink;
   readonly turn: FlushScheduler;
   /** Unsent bytes of all connections of a member. */
-  readonly budget: ByteBudget;
+  readonly budget: SendBudget;
   /** The outbox is full at this many unsent bytes, and writable again at half as many. */
   readonly unsentBytesMax: number;
   readonly onWritable: () => void;
@@ -54,7 +55,7 @@ export interface OutboxOptions {
 /**
  * Maximum size of a write and of a frame; longer messages are sent in fragments (RFC 6455, 5.4).
  */
-const writeBytesMax = 256 * 1024;
+const writeBytesMax = pieceBytes;
 /** Copying a larger frame costs more than a separate system call. */
 const copiedBytesMax = 8 * 1024;
 /** Sent messages are trimmed from the front of the queue once this many have accumulated. */
@@ -68,6 +69,7 @@ const sentMessagesMax = 1024;
  */
 export class Outbox {
   readonly #options: OutboxOptions;
+  readonly #share: SendBudgetShare;
   #messages: Message[] = [];
   #head = 0;
   /** A message that is sent in fragments, and the number of bytes already sent. */
@@ -82,6 +84,7 @@ export class Outbox {
 
   constructor(options: OutboxOptions) {
     this.#options = options;
+    this.#share = new SendBudgetShare(options.budget);
   }
 
   get unsentBytes(): number {
@@ -105,7 +108,7 @@ export class Outbox {
     this.#messages.push(message);
     this.#addUnsentBytes(message.size);
     const { budget, unsentBytesMax, turn } = this.#options;
-    if (this.#unsentBytes >= unsentBytesMax || budget.bytes >= budget.bytesMax) this.#full = true;
+    if (this.#unsentBytes >= unsentBytesMax || budget.isUsedUp) this.#full = true;
     if (this.#scheduled || this.#writingBytes > 0) return;
     this.#scheduled = true;
     turn.add(this);
@@ -155,13 +158,12 @@ export class Outbox {
   #canSend(): boolean {
     if (this.#unsentBytes === 0) return true;
     const { budget, unsentBytesMax } = this.#options;
-    return this.#unsentBytes < unsentBytesMax / 2 && budget.bytes < budget.bytesMax;
+    return this.#unsentBytes < unsentBytesMax / 2 && !budget.isUsedUp;
   }
 
   #addUnsentBytes(bytes: number): void {
     this.#unsentBytes += bytes;
-    if (bytes > 0) this.#options.budget.add(bytes);
-    else this.#options.budget.release(-bytes);
+    this.#share.change(bytes);
   }
 
   /**

@@ -10,8 +10,8 @@ import {
 } from '@lockstep/client/internal/protocol';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { Caller } from '../../../service/caller.ts';
-import type { ByteBudget } from '../../byte-budget.ts';
 import { Heartbeats } from '../../heartbeats.ts';
+import type { SendBudget } from '../../send-budget.ts';
 import {
   type IncompleteMessageLimits,
   limitIncompleteMessages,
@@ -25,7 +25,7 @@ import { UnhealthyNotifier } from './unhealthy-notifier.ts';
 
 export interface WebSocketApiOptions extends IncompleteMessageLimits {
   readonly api: JsonApi;
-  readonly unsent: ByteBudget;
+  readonly unsent: SendBudget;
   readonly heartbeatMs: number;
   /** The time limit for a silent client, as a number of {@link WebSocketApi.sweep} calls. */
   readonly silenceSweeps: number;

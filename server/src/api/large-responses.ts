@@ -1,0 +1,200 @@
+/**
+ * Large responses have a memory budget of their own, so they never hold up a watch or a small read.
+ *
+ *     kept -> waiting for room -> being sent -> closed
+ *
+ * A member's reply refers to the store's own pairs, and takes little memory until they are
+ * overwritten. If that may have happened, a reply that is being sent is encoded completely, which
+ * moves it off the heap, and a read that hasn't begun is refused.
+ */
+import { RequestError } from '@lockstep/client/internal/protocol';
+import type { Service } from '../service/service.ts';
+import { type PartSink, type Parts, Transfer } from './transfer.ts';
+import { pieceBytes } from './write-pieces.ts';
+
+/** Bytes to encode per event loop iteration, which takes a few milliseconds. */
+const iterationBytesMax = 1024 * 1024;
+/** How often to look for replies whose pairs may have been overwritten. */
+const checkMs = 100;
+
+export interface ReplyWeight {
+  /** The size of the reply's lists. */
+  readonly ownBytes: number;
+  /** The size of their items, which a member's reply shares with the store. */
+  readonly dataBytes: number;
+  /** The estimated size of the response. */
+  readonly encodedBytes: number;
+  /** False if the request may have changed keys, so that it must not be retried. */
+  readonly isRead: boolean;
+}
+
+export interface KeptReply {
+  send(parts: Parts, sink: PartSink): void;
+  /** Must be called when the call has failed or its response has closed. Idempotent. */
+  close(): void;
+}
+
+export type ReplySource = Pick<Service, 'ownsReplies' | 'replacedBytes'>;
+
+interface Entry {
+  readonly weight: ReplyWeight;
+  readonly call: { fail(error: RequestError): void };
+  /** The store's `replacedBytes` when the reply was complete. */
+  readonly replacedBefore: number;
+  transfer: Transfer | undefined;
+  /** The bytes that the client has yet to take; undefined unless the response is being sent. */
+  leftBytes: number | undefined;
+}
+
+export class LargeResponses {
+  /** The remaining bytes of the responses that are being sent. */
+  unsentBytes = 0;
+  readonly #bytesMax: number;
+  readonly #source: ReplySource;
+  /** The replies that aren't completely encoded. */
+  readonly #kept = new Set<Entry>();
+  readonly #waiting = new Set<Entry>();
+  readonly #ready = new Set<Entry>();
+  #ownBytes = 0;
+  #dataBytes = 0;
+  /** Like `unsentBytes`, but one response counts for at most half the limit. */
+  #sendingBytes = 0;
+  #isScheduled = false;
+  #timer: NodeJS.Timeout | undefined;
+
+  /** @param bytesMax limits both the replies' own memory and the responses that are being sent. */
+  constructor(bytesMax: number, source: ReplySource) {
+    this.#bytesMax = bytesMax;
+    this.#source = source;
+  }
+
+  /** Whether some responses wait for others to be read. */
+  get isUsedUp(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /**
+   * Counts a reply until it is closed.
+   * @param call may be failed until the first part is written.
+   * @throws RequestError `too_many_requests` for a read, if other replies leave no room for it.
+   */
+  keep(weight: ReplyWeight, call: Entry['call']): KeptReply {
+    const own = this.#ownBytesOf(weight);
+    if (weight.isRead && this.#ownBytes > 0 && this.#ownBytes + own > this.#bytesMax) {
+      throw new RequestError('too_many_requests');
+    }
+    const replacedBefore = this.#source.replacedBytes();
+    const entry = { weight, call, replacedBefore, transfer: undefined, leftBytes: undefined };
+    this.#kept.add(entry);
+    this.#ownBytes += own;
+    this.#dataBytes += weight.dataBytes;
+    this.#timer ??= setTimeout(this.#checkReplaced, checkMs).unref();
+    return {
+      send: (parts, sink) => this.#send(entry, parts, sink),
+      close: () => this.#close(entry),
+    };
+  }
+
+  #ownBytesOf({ ownBytes, dataBytes }: ReplyWeight): number {
+    return this.#source.ownsReplies ? ownBytes + dataBytes : ownBytes;
+  }
+
+  #send(entry: Entry, parts: Parts, sink: PartSink): void {
+    if (!this.#kept.has(entry)) return;
+    entry.transfer = new Transfer(parts, sink, (bytes) => this.#taken(entry, bytes));
+    entry.transfer.isEager = this.#source.ownsReplies;
+    const { isRead, encodedBytes } = entry.weight;
+    const mayOvertake = encodedBytes <= pieceBytes && this.#sendingBytes < 2 * this.#bytesMax;
+    if (!isRead || mayOvertake) this.#start(entry);
+    else {
+      this.#waiting.add(entry);
+      this.#startWaiting();
+    }
+  }
+
+  #startWaiting(): void {
+    for (const entry of this.#waiting) {
+      if (this.#sendingBytes >= this.#bytesMax) return;
+      this.#waiting.delete(entry);
+      this.#start(entry);
+    }
+  }
+
+  #start(entry: Entry): void {
+    this.#setLeft(entry, entry.weight.encodedBytes);
+    this.#proceed(entry);
+  }
+
+  #taken(entry: Entry, bytes: number): void {
+    if (entry.leftBytes === undefined) return;
+    this.#setLeft(entry, Math.max(0, entry.leftBytes - bytes));
+    this.#proceed(entry);
+    this.#startWaiting();
+  }
+
+  #close(entry: Entry): void {
+    entry.transfer = undefined;
+    this.#release(entry);
+    this.#waiting.delete(entry);
+    this.#ready.delete(entry);
+    this.#setLeft(entry, undefined);
+    this.#startWaiting();
+  }
+
+  #setLeft(entry: Entry, bytes: number | undefined): void {
+    const [before, now, half] = [entry.leftBytes ?? 0, bytes ?? 0, this.#bytesMax / 2];
+    entry.leftBytes = bytes;
+    this.unsentBytes += now - before;
+    this.#sendingBytes += Math.min(now, half) - Math.min(before, half);
+  }
+
+  #release(entry: Entry): void {
+    if (!this.#kept.delete(entry)) return;
+    this.#ownBytes -= this.#ownBytesOf(entry.weight);
+    this.#dataBytes -= entry.weight.dataBytes;
+  }
+
+  #proceed(entry: Entry): void {
+    if (entry.transfer?.hasWork) this.#ready.add(entry);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#ready.size === 0) return;
+    this.#isScheduled = true;
+    setImmediate(this.#runIteration);
+  }
+
+  /** The responses take turns. */
+  readonly #runIteration = (): void => {
+    let left = iterationBytesMax;
+    for (const entry of this.#ready) {
+      if (left <= 0) break;
+      this.#ready.delete(entry);
+      left -= entry.transfer?.step() ?? 0;
+      if (entry.transfer?.isEncoded) this.#release(entry);
+      this.#proceed(entry);
+    }
+    this.#isScheduled = false;
+    this.#schedule();
+  };
+
+  readonly #checkReplaced = (): void => {
+    const replacedBytes = this.#source.replacedBytes();
+    for (const entry of this.#kept) {
+      // At most this much has left the store, but is still in memory for this reply and newer ones.
+      const staleBytes = Math.min(this.#dataBytes, replacedBytes - entry.replacedBefore);
+      if (staleBytes < this.#bytesMax / 2) break;
+      if (entry.transfer === undefined || entry.leftBytes === undefined) {
+        if (entry.weight.isRead) entry.call.fail(new RequestError('too_many_requests'));
+      } else if (entry.weight.dataBytes <= 2 * this.#bytesMax) {
+        // Only a transaction that repeats its ranges can be larger, and encoding it would take more
+        // memory than it frees.
+        entry.transfer.isEager = true;
+        this.#proceed(entry);
+      }
+    }
+    this.#timer =
+      this.#kept.size === 0 ? undefined : setTimeout(this.#checkReplaced, checkMs).unref();
+  };
+}
