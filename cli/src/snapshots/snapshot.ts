@@ -1,4 +1,11 @@
-import { defineCommand, durationMs, group, wholeNumber, withPassword } from '../framework/index.ts';
+import {
+  defineCommand,
+  durationMs,
+  group,
+  readFileArgument,
+  wholeNumber,
+  withPassword,
+} from '../framework/index.ts';
 import { formatBytes, hexHash } from './format-bytes.ts';
 import { restore } from './restore.ts';
 
@@ -86,6 +93,8 @@ lockstep snapshot status backup.snap --output table`,
 });
 
 async function dataDirIn(config: string): Promise<string> {
+  // Setup takes a missing file for an empty one, which here would back up the wrong member.
+  await readFileArgument(config, '--config');
   const [{ dataDirOf }, { pathsBelow }] = await Promise.all([
     import('../setup/data-directory.ts'),
     import('../setup/paths.ts'),

@@ -70,3 +70,18 @@ test('the last five are kept, and all of them if the member is down', async (t) 
   assert.deepEqual([code, files().length], [1, 5]);
   assert.match(stderr, /cannot get a backup from the member on .*check that it is running/);
 });
+
+test('a missing configuration file is an error, not the default member', async () => {
+  const directory = temporaryDirectory();
+  const missing = join(directory, 'member.yml');
+  const { code, stderr } = await lockstep([
+    'snapshot',
+    'schedule',
+    directory,
+    '--once',
+    '--config',
+    missing,
+  ]);
+  assert.notEqual(code, 0);
+  assert.match(stderr, /--config.*member\.yml/);
+});
