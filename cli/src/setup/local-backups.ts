@@ -7,12 +7,16 @@ const backupTimer = 'lockstep-backup.timer';
 
 export type LinesAnswer = Answer & { readonly text: readonly string[] };
 
+export function hasLocalBackups(machine: Machine): Promise<boolean> {
+  return isEnabled(machine, backupTimer);
+}
+
 /**
  * Enables the timer of a member that has been set up, and says so in the command's answer. The
  * member works without it, so a failure is only a warning.
  */
 export async function withLocalBackups(machine: Machine, answer: LinesAnswer): Promise<Answer> {
-  if (await isEnabled(machine, backupTimer)) return answer;
+  if (await hasLocalBackups(machine)) return answer;
   try {
     await startUnit(machine, backupTimer);
   } catch (error) {

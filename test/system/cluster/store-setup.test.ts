@@ -52,6 +52,11 @@ describe('store setup', { concurrency: 2 }, () => {
       const { invitation, notes } = await notesFor(host, ['store.test']);
       assert.doesNotMatch(notes, /--tls-san/);
       await host.memberJoin(invitation);
+      if (host === b) continue;
+      host.enabled.delete('lockstep-backup.timer');
+      const { text } = await host.memberJoin(invitation);
+      assert.match(text[0], /^enabled lockstep-backup/);
+      assert.doesNotMatch(String(text), /nothing was changed/);
     }
     for (const host of [a, b, c]) assert.ok(host.enabled.has('lockstep-backup.timer'));
     await destroy(c);

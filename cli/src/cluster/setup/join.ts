@@ -10,7 +10,7 @@ import {
 import { tryListen } from '../../framework/try-listen.ts';
 import { dataDirOf, prepareDataDir } from '../../setup/data-directory.ts';
 import { HostChanges, type PlannedFile } from '../../setup/host-changes.ts';
-import { withLocalBackups } from '../../setup/local-backups.ts';
+import { hasLocalBackups, withLocalBackups } from '../../setup/local-backups.ts';
 import { checkPorts, type MemberAddress, parseMemberAddress } from '../../setup/member-address.ts';
 import { untilServed } from '../../setup/member-certificate.ts';
 import { contextOf } from '../../setup/store-access.ts';
@@ -64,7 +64,10 @@ export async function join(given: Context, operand: string, machine: Machine): P
   const memberId = running?.memberId ?? invitation.memberId;
   const all = await untilVoting(joining, memberId);
   const setAside = host.hasData ? await setAsideWarnings(joining) : [];
-  const isUnchanged = running !== undefined && written.length === 0 && setAside.length === 0;
+  const isUnchanged =
+    running !== undefined &&
+    written.length + setAside.length === 0 &&
+    (await hasLocalBackups(machine));
   const name = all.find((member) => member.memberId === memberId)?.name;
   const { voters, survives, sentence, warnings } = await faultToleranceOf(joining.context, all);
   return withLocalBackups(machine, {
