@@ -5,6 +5,7 @@ import { membershipOf } from '../core/raft/membership.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
 import type { Machine } from '../core/state-machine.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
+import { generateSecret } from '../io/passwords-and-tokens.ts';
 import { rethrowWithAdvice, SystemDisk } from '../io/system-disk.ts';
 import type { Disk } from '../io-interfaces.ts';
 import { createWithState, genesisIndex, genesisTerm } from '../member/bootstrap.ts';
@@ -152,10 +153,7 @@ function memberFromBackup(options: RestoreOptions): NewMember {
   const origin = inPlace ? 'recovered' : 'restored';
   const machine = state.finish(revisionBump);
   // Members that are restored separately must share the backup's secret. A sole one need not.
-  if (members.length === 1)
-    machine.auth.restore(
-      machine.auth.state.withNewSecret(() => randomBytes(32).toString('base64url')),
-    );
+  if (members.length === 1) machine.auth.restore(machine.auth.state.withNewSecret(generateSecret));
   return {
     identity: { clusterId, memberId, directoryId, name, origin },
     machine,

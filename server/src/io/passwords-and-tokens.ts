@@ -12,6 +12,10 @@ export interface SystemCredentialsOptions {
   readonly simpleTtlMs: number;
 }
 
+export function generateSecret(): string {
+  return randomBytes(32).toString('base64url');
+}
+
 export class SystemCredentials implements Credentials {
   readonly tokens: Tokens;
   readonly tickets: Tokens;
@@ -37,7 +41,7 @@ export class SystemCredentials implements Credentials {
   }
 
   generateSecret(): string {
-    return randomBytes(32).toString('base64url');
+    return generateSecret();
   }
 
   fingerprint(text: string): string {
