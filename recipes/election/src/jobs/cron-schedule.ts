@@ -141,12 +141,17 @@ export interface ClockChange {
 }
 
 class TimeZone {
+  /** Creating a format is the slowest part of reading a cron job's status. */
+  static readonly #formats = new Map<string, Intl.DateTimeFormat>();
   readonly #format: Intl.DateTimeFormat;
   #lastChange: ClockChange | undefined;
 
   /** @throws RangeError if the name is unknown. */
   constructor(name: string) {
-    this.#format = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
+    this.#format =
+      TimeZone.#formats.get(name) ??
+      new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
+    TimeZone.#formats.set(name, this.#format);
   }
 
   /**

@@ -21,7 +21,7 @@ export interface JobProblem {
 }
 
 /** The job status fields needed to diagnose problems. */
-interface JobFacts {
+export interface JobFacts {
   readonly nextAt: Date | undefined;
   readonly lastRun: RunFacts | undefined;
   readonly leader: object | undefined;
@@ -118,10 +118,14 @@ function noProcessProblem({ leader, schedule }: JobFacts): JobProblem | undefine
   return { kind: 'no-process', summary: 'has no process', detail, since: undefined };
 }
 
-function clockProblem(
-  { nextAt, lastRun, schedule }: JobFacts,
-  nowMs: number,
-): JobProblem | undefined {
+/**
+ * The time from which a cron job's status is known not to be ahead of schedule. Evaluating the
+ * expression is too slow to repeat for thousands of jobs on every scrape or redraw.
+ */
+const onScheduleFrom = new WeakMap<JobFacts, number>();
+
+function clockProblem(job: JobFacts, nowMs: number): JobProblem | undefined {
+  const { nextAt, lastRun, schedule } = job;
   const summary = 'is ahead of schedule';
   if (schedule?.kind === 'command' && lastRun && +lastRun.startedAt > nowMs + toleranceMs) {
     const detail = `run ${lastRun.number} has a start time in the future (${lastRun.startedAt.toISOString()}); check the clocks on its host and on this machine`;
@@ -130,8 +134,12 @@ function clockProblem(
   // Detect a cron job whose recorded position is in the future. It starts no runs until the clock
   // catches up.
   if (schedule?.kind !== 'cron' || nextAt === undefined) return undefined;
+  if (nowMs >= (onScheduleFrom.get(job) ?? nextAt.getTime() - toleranceMs)) return undefined;
   const times = CronSchedule.from(`${schedule.cron} ${schedule.timeZone}`);
-  if (nextAt.getTime() <= (times?.next(nowMs + toleranceMs) ?? Infinity)) return undefined;
+  if (nextAt.getTime() <= (times?.next(nowMs + toleranceMs) ?? Infinity)) {
+    onScheduleFrom.set(job, nowMs);
+    return undefined;
+  }
   const detail = `no run will start before ${nextAt.toISOString()}; check the clocks on the job's hosts and on this machine`;
   return { kind: 'clock', summary, detail, since: undefined };
 }
