@@ -122,7 +122,8 @@ function jobLines(job: JobStatus): string[] {
 function nextRunText({ nextAt, pause, lastRun, schedule }: JobStatus): string {
   if (pause !== undefined) {
     const since = pause.at === undefined ? '' : ` since ${pause.at.toISOString()}`;
-    return `paused${pause.by && ` by ${printableText(pause.by)}`}${since}`;
+    const reason = pause.reason === undefined ? '' : `: ${printableText(pause.reason)}`;
+    return `paused${pause.by && ` by ${printableText(pause.by)}`}${since}${reason}`;
   }
   if (lastRun?.retryAt !== undefined) return `retry at ${lastRun.retryAt.toISOString()}`;
   if (nextAt === undefined) return schedule?.kind === 'command' ? 'when cron starts it' : 'unknown';

@@ -13,6 +13,8 @@ export interface JobPause {
    * wrote the key.
    */
   readonly at: Date | undefined;
+  /** Present if a reason was given. */
+  readonly reason?: string;
 }
 
 /** Appended to a job's name to form the key that exists while it is paused. */
@@ -22,19 +24,23 @@ export const pauseSuffix = '.job-pause';
  * Pauses a job on all replicas, so no scheduled run or retry starts until {@link resumeJob} is
  * called. A run in progress continues, and `runNow` still works. If the job is already paused, the
  * existing pause is kept.
- * @param options `by` records who paused the job. Default: this host and process ID.
+ * @param options `by` records who paused the job (default: this host and process ID), and `reason`
+ * records why.
  * @throws InvalidError if there is no such job, or any write error.
  */
 export async function pauseJob(
   client: Client,
   name: string,
-  options: CallOptions & { readonly by?: string | undefined } = {},
+  options: CallOptions & {
+    readonly by?: string | undefined;
+    readonly reason?: string | undefined;
+  } = {},
 ): Promise<JobPause> {
   checkedClient('pauseJob()', client);
-  const { by = processName(), ...call } = options ?? {};
+  const { by = processName(), reason, ...call } = options ?? {};
   await requireJob(client, name, call);
   const key = name + pauseSuffix;
-  const value = JSON.stringify({ pausedBy: by, pausedAt: client.clock.wall() });
+  const value = JSON.stringify({ pausedBy: by, pausedAt: client.clock.wall(), reason });
   const { results } = await client.txn(
     {
       success: [
@@ -94,10 +100,11 @@ export function startOfPause(kv: KeyValue): number {
 }
 
 export function pauseIn(kv: KeyValue | undefined): JobPause {
-  const { pausedBy, pausedAt } = kv === undefined ? {} : objectIn(kv);
+  const { pausedBy, pausedAt, reason } = kv === undefined ? {} : objectIn(kv);
   const at = numberIn(pausedAt);
   return {
     by: typeof pausedBy === 'string' ? pausedBy : '',
     at: at === undefined ? undefined : new Date(at),
+    ...(typeof reason === 'string' && reason !== '' && { reason }),
   };
 }
