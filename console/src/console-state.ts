@@ -31,7 +31,10 @@ const connectTimeoutMs = 6_000;
 const pollMs = 2_000;
 /** Redraw interval for views that show durations. */
 const tickMs = 1_000;
-const fleetRoot = 'reboot/' as ByteString;
+export const fleetRoot = 'reboot/' as ByteString;
+
+/** The actions in progress. They outlast a logout, so that none is left half done. */
+const runningTasks = new Set<Promise<unknown>>();
 
 export const fleetBoard = new LazyModule(() => import('./reboots/fleet-board.ts'));
 
@@ -77,7 +80,6 @@ export class ConsoleState {
   #dialog: Dialog | undefined;
   #fleet: FleetBoard | undefined;
   #needsFleet = false;
-  #runningTasks = 0;
   #lostAt: Date | undefined;
   #wasConnected = false;
   readonly #userChanged: ConsoleOptions['userChanged'];
@@ -112,9 +114,15 @@ export class ConsoleState {
     });
     this.keys = new KeyBrowser(feed, changed);
     this.leases = new LeasesModel(client, changed);
-    const isVisible = () => this.#showsLocks && !document.hidden;
-    this.locks = new LocksModel({ client, user: this.currentUser, isVisible, changed });
-    this.cluster = new ClusterModel(client, changed);
+    this.locks = new LocksModel({
+      client,
+      user: this.currentUser,
+      changed,
+      now: () => this.now,
+      isVisible: () => this.#showsLocks && !document.hidden,
+      query: () => (this.view === 'locks' ? this.#address : undefined),
+    });
+    this.cluster = new ClusterModel(client, changed, () => this.currentUser.rejected());
     this.rates = new RequestRatesModel(client, changed);
     this.actionLog = new ActionLog(client, changed);
     this.schemaCheck = new SchemaCheck(client, changed);
@@ -155,7 +163,7 @@ export class ConsoleState {
     const { cluster, locks, fleet, keys } = this;
     return [
       cluster.status ?? cluster.fault,
-      locks.locks ?? locks.fault,
+      locks.checked ?? locks.fault,
       keys.feed.isLive || keys.feed.fault,
       !this.#needsFleet || (fleet?.picture ?? fleet?.fault ?? this.fleetFault),
     ].includes(undefined);
@@ -198,7 +206,7 @@ export class ConsoleState {
 
   /** True while leaving the page would lose input, or leave an action half done. */
   get isBusy(): boolean {
-    return this.isDirty || this.#runningTasks > 0;
+    return this.isDirty || runningTasks.size > 0;
   }
 
   get isEditing(): boolean {
@@ -228,12 +236,12 @@ export class ConsoleState {
 
   /** Runs a task, and tells the user if it fails. */
   attempt(task: () => Promise<void>): void {
-    this.#runningTasks++;
-    task()
+    const running = task()
       .catch((error: unknown) =>
         this.toast.show({ text: failureText(error, 'do this'), isFault: true }),
       )
-      .finally(() => this.#runningTasks--);
+      .finally(() => runningTasks.delete(running));
+    runningTasks.add(running);
   }
 
   /** Restores the unsaved input that the same user had before logging in again. */
@@ -249,6 +257,8 @@ export class ConsoleState {
 
   start(address: Address): void {
     this.#show(address);
+    // On every page, the header counts the problems of the fleet, jobs and locks that the keys reveal.
+    if (address.view !== 'keys') this.keys.feed.need(emptyBytes);
     this.#followConnection().catch(() => {});
     this.#poll().catch(() => {});
     const ticks = setInterval(() => {
@@ -258,7 +268,10 @@ export class ConsoleState {
     this.#closing.signal.addEventListener('abort', () => clearInterval(ticks));
   }
 
-  /** Stops all polling and watches, and closes the client. Unsaved input is discarded. */
+  /**
+   * Stops all polling and watches, and closes the client once running actions have finished. Unsaved
+   * input is discarded.
+   */
   close(): void {
     this.#closing.abort();
     this.#pollNow();
@@ -274,7 +287,9 @@ export class ConsoleState {
     }
     this.#dialog?.close?.();
     this.schemaCheck.stop();
-    this.client.close().catch(() => {});
+    Promise.all(runningTasks)
+      .then(() => this.client.close())
+      .catch(() => {});
   }
 
   async logIn(): Promise<void> {
@@ -335,7 +350,7 @@ export class ConsoleState {
   }
 
   #show(address: Address): void {
-    const { view, name, folder, key, internal } = address;
+    const { view, folder, key, internal } = address;
     const isOtherView = view !== this.view;
     this.#address = address;
     if (view === 'keys' && key !== this.#openKey?.key) {
@@ -349,20 +364,19 @@ export class ConsoleState {
     if (view === 'events' || view === 'keys') this.recent.follow(folder, internal);
     if (view === 'fleet') this.#followFleet();
     this.#showFleet();
-    if (this.#showsLocks) this.locks.open(name);
+    if (this.#showsLocks) this.locks.open();
     if (isOtherView || view === 'leases') this.#pollNow();
     this.changed();
   }
 
   /**
-   * Starts watching the fleet, jobs and locks once their keys appear, so that the header can count
+   * Starts watching the fleet, jobs and locks once their keys appear or may be hidden, so that the header can count
    * their problems. Also refreshes the overview's action log.
    */
   #followFleetAndLocks(): void {
     const { index, isPartial } = this.keys.feed;
-    if (index.hasPrefix(fleetRoot) || (isPartial && this.view === 'overview')) this.#followFleet();
-    if (!this.#showsLocks && index.entries.some(({ isInternal }) => isInternal))
-      this.locks.open(undefined);
+    if (index.hasPrefix(fleetRoot) || isPartial) this.#followFleet();
+    if (isPartial || index.entries.some(({ isInternal }) => isInternal)) this.locks.open();
     if (this.view === 'overview') this.actionLog.refresh(index.get(actionKey as ByteString)?.kv);
   }
 

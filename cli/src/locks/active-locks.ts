@@ -1,14 +1,6 @@
-import { type Client, DeniedError, InvalidError, type WatchSelector } from '@lockstep/client';
-import { type ElectionCandidate, inspectElection } from '@lockstep/election';
-import {
-  inspectMutex,
-  inspectRwLock,
-  inspectSemaphore,
-  type LockHolder,
-  NoLimitError,
-} from '@lockstep/locks';
-import { LockQueues } from '@lockstep/locks/internal/lock-queues';
-import type { QueueId } from '@lockstep/locks/internal/name';
+import { type Client, DeniedError, type WatchSelector } from '@lockstep/client';
+import { affectsOneQueue, type QueueState, readQueueState } from '@lockstep/election/internal';
+import { LockQueues, type QueueId } from '@lockstep/locks/internal';
 import { readableRanges } from '../auth/readable-ranges.ts';
 import { type Answer, type Context, printableText } from '../framework/index.ts';
 import { holderName } from './holder-name.ts';
@@ -16,12 +8,7 @@ import { holderName } from './holder-name.ts';
 const concurrentReads = 50;
 const holdersShown = 3;
 
-interface HoldersAndWaiters {
-  readonly holders: readonly (LockHolder | ElectionCandidate)[];
-  readonly waiting: readonly (LockHolder | ElectionCandidate)[];
-}
-
-interface ActiveLock extends HoldersAndWaiters {
+interface ActiveLock extends QueueState {
   readonly name: string;
   readonly kind: string;
   /** Why the holders and waiters are unknown. */
@@ -53,7 +40,7 @@ async function activeLocks(
       for (const kv of chunk) queues.add(kv);
     }
   }
-  const unread = queues.list(queues.count).filter(({ kind }) => kind !== 'job');
+  const unread = queues.list().filter(({ kind }) => kind !== 'job');
   const locks: ActiveLock[] = [];
   while (unread.length > 0) {
     const reads = unread.splice(0, concurrentReads).map((queue) => readLock(client, queue));
@@ -67,26 +54,11 @@ async function activeLocks(
 
 async function readLock(client: Client, { name, kind = 'unknown' }: QueueId): Promise<ActiveLock> {
   try {
-    return { name, kind, ...(await clientsOf(client, { name, kind })) };
+    return { name, kind, ...(await readQueueState(client, { name, kind })) };
   } catch (error) {
-    const affectsOnlyThisLock =
-      error instanceof DeniedError ||
-      error instanceof InvalidError ||
-      error instanceof NoLimitError;
-    if (!affectsOnlyThisLock) throw error;
+    if (!affectsOneQueue(error)) throw error;
     return { name, kind, holders: [], waiting: [], error: error.message };
   }
-}
-
-async function clientsOf(client: Client, { name, kind }: QueueId): Promise<HoldersAndWaiters> {
-  if (kind === 'semaphore') return inspectSemaphore(client, name);
-  if (kind === 'rwlock') return inspectRwLock(client, name);
-  if (kind === 'election') {
-    const { leader, waiting } = await inspectElection(client, name);
-    return { holders: leader === undefined ? [] : [leader], waiting };
-  }
-  const { holder, waiting } = await inspectMutex(client, name);
-  return { holders: holder === undefined ? [] : [holder], waiting };
 }
 
 function formatLockList(locks: readonly ActiveLock[]): Answer {
@@ -110,7 +82,7 @@ function lineOf({ name, kind, holders, waiting, error }: ActiveLock): string {
   return `${lock}: held by ${holdersText(holders)}${queue}`;
 }
 
-function holdersText(holders: HoldersAndWaiters['holders']): string {
+function holdersText(holders: QueueState['holders']): string {
   const names = holders.slice(0, holdersShown).map(holderName).join(', ') || 'nobody';
   const more = holders.length - holdersShown;
   return more > 0 ? `${names} and ${more} more` : names;

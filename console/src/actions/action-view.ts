@@ -1,8 +1,9 @@
-import { type ByteString, bytesFromText, emptyBytes } from '@lockstep/client/internal/protocol';
+import { DeadlineError } from '@lockstep/client';
+import type { ByteString } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import type { ConsoleState } from '../console-state.ts';
 import type { Dialog } from '../page/dialog.ts';
-import { failureText, nameText } from '../page/format.ts';
+import { bytesOf, failureText, nameText } from '../page/format.ts';
 import { clusterTag, fault, inputValueOf, readOnlyText } from '../page/widgets.ts';
 import { type Action, isSameConfirmation } from './action.ts';
 import { actionKey } from './action-log.ts';
@@ -14,10 +15,14 @@ export function actionButtons(
   kind = '',
 ): TemplateResult[] {
   return actions.map((action) => {
-    const mayWrite = app.currentUser.mayWrite(bytesFromText(action.key) ?? emptyBytes);
+    const mayWrite = action.key === undefined || app.currentUser.mayWrite(bytesOf(action.key));
     return html`<button class=${kind} ?disabled=${!mayWrite} title=${mayWrite ? nameText(action.title) : readOnlyText}
-      @click=${() => app.showDialog(new ConfirmDialog(app, action))}>${action.label}…</button>`;
+      @click=${() => confirmAction(app, action)}>${action.label}…</button>`;
   });
+}
+
+export function confirmAction(app: ConsoleState, action: Action): void {
+  app.showDialog(new ConfirmDialog(app, action));
 }
 
 /** Explains an action, runs it and logs it. The action continues if the dialog is closed. */
@@ -108,7 +113,13 @@ class ConfirmDialog implements Dialog {
       if (app.dialog === this) app.showDialog(undefined);
     } catch (error) {
       if (app.dialog !== this) throw error;
-      this.#show(undefined, failureText(error, 'do this'));
+      const isOutage = !app.isConnected || app.cluster.status?.leaderId === null;
+      this.#show(
+        undefined,
+        isOutage && error instanceof DeadlineError
+          ? `The cluster did not respond because it is unreachable or has lost quorum. ${error.ambiguous ? 'The action may still take effect, so check before you retry.' : 'Try again once it has recovered.'}`
+          : failureText(error, 'do this'),
+      );
     }
   }
 

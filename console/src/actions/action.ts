@@ -1,6 +1,6 @@
 import type { Client } from '@lockstep/client';
 
-/** Something that a user can do to a host, a lock or a job, after confirming it. */
+/** Something that a user can do to a host, a lock, a lease or a job, after confirming it. */
 export interface Action {
   /** The text of its button: `Pause`. */
   readonly label: string;
@@ -12,7 +12,7 @@ export interface Action {
   readonly risk?: string | undefined;
   readonly needsReason?: boolean;
   /** A key that the action writes. The button is disabled if the user may not write this key. */
-  readonly key: string;
+  readonly key?: string;
   /** The action log entry, in the past tense and without the author: `paused the group web`. */
   readonly deed: string;
   /**

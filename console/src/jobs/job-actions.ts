@@ -3,10 +3,9 @@
  * problems shown on the overview.
  */
 import type { JobStatus } from '@lockstep/election';
-import type { JobProblem } from '@lockstep/election/internal';
+import type { JobProblem, Problem } from '@lockstep/election/internal';
 import { type Action, withRecheck } from '../actions/action.ts';
 import { clientText, recipes } from '../locks/lock-state.ts';
-import type { ShownLock } from '../locks/locks-model.ts';
 import type { Concern } from '../overview/concern.ts';
 import { viewAddress } from '../page/url-fragment.ts';
 
@@ -53,8 +52,8 @@ function pause({ name }: JobStatus): Action {
     ],
     key: `${name}.job-pause`,
     deed: `paused the job ${name}`,
-    async run({ client, by }) {
-      await (await recipes.load()).pauseJob(client, name, { by });
+    async run({ client, by, reason }) {
+      await (await recipes.load()).pauseJob(client, name, { by, reason });
       return `${name} is paused.`;
     },
   };
@@ -96,6 +95,10 @@ function remove({ name, schedule, lastRun }: JobStatus): Action {
   };
 }
 
+export function formatProblem({ detail }: JobProblem): string {
+  return `${detail.charAt(0).toUpperCase()}${detail.slice(1).replace(/\.?$/, '.')}`;
+}
+
 /**
  * Returns a job's problems. The lazy `recipes` module is already loaded, since it was used to read
  * the job.
@@ -104,26 +107,20 @@ export function problemsOf(job: JobStatus, now: number): readonly JobProblem[] {
   return recipes.now?.jobProblems(job, now) ?? [];
 }
 
-export function formatProblem({ detail }: JobProblem): string {
-  return `${detail.charAt(0).toUpperCase()}${detail.slice(1).replace(/\.?$/, '.')}`;
-}
-
-export function jobConcerns({ name, state }: ShownLock, now: number): Concern[] {
-  const job = state?.job;
-  const problems = job === undefined ? [] : problemsOf(job, now);
-  const [first] = problems;
-  if (job === undefined || first === undefined) return [];
+export function jobConcern(job: JobStatus, problems: readonly Problem[]): Concern | undefined {
+  const own = problems.filter((problem) => 'summary' in problem);
+  const [first] = own;
+  if (first === undefined) return undefined;
   // Offer no actions for a job started by cron, because removing it would only hide its problem.
   const isCronJob = job.schedule?.kind === 'command';
-  return [
-    {
-      level: first.kind === 'failed' ? 'bad' : 'warn',
-      title: `Job ${name} ${first.summary}`,
-      address: viewAddress('jobs', name),
-      link: 'View history',
-      detail: problems.map(formatProblem).join(' '),
-      since: first.since?.getTime(),
-      actions: isCronJob ? [] : jobActions(job),
-    },
-  ];
+  const isLocked = isCronJob && first.kind === 'overdue';
+  return {
+    level: first.kind === 'failed' ? 'bad' : 'warn',
+    title: `Job ${job.name} ${first.summary}`,
+    address: viewAddress(isLocked ? 'locks' : 'jobs', job.name),
+    link: isLocked ? 'Show its lock' : 'View history',
+    detail: own.map(formatProblem).join(' '),
+    since: first.since?.getTime(),
+    actions: isCronJob ? [] : jobActions(job),
+  };
 }

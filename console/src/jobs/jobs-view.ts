@@ -1,12 +1,22 @@
 import type { JobSchedule, JobStatus } from '@lockstep/election';
+import type { Observation, ObservedJob } from '@lockstep/election/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
-import { locksShown, type ShownLock } from '../locks/locks-model.ts';
-import { clientLink } from '../locks/locks-view.ts';
+import type { Listing } from '../locks/lock-search.ts';
+import { clientLink, totalText, unreadText } from '../locks/locks-view.ts';
+import { searchBar } from '../locks/search-view.ts';
 import { emptyPage } from '../page/empty-states.ts';
-import { agoText, countOf, countText, formatTime, nameText, secondsText } from '../page/format.ts';
+import {
+  agoText,
+  bytesOf,
+  countOf,
+  countText,
+  formatTime,
+  nameText,
+  secondsText,
+} from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { tableHeader } from '../page/widgets.ts';
 import { formatProblem, jobActions, problemsOf } from './job-actions.ts';
@@ -14,26 +24,25 @@ import { formatDuration, historyView, stateTag } from './job-history-view.ts';
 
 /** Shows each scheduled job with its last and its next run. */
 export function jobsPanel(app: ConsoleState): TemplateResult {
-  const { jobs, jobTotal, fault } = app.locks;
-  const { name: chosen } = app.address;
-  const more = jobTotal > locksShown ? `, ${countText(jobTotal - locksShown)} not shown` : '';
-  const isHidden = app.currentUser.isLimited && jobs?.length === 0;
-  const isUnknown = chosen !== undefined && jobs?.every(({ name }) => name !== chosen) === true;
+  const { fault } = app.locks;
+  const listing = app.locks.list('jobs', app.address);
+  const { isLimited } = app.currentUser;
   return html`
     <section class="panel wide" aria-label="Jobs">
-      <div class="bar"><h2>Jobs <span class="quiet">${jobs === undefined ? 'Loading…' : isHidden ? 'none visible to you' : `${countText(jobs.length)} scheduled${more}`}</span></h2></div>
-      ${isUnknown ? html`<p class="notice">There is no job named ${nameText(chosen)}.</p>` : nothing}
+      <div class="bar"><h2>Jobs <span class="quiet">${totalText(app, listing, 'scheduled')}</span></h2></div>
+      ${searchBar(app, 'jobs', listing)}
+      ${listing && noJobNotice(app, listing)}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
-      ${app.currentUser.isLimited ? html`<p class="quiet">Only the jobs you have permission to read are listed.</p>` : nothing}
-      ${jobs?.length === 0 && !isHidden ? html`<div class="empty">${emptyPage('jobs', 'There are no jobs.')}</div>` : nothing}
+      ${isLimited ? html`<p class="quiet">Only the jobs you have permission to read are listed.</p>` : nothing}
+      ${listing?.total === 0 && !isLimited && !fault ? html`<div class="empty">${emptyPage('jobs', 'There are no jobs.')}</div>` : nothing}
       ${
-        jobs?.length
+        listing?.rows.length
           ? html`<table class="sheet jobs">
               ${tableHeader('Name', 'Last run', 'Next run', 'Runs on')}
               ${repeat(
-                jobs,
-                ({ name }) => name,
-                (job) => jobRow(app, job),
+                listing.rows,
+                (one) => `${isCronJob(one)} ${one.name}`,
+                (one) => jobRow(app, one),
               )}
             </table>
             <p class="quiet">Select a job to see its recent results.</p>`
@@ -42,26 +51,49 @@ export function jobsPanel(app: ConsoleState): TemplateResult {
     </section>`;
 }
 
-function jobRow(app: ConsoleState, { name, state, fault }: ShownLock): TemplateResult {
-  const { job, waiting = [] } = state ?? {};
-  const cells =
-    job === undefined
-      ? html`<td colspan="4" class="fault">${fault}</td>`
-      : html`
-        <td data-label="Last run">${lastRun(app, job)}</td>
-        <td data-label="Next run">${nextRun(job, app.now)}</td>
-        <td data-label="Runs on">
-          ${host(job)}
-          ${waiting.length === 0 ? nothing : html`<span class="sub">${countOf(waiting.length, 'standby', 'standbys')}</span>`}
-        </td>
-        <td class="end">${actionButtons(app, jobActions(job))}</td>`;
+function isCronJob(one: Observation): boolean {
+  return one.type === 'job' && one.job.schedule?.kind === 'command';
+}
+
+function noJobNotice(
+  { locks, currentUser, address: { name } }: ConsoleState,
+  { rows }: Listing,
+): TemplateResult | typeof nothing {
+  if (name === undefined || rows.some((job) => job.name === name)) return nothing;
+  if (!['/', '.'].every((end) => currentUser.mayReadAll(bytesOf(name + end))))
+    return html`<p class="notice">You are not allowed to read the job ${nameText(name)}.</p>`;
+  if (locks.fault !== undefined) return nothing;
+  return html`<p class="notice">There is no job named ${nameText(name)}.</p>`;
+}
+
+function jobRow(app: ConsoleState, one: Observation): TemplateResult {
+  const { name } = one;
+  const job = one.type === 'job' ? one.job : undefined;
+  const isChosen = app.address.name === name;
   return html`
-    <tbody ?data-reveal=${app.address.name === name}><tr>
-      <th scope="row"><a class="name" href=${fragmentOf(viewAddress('jobs', name))}>${nameText(name)}</a>
+    <tbody ?data-reveal=${isChosen}><tr>
+      <th scope="row"><a class="name" href=${fragmentOf({ ...app.address, name })}>${nameText(name)}</a>
         ${job?.schedule && html`<span class="sub">${scheduleText(job.schedule)}</span>`}</th>
-      ${cells}
+      ${one.type === 'job' ? jobCells(app, one) : nothing}
+      ${one.type === 'unreadable' ? html`<td colspan="4" class="fault">${unreadText(one)}</td>` : nothing}
     </tr>
-    ${job !== undefined && app.address.name === name ? html`<tr><td colspan="5">${historyView(app, job)}</td></tr>` : nothing}</tbody>`;
+    ${job !== undefined && isChosen ? html`<tr><td colspan="5">${historyView(app, job)}</td></tr>` : nothing}</tbody>`;
+}
+
+function jobCells(app: ConsoleState, one: ObservedJob): TemplateResult {
+  const { name, job, clients } = one;
+  const standbys = job.leader === undefined ? 0 : clients - 1;
+  // If a program's job has the same name as a crontab's, the actions apply to the former.
+  const isShadowed =
+    isCronJob(one) && app.locks.checked?.jobs.some((other) => other.name === name && other !== one);
+  return html`
+    <td data-label="Last run">${lastRun(app, job)}</td>
+    <td data-label="Next run">${nextRun(job, app.now)}</td>
+    <td data-label="Runs on">
+      ${host(job)}
+      ${standbys > 0 ? html`<span class="sub">${countOf(standbys, 'standby', 'standbys')}</span>` : nothing}
+    </td>
+    <td class="end">${isShadowed ? nothing : actionButtons(app, jobActions(job))}</td>`;
 }
 
 function scheduleText(schedule: JobSchedule): string {
@@ -96,6 +128,9 @@ function lastRun(app: ConsoleState, job: JobStatus): TemplateResult {
   if (run === undefined) return html`<span class="quiet">never</span>${faultView}`;
   const { number, state, startedAt, endedAt, attempt, isRequested } = run;
   const start = startedAt.getTime();
+  const wasInterrupted =
+    run.wasStopped ||
+    job.history?.some((one) => one.state === 'interrupted' && one.number === number);
   const facts = [
     `run ${countText(number)}`,
     attempt && `attempt ${attempt}`,
@@ -104,7 +139,7 @@ function lastRun(app: ConsoleState, job: JobStatus): TemplateResult {
     endedAt && `took ${formatDuration(endedAt.getTime() - start)}`,
   ];
   return html`
-    ${stateTag(run.wasStopped ? 'interrupted' : state)} ${agoText(app.now - start)}
+    ${stateTag(wasInterrupted ? 'interrupted' : state)} ${agoText(app.now - start)}
     ${faultView}
     <span class="sub">${facts.filter(Boolean).join(' · ')}</span>`;
 }
@@ -113,14 +148,14 @@ function nextRun(job: JobStatus, now: number): TemplateResult {
   const { pause, lastRun: run, nextAt, blockedBy } = job;
   if (pause !== undefined) {
     return html`<span class="tag warn">paused</span> ${pause.at && agoText(now - pause.at.getTime())}
-      <span class="sub">${pause.by && `by ${nameText(pause.by)}`}</span>`;
+      <span class="sub">${pause.by && `by ${nameText(pause.by)}`}${pause.reason && ` “${nameText(pause.reason)}”`}</span>`;
   }
   const time = (run?.retryAt ?? nextAt)?.getTime();
   const kinds = problemsOf(job, now).map(({ kind }) => kind);
   if (blockedBy !== undefined)
     return html`<span class="tag warn">blocked</span> <span class="sub">until the task on ${nameText(blockedBy)} finishes</span>`;
   if (kinds.includes('overdue'))
-    return html`<span class="tag warn">blocked</span> <span class="sub">until run ${run?.number} finishes</span>`;
+    return html`<span class="tag warn">blocked</span> <span class="sub">until run ${run?.number} finishes${job.schedule?.kind === 'command' ? html` or <a href=${fragmentOf(viewAddress('locks', job.name))}>its lock</a> is released` : nothing}</span>`;
   if (time === undefined)
     return html`<span class="quiet">${job.schedule?.kind === 'command' ? 'when cron starts it' : 'unknown'}</span>`;
   const span = secondsText(Math.abs(time - now) / 1000);

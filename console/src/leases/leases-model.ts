@@ -5,8 +5,9 @@ import {
   isQueueKeyOf,
   type LeaseId,
 } from '@lockstep/client/internal/protocol';
+import type { QueueState } from '@lockstep/election/internal';
 import { queueOfEntry } from '@lockstep/locks/internal/name';
-import { clientText, type LockState, lockStateOf } from '../locks/lock-state.ts';
+import { clientText, recipes } from '../locks/lock-state.ts';
 import { bytesOf, failureText, shortId, textPreview } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
 
@@ -32,8 +33,6 @@ export class LeasesModel {
   /** Cached display names, by each lease's first key. */
   #names: ReadonlyMap<ByteString | undefined, string> = new Map();
   #fault: string | undefined;
-  #toRevoke: LeaseId | undefined;
-  #revokeFault: string | undefined;
 
   constructor(client: Client, changed: () => void) {
     this.#client = client;
@@ -54,21 +53,6 @@ export class LeasesModel {
 
   get fault(): string | undefined {
     return this.#fault;
-  }
-
-  /** The lease whose revocation the user must confirm. */
-  get toRevoke(): LeaseId | undefined {
-    return this.#toRevoke;
-  }
-
-  get revokeFault(): string | undefined {
-    return this.#revokeFault;
-  }
-
-  askToRevoke(id: LeaseId | undefined): void {
-    this.#toRevoke = id;
-    this.#revokeFault = undefined;
-    this.#changed();
   }
 
   /**
@@ -98,13 +82,14 @@ export class LeasesModel {
    * once, and only if the name isn't cached.
    */
   async #withNames(leases: readonly (ShownLease | undefined)[]): Promise<ShownLease[]> {
-    const locks = new Map<string, Promise<LockState>>();
+    const locks = new Map<string, Promise<QueueState>>();
     const clientName = async ({ id, name, keys: [key] = [] }: ShownLease): Promise<string> => {
       if (key === undefined || name === keyText(key)) return name;
       const kv = await this.#client.get(arrayFromBytes(key));
       const queue = kv && queueOfEntry(kv);
       if (queue === undefined) return name;
-      const state = locks.get(queue.name) ?? lockStateOf(this.#client, queue);
+      const { readQueueState } = await recipes.load();
+      const state = locks.get(queue.name) ?? readQueueState(this.#client, queue);
       locks.set(queue.name, state);
       const { holders, waiting } = await state;
       const client = [...holders, ...waiting].find(({ lease }) => lease === id);
@@ -139,19 +124,6 @@ export class LeasesModel {
       const lease = await leases.timeToLive(id);
       return lease && toShownLease(lease, false);
     }
-  }
-
-  /** Revokes the confirmed lease and deletes its keys. Never rejects. */
-  async revoke(): Promise<void> {
-    const id = this.#toRevoke;
-    if (id === undefined) return;
-    try {
-      await this.#client.leases.revoke(id);
-      this.#toRevoke = undefined;
-    } catch (error) {
-      this.#revokeFault = failureText(error, 'delete all keys attached to this lease');
-    }
-    await this.refresh();
   }
 }
 

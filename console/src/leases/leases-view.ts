@@ -1,15 +1,13 @@
-import { textFromBytes } from '@lockstep/client/internal/protocol';
-import { queueOfEntry } from '@lockstep/locks/internal/name';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
+import { confirmAction } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
-import { lockWarning } from '../locks/delete-warning.ts';
-import { countOf, countText, shortId } from '../page/format.ts';
+import { countText, shortId } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
-import { focus } from '../page/rendering.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
-import { fault, tableHeader, timeLeft } from '../page/widgets.ts';
+import { readOnlyText, tableHeader, timeLeft } from '../page/widgets.ts';
 import { leasesShown, nameOfKey, type ShownLease } from './leases-model.ts';
+import { revokeAction } from './revoke-action.ts';
 
 const keysShown = 8;
 
@@ -20,7 +18,7 @@ export function leasesPanel(app: ConsoleState): TemplateResult {
   const isGone = chosen !== undefined && leases?.every(({ id }) => id !== chosen) === true;
   return html`
     <section class="panel wide" aria-label="Leases">
-      <div class="bar"><h2>Leases <span class="quiet">${leases === undefined ? 'Loading…' : `${countText(total)} in use${more}`}</span></h2></div>
+      <div class="bar"><h2>Leases <span class="quiet">${leases === undefined ? (failure === undefined ? 'Loading…' : '') : `${countText(total)} in use${more}`}</span></h2></div>
       ${failure === undefined ? nothing : html`<p class="fault">${failure}</p>`}
       ${isGone ? html`<p class="notice">Lease ${shortId(chosen)} has expired or was revoked.</p>` : nothing}
       ${leases?.length === 0 ? html`<p class="empty">No leases. To create one, open a session or run <code>lockstep lease grant</code>.</p>` : nothing}
@@ -43,19 +41,15 @@ function row(app: ConsoleState, lease: ShownLease, at: number): TemplateResult {
   const { id, name, keys } = lease;
   const isChosen = app.address.name === id;
   const mayWrite = keys?.every((key) => app.currentUser.mayWrite(key)) ?? false;
-  const ask = () => {
-    app.leases.askToRevoke(id);
-    focus('revoke-no');
-  };
+  const ask = () => confirmAction(app, revokeAction(lease, keys ?? []));
   return html`
     <tbody class="lease" ?data-reveal=${isChosen}>
       <tr>
         <th scope="row"><a class="name" href=${fragmentOf(viewAddress('leases', id))} title="Lease ${id}"><span class="full-name">${name}</span></a></th>
         <td><p class="keys-of">${keysOf(lease)}${isChosen ? html`<span class="quiet mono">id ${id}</span>` : nothing}</p></td>
         <td>${timeLeft(lease)}</td>
-        <td class="end"><button data-row tabindex=${at === 0 ? 0 : -1} aria-label="Revoke ${name}" ?disabled=${!mayWrite} @click=${ask}>Revoke…</button></td>
+        <td class="end"><button data-row tabindex=${at === 0 ? 0 : -1} aria-label="Revoke ${name}" ?disabled=${!mayWrite} title=${mayWrite ? nothing : readOnlyText} @click=${ask}>Revoke…</button></td>
       </tr>
-      ${app.leases.toRevoke === id ? html`<tr><td colspan="4">${revokeConfirmation(app, lease)}</td></tr>` : nothing}
     </tbody>`;
 }
 
@@ -70,24 +64,4 @@ function keysOf({ id, keys }: ShownLease): unknown {
         html`<a href=${fragmentOf(keyAddress(key, true))} title=${keyText(key)}>${nameOfKey(key, id)}</a>`,
     );
   return html`${links}${keys.length > keysShown ? html`<span class="quiet">${countText(keys.length - keysShown)} more</span>` : nothing}`;
-}
-
-function revokeConfirmation(
-  { leases }: ConsoleState,
-  { id, name, keys }: ShownLease,
-): TemplateResult {
-  const queue = keys
-    ?.map((key) => queueOfEntry({ wireKey: textFromBytes(key) ?? '', lease: id }))
-    .find(Boolean);
-  return html`
-    <div class="notice" role="group" aria-label="Revoke ${name}?">
-      <p><strong>Revoke ${keys?.length ? 'the lease for' : nothing} ${name}?</strong>
-        ${keys?.length === 0 ? 'It has no keys.' : `${keys === undefined ? 'Its keys' : countOf(keys.length, 'key')} will be deleted with it.`}
-        ${queue === undefined ? nothing : lockWarning(queue.name)}</p>
-      <div class="actions">
-        <button class="danger" @click=${() => leases.revoke()}>Revoke</button>
-        <button id="revoke-no" @click=${() => leases.askToRevoke(undefined)}>Keep it</button>
-      </div>
-      ${fault('revoke-fault', leases.revokeFault)}
-    </div>`;
 }

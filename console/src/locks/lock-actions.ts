@@ -1,13 +1,13 @@
+import type { ObservedQueue, Problem, QueueClient } from '@lockstep/election/internal';
 import type { FreeOutcome, LockHolder } from '@lockstep/locks';
 import type { Action } from '../actions/action.ts';
 import type { Concern } from '../overview/concern.ts';
 import { countOf, secondsText } from '../page/format.ts';
 import { viewAddress } from '../page/url-fragment.ts';
-import { clientText, type LockClient, recipes } from './lock-state.ts';
-import type { ShownLock } from './locks-model.ts';
+import { clientText, recipes } from './lock-state.ts';
 
-/** A lock is reported as needing attention once a client has waited this long. */
-const longWaitMs = 5 * 60_000;
+/** The keys of the holders that this page has asked to stop, and is still waiting for. */
+export const releasing = new Set<string>();
 
 const outcomes: Readonly<Record<FreeOutcome, string>> = {
   gone: 'had already given up the lock. Nothing was changed.',
@@ -19,7 +19,7 @@ const outcomes: Readonly<Record<FreeOutcome, string>> = {
  * Tells lock clients from election candidates. A leader can't be forced to release, because it
  * would immediately campaign again.
  */
-export function isHolder(client: LockClient): client is LockHolder {
+export function isHolder(client: QueueClient): client is LockHolder {
   return !('inOffice' in client);
 }
 
@@ -45,41 +45,37 @@ export function releaseAction(name: string, holder: LockHolder): Action {
           `asked ${who} to release the lock ${name}`,
         );
       const { freeLock } = await recipes.load();
-      const outcome = await freeLock(client, holder, { by, onTold });
+      releasing.add(holder.key);
+      const outcome = await freeLock(client, holder, { by, onTold }).finally(() =>
+        releasing.delete(holder.key),
+      );
       const sentence = `${who} ${outcomes[outcome]}`;
       return outcome === 'gone' ? { nothingDone: sentence } : sentence;
     },
   };
 }
 
-/**
- * Returns when the first waiter began waiting, if that was long ago. Election candidates may wait
- * forever.
- */
-export function longWaitSince({ kind, state }: ShownLock, now: number): number | undefined {
-  const since = state?.waiting[0]?.since?.getTime();
-  const isLong = kind !== 'election' && since !== undefined && now - since > longWaitMs;
-  return isLong ? since : undefined;
-}
-
-export function lockConcerns(lock: ShownLock, now: number): Concern[] {
-  const since = longWaitSince(lock, now);
-  if (since === undefined || lock.state === undefined) return [];
-  const {
-    name,
-    state: { holders, waiting },
-  } = lock;
+export function lockConcern({ name, state }: ObservedQueue, { kind, since }: Problem): Concern {
+  const { holders, waiting } = state;
+  const common = { address: viewAddress('locks', name), since: since?.getTime() };
+  if (kind === 'no-leader') {
+    const detail = `It has ${countOf(waiting.length, 'candidate')}, but the first has not taken over.`;
+    return {
+      level: 'bad',
+      title: `Election ${name} has no leader`,
+      detail,
+      actions: [],
+      ...common,
+    };
+  }
   const [only, other] = holders.filter(isHolder);
   const who =
     only && !other ? `${clientText(only)} holds it` : `It has ${countOf(holders.length, 'holder')}`;
-  return [
-    {
-      level: 'warn',
-      title: `Long wait for the lock ${name}`,
-      address: viewAddress('locks', name),
-      detail: `${who}, and ${countOf(waiting.length, 'client is', 'clients are')} waiting.`,
-      since,
-      actions: only && !other ? [releaseAction(name, only)] : [],
-    },
-  ];
+  return {
+    level: 'warn',
+    title: `Long wait for the lock ${name}`,
+    detail: `${who}, and ${countOf(waiting.length, 'client is', 'clients are')} waiting.`,
+    actions: only && !other ? [releaseAction(name, only)] : [],
+    ...common,
+  };
 }

@@ -1,16 +1,13 @@
 import type { Client, LeaseInfo } from '@lockstep/client';
-import { follow, type KeySource, pause, systemClock } from '@lockstep/client/internal';
+import { pause, systemClock } from '@lockstep/client/internal';
 import { emptyBytes, type LeaseId } from '@lockstep/client/internal/protocol';
-import { LockQueues } from '@lockstep/locks/internal/lock-queues';
-import type { QueueId } from '@lockstep/locks/internal/name';
+import type { Observation, Problem, QueueMonitor } from '@lockstep/election/internal';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
 import { failureText } from '../page/format.ts';
-import { type LockState, lockStateOf, recipes } from './lock-state.ts';
+import { type Listing, listingOf, type Query } from './lock-search.ts';
+import { recipes } from './lock-state.ts';
 
-/** Maximum number of locks to read. Other locks are only counted. */
-export const locksShown = 100;
-const retryMs = 1_000;
 /** Minimum pause between two reads, so that a busy lock does not keep the page busy. */
 const pauseMs = 200;
 /**
@@ -18,12 +15,8 @@ const pauseMs = 200;
  * needs them.
  */
 const hiddenPauseMs = 10_000;
-
-export interface ShownLock extends QueueId {
-  /** The lock's holders and waiters. Undefined before the first read and after a failed one. */
-  readonly state: LockState | undefined;
-  readonly fault: string | undefined;
-}
+/** Maximum number of holders whose remaining lease time is read. */
+const leasesMax = 100;
 
 export interface LeaseEnd {
   readonly grantedSeconds: number;
@@ -35,67 +28,60 @@ export interface LocksModelOptions {
   readonly client: Client;
   readonly user: CurrentUser;
   readonly changed: () => void;
+  /** Returns the members' time in Unix milliseconds. */
+  readonly now: () => number;
   /** Returns whether the locks are on screen. If not, changed locks are reread less often. */
   readonly isVisible: () => boolean;
+  /** Returns what the Locks page asks for, while it is open. */
+  readonly query: () => Query | undefined;
 }
 
-/**
- * Tracks all locks, semaphores, elections and jobs. Starts watching their keys when it is first
- * opened.
- */
+/** All locks, elections and jobs, with their problems as of one second. */
+export interface Checked {
+  readonly locks: readonly Observation[];
+  readonly jobs: readonly Observation[];
+  /** Has only those that need attention. */
+  readonly problems: ReadonlyMap<Observation, readonly Problem[]>;
+}
+
+/** Tracks all locks, semaphores, elections and jobs from the time it is first opened. */
 export class LocksModel {
-  readonly #client: Client;
-  readonly #user: CurrentUser;
-  readonly #changed: () => void;
-  readonly #isVisible: () => boolean;
+  readonly #options: LocksModelOptions;
   readonly #closing = new AbortController();
-  #isFollowing = false;
-  #chosen: string | undefined;
-  #queues: LockQueues | undefined;
-  #locks: ReadonlyMap<string, ShownLock> | undefined;
+  #isOpen = false;
+  #monitor: QueueMonitor | undefined;
+  #all: readonly Observation[] | undefined;
+  #checked: (Checked & { readonly second: number }) | undefined;
   #readAt = Number.NEGATIVE_INFINITY;
   #leases: ReadonlyMap<LeaseId, LeaseEnd> = new Map();
   #fault: string | undefined;
-  /** The names of the locks that have changed since they were read. */
-  readonly #stale = new Set<string>();
   #needsRead = false;
   #isReading = false;
 
-  constructor({ client, user, changed, isVisible }: LocksModelOptions) {
-    this.#client = client;
-    this.#user = user;
-    this.#changed = changed;
-    this.#isVisible = isVisible;
+  constructor(options: LocksModelOptions) {
+    this.#options = options;
   }
 
-  /**
-   * The locks, semaphores and elections, sorted by name. Undefined until all keys have been read.
-   */
-  get locks(): readonly ShownLock[] | undefined {
-    return this.#locks && this.#all.filter(({ kind }) => kind !== 'job');
+  /** Undefined until all keys have been read, and while they can't be. */
+  get checked(): Checked | undefined {
+    const [all, now] = [this.#all, this.#options.now()];
+    if (all === undefined) return undefined;
+    const second = Math.floor(now / 1000);
+    if (this.#checked?.second === second) return this.#checked;
+    const problems = new Map<Observation, readonly Problem[]>();
+    const problemsOf = recipes.now?.problemsOf;
+    for (const one of all) {
+      const found = problemsOf?.(one, now);
+      if (found?.length) problems.set(one, found);
+    }
+    const { jobs = [], locks = [] } = Object.groupBy(all, ({ kind }) =>
+      kind === 'job' ? 'jobs' : 'locks',
+    );
+    this.#checked = { jobs, locks, problems, second };
+    return this.#checked;
   }
 
-  /**
-   * Like {@link locks}, but for jobs. Excludes unrelated keys that merely look like job records.
-   */
-  get jobs(): readonly ShownLock[] | undefined {
-    const exists = ({ kind, state }: ShownLock): boolean =>
-      kind === 'job' && (state?.job === undefined || recipes.now?.jobExists(state.job) === true);
-    return this.#locks && this.#all.filter(exists);
-  }
-
-  get #all(): readonly ShownLock[] {
-    return [...(this.#locks?.values() ?? [])];
-  }
-
-  get jobTotal(): number {
-    return this.#queues?.jobCount ?? 0;
-  }
-
-  get total(): number {
-    return this.#queues?.count ?? 0;
-  }
-
+  /** Why the locks and jobs are unknown, or may be out of date. */
   get fault(): string | undefined {
     return this.#fault;
   }
@@ -104,17 +90,22 @@ export class LocksModel {
     return this.#leases.get(id);
   }
 
-  /**
-   * Starts the watch on the first call.
-   * @param chosen a lock to read even if it is beyond the `locksShown` limit.
-   */
-  open(chosen: string | undefined): void {
-    this.#needsRead ||= chosen !== this.#chosen;
-    this.#chosen = chosen;
-    if (this.#needsRead) this.#read();
-    if (this.#isFollowing) return;
-    this.#isFollowing = true;
-    this.#run(this.#closing.signal).catch(() => {});
+  list(which: 'locks' | 'jobs', query: Query): Listing | undefined {
+    const { checked } = this;
+    return checked && listingOf(checked[which], checked.problems, query);
+  }
+
+  /** Starts tracking on the first call, and reads the locks that the page now lists. */
+  open(): void {
+    if (this.#isOpen) {
+      this.#read();
+      return;
+    }
+    this.#isOpen = true;
+    this.#start().catch((error: unknown) => {
+      this.#fault = failureText(error);
+      this.#options.changed();
+    });
   }
 
   close(): void {
@@ -122,114 +113,86 @@ export class LocksModel {
   }
 
   /**
-   * Reads the remaining times of the holders' leases, and locks that have changed or whose read has
-   * failed. Never rejects.
+   * Follows changes to the user's permissions, retries failed reads, and reads the remaining times
+   * of the holders' leases. Never rejects.
    */
   async refresh(): Promise<void> {
-    this.#markStale(({ fault }) => fault !== undefined);
-    if (this.#needsRead) this.#read();
-    if (this.#isVisible()) await this.#readLeases();
+    this.#follow();
+    this.#read();
+    if (this.#options.isVisible()) await this.#readLeases();
   }
 
-  #markStale(isStale: (lock: ShownLock) => boolean): void {
-    for (const lock of this.#all) {
-      if (!isStale(lock)) continue;
-      this.#stale.add(lock.name);
-      this.#needsRead = true;
+  async #start(): Promise<void> {
+    const { client, user, now } = this.#options;
+    const [{ QueueMonitor }] = await Promise.all([recipes.load(), user.refresh()]);
+    const changed = (): void => this.#read();
+    this.#monitor = new QueueMonitor(client, { signal: this.#closing.signal, now, changed });
+    this.#follow();
+  }
+
+  #follow(): void {
+    this.#monitor?.follow(this.#options.user.rangesIn(emptyBytes).map(selectorOf));
+  }
+
+  #read(): void {
+    this.#needsRead = true;
+    if (this.#isReading || this.#monitor === undefined || this.#closing.signal.aborted) return;
+    const isDue = this.#all === undefined || performance.now() >= this.#readAt + hiddenPauseMs;
+    if (!this.#options.isVisible() && !isDue) return;
+    this.#readAt = performance.now();
+    this.#needsRead = false;
+    this.#isReading = true;
+    void this.#readChanged(this.#monitor).finally(() => {
+      this.#isReading = false;
+      if (this.#needsRead) this.#read();
+    });
+  }
+
+  async #readChanged(monitor: QueueMonitor): Promise<void> {
+    const { user, changed } = this.#options;
+    const before = this.#all;
+    try {
+      this.#all = await monitor.refresh(new Set(this.#listedLocks.map(({ name }) => name)));
+      this.#fault = undefined;
+    } catch (error) {
+      const mayRead = user.mayReadSome(emptyBytes);
+      if (!mayRead) this.#all = undefined;
+      this.#fault = mayRead
+        ? failureText(error, 'read lock keys')
+        : 'You are not allowed to read any locks or jobs, because none of your roles can read a key.';
     }
+    if (this.#all !== before) this.#checked = undefined;
+    changed();
+    const readMs = performance.now() - this.#readAt;
+    // Read the holders of newly listed locks too.
+    this.#needsRead ||= this.#listedLocks.some(({ type }) => type === 'uncontended');
+    if ([...this.#holdersLeases].some((id) => !this.#leases.has(id))) await this.#readLeases();
+    // In a busy store, rest for as long as the read took, which bounds the load on the member.
+    await pause(systemClock, Math.max(pauseMs, before ? readMs : 0), this.#closing.signal);
+  }
+
+  get #listedLocks(): readonly Observation[] {
+    const query = this.#options.query();
+    return (query && this.list('locks', query)?.rows) ?? [];
   }
 
   async #readLeases(): Promise<void> {
-    const ids = [...this.#holdersLeases].slice(0, locksShown);
-    const found = await Promise.allSettled(ids.map((id) => this.#client.leases.timeToLive(id)));
+    const { client, changed } = this.#options;
+    const ids = [...this.#holdersLeases];
+    const found = await Promise.allSettled(ids.map((id) => client.leases.timeToLive(id)));
     this.#leases = new Map(
       found.flatMap((one) =>
         one.status === 'fulfilled' && one.value !== undefined ? [endOf(one.value)] : [],
       ),
     );
-    this.#changed();
+    changed();
   }
 
   get #holdersLeases(): ReadonlySet<LeaseId> {
-    const holders = (this.locks ?? []).flatMap(({ state }) => state?.holders ?? []);
-    return new Set(holders.map(({ lease }) => lease));
-  }
-
-  async #run(signal: AbortSignal): Promise<void> {
-    const retryAfter = (error: unknown): number => {
-      this.#fault = failureText(error, 'read lock keys');
-      this.#changed();
-      return retryMs;
-    };
-    const options = { signal, keysOnly: true, retryAfter };
-    for await (const { events } of follow(this.#client, () => this.#readKeys(signal), options)) {
-      for (const event of events) {
-        const name = this.#queues?.apply(event);
-        if (name === undefined) continue;
-        this.#stale.add(name);
-        this.#needsRead = true;
-      }
-      if (this.#needsRead) this.#read();
-    }
-  }
-
-  /** Scans all keys that the user may read to find the queues of locks, elections and jobs. */
-  async #readKeys(signal: AbortSignal): ReturnType<KeySource> {
-    await this.#user.refresh();
-    const ranges = this.#user.rangesIn(emptyBytes).map(selectorOf);
-    const queues = new LockQueues();
-    let revision = 0;
-    for (const range of ranges) {
-      const scan = this.#client.scan(range, { keysOnly: true, revision, signal });
-      for await (const chunk of scan.chunks()) for (const kv of chunk) queues.add(kv);
-      revision = scan.revision ?? revision;
-    }
-    this.#queues = queues;
-    this.#fault = undefined;
-    this.#markStale(() => true);
-    this.#needsRead = true;
-    return { ranges, revision };
-  }
-
-  #read(): void {
-    if (this.#isReading || this.#queues === undefined) return;
-    if (!this.#isVisible() && performance.now() < this.#readAt + hiddenPauseMs) return;
-    this.#readAt = performance.now();
-    this.#isReading = true;
-    this.#readChanged()
-      .catch(() => {})
-      .finally(() => {
-        this.#isReading = false;
-        if (this.#needsRead) this.#read();
-      });
-  }
-
-  /** Reads the new and the changed locks. */
-  async #readChanged(): Promise<void> {
-    const stale = new Set(this.#stale);
-    this.#stale.clear();
-    this.#needsRead = false;
-    const locks = await Promise.all(
-      (this.#queues?.list(locksShown, this.#chosen) ?? []).map(async (queue) => {
-        const id = JSON.stringify([queue.name, queue.kind]);
-        const known = this.#locks?.get(id);
-        const isKnown = known !== undefined && !stale.has(queue.name);
-        return [id, isKnown ? known : await this.#readLock(queue)] as const;
-      }),
+    const holders = this.#listedLocks.flatMap((one) =>
+      one.type === 'queue' ? one.state.holders : [],
     );
-    this.#locks = new Map(locks);
-    this.#changed();
-    if ([...this.#holdersLeases].some((id) => !this.#leases.has(id))) await this.#readLeases();
-    await pause(systemClock, pauseMs, this.#closing.signal);
-  }
-
-  async #readLock(queue: QueueId): Promise<ShownLock> {
-    try {
-      const state = await lockStateOf(this.#client, queue);
-      return { ...queue, state, fault: undefined };
-    } catch (error) {
-      return { ...queue, state: undefined, fault: failureText(error, 'read all of its keys') };
-    }
+    return new Set([...new Set(holders.map(({ lease }) => lease))].slice(0, leasesMax));
   }
 }
 

@@ -1,44 +1,50 @@
 import { bytesFromText } from '@lockstep/client/internal/protocol';
+import type { Observation, ObservedQueue, QueueClient } from '@lockstep/election/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import { actionButtons } from '../actions/action-view.ts';
 import type { ConsoleState } from '../console-state.ts';
 import { emptyPage } from '../page/empty-states.ts';
-import { countText, formatTime, nameText, secondsText } from '../page/format.ts';
+import {
+  bytesOf,
+  countText,
+  failureText,
+  formatTime,
+  nameText,
+  secondsText,
+} from '../page/format.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { tableHeader, timeLeft } from '../page/widgets.ts';
-import { isHolder, longWaitSince, releaseAction } from './lock-actions.ts';
-import { clientText, type LockClient } from './lock-state.ts';
-import { locksShown, type ShownLock } from './locks-model.ts';
+import { isHolder, releaseAction, releasing } from './lock-actions.ts';
+import type { Listing } from './lock-search.ts';
+import { clientText } from './lock-state.ts';
+import { searchBar } from './search-view.ts';
 
-const waitingShown = 8;
+/** How many waiters are listed. The chosen lock lists more. */
+const waitingShown = { usual: 8, chosen: 1_000 };
 
 /** Shows who holds each lock, semaphore and election, and who waits for it. */
 export function locksPanel(app: ConsoleState): TemplateResult {
-  const { locks, total, fault } = app.locks;
-  const { name: chosen } = app.address;
-  const more = total > locksShown ? `, ${countText(total - locksShown)} not shown` : '';
-  const used = locks?.filter(
-    ({ state }) => !state || state.holders.length + state.waiting.length > 0,
-  );
-  const isHidden = app.currentUser.isLimited && used?.length === 0;
-  const isFree = chosen !== undefined && used?.every(({ name }) => name !== chosen) === true;
+  const { fault } = app.locks;
+  const listing = app.locks.list('locks', app.address);
+  const { isLimited } = app.currentUser;
   return html`
     <section class="panel wide" aria-label="Locks">
       <div class="bar">
-        <h2>Locks and elections <span class="quiet">${locks === undefined ? 'Loading…' : isHidden ? 'none visible to you' : `${countText(total)} in use${more}`}</span></h2>
+        <h2>Locks and elections <span class="quiet">${totalText(app, listing, 'in use')}</span></h2>
         <a class="button plain" href=${fragmentOf(viewAddress('leases'))}>Leases</a>
       </div>
-      ${isFree ? noHolderNotice(app, chosen) : nothing}
+      ${searchBar(app, 'locks', listing)}
+      ${listing && noHolderNotice(app, listing)}
       ${fault === undefined ? nothing : html`<p class="fault">${fault}</p>`}
-      ${app.currentUser.isLimited ? html`<p class="quiet">Only the locks you have permission to read are listed.</p>` : nothing}
-      ${used?.length === 0 && !isHidden ? html`<div class="empty">${emptyPage('locks', 'There are no active locks or elections.')}</div>` : nothing}
+      ${isLimited ? html`<p class="quiet">Only the locks you have permission to read are listed.</p>` : nothing}
+      ${listing?.total === 0 && !isLimited && !fault ? html`<div class="empty">${emptyPage('locks', 'There are no active locks or elections.')}</div>` : nothing}
       ${
-        used?.length
+        listing?.rows.length
           ? html`<table class="sheet locks">
               ${tableHeader('Name', 'Client', 'State', 'Lease')}
               ${repeat(
-                used,
+                listing.rows,
                 ({ name, kind }) => `${kind} ${name}`,
                 (lock) => lockRows(app, lock),
               )}
@@ -48,70 +54,110 @@ export function locksPanel(app: ConsoleState): TemplateResult {
     </section>`;
 }
 
-function noHolderNotice({ locks }: ConsoleState, name: string): TemplateResult {
-  return locks.jobs?.some((job) => job.name === name)
-    ? html`<p class="notice">${nameText(name)} is <a href=${fragmentOf(viewAddress('jobs', name))}>a job</a>.</p>`
-    : html`<p class="notice">No client is holding or waiting for ${nameText(name)}.</p>`;
+/** Returns the count in the heading of the Locks or the Jobs page. */
+export function totalText(
+  { locks, currentUser }: ConsoleState,
+  listing: Listing | undefined,
+  state: string,
+): string {
+  if (listing === undefined) return locks.fault === undefined ? 'Loading…' : '';
+  if (listing.total === 0 && currentUser.isLimited) return 'none visible to you';
+  return `${countText(listing.total)} ${state}`;
 }
 
-function lockRows(app: ConsoleState, lock: ShownLock): TemplateResult {
-  const { name, state, fault } = lock;
-  const { holders = [], waiting = [] } = state ?? {};
+function noHolderNotice(
+  { locks, currentUser, address: { name } }: ConsoleState,
+  { rows }: Listing,
+): TemplateResult | typeof nothing {
+  if (name === undefined || rows.some((lock) => lock.name === name)) return nothing;
+  if (locks.checked?.jobs.some((job) => job.name === name))
+    return html`<p class="notice">${nameText(name)} is <a href=${fragmentOf(viewAddress('jobs', name))}>a job</a>.</p>`;
+  if (!currentUser.mayReadAll(bytesOf(`${name}/`)))
+    return html`<p class="notice">You are not allowed to read the lock ${nameText(name)}.</p>`;
+  if (locks.fault !== undefined) return nothing;
+  return html`<p class="notice">No client is holding or waiting for ${nameText(name)}.</p>`;
+}
+
+function lockRows(app: ConsoleState, lock: Observation): TemplateResult {
+  const { name } = lock;
+  const href = fragmentOf({ ...app.address, name });
+  const isChosen = app.address.name === name;
+  const isStalled = app.locks.checked?.problems.has(lock) === true;
+  const { holders = [], waiting = [] } = lock.type === 'queue' ? lock.state : {};
+  const shown = waiting.slice(0, isChosen ? waitingShown.chosen : waitingShown.usual);
+  const more = `${countText(waiting.length - shown.length)} more waiting`;
   const note = (text: unknown) => ({ kind: 'note', cells: html`<td colspan="4">${text}</td>` });
   const rows = [
-    ...(fault === undefined ? [] : [note(html`<span class="fault">${fault}</span>`)]),
+    ...(lock.type === 'unreadable'
+      ? [note(html`<span class="fault">${unreadText(lock)}</span>`)]
+      : []),
+    ...(lock.type === 'uncontended' ? [note(html`<span class="quiet">Loading…</span>`)] : []),
     ...holders.map((one) => ({ kind: 'holder', cells: holderCells(app, name, one) })),
-    ...waiting
-      .slice(0, waitingShown)
-      .map((one, at) => ({ kind: 'waiter', cells: waiterCells(app, lock, one, at) })),
-    ...(waiting.length > waitingShown
-      ? [note(`${countText(waiting.length - waitingShown)} more waiting`)]
+    ...shown.map((one, at) => ({ kind: 'waiter', cells: waiterCells(app, one, at, isStalled) })),
+    ...(shown.length < waiting.length
+      ? [note(isChosen ? more : html`<a href=${href}>${more}</a>`)]
       : []),
   ];
   const head = html`
     <th scope="rowgroup" rowspan=${rows.length}>
-      <a class="name" href=${fragmentOf(viewAddress('locks', name))}>${nameText(name)}</a>
-      <span class="sub">${state?.title}</span>
+      <a class="name" href=${href}>${nameText(name)}</a>
+      <span class="sub">${lock.type === 'queue' ? kindText(lock) : nothing}</span>
     </th>`;
   return html`
-    <tbody ?data-reveal=${app.address.name === name}>
+    <tbody ?data-reveal=${isChosen}>
       ${rows.map(({ kind, cells }, at) => html`<tr class=${kind}>${at === 0 ? head : nothing}${cells}</tr>`)}
     </tbody>`;
 }
 
-function holderCells(app: ConsoleState, name: string, one: LockClient): TemplateResult {
+export function unreadText({ error }: { readonly error: Error }): string {
+  return failureText(error, 'read all of its keys');
+}
+
+function kindText({ kind, state: { holders, inUse, limit } }: ObservedQueue): string {
+  if (kind === 'semaphore') return `semaphore, ${inUse} of ${limit} in use`;
+  if (kind === 'rwlock')
+    return holders.some((one) => 'mode' in one && one.mode === 'write')
+      ? 'write lock'
+      : 'read lock';
+  return kind === 'election' ? kind : kind === undefined ? 'lock or election' : 'lock';
+}
+
+function holderCells(app: ConsoleState, name: string, one: QueueClient): TemplateResult {
   const lease = app.locks.leaseOf(one.lease);
   // Whether `since` is the time of acquisition. A lock records only when it was requested, and the
   // holder may have waited after that.
   const isExact = !isHolder(one) || 'weight' in one;
+  const tag = releasing.has(one.key)
+    ? html`<span class="tag warn">asked to stop</span>`
+    : html`<span class="tag good">${isHolder(one) ? 'held' : 'leader'}</span>`;
   return html`
     <td>${clientLink(one)}</td>
-    <td><span class="tag good">${isHolder(one) ? 'held' : 'leader'}</span> ${isExact ? elapsedLabel(app, one, 'for') : elapsedLabel(app, one, '(requested', ' ago)')}</td>
+    <td>${tag} ${isExact ? elapsedLabel(app, one, 'for') : elapsedLabel(app, one, '(requested', ' ago)')}</td>
     <td>${lease && timeLeft(lease)}</td>
     <td class="end">${isHolder(one) ? actionButtons(app, [releaseAction(name, one)]) : nothing}</td>`;
 }
 
 function waiterCells(
   app: ConsoleState,
-  lock: ShownLock,
-  one: LockClient,
+  one: QueueClient,
   at: number,
+  isStalled: boolean,
 ): TemplateResult {
-  const isLong = at === 0 && longWaitSince(lock, app.now) !== undefined;
+  const isLong = at === 0 && isStalled;
   return html`
     <td><span class="place-in-queue">${at + 1}</span>${clientLink(one)}</td>
     <td colspan="3"><span class="tag ${isLong ? 'warn' : ''}">waiting</span> ${elapsedLabel(app, one, 'for')}</td>`;
 }
 
 /** Renders a holder's or waiter's name as a link to its queue entry. */
-export function clientLink(one: LockClient): TemplateResult {
+export function clientLink(one: QueueClient): TemplateResult {
   const bytes = bytesFromText(one.key);
   return html`<a class="name" href=${bytes ? fragmentOf(keyAddress(bytes, true)) : nothing} title=${nameText(one.process ?? `Lease ${one.lease}`)}>${nameText(clientText(one))}</a>`;
 }
 
 function elapsedLabel(
   { now }: ConsoleState,
-  one: LockClient,
+  one: QueueClient,
   words: string,
   end = '',
 ): TemplateResult | typeof nothing {

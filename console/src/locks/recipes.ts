@@ -1,16 +1,12 @@
-/** The recipe functions, loaded once a lock or a job exists. The CLI calls the same ones. */
+/** The recipe functions, loaded once a page needs locks or jobs. The CLI calls the same ones. */
+export { pauseJob, removeJob, resumeJob, runJobNow } from '@lockstep/election';
 export {
-  inspectElection,
-  pauseJob,
-  removeJob,
-  resumeJob,
-  runJobNow,
-} from '@lockstep/election';
-export {
-  jobExists,
   jobProblems,
   jobsNamed,
+  problemsOf,
+  QueueMonitor,
+  readQueueState,
   remarkOn,
   subjectOf,
 } from '@lockstep/election/internal';
-export { freeLock, inspectMutex, inspectRwLock, inspectSemaphore } from '@lockstep/locks';
+export { freeLock } from '@lockstep/locks';

@@ -1,4 +1,10 @@
-import { Auth, type Client, type Permission, UnauthenticatedError } from '@lockstep/client';
+import {
+  Auth,
+  type Client,
+  DeniedError,
+  type Permission,
+  UnauthenticatedError,
+} from '@lockstep/client';
 import { reservedStart } from '@lockstep/client/internal';
 import { type ByteString, emptyBytes } from '@lockstep/client/internal/protocol';
 import { intersectRanges, type KeyRange, keyAfter, rangeOf } from '../keys/key-range.ts';
@@ -67,6 +73,11 @@ export class CurrentUser {
     );
   }
 
+  /** Returns whether the user may read every key with a prefix, as far as is known. */
+  mayReadAll(prefix: ByteString): boolean {
+    return this.mayReadSome(prefix) && !this.isLimitedIn(prefix);
+  }
+
   /** A limited user's first writable folder, or else the first readable one. */
   get homeFolder(): ByteString | undefined {
     const folders = (this.isLimited ? this.rangesIn(emptyBytes) : [])
@@ -86,6 +97,12 @@ export class CurrentUser {
 
   #mayWriteIn(range: KeyRange): boolean {
     return this.#writable === undefined || intersectRanges(this.#writable, range).length > 0;
+  }
+
+  /** Records that the cluster has rejected a call for lack of valid credentials. */
+  rejected(): void {
+    this.#requiresLogin = true;
+    this.#isAuthenticated = false;
   }
 
   /**
@@ -109,9 +126,10 @@ export class CurrentUser {
       this.#readable = isRoot ? [] : rangesOf(permissions.flat(), 'read');
       this.#writable = isRoot ? undefined : rangesOf(permissions.flat(), 'write');
     } catch (error) {
-      if (error instanceof UnauthenticatedError) this.#isAuthenticated = false;
+      if (error instanceof UnauthenticatedError) this.rejected();
       // The user of a client certificate is authenticated, but may not read the roles of `root`.
-      else if (this.name === undefined && this.#requiresLogin) this.#isAuthenticated = true;
+      else if (error instanceof DeniedError && this.name === undefined)
+        this.#isAuthenticated = true;
     }
   }
 }

@@ -4,6 +4,7 @@ import {
   type MemberInfo,
   Members,
   type StatusResult,
+  UnauthenticatedError,
 } from '@lockstep/client';
 import { failureText } from '../page/format.ts';
 import { type DownMember, downMembers } from './down-members.ts';
@@ -46,11 +47,14 @@ export class ClusterModel {
   readonly clock = new MemberClock();
   readonly #client: Client;
   readonly #changed: () => void;
+  readonly #rejected: () => void;
   #status: StatusResult | undefined;
   #members: readonly MemberInfo[] = [];
   #fault: string | undefined;
 
-  constructor(client: Client, changed: () => void) {
+  /** @param rejected called if the member demands credentials, which it does even without quorum. */
+  constructor(client: Client, changed: () => void, rejected: () => void) {
+    this.#rejected = rejected;
     this.#client = client;
     this.#changed = changed;
   }
@@ -86,6 +90,8 @@ export class ClusterModel {
     if (members.status === 'fulfilled') {
       this.#members = members.value.toSorted((a, b) => (a.name < b.name ? -1 : 1));
     }
+    if (members.status === 'rejected' && members.reason instanceof UnauthenticatedError)
+      this.#rejected();
     this.#fault = faultOf(status) ?? faultOf(members);
     this.#changed();
   }

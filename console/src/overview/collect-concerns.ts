@@ -1,6 +1,7 @@
 import type { ConsoleState } from '../console-state.ts';
-import { jobConcerns } from '../jobs/job-actions.ts';
-import { lockConcerns } from '../locks/lock-actions.ts';
+import { jobConcern } from '../jobs/job-actions.ts';
+import { lockConcern } from '../locks/lock-actions.ts';
+import type { Checked } from '../locks/locks-model.ts';
 import type { ClusterModel } from '../members/cluster-model.ts';
 import { alarmMeanings } from '../members/notices-view.ts';
 import { viewAddress } from '../page/url-fragment.ts';
@@ -9,13 +10,28 @@ import type { Concern } from './concern.ts';
 /**
  * Returns what needs an operator: failures first, then in the order members, hosts, jobs, locks.
  */
-export function concernsOf({ cluster, fleet, locks, now }: ConsoleState): Concern[] {
+export function concernsOf({ cluster, fleet, locks: { checked } }: ConsoleState): Concern[] {
   return [
     ...memberConcerns(cluster),
     ...(fleet?.concerns ?? []),
-    ...(locks.jobs ?? []).flatMap((job) => jobConcerns(job, now)),
-    ...(locks.locks ?? []).flatMap((lock) => lockConcerns(lock, now)),
+    ...(checked ? jobAndLockConcerns(checked) : []),
   ].sort((a, b) => Number(b.level === 'bad') - Number(a.level === 'bad'));
+}
+
+/** Every redraw counts the concerns, of which there can be thousands. */
+const cached = new WeakMap<Checked, readonly Concern[]>();
+
+function jobAndLockConcerns(checked: Checked): readonly Concern[] {
+  const concerns =
+    cached.get(checked) ??
+    [...checked.jobs, ...checked.locks].flatMap((one) => {
+      const problems = checked.problems.get(one);
+      if (problems?.[0] === undefined) return [];
+      if (one.type === 'job') return jobConcern(one.job, problems) ?? [];
+      return one.type === 'queue' ? lockConcern(one, problems[0]) : [];
+    });
+  cached.set(checked, concerns);
+  return concerns;
 }
 
 /**

@@ -1,8 +1,8 @@
 import { emptyBytes } from '@lockstep/client/internal/protocol';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
-import type { ConsoleState } from '../console-state.ts';
-import { locksShown } from '../locks/locks-model.ts';
+import { type ConsoleState, fleetRoot } from '../console-state.ts';
+import { unreadText } from '../locks/locks-view.ts';
 import { statesOf } from '../members/down-members.ts';
 import { useCaseList } from '../page/empty-states.ts';
 import { countOf, countText, nameText } from '../page/format.ts';
@@ -24,7 +24,9 @@ export function overviewPanel(app: ConsoleState): TemplateResult {
   const rest = concerns.length - concernsShown;
   const state = app.isChecking
     ? html`<p class="calm quiet">Loading…</p>`
-    : html`<p class="calm ${gaps.length === 0 ? 'good' : ''}">${icon('check')}${gaps.length === 0 ? allClear : 'No problems found, but not everything could be checked.'}</p>`;
+    : gaps.length === 0
+      ? html`<p class="calm good">${icon('check')}${allClear}</p>`
+      : html`<p class="calm">${icon('alert')}Not everything could be checked, so there may be problems that are not shown.</p>`;
   return html`
     <section class="panel wide overview" aria-label="Overview">
       <div class="bar"><h2>Needs attention</h2></div>
@@ -39,6 +41,7 @@ export function overviewPanel(app: ConsoleState): TemplateResult {
             )}</ul>`
       }
       ${rest > 0 ? html`<p class="quiet">and ${countText(rest)} more</p>` : nothing}
+      ${app.isChecking && concerns.length > 0 ? html`<p class="quiet">Still checking for other problems…</p>` : nothing}
       ${gaps.map((text) => html`<p class="quiet">${text}</p>`)}
       ${
         gaps.length === 0 && isStoreEmpty(app)
@@ -51,33 +54,36 @@ export function overviewPanel(app: ConsoleState): TemplateResult {
 
 function isStoreEmpty({ isChecking, keys, fleet, locks }: ConsoleState): boolean {
   const hosts = fleet?.picture?.status.hosts.length ?? 0;
-  return (
-    !isChecking && keys.contentOf(emptyBytes).count + hosts + locks.total + locks.jobTotal === 0
-  );
+  const { jobs = [], locks: held = [] } = locks.checked ?? {};
+  return !isChecking && keys.contentOf(emptyBytes).count + hosts + held.length + jobs.length === 0;
 }
 
 /** Lists what the console was unable to check. */
 function uncheckedNotes({
   currentUser,
   cluster,
+  keys,
   locks,
   fleet,
   fleetFault,
   lostAt,
 }: ConsoleState): string[] {
   if (lostAt !== undefined) return ['Changes since the connection was lost are not shown.'];
-  if (currentUser.isLimited)
-    return ['Only the hosts, jobs and locks you have permission to read are checked.'];
-  const unread = [...(locks.locks ?? []), ...(locks.jobs ?? [])].find(({ fault }) => fault);
-  return [
-    cluster.fault,
-    locks.fault,
-    unread && `${nameText(unread.name)} could not be checked. ${unread.fault}`,
-    fleet?.fault ?? fleetFault,
-    Math.max(locks.total, locks.jobTotal) > locksShown
-      ? `Only the ${locksShown} locks and ${locksShown} jobs with the most clients are checked.`
+  const { jobs = [], locks: held = [] } = locks.checked ?? {};
+  const [unread, ...others] = [...held, ...jobs].filter((one) => one.type === 'unreadable');
+  const more = others.length > 0 ? ` and ${countText(others.length)} more` : '';
+  const { isLimited } = currentUser;
+  const notes = [
+    isLimited
+      ? 'Only the hosts, jobs and locks you have permission to read are checked.'
       : undefined,
-  ].filter((text) => text !== undefined);
+    cluster.fault,
+    // The keys reveal whether there is a fleet to check.
+    locks.fault ?? keys.feed.fault,
+    unread && `${nameText(unread.name)}${more} could not be checked. ${unreadText(unread)}`,
+    currentUser.mayReadSome(fleetRoot) ? (fleet?.fault ?? fleetFault) : undefined,
+  ];
+  return [...new Set(notes)].filter((text) => text !== undefined);
 }
 
 function tiles({
@@ -97,13 +103,17 @@ function tiles({
     </a></li>`;
   };
   const { hosts = [] } = fleet?.picture?.status ?? {};
+  const knowsHosts = fleet
+    ? fleet.picture !== undefined || !seesAll
+    : !isChecking && keys.feed.isLive;
   const due = hosts.filter(({ state }) => state !== 'idle' && state !== 'done').length;
   const atRisk = fleet?.picture?.counts.get('at-risk') ?? 0;
   const toReboot = due === 0 ? 'none needs a reboot' : `${countText(due)} to reboot`;
-  const waiting = (locks.locks ?? []).flatMap(({ kind, state }) =>
-    kind === 'election' ? [] : (state?.waiting ?? []),
+  const { jobs, locks: held } = locks.checked ?? {};
+  const waiting = (held ?? []).flatMap((one) =>
+    one.type === 'queue' && one.kind !== 'election' ? one.state.waiting : [],
   );
-  const paused = locks.jobs?.filter(({ state }) => state?.job?.pause).length ?? 0;
+  const paused = jobs?.filter((one) => one.type === 'job' && one.job.pause).length ?? 0;
   const { count, rows } = keys.contentOf(emptyBytes);
   const folders = rows.filter((row) => 'count' in row).length;
   const { members, down, leader } = cluster;
@@ -112,16 +122,11 @@ function tiles({
     tile(
       'fleet',
       'Hosts',
-      isChecking ? undefined : hosts.length,
+      knowsHosts ? hosts.length : undefined,
       atRisk === 0 ? toReboot : `${countText(atRisk)} at risk, ${toReboot}`,
     ),
-    tile(
-      'locks',
-      'Locks',
-      locks.locks && locks.total,
-      `${countOf(waiting.length, 'client')} waiting`,
-    ),
-    tile('jobs', 'Jobs', locks.jobs?.length, `${paused === 0 ? 'none' : countText(paused)} paused`),
+    tile('locks', 'Locks', held?.length, `${countOf(waiting.length, 'client')} waiting`),
+    tile('jobs', 'Jobs', jobs?.length, `${paused === 0 ? 'none' : countText(paused)} paused`),
     tile(
       'members',
       'Members',

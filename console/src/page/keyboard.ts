@@ -32,23 +32,25 @@ function isTyping(at: HTMLElement | undefined): boolean {
 }
 
 function focusSearch(app: ConsoleState): void {
-  // On narrow screens, an open key hides the list.
-  if (isNarrow()) app.closeKey();
-  else app.go(app.keys.address);
+  if (app.view !== 'locks' && app.view !== 'jobs') {
+    // On narrow screens, an open key hides the list. Closing it would discard a new key's input.
+    if (isNarrow() && app.creating === undefined) app.closeKey();
+    else app.go(app.keys.address);
+  }
   focus('search');
   if (document.activeElement instanceof HTMLInputElement) document.activeElement.select();
 }
 
 /** Closes the innermost open element, but keeps unsaved input. */
 function closeInnermost(at: HTMLElement | undefined, app: ConsoleState): void {
-  const { open, creating, leases, address } = app;
+  const { open, creating, address } = app;
   const menu = document.querySelector('.menu[open]');
   if (menu !== null) {
     menu.removeAttribute('open');
     menu.querySelector('summary')?.focus();
-  } else if (leases.toRevoke !== undefined) leases.askToRevoke(undefined);
-  else if (address.view !== 'keys') {
-    if (address.name !== undefined) app.go(viewAddress(address.view));
+  } else if (address.view !== 'keys') {
+    if (address.name !== undefined) app.go({ ...address, name: undefined });
+    else if (address.search !== '') app.go(viewAddress(address.view));
   } else if (at?.id === 'search') {
     if (address.search === '') at.blur();
     else app.go({ ...address, search: '' });

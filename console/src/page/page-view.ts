@@ -51,15 +51,14 @@ const panels: Readonly<Record<View, (app: ConsoleState) => TemplateResult>> = {
 
 export function page(app: ConsoleState): TemplateResult {
   const { view, open, creating } = app;
-  if (app.currentUser.mustLogIn) {
-    return html`${header(app)}${notices(app)}<main class="view-login">${loginPanel(app)}</main>`;
-  }
-  return html`
-    ${header(app)}
-    ${notices(app)}
-    <main class="view-${view} ${(open ?? creating) ? 'has-open' : ''} ${app.isEditing ? 'is-editing' : ''}">${panels[view](app)}</main>
-    ${dialog(app)}
-    ${toast(app)}`;
+  const content = app.currentUser.mustLogIn
+    ? html`<main class="view-login">${loginPanel(app)}</main>`
+    : html`
+      <main class="view-${view} ${(open ?? creating) ? 'has-open' : ''} ${app.isEditing ? 'is-editing' : ''}">${panels[view](app)}</main>
+      ${dialog(app)}
+      ${toast(app)}`;
+  // Keep the header's elements across a logout, because the member that served the logo may be down.
+  return html`${header(app)}${notices(app)}${content}`;
 }
 
 /** Returns the document title, which appears in bookmarks and the browser's history. */

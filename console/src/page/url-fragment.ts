@@ -93,10 +93,11 @@ export function addressOf(fragment: string): Address {
   );
   const internal = fields.has('internal');
   const place = percentDecode(path);
-  if (view !== 'keys') return { ...viewAddress(view, textFromBytes(place) || undefined), internal };
+  const search = textFromBytes(fields.get('search') ?? emptyBytes) ?? '';
+  if (view !== 'keys')
+    return { ...viewAddress(view, textFromBytes(place) || undefined), search, internal };
   const folder = folderOf(place);
   const key = fields.get('key') || (place === folder ? undefined : place);
-  const search = textFromBytes(fields.get('search') ?? emptyBytes) ?? '';
   return { view, name: undefined, folder, key, search, prefix: fields.get('prefix'), internal };
 }
 

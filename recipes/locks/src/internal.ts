@@ -8,6 +8,7 @@ export { overstayTtlsMax, Renewal } from './holding/renewal.ts';
 export { holderOfMutex } from './mutex.ts';
 export { Refusals } from './queue/denied-writes.ts';
 export { holderOf, holderRules, objectIn } from './queue/holder-info.ts';
+export { type FoundQueue, LockQueues } from './queue/lock-queues.ts';
 export {
   checkedName,
   isQueueEntry,

@@ -33,7 +33,7 @@ test('finds locks and elections of all kinds, and of early 0.1', () => {
     'i.candidates/ff.0a1',
   );
   assert.deepEqual(
-    queues.list(100).map(({ name, kind }) => `${name} ${kind}`),
+    queues.list().map(({ name, kind }) => `${name} ${kind}`),
     [
       'a mutex',
       'b semaphore',
@@ -51,14 +51,20 @@ test('finds locks and elections of all kinds, and of early 0.1', () => {
 test('ignores keys that are no queue entries', () => {
   const queues = queuesWith('a/fe', 'ff', '/ff', 'a/host-1');
   queues.add(new KeyValue(wire('a/ff', '0')));
-  assert.equal(queues.count, 0);
+  assert.deepEqual(queues.list(), []);
 });
 
-test('lists the locks with the most clients if there are too many', () => {
-  const queues = queuesWith('a/ff', 'b/ff', 'c/ff', 'b/ff.1', 'c/ff.1');
+test('counts the clients of each kind of queue, but not their records', () => {
+  const queues = queuesWith(
+    'a/ff.mutex-1',
+    'a/ff',
+    'b/ff.job-1',
+    'b.candidates/ff.job-1',
+    'b.last-run',
+  );
   assert.deepEqual(
-    queues.list(2).map(({ name }) => name),
-    ['b', 'c'],
+    queues.list().map(({ name, kind, clients }) => `${name} ${kind} ${clients}`),
+    ['a mutex 2', 'a undefined 1', 'b job 1'],
   );
 });
 
@@ -68,8 +74,8 @@ test('forgets a lock when its last client leaves', () => {
     const kv = { ...wire(key), lease: '0', version: 0 };
     return queues.apply(new WatchEvent({ type: 'delete', kv }));
   };
-  assert.deepEqual([left('a/ff'), queues.count], ['a', 1]);
-  assert.deepEqual([left('a/ff.1'), queues.count], ['a', 0]);
+  assert.deepEqual([left('a/ff'), queues.list().length], ['a', 1]);
+  assert.deepEqual([left('a/ff.1'), queues.list().length], ['a', 0]);
   assert.equal(left('a/ff.1'), undefined);
 });
 

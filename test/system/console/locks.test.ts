@@ -139,8 +139,12 @@ describe('the locks and leases in the console', { skip: noBrowser }, () => {
       .waitFor();
     await button(page, 'Revoke build · worker-1').click();
     await page.getByText('both may be running at the same time').waitFor();
+    await button(page, 'Cancel').click();
     await button(page, 'Revoke lease/a').click();
-    await page.getByText('Revoke the lease for lease/a? 1 key will be deleted with it.').waitFor();
+    await shows(page.locator('dialog :is(h2, li)'), [
+      'Revoke the lease for lease/a?',
+      '1 key will be deleted: lease/a.',
+    ]);
     assert.deepEqual(await suite.values('lease/'), { a: '1', b: '1' });
     await button(page, 'Revoke').click();
     await shows(names, ['build · worker-1', 'lease/b', 'added']);

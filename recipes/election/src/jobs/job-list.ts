@@ -1,6 +1,6 @@
 import { type CallOptions, type Client, InvalidError } from '@lockstep/client';
-import { checkedClient, jobOfKey } from '@lockstep/client/internal';
-import { queueOfEntry } from '@lockstep/locks/internal';
+import { checkedClient } from '@lockstep/client/internal';
+import { LockQueues } from '@lockstep/locks/internal';
 import { ElectionKeys } from '../keys.ts';
 import { type JobStatus, jobExists, jobsNamed } from './job-status.ts';
 
@@ -19,13 +19,12 @@ export async function listJobs(
 ): Promise<readonly JobStatus[]> {
   checkedClient('listJobs()', client);
   const { prefix = '', ...call } = options ?? {};
-  const names = new Set<string>();
-  for await (const kv of client.scan({ prefix }, { keysOnly: true, ...call })) {
-    const queue = queueOfEntry(kv);
-    const name = queue?.kind === 'job' ? queue.name : jobOfKey(kv.wireKey);
-    if (name !== undefined) names.add(name);
-  }
-  const jobs = [...names].sort().filter(isJobName);
+  const queues = new LockQueues();
+  for await (const chunk of client.scan({ prefix }, { keysOnly: true, ...call }).chunks())
+    for (const kv of chunk) queues.add(kv);
+  const jobs = queues
+    .list()
+    .flatMap(({ name, kind }) => (kind === 'job' && isJobName(name) ? [name] : []));
   const found: JobStatus[] = [];
   for (let at = 0; at < jobs.length; at += concurrency) {
     const some = jobs.slice(at, at + concurrency).map((name) => jobsNamed(client, name, call));
@@ -35,7 +34,7 @@ export async function listJobs(
   return found.filter(jobExists);
 }
 
-function isJobName(name: string): boolean {
+export function isJobName(name: string): boolean {
   try {
     new ElectionKeys(name, 'job');
     return true;

@@ -1,12 +1,19 @@
-/**
- * A separate entry point, so that the console can list locks without loading their implementation.
- */
 import type { KeyValue, WatchEvent } from '@lockstep/client';
 import { jobOfKey } from '@lockstep/client/internal';
-import { type QueueId, queueOfEntry } from './name.ts';
+import { type QueueId, queueOfEntry, recordsSuffix } from './name.ts';
 
 type WireBytes = KeyValue['wireKey'];
-type NamedQueue = readonly [name: string, entries: ReadonlyMap<WireBytes, string | undefined>];
+
+/** A lock, election or job, as far as its keys describe it without their values. */
+export interface FoundQueue extends QueueId {
+  /** The number of holders and waiters, or of candidates. */
+  readonly clients: number;
+}
+
+interface FoundKey {
+  readonly kind: string | undefined;
+  readonly isClient: boolean;
+}
 
 /**
  * Discovers locks, semaphores and elections from their queue entries, and jobs from their records
@@ -14,17 +21,19 @@ type NamedQueue = readonly [name: string, entries: ReadonlyMap<WireBytes, string
  */
 export class LockQueues {
   readonly #names = new Map<WireBytes, string>();
-  /** Maps each lock, election or job name to its entries' keys, and each key to its kind. */
-  readonly #entries = new Map<string, Map<WireBytes, string | undefined>>();
+  /** Maps each lock, election or job name to its keys. */
+  readonly #keys = new Map<string, Map<WireBytes, FoundKey>>();
 
   add(kv: KeyValue): string | undefined {
-    const job = jobOfKey(kv.wireKey) ?? jobOfClaim(kv);
-    const queue = queueOfEntry(kv) ?? (job === undefined ? job : { name: job, kind: 'job' });
-    if (queue === undefined) return undefined;
-    this.#names.set(kv.wireKey, queue.name);
-    const entries = this.#entries.get(queue.name) ?? new Map<WireBytes, string | undefined>();
-    this.#entries.set(queue.name, entries.set(kv.wireKey, queue.kind));
-    return queue.name;
+    const { wireKey } = kv;
+    const entry = queueOfEntry(kv);
+    const name = entry?.name ?? jobOfKey(wireKey) ?? jobOfClaim(kv);
+    if (name === undefined) return undefined;
+    const isClient = entry !== undefined && !kv.key.startsWith(name + recordsSuffix);
+    this.#names.set(wireKey, name);
+    const keys = this.#keys.get(name) ?? new Map<WireBytes, FoundKey>();
+    this.#keys.set(name, keys.set(wireKey, { kind: entry ? entry.kind : 'job', isClient }));
+    return name;
   }
 
   /** Returns the name of the lock or election that has changed, if any. */
@@ -33,46 +42,43 @@ export class LockQueues {
     const name = this.#names.get(kv.wireKey);
     if (name === undefined) return undefined;
     this.#names.delete(kv.wireKey);
-    const entries = this.#entries.get(name);
-    entries?.delete(kv.wireKey);
-    if (entries?.size === 0) this.#entries.delete(name);
+    const keys = this.#keys.get(name);
+    keys?.delete(kv.wireKey);
+    if (keys?.size === 0) this.#keys.delete(name);
     return name;
   }
 
   #resizedSemaphore({ wireKey }: KeyValue): string | undefined {
     const [, name = ''] = typeof wireKey === 'string' ? (/^(.+)\/limit$/s.exec(wireKey) ?? []) : [];
-    return this.#entries.has(name) ? name : undefined;
+    return this.#keys.has(name) ? name : undefined;
   }
 
-  /** The number of locks and elections, excluding jobs. */
-  get count(): number {
-    return this.#entries.size - this.jobCount;
+  has(name: string): boolean {
+    return this.#keys.has(name);
   }
 
-  get jobCount(): number {
-    return [...this.#entries].filter(isJob).length;
+  names(): Iterable<string> {
+    return this.#keys.keys();
   }
 
-  /**
-   * Returns at most `max` jobs and the queues of `max` other names, sorted by name. Prefers
-   * `chosen`, and long queues.
-   */
-  list(max: number, chosen?: string): readonly QueueId[] {
-    const all = [...this.#entries].sort(
-      ([one, a], [other, b]) =>
-        Number(other === chosen) - Number(one === chosen) || b.size - a.size,
-    );
-    return [all.filter(isJob), all.filter((one) => !isJob(one))]
-      .flatMap((names) => names.slice(0, max))
-      .toSorted(([a], [b]) => (a < b ? -1 : 1))
-      .flatMap(([name, entries]) => {
-        const kinds = new Set(entries.values());
-        // Avoid listing an election twice. Candidates from early 0.1 have no kind, but
-        // their records do.
-        if (kinds.has('election') || kinds.has('job')) kinds.delete(undefined);
-        if (kinds.has('job')) kinds.delete('election');
-        return [...kinds].map((kind) => ({ name, kind }));
-      });
+  /** Returns the queues with this name. Different kinds of lock can share one. */
+  named(name: string): readonly FoundQueue[] {
+    const keys = [...(this.#keys.get(name)?.values() ?? [])];
+    const kinds = new Set(keys.map(({ kind }) => kind));
+    // Avoid listing an election twice. Candidates from early 0.1 have no kind, but their records do.
+    if (kinds.has('election') || kinds.has('job')) kinds.delete(undefined);
+    if (kinds.has('job')) kinds.delete('election');
+    return [...kinds].map((kind) => ({
+      name,
+      kind,
+      // An entry without a kind waits in the same queue as the others.
+      clients: keys.filter((key) => key.isClient && (key.kind === kind || !key.kind)).length,
+    }));
+  }
+
+  /** Returns all queues, sorted by name. */
+  list(): readonly FoundQueue[] {
+    return [...this.names()].sort().flatMap((name) => this.named(name));
   }
 }
 
@@ -84,9 +90,4 @@ function jobOfClaim({ wireKey }: KeyValue): string | undefined {
   return typeof wireKey === 'string'
     ? /^(.+)\.candidates\/claims\/\d+$/s.exec(wireKey)?.[1]
     : undefined;
-}
-
-function isJob([, entries]: NamedQueue): boolean {
-  for (const kind of entries.values()) if (kind === 'job') return true;
-  return false;
 }
