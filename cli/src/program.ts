@@ -8,6 +8,7 @@ import { checkCommands, clusterCommands } from './cluster/cluster-commands.ts';
 import { migrate } from './cluster/migrate-command.ts';
 import { configurationCommands } from './configuration/configuration-commands.ts';
 import { elect } from './elections/elect.ts';
+import { exporter } from './exporter/exporter.ts';
 import { files } from './files/files-command.ts';
 import type { Io } from './framework/index.ts';
 import { helpCommands } from './help/help.ts';
@@ -24,7 +25,7 @@ import { snapshot } from './snapshots/snapshot.ts';
 const commands = {
   'Rolling reboots:': [reboot],
   'Locks:': lockCommands,
-  'Elections and jobs:': [elect, jobs],
+  'Elections and jobs:': [elect, jobs, exporter],
   'Keys and configuration:': [...keyCommands, ...configurationCommands, files],
   'Leases:': [lease],
   'Running a cluster:': [...serveCommands, ...checkCommands],

@@ -341,6 +341,10 @@ const invalidArguments: Readonly<Record<string, readonly InvalidUsage[]>> = {
     ['a b', 'lock takes at most 1 argument; got 2'],
     ["''", 'the name "" is empty'],
   ],
+  exporter: [
+    ['extra', 'exporter takes no arguments'],
+    ['--listen 9379', '--listen is "9379"; expected HOST:PORT, such as 127.0.0.1:9379'],
+  ],
   ...invalidRebootUsage,
   ...invalidAuthUsage,
   'reboot serve': [

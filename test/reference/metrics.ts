@@ -1,3 +1,4 @@
+import { exporterGauges } from '../../cli/src/exporter/metrics.ts';
 import { metricDescriptions } from '../../server/src/api/metrics/render-metrics.ts';
 import { memberEventKinds } from '../../server/src/member/log-events.ts';
 import { processEventKinds } from '../../server/src/start/logger.ts';
@@ -8,7 +9,7 @@ export function metricsPage(): string {
   return page(
     '# Metrics',
     [
-      '`GET /metrics` returns the metrics of a [member](#member-metrics) or a [fleet](#fleet-metrics) in the Prometheus text format.',
+      '`GET /metrics` returns the metrics of a [member](#member-metrics), the [exporter](#job-election-and-lock-metrics) or a [fleet](#fleet-metrics) in the Prometheus text format.',
       '[Monitoring](../operate/monitoring.md) explains which metrics to watch, and [Log events](log-events.md) describes the log output.',
     ].join('\n'),
     '## Member metrics',
@@ -19,6 +20,17 @@ export function metricsPage(): string {
     table(
       ['Name', 'Type', 'Description'],
       metricDescriptions.map(({ name, type, help }) => [code(name), type, help]),
+    ),
+    '## Job, election and lock metrics',
+    '[`lockstep exporter`](../operate/monitoring.md#jobs-elections-and-locks) serves these gauges.',
+    table(
+      ['Name', 'Type', 'Labels', 'Description'],
+      Object.entries(exporterGauges).map(([name, { labels, help }]) => [
+        code(name),
+        'gauge',
+        labels.map(code).join(', '),
+        help,
+      ]),
     ),
     ...fleetMetricsSection(),
   );

@@ -5,7 +5,7 @@
 
 export { whenAborted } from './abort-listener.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';
-export { pause, systemClock } from './clock.ts';
+export { pause, systemClock, waitAtMost } from './clock.ts';
 export { backoffMs, parseDuration } from './durations.ts';
 export {
   endpointsIn,

@@ -17,7 +17,7 @@ import { http, Program, temporaryDirectory, until } from '../../support/processe
 const longRunning: readonly (readonly [line: RegExp, startedOutput: RegExp])[] = [
   [/^lockstep serve/, /is serving clients on/],
   [/^lockstep dev/, /The cluster is up/],
-  [/^lockstep reboot serve/, /serves (FleetLock|metrics) at http/],
+  [/^lockstep (reboot serve|exporter)/, /serves (FleetLock|metrics) at http/],
   [/^lockstep watch|^lockstep get .*--watch$/, /config\/\w|hello/],
   [/^lockstep files (?!.*--once)/, /reload/],
   [/^lockstep lease keep-alive \d+$/, /keepalived/],
@@ -252,7 +252,7 @@ describe('the examples of the help texts', () => {
     const at =
       line === 'lockstep dev'
         ? `${line} --base-port ${port}`
-        : line === 'lockstep reboot serve'
+        : line === 'lockstep reboot serve' || line === 'lockstep exporter'
           ? `${line} --listen 127.0.0.1:${port}`
           : line.replace('--listen 0.0.0.0:3333', `--listen 0.0.0.0:${port}`);
     const listen = line === 'lockstep serve' ? { LOCKSTEP_LISTEN: `127.0.0.1:${port}` } : {};

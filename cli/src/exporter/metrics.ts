@@ -1,0 +1,132 @@
+import { metricHeader, metricLabels, metricSample } from '@lockstep/client/internal/base';
+import type { JobStatus } from '@lockstep/election';
+import {
+  type Observation,
+  type ObservedJob,
+  problemsOf,
+  waitingSince,
+} from '@lockstep/election/internal';
+
+export interface Reading {
+  readonly all: readonly Observation[];
+  /** The names of the elections, including those that have recently lost all candidates. */
+  readonly elections: readonly string[];
+  readonly nowMs: number;
+}
+
+interface Gauge {
+  readonly labels: readonly string[];
+  readonly help: string;
+}
+
+export const exporterGauges = {
+  lockstep_exporter_up: {
+    labels: [],
+    help: 'Whether the last read of the store succeeded. If not, the other metrics keep their last values.',
+  },
+  lockstep_exporter_unreadable: {
+    labels: [],
+    help: 'Jobs, elections and locks that exist but could not be checked.',
+  },
+  lockstep_job_last_success_timestamp_seconds: {
+    labels: ['name'],
+    help: "When the job's last successful run ended; 0 if none of its last 20 results is a success.",
+  },
+  lockstep_job_paused: { labels: ['name'], help: 'Whether the job is paused.' },
+  lockstep_job_problem: {
+    labels: ['name', 'kind'],
+    help: 'Present while the job has a problem: failed, interrupted, overlapped, missed, late, overdue, no-process or clock.',
+  },
+  lockstep_election_has_leader: { labels: ['name'], help: 'Whether the election has a leader.' },
+  lockstep_election_leader_info: {
+    labels: ['name', 'leader'],
+    help: "Present while the election has a leader. The label is the leader's identity, or its hostname and process ID.",
+  },
+  lockstep_election_candidates: {
+    labels: ['name'],
+    help: 'Candidates in the election, including the leader.',
+  },
+  lockstep_locks: { labels: [], help: 'Locks and semaphores that have a holder or a waiter.' },
+  lockstep_locks_stuck: {
+    labels: [],
+    help: 'Locks that have had waiters for over five minutes without changing hands.',
+  },
+  lockstep_lock_waiters: { labels: [], help: 'Clients that are waiting for a lock.' },
+  lockstep_lock_longest_wait_seconds: {
+    labels: [],
+    help: 'How long the longest-waiting client has been waiting for a lock; 0 if none is.',
+  },
+} as const satisfies Record<string, Gauge>;
+
+type Sample = readonly [
+  name: keyof typeof exporterGauges,
+  value: number,
+  labels?: Readonly<Record<string, string>>,
+];
+
+/** @param reading undefined until the store has been read once. */
+export function exporterMetrics(isUp: boolean, reading: Reading | undefined): string {
+  const samples: Sample[] = [
+    ['lockstep_exporter_up', Number(isUp)],
+    ...(reading ? samplesOf(reading) : []),
+  ];
+  const lines = [...Map.groupBy(samples, ([name]) => name)].flatMap(([name, group]) => [
+    metricHeader(name, 'gauge', exporterGauges[name].help),
+    ...group.map(([, value, labels = {}]) => metricSample(name, metricLabels(labels), value)),
+  ]);
+  return `${lines.join('\n')}\n`;
+}
+
+function* samplesOf(reading: Reading): Generator<Sample> {
+  const { all, nowMs } = reading;
+  yield ['lockstep_exporter_unreadable', all.filter(({ type }) => type === 'unreadable').length];
+  const jobs = all.filter((one) => one.type === 'job');
+  for (const [name, named] of Map.groupBy(jobs, (one) => one.name))
+    yield* jobSamples(name, named, nowMs);
+  yield* electionSamples(reading);
+  yield* lockSamples(reading);
+}
+
+/** @param named a program's job and a crontab's can share a name, and thus their series. */
+function* jobSamples(
+  name: string,
+  named: readonly ObservedJob[],
+  nowMs: number,
+): Generator<Sample> {
+  const succeededAt = Math.max(...named.map(({ job }) => lastSuccessMs(job)));
+  yield ['lockstep_job_last_success_timestamp_seconds', succeededAt / 1_000, { name }];
+  yield ['lockstep_job_paused', Number(named.some(({ job }) => job.pause)), { name }];
+  const problems = named.flatMap((one) => problemsOf(one, nowMs));
+  for (const kind of new Set(problems.map((problem) => problem.kind)))
+    yield ['lockstep_job_problem', 1, { name, kind }];
+}
+
+function lastSuccessMs({ history = [] }: JobStatus): number {
+  return Math.max(0, ...history.map((one) => (one.state === 'succeeded' ? +one.endedAt : 0)));
+}
+
+function* electionSamples({ all, elections }: Reading): Generator<Sample> {
+  const found = new Map(
+    all.filter(({ kind }) => kind === 'election').map((one) => [one.name, one]),
+  );
+  for (const name of elections) {
+    const one = found.get(name);
+    if (one !== undefined && one.type !== 'queue') continue;
+    const { holders = [], waiting = [] } = one?.state ?? {};
+    yield ['lockstep_election_has_leader', holders.length, { name }];
+    yield ['lockstep_election_candidates', holders.length + waiting.length, { name }];
+    for (const { identity, process = '' } of holders)
+      yield ['lockstep_election_leader_info', 1, { name, leader: identity || process }];
+  }
+}
+
+/** Locks have no labels, because a service may have a lock for each customer. */
+function* lockSamples({ all, nowMs }: Reading): Generator<Sample> {
+  const locks = all.filter(({ kind }) => kind !== 'job' && kind !== 'election');
+  const queues = locks.flatMap((one) => (one.type === 'queue' ? [one.state.waiting] : []));
+  const oldest = queues.reduce((first, one) => Math.min(first, waitingSince(one) ?? nowMs), nowMs);
+  yield ['lockstep_locks', locks.length];
+  yield ['lockstep_locks_stuck', locks.filter((one) => problemsOf(one, nowMs).length > 0).length];
+  yield ['lockstep_lock_waiters', queues.reduce((sum, { length }) => sum + length, 0)];
+  yield ['lockstep_lock_longest_wait_seconds', (nowMs - oldest) / 1_000];
+}

@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict';
+import { describe, type TestContext, test } from 'node:test';
+import { Auth, Client } from '@lockstep/client';
+import { Election, inspectJob, PeriodicJob } from '@lockstep/election';
+import { startLockstep } from '../../test/support/command.ts';
+import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
+import { freePorts } from '../../test/support/network/ports.ts';
+
+describe('exporter', () => {
+  const member = new MemberWithCli();
+
+  /** Starts an exporter. The result scrapes it until a line matches, and returns all samples. */
+  async function start(t: TestContext, ...flags: string[]) {
+    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const url = `http://${address}/metrics`;
+    const running = startLockstep(['exporter', '--listen', address, ...flags], member);
+    t.after(async () => {
+      running.stop('SIGTERM');
+      assert.equal((await running.done).exitCode, 0);
+    });
+    await running.seen(url);
+    return async (expected: string): Promise<string[]> => {
+      for (let tries = 0; ; tries++) {
+        const lines = (await (await fetch(url)).text()).split('\n');
+        if (lines.includes(expected)) return lines.filter((line) => line.startsWith('lockstep_'));
+        assert.ok(tries < 2_000, `no line ${expected} in:\n${lines.join('\n')}`);
+      }
+    };
+  }
+
+  test("reports a job's last success and problems, with its name escaped", async (t) => {
+    const scrapeUntil = await start(t);
+    const [name, label] = ['a"\\\nb', 'name="a\\"\\\\\\nb"'];
+    const task = ({ number }) => (number === 1 ? Promise.reject(new Error('no route')) : undefined);
+    const job = new PeriodicJob(member.client, name, { everyMs: 3_600_000, task });
+    const running = job.run({ onError: () => {} });
+    const failed = await scrapeUntil(`lockstep_job_problem{${label},kind="failed"} 1`);
+    assert.ok(failed.includes(`lockstep_job_last_success_timestamp_seconds{${label}} 0`));
+    await job.runNow();
+    await Promise.all([job.stop(), running]);
+    const seconds = Number((await inspectJob(member.client, name)).lastRun?.endedAt) / 1_000;
+    await scrapeUntil(`lockstep_job_last_success_timestamp_seconds{${label}} ${seconds}`);
+    const lines = await scrapeUntil(`lockstep_job_problem{${label},kind="no-process"} 1`);
+    assert.equal(lines.filter((line) => line.startsWith('lockstep_job_problem')).length, 1);
+  });
+
+  test('keeps reporting an election after its last candidate has left', async (t) => {
+    const term = await new Election(member.client, 'billing', { identity: 'node-1' }).campaign();
+    const scrapeUntil = await start(t);
+    await scrapeUntil('lockstep_election_leader_info{name="billing",leader="node-1"} 1');
+    await term.resign();
+    const lines = await scrapeUntil('lockstep_election_has_leader{name="billing"} 0');
+    assert.ok(lines.includes('lockstep_election_candidates{name="billing"} 0'));
+  });
+
+  test('counts locks without a series for each', async (t) => {
+    await member.client.leases.grant({ id: '7', ttl: 600 });
+    const enqueue = (key: string, since = Date.now()) =>
+      member.client.put(key, JSON.stringify({ since }), { lease: '7' });
+    await Promise.all(Array.from({ length: 150 }, (_, at) => enqueue(`customer/${at}/7.mutex-a`)));
+    await enqueue('customer/149/7.mutex-b', Date.now() - 1_000_000);
+    const lines = await (await start(t))('lockstep_locks 150');
+    assert.doesNotMatch(lines.join('\n'), /customer/);
+    assert.match(lines.slice(-3).join(), /_stuck 1,\w+_waiters 1,\w+_wait_seconds 1\d{3}\b/);
+  });
+
+  test('follows the permissions of its user, and keeps its last values without any', async (t) => {
+    for (const name of ['mail/send', 'payroll/run'])
+      await member.client.put(`${name}.last-run`, JSON.stringify({ number: 1, startedAt: 0 }));
+    const endpoints = member.env.LOCKSTEP_ENDPOINTS;
+    await using root = new Client({
+      endpoints,
+      auth: { name: 'root', password: 'pw' },
+      onLoginIgnored: () => {},
+    });
+    const auth = new Auth(root);
+    for (const name of ['root', 'metrics']) await auth.addUser(name, 'pw');
+    await auth.addRole('metrics');
+    await auth.grantPermission('metrics', 'read', { prefix: 'mail/' });
+    await auth.grantPermission('metrics', 'read', { prefix: 'mail/s' });
+    for (const name of ['root', 'metrics']) await auth.grantRole(name, name);
+    await auth.enable();
+    const scrapeUntil = await start(t, '--user', 'metrics:pw');
+    const lines = await scrapeUntil('lockstep_job_paused{name="mail/send"} 0');
+    assert.doesNotMatch(lines.join(), /payroll/);
+    await auth.grantPermission('metrics', 'read', 'payroll/run.last-run');
+    await scrapeUntil('lockstep_exporter_unreadable 1');
+    await auth.grantPermission('metrics', 'read', { prefix: 'payroll/' });
+    const payroll = 'lockstep_job_paused{name="payroll/run"} 0';
+    await scrapeUntil(payroll);
+    await auth.revokeRole('metrics', 'metrics');
+    assert.ok((await scrapeUntil('lockstep_exporter_up 0')).includes(payroll));
+  });
+});
