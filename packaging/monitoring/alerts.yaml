@@ -28,7 +28,7 @@ groups:
       # Members that are down cannot report that they have no leader.
       - alert: LockstepMajorityDown
         expr: >-
-          sum by (job) (up{job=~".*lockstep.*", job!~".*lockstep.gateways?"})
+          sum by (job) (up{job=~".*lockstep.*", job!~".*lockstep.(gateway|exporter)s?"})
           <= count by (job) (up{job=~".*lockstep.*"}) / 2
         for: 1m
         labels: { severity: critical }
@@ -145,6 +145,52 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} is dropping log lines because it cannot write to standard output.'
+
+  # These rules use the metrics of "lockstep exporter". Its scrape job must be named
+  # lockstep-exporter, so that LockstepMemberDown covers it. The delays outlast a rolling deploy.
+  - name: lockstep-jobs
+    rules:
+      - alert: LockstepJobFailed
+        expr: max by (job, name) (lockstep_job_problem{kind=~"failed|interrupted|overlapped"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Job {{ $labels.name }} has failed. Run "lockstep jobs --check" for details.'
+
+      - alert: LockstepJobLate
+        expr: max by (job, name) (lockstep_job_problem{kind!~"failed|interrupted|overlapped"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Job {{ $labels.name }} is not running on schedule. Run "lockstep jobs --check" for details.'
+
+      # An election without candidates has no keys. The exporter remembers it for a day, and the
+      # second half of this rule does the same if the exporter has restarted since.
+      - alert: LockstepElectionLeaderless
+        expr: >-
+          max by (job, name) (lockstep_election_has_leader) == 0
+          or (
+            max by (job, name) (max_over_time(lockstep_election_candidates[1d])) > 0
+            unless max by (job, name) (lockstep_election_has_leader)
+          ) and on (job) lockstep_exporter_unreadable == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Election {{ $labels.name }} has no leader. Start its replicas, or silence this alert for a day if you retired it.'
+
+      - alert: LockstepLockStuck
+        expr: max by (job) (lockstep_locks_stuck) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Clients are waiting for a lock that is not changing hands. Run "lockstep inspect lock" or open the console.'
+
+      - alert: LockstepExporterFailing
+        expr: max by (job, instance) (1 - lockstep_exporter_up > 0 or lockstep_exporter_unreadable > 0)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot check all jobs, elections and locks. Its log says why.'
 
   # These rules use the metrics exported by "lockstep reboot serve". An incident is counted only
   # under its root cause, so it raises one alert, which clears when nobody has to act.

@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client } from '@lockstep/client';
+import { Election, PeriodicJob } from '@lockstep/election';
 import {
   waiting,
   writeHost,
@@ -70,13 +71,18 @@ describe('Prometheus', { skip: noPrometheus }, () => {
     await cluster.start();
     const client = new Client({ endpoints: cluster.endpoints });
     await writeHost(client, { id: 'host', group: 'web', ...waiting('an update') });
-    const [port] = await freePorts(1);
+    const [port, exporterPort] = await freePorts(2);
     const reboots = `127.0.0.1:${port}`;
     const endpoints = cluster.endpoints.join();
     await lockstep(['--endpoints', endpoints, 'reboot', 'groups', 'set', 'web', '--limit', '1']);
     const server = new Program(['--endpoints', endpoints, 'reboot', 'serve', '--listen', reboots]);
+    const metrics = `127.0.0.1:${exporterPort}`;
+    const exporter = new Program(['--endpoints', endpoints, 'exporter', '--listen', metrics]);
+    const job = new PeriodicJob(client, 'sync', { everyMs: 3_600_000, task: () => {} });
+    job.run().catch(() => {});
+    await new Election(client, 'billing').campaign();
     prometheus = await Prometheus.start(
-      { lockstep: cluster.endpoints, reboots: [reboots] },
+      { lockstep: cluster.endpoints, reboots: [reboots], 'lockstep-exporter': [metrics] },
       pathOf('alerts.yaml'),
     );
     const requests = setInterval(() => {
@@ -87,7 +93,8 @@ describe('Prometheus', { skip: noPrometheus }, () => {
     }, 100);
     stop = async () => {
       clearInterval(requests);
-      await client.close();
+      await client.close({ drainMs: 0 });
+      exporter.kill('SIGKILL');
       server.kill('SIGKILL');
       await Promise.all([prometheus.kill(), cluster.kill()]);
     };
@@ -136,7 +143,7 @@ describe('Prometheus', { skip: noPrometheus }, () => {
   });
 
   test('the alert rules fire for values beyond their limits', () => {
-    const files = ['alerts.yaml', 'alerts-over-days.yaml'].map((name) =>
+    const files = ['alerts.yaml', 'alerts-over-days.yaml', 'alerts-jobs.yaml'].map((name) =>
       fileURLToPath(new URL(name, import.meta.url)),
     );
     const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', ...files], {

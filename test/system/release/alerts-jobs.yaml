@@ -1,0 +1,72 @@
+# Values for the alert rules of "lockstep exporter", for "promtool test rules".
+rule_files: [../../../packaging/monitoring/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: a deploy is silent, and a lasting problem fires once, even if its kind changes
+    interval: 1m
+    input_series:
+      - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="deployed", kind="no-process"}'
+        values: '_x5 1x3 stale'
+      - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="sync", kind="late"}'
+        values: '1x3 stale'
+      - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="sync", kind="missed"}'
+        values: '_x4 1x10 stale'
+      - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="mail", kind="failed"}'
+        values: '1x10 stale'
+      - series: 'lockstep_locks_stuck{job="lockstep-exporter", instance="a"}'
+        values: '1x10 0x10'
+      - series: 'lockstep_election_has_leader{job="lockstep-exporter", instance="a", name="deployed"}'
+        values: '1x4 0x3 1x20'
+      - series: 'lockstep_exporter_up{job="lockstep-exporter", instance="a"}'
+        values: '1x20'
+      - series: 'lockstep_exporter_unreadable{job="lockstep-exporter", instance="a"}'
+        values: '1x10 0x10'
+    promql_expr_test:
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="LockstepJobLate", name="sync"}', value: 1 }
+          - { labels: '{alertname="LockstepJobFailed", name="mail"}', value: 1 }
+          - { labels: '{alertname="LockstepLockStuck"}', value: 1 }
+          - { labels: '{alertname="LockstepExporterFailing"}', value: 1 }
+      - expr: count by (alertname, name) (ALERTS)
+        eval_time: 17m
+        exp_samples: []
+
+  - name: an election stays leaderless for a day, also if the exporter was replaced
+    interval: 1m
+    input_series:
+      - series: 'lockstep_election_candidates{job="lockstep-exporter", instance="old", name="billing"}'
+        values: '2x10 stale'
+      - series: 'lockstep_election_has_leader{job="lockstep-exporter", instance="old", name="billing"}'
+        values: '1x10 stale'
+      - series: 'lockstep_exporter_unreadable{job="lockstep-exporter", instance="new"}'
+        values: '_x12 0x1500'
+    promql_expr_test:
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+        eval_time: 23h
+        exp_samples:
+          - { labels: '{alertname="LockstepElectionLeaderless", name="billing"}', value: 1 }
+      - expr: count(ALERTS)
+        eval_time: 24h30m
+        exp_samples: []
+
+  - name: an exporter that is down raises one alert, and is not taken for a majority
+    interval: 1m
+    input_series:
+      - series: 'up{job="lockstep-exporter", instance="a"}'
+        values: '1x5 0x30'
+      - series: 'lockstep_election_candidates{job="lockstep-exporter", instance="a", name="billing"}'
+        values: '2x5 stale'
+      - series: 'lockstep_election_has_leader{job="lockstep-exporter", instance="a", name="billing"}'
+        values: '1x5 stale'
+      - series: 'lockstep_exporter_unreadable{job="lockstep-exporter", instance="a"}'
+        values: '0x5 stale'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS)
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="LockstepMemberDown"}', value: 1 }
