@@ -5,6 +5,7 @@ import { recipes } from './locks/lock-state.ts';
 import type { User } from './login/login-form.ts';
 import { focusLogin } from './login/login-view.ts';
 import { saveCredentials, takeSavedCredentials } from './login/saved-credentials.ts';
+import { dropRepeatedClick } from './page/double-click.ts';
 import { handleKeys } from './page/keyboard.ts';
 import { clusterLabel, isUnderSubpath, pageBase } from './page/page-origin.ts';
 import { afterDrawing, fleetView, page, titleOf } from './page/page-view.ts';
@@ -82,6 +83,7 @@ addEventListener('pagehide', () => {
 // in memory.
 addEventListener('pageshow', takeSavedCredentials);
 document.addEventListener('keydown', (event) => handleKeys(event, console_));
+document.addEventListener('click', dropRepeatedClick, true);
 document.addEventListener('click', ({ target }) => {
   const menu = document.querySelector('.menu[open]');
   if (target instanceof Node && !menu?.contains(target)) menu?.removeAttribute('open');

@@ -1,0 +1,28 @@
+const repeatMs = 500;
+const repeatPixels = 8;
+
+let last: { readonly click: MouseEvent; readonly button: Element | null } | undefined;
+
+/**
+ * Drops the second click of a double click on a button. The first one may have put another button
+ * under the pointer, or changed what this one does. Must listen in the capture phase.
+ */
+export function dropRepeatedClick(click: MouseEvent): void {
+  // The keyboard and labels also send clicks, without a count.
+  if (click.detail === 0 || !(click.target instanceof Element)) return;
+  const button = click.target.closest('button:not([aria-pressed])');
+  // Not every browser counts the taps on a touch screen.
+  const isRepeat =
+    click.detail > 1 || (last !== undefined && last.button !== button && isNear(last.click, click));
+  last = { click, button };
+  if (button === null || !isRepeat) return;
+  click.preventDefault();
+  click.stopPropagation();
+}
+
+function isNear(first: MouseEvent, second: MouseEvent): boolean {
+  return (
+    second.timeStamp - first.timeStamp < repeatMs &&
+    Math.hypot(second.clientX - first.clientX, second.clientY - first.clientY) < repeatPixels
+  );
+}
