@@ -18,8 +18,10 @@ export function historySection(app: ConsoleState, open: OpenKey): TemplateResult
   if (oldest === undefined && fault === undefined) return nothing;
   const isTruncated =
     state === 'complete' && oldest !== undefined && changeKindOf(oldest) !== 'created';
+  const release = () => open.history.release();
   return html`
-    <section class="history" aria-label="History">
+    <section class="history" aria-label="History"
+      @pointermove=${() => open.history.hold()} @pointerleave=${release} @click=${release}>
       <h3>History</h3>
       <ol>
         ${repeat(

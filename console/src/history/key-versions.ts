@@ -3,6 +3,8 @@ import { failureText } from '../page/format.ts';
 import type { KeyChange } from './key-change.ts';
 
 const changesPerRead = 10;
+/** How long the rows stay in place after the pointer moves. */
+const holdMs = 1_500;
 
 /** The changes of one key, newest first. */
 export class KeyVersions {
@@ -14,6 +16,8 @@ export class KeyVersions {
   #limit = 0;
   #state: 'reading' | 'partial' | 'complete' = 'reading';
   #fault: string | undefined;
+  #held: readonly KeyChange[] | undefined;
+  #holdTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(client: Client, key: Uint8Array, changed: () => void, signal: AbortSignal) {
     this.#history = new KeyHistory(client);
@@ -23,8 +27,9 @@ export class KeyVersions {
     this.readMore();
   }
 
+  /** The changes to list, which lag behind during a {@link hold}. */
   get changes(): readonly KeyChange[] {
-    return this.#changes;
+    return this.#held ?? this.#changes;
   }
 
   get latest(): KeyChange | undefined {
@@ -37,6 +42,18 @@ export class KeyVersions {
 
   get fault(): string | undefined {
     return this.#fault;
+  }
+
+  /** Briefly freezes the list, so that a new version doesn't move a button under the pointer. */
+  hold(): void {
+    if (this.#state !== 'reading') this.#held ??= this.#changes;
+    clearTimeout(this.#holdTimer);
+    this.#holdTimer = setTimeout(() => this.release(), holdMs);
+  }
+
+  release(): void {
+    this.#held = undefined;
+    this.#changed();
   }
 
   /** Adds a change that the watch of the key has reported. */
