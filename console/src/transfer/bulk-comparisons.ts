@@ -154,7 +154,8 @@ function deleteComparison(prefix: string, noteSkipped: (key: Uint8Array) => void
 
 /**
  * Returns the comparison that undoes a bulk operation, by returning the written keys to their state
- * before `revisions`. Other keys are left alone.
+ * before `revisions`. Other keys are left alone. Comparing fails if someone has since changed one
+ * of the written keys.
  */
 export function undoComparison(
   client: Client,
@@ -163,7 +164,7 @@ export function undoComparison(
   revisions: readonly number[],
 ): Comparison {
   const revision = (revisions[0] ?? 1) - 1;
-  const keys = new Set(written.map(({ key }) => bytesFromArray(key)));
+  const changes = new Map(written.map((change) => [bytesFromArray(change.key), change]));
   const parts = inKeyOrder(selectors).map(
     (selector) => new StoredKeys(client, { selector, revision }),
   );
@@ -172,21 +173,24 @@ export function undoComparison(
     target: {
       async *pairs() {
         for (const part of parts)
-          for await (const pair of part.pairs()) if (keys.has(bytesFromArray(pair.key))) yield pair;
+          for await (const pair of part.pairs())
+            if (changes.has(bytesFromArray(pair.key))) yield pair;
       },
       // Any of the readers can look up any key at that revision, so use the first.
       values: async (wanted) => (await parts[0]?.values(wanted)) ?? [],
     },
     includes: (one) => {
       const key = keyIn(one);
-      if (!keys.has(bytesFromArray(key))) return false;
-      // Reject the undo if the type metadata has changed since. Restoring it would drop the types
-      // of newer values, and the dialog wouldn't show that.
-      if (isMetadataChange({ key }) && one.current && !revisions.includes(one.current.modRevision))
-        throw new Error(
-          'this document has been modified since your change; undo it from Recent changes instead',
-        );
-      return true;
+      const own = changes.get(bytesFromArray(key));
+      if (own === undefined) return false;
+      const { current } = one;
+      if (current ? revisions.includes(current.modRevision) : own.type === 'delete') return true;
+      // Recent changes can merge type metadata, whereas restoring it would drop newer types.
+      throw new Error(
+        isMetadataChange({ key })
+          ? 'this document has been modified since your change; undo it from Recent changes instead'
+          : `nothing was written because ${keyText(bytesFromArray(key))} has been ${current ? 'modified' : 'deleted'} since your change`,
+      );
     },
   };
 }
