@@ -8,13 +8,14 @@ import {
   syntaxHighlighting,
 } from '@codemirror/language';
 import { linter } from '@codemirror/lint';
-import { Compartment, type Extension } from '@codemirror/state';
+import { Compartment, EditorState, type Extension } from '@codemirror/state';
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
 
 export interface FieldState {
   readonly text: string;
   readonly isJson: boolean;
+  readonly isReadOnly: boolean;
   /** The field's label for screen readers. */
   readonly label: string;
 }
@@ -88,7 +89,7 @@ export class CodeEditor {
       // Reset the undo history: undoing past a merge would drop someone else's change.
       this.#view.dispatch({ effects: this.#history.reconfigure(history()) });
     }
-    if (state.isJson !== before.isJson || state.label !== before.label) {
+    if ((['isJson', 'isReadOnly', 'label'] as const).some((name) => state[name] !== before[name])) {
       this.#view.dispatch({ effects: this.#mode.reconfigure(modeOf(state)) });
     }
   }
@@ -106,8 +107,9 @@ export class CodeEditor {
   }
 }
 
-function modeOf({ isJson, label }: FieldState): Extension {
+function modeOf({ isJson, isReadOnly, label }: FieldState): Extension {
   return [
+    EditorState.readOnly.of(isReadOnly),
     EditorView.contentAttributes.of({ 'aria-label': label }),
     isJson
       ? [json(), indentOnInput(), bracketMatching(), linter(jsonParseLinter(), { delay: 300 })]

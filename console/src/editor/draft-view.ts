@@ -44,7 +44,7 @@ export function draftForm(app: ConsoleState, open: OpenKey, draft: Draft): Templ
         <h3>New value</h3>
         ${type === 'boolean' && form === 'text' ? nothing : formatPicker('draft-form', draft.form, (chosen) => open.chooseDraft(chosen))}
       </div>
-      ${valueField('draft', { text, isJson: form === 'json', label, edited })}
+      ${valueField('draft', { text, isJson: form === 'json', isReadOnly: open.isBusy, label, edited })}
       <div role="alert">${lineBreakWarning({ id: 'draft', text, form, original: draft.model, edited })}</div>
       ${fault('draft-fault', open.refusal)}
       ${objections(verdict)}
@@ -52,7 +52,7 @@ export function draftForm(app: ConsoleState, open: OpenKey, draft: Draft): Templ
       <div class="actions">
         <button class="primary" type="submit" ?disabled=${open.isBusy || open.hasConflict}
           aria-keyshortcuts="Control+Enter">${open.isBusy ? 'Saving…' : 'Save'}</button>
-        <button type="button" @click=${cancel}>Cancel</button>
+        <button type="button" ?disabled=${open.isBusy} @click=${cancel}>Cancel</button>
         <span class="quiet hint"><kbd>Ctrl</kbd> <kbd>Enter</kbd> to save</span>
       </div>
       ${approval(verdict)}

@@ -36,20 +36,20 @@ export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
         <p class="field">
           <label for="new-key">Key</label>
           <input id="new-key" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false"
-            aria-describedby="new-key-fault" .value=${made.key} @input=${(event: Event) => made.type({ key: inputValueOf(event) })}>
+            aria-describedby="new-key-fault" ?readonly=${made.isBusy} .value=${made.key} @input=${(event: Event) => made.type({ key: inputValueOf(event) })}>
         </p>
         ${fault('new-key-fault', made.keyFault)}
         <div class="bar">
           <h3>Value</h3>
           ${formatPicker('new-form', form, (chosenForm) => made.type({ chosenForm }))}
         </div>
-        ${valueField('new-value', { text, isJson: form === 'json', label: 'Value', edited })}
+        ${valueField('new-value', { text, isJson: form === 'json', isReadOnly: made.isBusy, label: 'Value', edited })}
         <div role="alert">${lineBreakWarning({ id: 'new-value', text, form, original: '', edited })}</div>
         ${fault('new-value-fault', refusal)}
         ${objections(verdict)}
         <div class="actions">
           <button class="primary" type="submit" ?disabled=${made.isBusy}>${made.isBusy ? 'Creating…' : 'Create'}</button>
-          <button type="button" @click=${cancel}>Cancel</button>
+          <button type="button" ?disabled=${made.isBusy} @click=${cancel}>Cancel</button>
           <span class="quiet hint">An existing key will not be overwritten.</span>
         </div>
         ${approval(verdict)}

@@ -34,7 +34,7 @@ export class NewKey {
   }
 
   get isDirty(): boolean {
-    return this.text !== '';
+    return this.text !== '' || this.#isBusy;
   }
 
   get isBusy(): boolean {
@@ -54,7 +54,7 @@ export class NewKey {
   }
 
   type(input: Partial<Pick<NewKey, 'key' | 'text' | 'chosenForm'>>): void {
-    Object.assign(this, input);
+    if (!this.#isBusy) Object.assign(this, input);
     this.#valueFault = undefined;
     this.#changed();
   }

@@ -150,13 +150,13 @@ export class OpenKey {
 
   type(text: string): void {
     if (this.#draft === undefined) return;
-    this.#draft = { ...this.#draft, text };
+    if (!this.#isBusy) this.#draft = { ...this.#draft, text };
     this.#setEditError(undefined);
   }
 
   /** Converts the draft to another format, such as hex, if the draft is valid. */
   chooseDraft(form: ValueFormat): void {
-    if (this.#draft === undefined) return;
+    if (this.#draft === undefined || this.#isBusy) return this.#changed();
     const typed = parseValue(this.#draft.text, this.#draft.form, this.#draft.model);
     if ('fault' in typed) this.#setEditError(typed.fault);
     else this.#setDraft(typed.bytes, form, this.#draft.base);
@@ -166,7 +166,9 @@ export class OpenKey {
     this.#setEditError(unsavedWarning);
   }
 
+  /** Does nothing during a write, which cannot be taken back. */
   cancel(): void {
+    if (this.#isBusy) return;
     this.#draft = undefined;
     this.#toDelete = undefined;
     this.#setEditError(undefined);

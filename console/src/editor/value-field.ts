@@ -22,6 +22,7 @@ class ValueField extends HTMLElement {
     if (this.#editor !== undefined) this.#editor.show(field);
     else if (this.#area.value !== field.text) this.#area.value = field.text;
     this.#area.ariaLabel = field.label;
+    this.#area.readOnly = field.isReadOnly;
   }
 
   connectedCallback(): void {
@@ -59,5 +60,5 @@ class ValueField extends HTMLElement {
 customElements.define('value-field', ValueField);
 
 export function valueField(id: string, field: Field): TemplateResult {
-  return html`<value-field id=${id} .field=${field}></value-field>`;
+  return html`<value-field id=${id} ?readonly=${field.isReadOnly} .field=${field}></value-field>`;
 }

@@ -120,7 +120,7 @@ export class Transfer {
   }
 
   choose(choices: Partial<TransferChoices>): void {
-    if (this.#state === 'writing') return;
+    if (this.#state === 'writing') return this.#changed();
     this.#choices = { ...this.#choices, ...choices };
     this.compare(debounceMs);
   }

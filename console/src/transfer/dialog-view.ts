@@ -157,7 +157,7 @@ function fields(
     ${kind === 'import' ? fileFields(transfer, showsSecrets) : nothing}
     <p class="field">
       <label for="target">${label}</label>
-      <input id="target" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false" .value=${to}
+      <input id="target" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false" .value=${to} ?readonly=${transfer.state === 'writing'}
         @focus=${{ handleEvent: moveCaretToEnd, once: true }} @input=${(event: Event) => transfer.choose({ to: inputValueOf(event) })}>
     </p>
     ${kind === 'import' ? otherKeysField(transfer) : nothing}
@@ -225,7 +225,7 @@ function fileFields(transfer: Transfer, showsSecrets: boolean): TemplateResult {
       ? html`<div class="bar"><p class="quiet">The file is hidden because it contains secrets.</p>
           ${toolButton('eye', 'Show the file', () => transfer.showText())}</div>`
       : html`<textarea class="box" rows="5" aria-label="File contents" placeholder="or paste its contents here" spellcheck="false"
-          autocapitalize="off" .value=${text} @input=${(event: Event) => transfer.choose({ text: inputValueOf(event) })}></textarea>`;
+          autocapitalize="off" .value=${text} ?readonly=${transfer.state === 'writing'} @input=${(event: Event) => transfer.choose({ text: inputValueOf(event) })}></textarea>`;
   return html`
     <div class="bar">
       <label class="button">${icon('import')}Choose a file<input class="hidden" type="file" @change=${chosen}></label>
