@@ -1,4 +1,11 @@
-import { type Client, ConflictError, compare, type KeyValue, op } from '@lockstep/client';
+import {
+  type Client,
+  ConflictError,
+  compare,
+  type KeyValue,
+  LockstepError,
+  op,
+} from '@lockstep/client';
 import { arrayFromBytes, type ByteString, noLease } from '@lockstep/client/internal/protocol';
 import { bytesOf, failureText } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
@@ -37,6 +44,8 @@ export class KeyWriter {
   readonly #toast: Toast;
   /** The keys with a running write, so that a double click writes once. */
   readonly #pendingKeys = new Set<ByteString>();
+  /** The writes that got no response, and may still be applied. */
+  readonly #unanswered = new Set<Write>();
 
   constructor(client: Client, toast: Toast) {
     this.#client = client;
@@ -44,20 +53,28 @@ export class KeyWriter {
   }
 
   /** @throws ConflictError if the key has changed, and any error of the store. */
-  async write({ key, seen, value, outcome }: Write): Promise<void> {
-    const revision = await this.#writeIfUnchanged(key, seen?.modRevision ?? 0, value);
-    const undo = () =>
-      this.#runWithErrorToast(key, async () => {
-        await this.#writeIfUnchanged(
-          key,
-          value === undefined ? 0 : revision,
-          seen && bytesOf(seen.wireValue),
-        );
-        this.#toast.show({ text: `The change to ${keyText(key)} was undone.` });
-      });
-    // Deleting a leased key can't be undone: it would come back without its lease and never expire.
-    const canUndo = value !== undefined || seen?.lease === noLease;
-    this.#toast.show({ text: `${keyText(key)} ${outcome}.`, undo: canUndo ? undo : undefined });
+  async write(write: Write): Promise<void> {
+    const { key, seen, value } = write;
+    try {
+      this.#announce(write, await this.#writeIfUnchanged(key, seen?.modRevision ?? 0, value));
+    } catch (error) {
+      if (error instanceof LockstepError && error.ambiguous) this.#unanswered.add(write);
+      // A retry conflicts with the first attempt, if that was applied after all.
+      const isRetry = error instanceof ConflictError && this.#unanswered.size > 0;
+      const kv = isRetry ? await this.#client.get(arrayFromBytes(key)) : undefined;
+      if (kv === undefined || bytesOf(kv.wireValue) !== value || !this.recognize(kv)) throw error;
+    }
+  }
+
+  /** Returns true, and reports the success, if an unanswered write has made this version. */
+  recognize({ wireKey, wireValue, version, modRevision }: KeyValue): boolean {
+    const rivals = [...this.#unanswered].filter(
+      ({ key, seen }) => key === bytesOf(wireKey) && version === (seen?.version ?? 0) + 1,
+    );
+    for (const write of rivals) this.#unanswered.delete(write);
+    const applied = rivals.find(({ value }) => value === bytesOf(wireValue));
+    if (applied !== undefined) this.#announce(applied, modRevision);
+    return applied !== undefined;
   }
 
   /** Runs {@link write} in the background, and shows any error in a toast. */
@@ -70,6 +87,21 @@ export class KeyWriter {
     const value = flagOf(seen)?.opposite as ByteString | undefined;
     if (value !== undefined)
       this.start({ key: bytesOf(seen.wireKey), seen, value, outcome: `is now ${value}` });
+  }
+
+  #announce({ key, seen, value, outcome }: Write, revision: number): void {
+    const undo = () =>
+      this.#runWithErrorToast(key, async () => {
+        await this.#writeIfUnchanged(
+          key,
+          value === undefined ? 0 : revision,
+          seen && bytesOf(seen.wireValue),
+        );
+        this.#toast.show({ text: `The change to ${keyText(key)} was undone.` });
+      });
+    // Deleting a leased key can't be undone: it would come back without its lease and never expire.
+    const canUndo = value !== undefined || seen?.lease === noLease;
+    this.#toast.show({ text: `${keyText(key)} ${outcome}.`, undo: canUndo ? undo : undefined });
   }
 
   #runWithErrorToast(key: ByteString, write: () => Promise<void>): void {

@@ -270,8 +270,18 @@ export class OpenKey {
       return false;
     } finally {
       this.#isBusy = false;
+      this.#settleLateWrite();
       this.#changed();
     }
+  }
+
+  /** Completes a save that timed out, once the store turns out to have applied it. */
+  #settleLateWrite(): void {
+    const [kv, draft] = [this.#kv, this.#draft];
+    if (this.#isBusy || kv === undefined || !this.#writer.recognize(kv)) return;
+    const typed = draft && parseValue(draft.text, draft.form, draft.model);
+    if (typed === undefined || ('bytes' in typed && typed.bytes === valueIn(kv))) this.cancel();
+    else this.keepDraft();
   }
 
   /**
@@ -291,6 +301,7 @@ export class OpenKey {
         this.#state = 'absent';
       }
       for (const event of events) this.#apply(event);
+      this.#settleLateWrite();
       this.#fault = undefined;
       this.#changed();
     }
