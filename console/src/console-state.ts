@@ -206,7 +206,7 @@ export class ConsoleState {
 
   /** True while leaving the page would lose input, or leave an action half done. */
   get isBusy(): boolean {
-    return this.isDirty || runningTasks.size > 0;
+    return this.isDirty || runningTasks.size > 0 || this.#dialog?.staysOpen?.() === true;
   }
 
   get isEditing(): boolean {
@@ -322,15 +322,15 @@ export class ConsoleState {
     this.go(address, 'replace');
   }
 
-  /** Returns to the list of keys, unless the open key has an unsaved draft. Discards a new key. */
+  /** Returns to the list of keys, unless that would discard unsaved input. */
   closeKey(): void {
+    if (this.#newKey?.isDirty) return this.#warnUnsaved();
     this.#newKey = undefined;
     this.go({ ...this.keys.address, key: undefined });
   }
 
   create(): void {
-    if (this.#newKey?.isDirty) this.#warnUnsaved();
-    else this.closeKey();
+    this.closeKey();
     if (this.isDirty) return;
     this.#newKey = new NewKey(this.writer, this.keys.address.folder, this.changed);
   }

@@ -20,6 +20,7 @@ export function newKeyPanel(app: ConsoleState, made: NewKey): TemplateResult {
     focus('key-title');
   };
   const cancel = () => {
+    made.type({ text: '' });
     app.closeKey();
     focus('key-rows');
   };
