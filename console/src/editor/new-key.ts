@@ -1,5 +1,10 @@
 import { ConflictError } from '@lockstep/client';
-import { type ByteString, bytesFromText, textFromBytes } from '@lockstep/client/internal/protocol';
+import {
+  type ByteString,
+  bytesFromText,
+  schemaKeyStart,
+  textFromBytes,
+} from '@lockstep/client/internal/protocol';
 import { failureText } from '../page/format.ts';
 import { parseValue, type ValueFormat } from '../values/value-format.ts';
 import type { KeyWriter } from './key-writer.ts';
@@ -11,7 +16,7 @@ export class NewKey {
   /** The value format that the user selected, if any. */
   chosenForm: ValueFormat | undefined;
   readonly #writer: KeyWriter;
-  /** The key whose whitespace the user has been warned about. */
+  /** The unusual key that the user has been warned about. */
   #warnedKey: string | undefined;
   readonly #changed: () => void;
   #isBusy = false;
@@ -68,15 +73,15 @@ export class NewKey {
   async create(): Promise<ByteString | undefined> {
     const key = bytesFromText(this.key);
     const typed = parseValue(this.text, this.form, undefined);
+    const doubt = doubtAbout(this.key);
     this.#fault = undefined;
     this.#keyFault = undefined;
     this.#valueFault = 'fault' in typed ? typed.fault : undefined;
     if (this.key === '') this.#keyFault = 'The key cannot be empty.';
     else if (key === undefined) this.#keyFault = 'This key contains an invalid Unicode character.';
-    else if (/(?:^|\/)\s|\s(?:\/|$)/.test(this.key) && this.#warnedKey !== this.key) {
+    else if (doubt !== undefined && this.#warnedKey !== this.key) {
       this.#warnedKey = this.key;
-      this.#keyFault =
-        'Part of this key starts or ends with a space. If that is intentional, select Create again.';
+      this.#keyFault = `${doubt} If that is intentional, select Create again.`;
     }
     if (key === undefined || 'fault' in typed || this.#keyFault !== undefined || this.#isBusy) {
       this.#changed();
@@ -103,4 +108,12 @@ export class NewKey {
       this.#changed();
     }
   }
+}
+
+/** Returns why a valid key is probably a mistake. */
+function doubtAbout(key: string): string | undefined {
+  if (key.endsWith('/') && !key.startsWith(schemaKeyStart))
+    return 'This key has no name after its last "/".';
+  if (/(?:^|\/)\s|\s(?:\/|$)/.test(key)) return 'Part of this key starts or ends with a space.';
+  return undefined;
 }
