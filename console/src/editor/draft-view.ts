@@ -67,10 +67,14 @@ export function draftForm(app: ConsoleState, open: OpenKey, draft: Draft): Templ
 function typeChangeWarning(
   { types }: ConsoleState,
   { kv }: OpenKey,
-  { text, form }: Draft,
+  { text, form, earlier }: Draft,
 ): unknown {
-  if (kv === undefined || (form !== 'text' && form !== 'json')) return nothing;
-  const [was, will] = [types.of(kv), types.of({ wireKey: kv.wireKey, wireValue: text })];
+  const wireKey = (kv ?? earlier)?.wireKey;
+  if (wireKey === undefined || (form !== 'text' && form !== 'json')) return nothing;
+  const [was, will] = [kv && types.of(kv), types.of({ wireKey, wireValue: text })];
+  const had = earlier && types.ofEarlier(earlier);
+  if (had !== undefined && will !== undefined && had !== will)
+    return html`<p class="notice" id="type-change">This version was <strong>${had}</strong>, but will be saved as <strong>${will}</strong>. To keep its type, restore it first.</p>`;
   if (was === undefined || will === undefined || was === will) return nothing;
   return html`<p class="notice" id="type-change">This changes the type from <strong>${was}</strong> to <strong>${will}</strong>.</p>`;
 }

@@ -26,6 +26,8 @@ export interface Draft {
   readonly model: ByteString;
   /** The value of `base` in the draft's format, for detecting unsaved changes. */
   readonly unchanged: string | undefined;
+  /** The earlier version that the edit started from, if it isn't `base`. */
+  readonly earlier?: KeyValue | undefined;
 }
 
 /** The open key: its current version, its history, and the draft of a new value. */
@@ -139,11 +141,15 @@ export class OpenKey {
 
   /** Starts an edit with the value on display. */
   edit(): void {
-    const value = valueIn(this.shown);
+    const { shown } = this;
+    const value = valueIn(shown);
     this.#setDraft(
       value,
       'fault' in formatValue(value, this.form) ? detectFormat(value) : this.form,
-      this.#kv,
+      {
+        base: this.#kv,
+        earlier: shown === this.#kv ? undefined : shown,
+      },
     );
     this.#shownVersion = undefined;
   }
@@ -159,7 +165,7 @@ export class OpenKey {
     if (this.#draft === undefined || this.#isBusy) return this.#changed();
     const typed = parseValue(this.#draft.text, this.#draft.form, this.#draft.model);
     if ('fault' in typed) this.#setEditError(typed.fault);
-    else this.#setDraft(typed.bytes, form, this.#draft.base);
+    else this.#setDraft(typed.bytes, form, this.#draft);
   }
 
   remind(): void {
@@ -239,12 +245,23 @@ export class OpenKey {
     this.#stop.abort();
   }
 
-  #setDraft(model: ByteString, form: ValueFormat, base: KeyValue | undefined): void {
+  #setDraft(
+    model: ByteString,
+    form: ValueFormat,
+    { base, earlier }: Pick<Draft, 'base' | 'earlier'>,
+  ): void {
     const [shown, old] = [formatValue(model, form), base && formatValue(valueIn(base), form)];
     if ('text' in shown) {
       const unchanged =
         old !== undefined && 'text' in old ? normalizeLineBreaks(old.text) : undefined;
-      this.#draft = { text: normalizeLineBreaks(shown.text), form, base, model, unchanged };
+      this.#draft = {
+        text: normalizeLineBreaks(shown.text),
+        form,
+        base,
+        model,
+        unchanged,
+        earlier,
+      };
     }
     this.#setEditError('fault' in shown ? shown.fault : undefined);
   }

@@ -1,4 +1,4 @@
-import type { Client, KeyValue } from '@lockstep/client';
+import { type Client, KeyHistory, type KeyValue } from '@lockstep/client';
 import {
   cureOfDoubt,
   deniedAmong,
@@ -36,6 +36,7 @@ export class ValueTypes {
   readonly #typeMetadata = new Map<string, Shape | undefined>();
   readonly #deniedKeys = new Set<string>();
   readonly #kinds = new Map<string, ReadonlyMap<string, Kind>>();
+  readonly #earlierTypes = new WeakMap<KeyValue, string | undefined>();
 
   constructor(client: Client, changed: () => void) {
     this.#client = client;
@@ -61,8 +62,34 @@ export class ValueTypes {
     return typeOf(valueIn(text, kind));
   }
 
+  /** Returns the type that a version had when it was written; undefined until that is known. */
+  ofEarlier(version: KeyValue): string | undefined {
+    if (!this.#earlierTypes.has(version)) {
+      this.#earlierTypes.set(version, undefined);
+      this.#readEarlier(version).catch(() => {});
+    }
+    return this.#earlierTypes.get(version);
+  }
+
   close(): void {
     this.#reading?.abort();
+  }
+
+  async #readEarlier(version: KeyValue): Promise<void> {
+    const { wireKey: key, wireValue: text, modRevision } = version;
+    if (typeof key !== 'string' || typeof text !== 'string') return;
+    const history = new KeyHistory(this.#client);
+    const read = async (folder: string): Promise<[string, string | undefined]> => {
+      const visible = await readVisibleShape(this.#client, folder, modRevision);
+      if (visible !== undefined) return [folder, visible.shape?.text];
+      return [
+        folder,
+        (await history.at({ key: folder + shapeName }, modRevision).next()).value?.kvs[0]?.value,
+      ];
+    };
+    const metadata = await Promise.all(foldersAbove(`${key}.`).map(read));
+    this.#earlierTypes.set(version, typesFrom(metadata)(key, text));
+    this.#changed();
   }
 
   #kindsIn(folder: string, folders: readonly string[]): ReadonlyMap<string, Kind> {
@@ -144,4 +171,23 @@ export class ValueTypes {
     this.#deniedKeys.delete(key);
     this.#kinds.clear();
   }
+}
+
+/** Returns a lookup of the types that this type metadata, given by folder, assigns to values. */
+export function typesFrom(
+  metadata: readonly (readonly [folder: string, text: string | undefined])[],
+): (key: string, text: string) => string {
+  const shapes = new Map<string, Shape>();
+  for (const [folder, text] of metadata) {
+    const shape = shapeOf(text);
+    if (shape !== undefined) shapes.set(folder, shape);
+  }
+  const kindsByFolder = new Map<string, ReadonlyMap<string, Kind>>();
+  return (key, text) => {
+    const folder = foldersAbove(`${key}.`).at(-1) ?? '';
+    const kinds =
+      kindsByFolder.get(folder) ?? kindsIn(describedBy(shapes, folder) ?? { names: new Map() });
+    kindsByFolder.set(folder, kinds);
+    return typeOf(valueIn(text, kinds.get(key.slice(folder.length))));
+  };
 }
