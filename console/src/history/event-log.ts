@@ -11,6 +11,8 @@ export interface LoggedEvent extends WriteInfo {
   readonly masked?: readonly [before: string | undefined, after: string | undefined] | undefined;
   /** Whether to offer an undo, which internal keys don't get. */
   readonly canUndo?: boolean;
+  /** Set for hidden type metadata, which is listed only if its revision changed nothing else. */
+  readonly isTypeChange?: boolean;
 }
 
 export type Revision = readonly [LoggedEvent, ...LoggedEvent[]];
@@ -47,7 +49,11 @@ export class EventLog {
       if (last?.[0].modRevision === event.modRevision) last.push(event);
       else groups.push([event]);
     }
-    return groups.map((group) => group.sort((a, b) => (a.key < b.key ? -1 : 1)));
+    return groups.map((group): Revision => {
+      group.sort((a, b) => (a.key < b.key ? -1 : 1));
+      const [first = group[0], ...others] = group.filter(({ isTypeChange }) => !isTypeChange);
+      return [first, ...others];
+    });
   }
 
   /** The newest revision that has lost events to the size limit, or 0. */

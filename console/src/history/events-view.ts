@@ -6,7 +6,7 @@ import { countOf } from '../page/format.ts';
 import { icon } from '../page/icons.ts';
 import { keyName } from '../page/key-name.ts';
 import { keyText } from '../page/key-text.ts';
-import { fragmentOf, keyAddress } from '../page/url-fragment.ts';
+import { folderOf, fragmentOf, keyAddress } from '../page/url-fragment.ts';
 import { checkbox, writeInfo } from '../page/widgets.ts';
 import { startUndo } from '../transfer/open-dialogs.ts';
 import type { LoggedEvent, Revision } from './event-log.ts';
@@ -76,7 +76,8 @@ function keyList(app: ConsoleState, events: Revision): TemplateResult {
   return html`<div>${lines}${rest.length === 0 ? nothing : html`<details><summary>${rest.length} more</summary>${rest}</details>`}</div>`;
 }
 
-function nameOf({ address }: ConsoleState, { key }: LoggedEvent): string {
+function nameOf({ address }: ConsoleState, { key, isTypeChange }: LoggedEvent): string {
+  if (isTypeChange) return keyText(folderOf(key)) || 'all keys';
   return keyText((key.slice(address.folder.length) || key) as ByteString);
 }
 
@@ -88,6 +89,11 @@ function keyChange(
 ): TemplateResult {
   const { address, keys } = app;
   const { key, masked } = event;
+  if (event.isTypeChange) {
+    return html`
+      <a class="name" href=${fragmentOf(keys.folderAddress(folderOf(key)))} data-row tabindex=${tabIndex ?? nothing}>${nameOf(app, event)}</a>
+      <span class="values quiet">types or key order</span>`;
+  }
   const [before, after] = masked && !keys.showsSecrets ? masked : [event.before, event.after];
   const target = address.view === 'keys' ? { ...address, key } : keyAddress(key, address.internal);
   const value = (text: string) => (text === '' ? 'empty' : text);

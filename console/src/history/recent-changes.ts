@@ -1,5 +1,11 @@
-import { type Client, KeyHistory, type Selector, type WatchEvent } from '@lockstep/client';
-import { LinkedController, systemClock } from '@lockstep/client/internal';
+import {
+  type Client,
+  KeyHistory,
+  type KeyValue,
+  type Selector,
+  type WatchEvent,
+} from '@lockstep/client';
+import { describedFolder, LinkedController, systemClock } from '@lockstep/client/internal';
 import { type ByteString, textFromBytes, type WireBytes } from '@lockstep/client/internal/protocol';
 import { isInternal, lengthOf } from '../keys/key-index.ts';
 import { selectorOf } from '../keys/key-range.ts';
@@ -118,7 +124,7 @@ export class RecentChanges {
   }
 
   add(change: KeyChange): void {
-    if (this.#shouldShow(change)) this.#log.add(toLoggedEvent(change));
+    if (this.#shouldShow(change)) this.#log.add(this.#toEvent(change));
   }
 
   close(): void {
@@ -127,8 +133,11 @@ export class RecentChanges {
 
   #shouldShow({ type, kv, prevKv = kv }: KeyChange): boolean {
     if (this.#folder === undefined || !bytesOf(kv.wireKey).startsWith(this.#folder)) return false;
-    return this.#withInternal || !isInternal(type === 'put' ? kv : prevKv);
+    return this.#withInternal || isTypeMetadata(kv) || !isInternal(type === 'put' ? kv : prevKv);
   }
+
+  readonly #toEvent = (change: KeyChange): LoggedEvent =>
+    isTypeMetadata(change.kv) && !this.#withInternal ? toTypeChange(change) : toLoggedEvent(change);
 
   async #fill(cursors: readonly ReadCursor[]): Promise<void> {
     const { signal } = this.#stop;
@@ -164,7 +173,7 @@ export class RecentChanges {
       const wanted = events.filter((event) => this.#shouldShow(event)).slice(0, loggedMax);
       const isTruncated = wanted.length === loggedMax;
       if (before !== undefined) this.#log.grow(wanted.length);
-      this.#log.fill(wanted.map(toLoggedEvent));
+      this.#log.fill(wanted.map(this.#toEvent));
       this.#changed();
       before = (isTruncated ? wanted : events).at(-1);
       shown += wanted.length;
@@ -202,12 +211,30 @@ export class RecentChanges {
     signal.throwIfAborted();
     const rest = events.filter(({ revision }) => revision === before.revision);
     this.#log.grow(rest.length);
-    this.#log.fill(rest.filter((event) => this.#shouldShow(event)).map(toLoggedEvent));
+    this.#log.fill(rest.filter((event) => this.#shouldShow(event)).map(this.#toEvent));
     const isBetweenRevisions = rest.length < events.length;
     return more || isBetweenRevisions
       ? { selector, before: rest.at(-1) ?? before, isBetweenRevisions }
       : undefined;
   }
+}
+
+function isTypeMetadata({ wireKey }: KeyValue): boolean {
+  return describedFolder(bytesOf(wireKey)) !== undefined;
+}
+
+function toTypeChange({ kv: { wireKey, writtenAt, author, modRevision } }: KeyChange): LoggedEvent {
+  return {
+    verb: 'changed',
+    key: bytesOf(wireKey),
+    before: undefined,
+    after: undefined,
+    canUndo: true,
+    isTypeChange: true,
+    writtenAt,
+    author,
+    modRevision,
+  };
 }
 
 function toLoggedEvent(change: KeyChange): LoggedEvent {

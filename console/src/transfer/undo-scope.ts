@@ -39,6 +39,6 @@ export async function scopeOfChange(
   }
   let folder = folderOf(key);
   for (const one of keys) while (!one.startsWith(folder)) folder = parentOf(folder);
-  const exact = keys.size === 1;
+  const exact = keys.size === 1 && describedFolder(key) === undefined;
   return { from: textFromBytes(exact ? key : folder) ?? '', exact };
 }
