@@ -1,13 +1,7 @@
-import {
-  type Client,
-  KeyHistory,
-  type KeyValue,
-  type Selector,
-  type WatchEvent,
-} from '@lockstep/client';
-import { describedFolder, LinkedController, systemClock } from '@lockstep/client/internal';
+import { type Client, KeyHistory, type Selector, type WatchEvent } from '@lockstep/client';
+import { LinkedController, systemClock } from '@lockstep/client/internal';
 import { type ByteString, textFromBytes, type WireBytes } from '@lockstep/client/internal/protocol';
-import { isInternal, lengthOf } from '../keys/key-index.ts';
+import { isInternal, isTypeMetadata, lengthOf } from '../keys/key-index.ts';
 import { selectorOf } from '../keys/key-range.ts';
 import type { CurrentUser } from '../login/current-user.ts';
 import { bytesOf, failureText } from '../page/format.ts';
@@ -217,10 +211,6 @@ export class RecentChanges {
       ? { selector, before: rest.at(-1) ?? before, isBetweenRevisions }
       : undefined;
   }
-}
-
-function isTypeMetadata({ wireKey }: KeyValue): boolean {
-  return describedFolder(bytesOf(wireKey)) !== undefined;
 }
 
 function toTypeChange({ kv: { wireKey, writtenAt, author, modRevision } }: KeyChange): LoggedEvent {

@@ -1,5 +1,5 @@
 import { KeyValue } from '@lockstep/client';
-import { isProgramRecord, reservedStart } from '@lockstep/client/internal';
+import { describedFolder, isProgramRecord, reservedStart } from '@lockstep/client/internal';
 import { type ByteString, noLease } from '@lockstep/client/internal/protocol';
 import { bytesOf } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
@@ -29,6 +29,10 @@ export function isInternal({
   if (lease !== noLease) return true;
   if (typeof wireKey !== 'string') return false;
   return isProgramRecord(wireKey, wireValue) || `/${wireKey}`.includes(`/${reservedStart}`);
+}
+
+export function isTypeMetadata({ wireKey }: Pick<KeyValue, 'wireKey'>): boolean {
+  return describedFolder(bytesOf(wireKey)) !== undefined;
 }
 
 /**

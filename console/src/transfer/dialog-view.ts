@@ -185,18 +185,10 @@ function timeFields(
       time: new Date(inputValueOf(event)).getTime() || undefined,
       revision: undefined,
     });
-  const option = ({ time: changedAt, revision: first, what }: RestorePoint) => {
-    // Select the point just before the change: one second earlier, which is the resolution of
-    // timestamps, or the previous revision if the store has none.
-    const before =
-      changedAt === undefined
-        ? { time: undefined, revision: first - 1 }
-        : { time: changedAt - 1_000, revision: undefined };
-    return html`
+  const option = ({ time: changedAt, revision: first, before, what }: RestorePoint) => html`
       <label class="check"><input type="radio" name="moment" .checked=${live(time === before.time && revision === before.revision)}
         @change=${() => transfer.choose(before)}>
         <span>Before ${changedAt === undefined ? `revision ${first}` : formatTime(changedAt, now)} <span class="quiet">${what}</span></span></label>`;
-  };
   return html`
     <fieldset class="moments"><legend class="hidden">Latest changes</legend>${restorePoints.map(option)}</fieldset>
     <p class="field">
