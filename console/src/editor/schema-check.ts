@@ -31,6 +31,8 @@ export type SchemaRequest = { readonly id: number; readonly scopes: readonly Sch
 export interface SchemaResponse {
   readonly id: number;
   readonly problems: readonly string[];
+  /** For an import, the required maps that it would empty by omitting them. */
+  readonly omissions: readonly string[];
 }
 
 export interface Input {

@@ -5,7 +5,7 @@
 import { messageOf } from '@lockstep/client/internal';
 import { arrayFromBytes, type ByteString, textFromBytes } from '@lockstep/client/internal/protocol';
 import { isInScope } from '@lockstep/editing';
-import { Schema } from '@lockstep/editing/schema';
+import { type Problem, Schema } from '@lockstep/editing/schema';
 import type { SchemaRequest, SchemaResponse, SchemaScope } from './schema-check.ts';
 
 const compiled = new Map<ByteString, Schema>();
@@ -17,42 +17,44 @@ function schemaOf(scope: SchemaScope): { prefix: string; schema: Schema } {
   return { prefix, schema };
 }
 
-/** Returns the problems of the key, and those that its new value causes elsewhere. */
-function problemsIn(scope: SchemaScope, key: ByteString, value: ByteString): string[] {
+/** Returns the problems of the written keys, and those that the writes cause elsewhere. */
+function problemsIn(scope: SchemaScope, question: SchemaRequest): Problem[] {
   const { prefix, schema } = schemaOf(scope);
+  const isImport = 'imported' in question;
+  const after = new Map(scope.values);
+  const written = new Set<string | undefined>();
+  for (const [key, value] of isImport
+    ? question.imported
+    : [[question.key, question.value] as const]) {
+    if (value === undefined) after.delete(key);
+    else if (isInScope(scope.folder, key)) {
+      after.set(key, value);
+      written.add(textFromBytes(key));
+    }
+  }
   const earlier = new Set(schema.problems(prefix, scope.values).map(({ sentence }) => sentence));
   return schema
-    .problems(prefix, new Map(scope.values).set(key, value))
-    .filter(({ subject, sentence }) => subject === textFromBytes(key) || !earlier.has(sentence))
-    .map(({ sentence }) => sentence);
+    .problems(prefix, after, 'exported', isImport ? scope.values : undefined)
+    .filter(
+      ({ subject, sentence, isOmission }) =>
+        isOmission || written.has(subject) || !earlier.has(sentence),
+    );
 }
 
-/** Returns the required maps that an import would empty by omitting them. */
-function omissionsIn(
-  scope: SchemaScope,
-  imported: ReadonlyMap<ByteString, ByteString | undefined>,
-): string[] {
-  const { prefix, schema } = schemaOf(scope);
-  const after = new Map(scope.values);
-  for (const [key, value] of imported) {
-    if (value === undefined) after.delete(key);
-    else if (isInScope(scope.folder, key)) after.set(key, value);
-  }
-  return schema
-    .problems(prefix, after, 'exported', scope.values)
-    .flatMap(({ sentence, isOmission }) => (isOmission ? sentence : []));
+function answer(question: SchemaRequest): Omit<SchemaResponse, 'id'> {
+  const found = question.scopes.flatMap((scope) => problemsIn(scope, question));
+  return {
+    problems: found.map(({ sentence }) => sentence),
+    omissions: found.flatMap(({ sentence, isOmission }) => (isOmission ? sentence : [])),
+  };
 }
 
 addEventListener('message', ({ data: question }: MessageEvent<SchemaRequest>) => {
-  let problems: string[];
+  const { id } = question;
   try {
-    problems = question.scopes.flatMap((scope) =>
-      'imported' in question
-        ? omissionsIn(scope, question.imported)
-        : problemsIn(scope, question.key, question.value),
-    );
+    postMessage({ id, ...answer(question) } satisfies SchemaResponse);
   } catch (error) {
-    problems = [messageOf(error)];
+    const problems = [messageOf(error)];
+    postMessage({ id, problems, omissions: [] } satisfies SchemaResponse);
   }
-  postMessage({ id: question.id, problems } satisfies SchemaResponse);
 });

@@ -7,7 +7,6 @@ import {
   isMetadataChange,
   type Plan as KeyPlan,
   planOf,
-  shortList,
 } from '@lockstep/editing';
 import { formatOf } from '@lockstep/editing/formats';
 import { ForgottenError } from '@lockstep/editing/moves';
@@ -22,13 +21,13 @@ import {
   undoComparison,
 } from './bulk-comparisons.ts';
 import { fileBytesMax } from './export.ts';
-import { omittedMaps } from './omitted-maps.ts';
+import { checkImport, type ImportCheck } from './import-check.ts';
 
 /** Values are kept in memory for only this many differences. */
 const shownMax = 200;
 const debounceMs = 250;
 
-export interface Plan extends KeyPlan {
+export interface Plan extends KeyPlan, Partial<ImportCheck> {
   readonly shown: readonly Difference[];
   readonly notes: readonly string[];
 }
@@ -223,11 +222,9 @@ export class Transfer {
       for (const list of [first, byType[difference.type]])
         if (list.length < shownMax) list.push(difference);
     });
-    const omitted = comparison.isOfFile ? await omittedMaps(this.#client, plan, signal) : [];
-    if (omitted.length > 0)
-      throw new Error(`schema validation failed: ${shortList(omitted, '; ')}`);
+    const check = comparison.isOfFile ? await checkImport(this.#client, plan, signal) : {};
     // If there are too many differences to show, list additions last, because they destroy no data.
     const shown = count <= shownMax ? first : Object.values(byType).flat().slice(0, shownMax);
-    return { ...plan, shown, notes: [...notes] };
+    return { ...plan, ...check, shown, notes: [...notes] };
   }
 }

@@ -30,7 +30,7 @@ import {
   toolButton,
 } from '../page/widgets.ts';
 import { isSecretName } from '../values/mask-secrets.ts';
-import { differenceBox } from '../values/value-view.ts';
+import { differenceBox, typeTag } from '../values/value-view.ts';
 import type { BulkOperation } from './bulk-comparisons.ts';
 import { type Plan, Transfer } from './bulk-transfer.ts';
 import { Export, type ExportedFile } from './export.ts';
@@ -127,7 +127,7 @@ function transferContent(
     <div class="plan ${state}" tabindex="0" role="group" aria-label="Differences">
       ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} You can review the changes here before anything is written.` : nothing}</p>`}
     </div>
-    ${fault('dialog-fault', transfer.fault)}
+    ${fault('dialog-fault', transfer.fault ?? objectionOf(plan))}
     <div class="bar">
       <p id="summary" role="status">${state === 'comparing' ? 'Comparing…' : plan && summaryOf(plan)}</p>
       <div class="actions">
@@ -226,6 +226,12 @@ function fileFields(transfer: Transfer, showsSecrets: boolean): TemplateResult {
     ${content}`;
 }
 
+function objectionOf(plan: Plan | undefined): string | undefined {
+  const { objections = [] } = plan ?? {};
+  if (objections.length === 0) return undefined;
+  return `The schema will reject this import: ${shortList(objections, '; ')}`;
+}
+
 function summaryOf(plan: Plan): string {
   if (plan.comparison.leftovers?.length) return 'Choose Keep or Delete';
   if (plan.changes.length === 0) return 'No differences';
@@ -247,7 +253,7 @@ function secretKeyOf(job: BulkOperation, key: ByteString): ByteString {
 type MaskingKeyOf = (key: ByteString) => ByteString | undefined;
 
 function planList(
-  { shown, changes, retyped, notes, comparison: { leftovers = [] } }: Plan,
+  { shown, changes, retyped, notes, strings, comparison: { leftovers = [] } }: Plan,
   hiddenKey: MaskingKeyOf,
 ): TemplateResult {
   const rest = changes.filter((change) => !isMetadataChange(change)).length - shown.length;
@@ -256,19 +262,23 @@ function planList(
     ${leftovers.length === 0 ? nothing : html`<p class="notice">The folder has ${countOf(leftovers.length, 'key')} that the file lacks: ${shortList(leftovers.map(decodedKeyText), ', ')}</p>`}
     ${changes.length + leftovers.length === 0 ? html`<p class="empty">There is nothing to write.</p>` : nothing}
     <ul>
-      ${shown.map((one) => planItem(one, hiddenKey))}
+      ${shown.map((one) => planItem(one, hiddenKey, strings))}
       ${retyped.map(({ key, how }) => html`<li><span class="tag warn">change</span><span class="name">${fullName([decodedKeyText(key)])}</span><p class="quiet">${how}</p></li>`)}
     </ul>
     ${rest === 0 ? nothing : html`<p class="empty">and ${countOf(rest, 'more key')}; deletions and changes are listed first</p>`}`;
 }
 
-function planItem(difference: Difference, hiddenKey: MaskingKeyOf): TemplateResult {
+function planItem(
+  difference: Difference,
+  hiddenKey: MaskingKeyOf,
+  strings: Plan['strings'],
+): TemplateResult {
   const { type, current, target } = difference;
   const key = bytesFromArray(keyIn(difference));
   return html`
     <li>
       <span class="tag ${{ add: 'good', change: 'warn', delete: 'bad' }[type]}">${type}</span>
-      <span class="name">${keyName(key)}</span>
+      <span class="name">${keyName(key)}${strings?.has(key) ? html` ${typeTag('text')}` : nothing}</span>
       ${differenceBox(current && bytesFromArray(current.valueBytes), target && bytesFromArray(target.value), { hiddenKey: hiddenKey(key) })}
     </li>`;
 }

@@ -46,7 +46,10 @@ function highlightJson(json: string): unknown[] {
 }
 
 /** Returns true for a string that looks like another type, such as `false` or `1.10`. */
-export function isAmbiguousString({ wireValue }: KeyValue, type: string | undefined): boolean {
+export function isAmbiguousString(
+  { wireValue }: Pick<KeyValue, 'wireValue'>,
+  type: string | undefined,
+): boolean {
   return type === 'text' && typeof wireValue === 'string' && typeOf(valueIn(wireValue)) !== 'text';
 }
 
