@@ -4,7 +4,7 @@
  */
 
 import type { Client } from '@lockstep/client';
-import { isReserved } from '@lockstep/client/internal';
+import { isReserved, messageOf } from '@lockstep/client/internal';
 import { bytesFromArray, noLease, textFromBytes } from '@lockstep/client/internal/protocol';
 import {
   bytesOfText,
@@ -36,6 +36,12 @@ export type BulkOperation =
       readonly revision?: number;
     }
   | { readonly kind: 'undo'; readonly comparison: Comparison };
+
+export const formatLabels: Readonly<Record<DocumentFormat, string>> = {
+  json: 'JSON',
+  yaml: 'YAML',
+  env: '.env',
+};
 
 /** What the user has entered. */
 export interface TransferChoices {
@@ -81,7 +87,7 @@ export async function comparisonOf(
     return reversalComparison(client, job, choices, noteOf);
   if (kind === 'import') {
     if (text.trim() === '') return undefined;
-    const file = new DocumentFile(bytesOfText(text), format, to);
+    const file = readFile(text, format, to);
     if (file.isEmpty) throw new Error('the file contains no values');
     for (const text of file.notes) noteOf(text);
     return file.comparison(client, others, noteOf);
@@ -97,6 +103,27 @@ export async function comparisonOf(
     deletes: others === 'delete',
     note: noteOf,
   });
+}
+
+/** @throws Error for invalid text, which names the format that can read it, if any. */
+function readFile(text: string, format: DocumentFormat, prefix: string): DocumentFile {
+  const bytes = bytesOfText(text);
+  const isValidAs = (other: DocumentFormat): boolean => {
+    try {
+      return !new DocumentFile(bytes, other, prefix).isEmpty;
+    } catch {
+      return false;
+    }
+  };
+  try {
+    return new DocumentFile(bytes, format, prefix);
+  } catch (error) {
+    // YAML would accept many mistakes in JSON, with another meaning.
+    const others = /^\s*\{/.test(text) ? (['json'] as const) : (['env', 'yaml'] as const);
+    const other = others.find((one) => one !== format && isValidAs(one));
+    if (other === undefined) throw error;
+    throw new Error(`${messageOf(error)}; if this is ${formatLabels[other]}, select that format`);
+  }
 }
 
 /** Compares as `lockstep revert` does with `--at` or `--change`. A restore leaves schemas alone. */

@@ -11,7 +11,6 @@ import {
   shortList,
   summarizePlan,
 } from '@lockstep/editing';
-import type { DocumentFormat } from '@lockstep/editing/formats';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { guard } from 'lit-html/directives/guard.js';
 import { live } from 'lit-html/directives/live.js';
@@ -31,7 +30,7 @@ import {
 } from '../page/widgets.ts';
 import { isSecretName } from '../values/mask-secrets.ts';
 import { differenceBox, typeTag } from '../values/value-view.ts';
-import type { BulkOperation } from './bulk-comparisons.ts';
+import { type BulkOperation, formatLabels } from './bulk-comparisons.ts';
 import { type Plan, Transfer } from './bulk-transfer.ts';
 import { Export, type ExportedFile } from './export.ts';
 import { lastRestorePoints, type RestorePoint } from './restore-points.ts';
@@ -39,11 +38,6 @@ import { scopeOfChange } from './undo-scope.ts';
 
 export { mayChangeTypes } from './bulk-comparisons.ts';
 
-const formatLabels: Readonly<Record<DocumentFormat, string>> = {
-  json: 'JSON',
-  yaml: 'YAML',
-  env: '.env',
-};
 const formatField = { name: 'format', legend: 'Format' };
 const previewCharactersMax = 50_000;
 
