@@ -117,7 +117,7 @@ function transferContent(
         : 'Enter the new name.';
   return html`
     <h2 id="dialog-title">${actionLabelOf(job)} ${subjectOf(job)}${clusterTag()}</h2>
-    ${job.kind === 'restore' && !job.exact ? timeFields(app, transfer, restorePoints) : job.kind === 'undo' ? nothing : fields(transfer, job, showsSecrets)}
+    ${job.kind === 'restore' && !job.exact ? timeFields(app, transfer, restorePoints) : job.kind === 'undo' ? nothing : fields(app, transfer, job)}
     <div class="plan ${state}" tabindex="0" role="group" aria-label="Differences">
       ${plan ? guard([plan, showsSecrets], () => planList(plan, (key) => (showsSecrets ? undefined : secretKeyOf(job, key)))) : html`<p class="empty">${state === 'idle' && transfer.fault === undefined ? `${waiting} You can review the changes here before anything is written.` : nothing}</p>`}
     </div>
@@ -133,9 +133,9 @@ function transferContent(
 }
 
 function fields(
+  app: ConsoleState,
   transfer: Transfer,
   { kind, exact }: Exclude<BulkOperation, { kind: 'undo' }>,
-  showsSecrets: boolean,
 ): TemplateResult | typeof nothing {
   if (kind === 'delete' || kind === 'revert' || kind === 'restore') return nothing;
   const { to, others } = transfer.choices;
@@ -147,12 +147,14 @@ function fields(
         : 'New name';
   const moveCaretToEnd = ({ target }: Event) =>
     (target as HTMLInputElement).setSelectionRange(to.length, to.length);
+  const writeOnEnter = ({ key, repeat, isComposing }: KeyboardEvent) =>
+    key === 'Enter' && !repeat && !isComposing ? write(app, transfer) : undefined;
   return html`
-    ${kind === 'import' ? fileFields(transfer, showsSecrets) : nothing}
+    ${kind === 'import' ? fileFields(transfer, app.keys.showsSecrets) : nothing}
     <p class="field">
       <label for="target">${label}</label>
       <input id="target" class="mono" type="text" autocomplete="off" autocapitalize="off" spellcheck="false" .value=${to} ?readonly=${transfer.state === 'writing'}
-        @focus=${{ handleEvent: moveCaretToEnd, once: true }} @input=${(event: Event) => transfer.choose({ to: inputValueOf(event) })}>
+        @focus=${{ handleEvent: moveCaretToEnd, once: true }} @keydown=${writeOnEnter} @input=${(event: Event) => transfer.choose({ to: inputValueOf(event) })}>
     </p>
     ${kind === 'import' ? otherKeysField(transfer) : nothing}
     ${kind === 'copy' && !exact ? checkbox('Delete keys that are not in the source', others === 'delete', (checked) => transfer.choose({ others: checked ? 'delete' : 'keep' })) : nothing}`;
