@@ -3,6 +3,7 @@ import {
   bytesFromArray,
   bytesFromText,
   emptyBytes,
+  schemaKeyStart,
 } from '@lockstep/client/internal/protocol';
 import {
   type Difference,
@@ -34,7 +35,7 @@ import { type BulkOperation, formatLabels } from './bulk-comparisons.ts';
 import { type Plan, Transfer } from './bulk-transfer.ts';
 import { Export, type ExportedFile } from './export.ts';
 import { lastRestorePoints, type RestorePoint } from './restore-points.ts';
-import { scopeOfChange } from './undo-scope.ts';
+import { commonFolder, scopeOfChange } from './undo-scope.ts';
 
 export { mayChangeTypes } from './bulk-comparisons.ts';
 
@@ -292,11 +293,30 @@ async function write(app: ConsoleState, transfer: Transfer): Promise<void> {
     text: `${countOf(outcome.count, 'key')} ${outcome.verb}.`,
     undo,
   });
-  if (job.kind === 'undo' || job.kind === 'revert') return;
+  if (job.kind === 'undo' || job.kind === 'revert')
+    return followMove(app, transfer.plan?.changes ?? []);
   const { keys } = app;
   const target = bytesFromText(transfer.target) ?? emptyBytes;
   if (job.exact) app.go(keys.keyAddress(target));
   else app.go(keys.folderAddress(job.kind === 'delete' ? parentOf(target) : target));
+}
+
+/** Follows the open key or folder to where an undone rename has put it. */
+function followMove(app: ConsoleState, changes: Plan['changes']): void {
+  const { view, folder, key } = app.address;
+  const [added = [], deleted = []] = (['add', 'delete'] as const).map((type) =>
+    changes
+      .flatMap((one) =>
+        one.type === type && !isMetadataChange(one) ? bytesFromArray(one.key) : [],
+      )
+      .filter((one) => !one.startsWith(schemaKeyStart)),
+  );
+  const [first] = added;
+  if (view !== 'keys' || first === undefined || added.length !== deleted.length) return;
+  const isHere = (one: ByteString): boolean => one.startsWith(folder);
+  if (added.length === 1 && deleted[0] === key) app.go(app.keys.keyAddress(first));
+  else if (deleted.every(isHere) && !added.some(isHere))
+    app.go(app.keys.folderAddress(commonFolder(first, added)));
 }
 
 function exportContent(app: ConsoleState, exported: Export): TemplateResult {

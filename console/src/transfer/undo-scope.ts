@@ -37,8 +37,13 @@ export async function scopeOfChange(
       before = more ? events.at(-1) : undefined;
     }
   }
-  let folder = folderOf(key);
-  for (const one of keys) while (!one.startsWith(folder)) folder = parentOf(folder);
   const exact = keys.size === 1 && describedFolder(key) === undefined;
-  return { from: textFromBytes(exact ? key : folder) ?? '', exact };
+  return { from: textFromBytes(exact ? key : commonFolder(key, keys)) ?? '', exact };
+}
+
+/** Returns the innermost folder that contains a key and all the others. */
+export function commonFolder(key: ByteString, others: Iterable<ByteString>): ByteString {
+  let folder = folderOf(key);
+  for (const one of others) while (!one.startsWith(folder)) folder = parentOf(folder);
+  return folder;
 }
