@@ -14,7 +14,7 @@ import type { LoggedEvent, Revision } from './event-log.ts';
 /** A revision's other keys are collapsed. */
 const keysShown = 3;
 
-/** Renders the current folder's recent changes or, in the Changes view, those of all keys. */
+/** Renders the current folder's recent changes, beside its keys or as the Changes view. */
 export function eventsPanel(app: ConsoleState): TemplateResult {
   const { address, recent } = app;
   const { log } = recent;
@@ -28,7 +28,7 @@ export function eventsPanel(app: ConsoleState): TemplateResult {
   return html`
     <section class="panel side events" aria-label="Recent changes">
       <div class="bar">
-        <h2>Recent changes</h2>
+        <h2>Recent changes${address.view === 'events' && address.folder !== '' ? html` <span class="quiet">in ${keyText(address.folder)}</span>` : nothing}</h2>
         <span class="quiet missed" role="status">${log.missedCount === 0 ? nothing : `${countOf(log.missedCount, 'new change')}`}</span>
         ${address.view === 'events' ? checkbox('Show internal keys', address.internal, showInternal) : nothing}
         <button id="pause" class="plain" @click=${pause('button', !log.isPaused)}>${log.isPaused ? 'Resume' : 'Pause'}</button>

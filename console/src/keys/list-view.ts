@@ -143,7 +143,7 @@ function footer(app: ConsoleState): TemplateResult {
     <div class="footer">
       <p id="key-count" role="status">${isReading ? 'Loading…' : isUnreadable ? 'No access' : countOf(listing.count, 'key')}</p>
       ${omissionNotes(app)}
-      <a class="button bare changes" href=${fragmentOf(viewAddress('events'))}>Recent changes</a>
+      <a class="button bare changes" href=${fragmentOf({ ...viewAddress('events'), folder: address.folder })}>Recent changes</a>
       <span title="Keys used by locks, leases and reboots">
         ${listing.internal > 0 || address.internal ? checkbox(label, address.internal, showInternal) : nothing}
       </span>

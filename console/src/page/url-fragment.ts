@@ -94,6 +94,7 @@ export function addressOf(fragment: string): Address {
   const internal = fields.has('internal');
   const place = percentDecode(path);
   const search = textFromBytes(fields.get('search') ?? emptyBytes) ?? '';
+  if (view === 'events') return { ...viewAddress(view), folder: folderOf(place), internal };
   if (view !== 'keys')
     return { ...viewAddress(view, textFromBytes(place) || undefined), search, internal };
   const folder = folderOf(place);
