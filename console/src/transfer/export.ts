@@ -1,8 +1,9 @@
 import type { Client, KeyValue } from '@lockstep/client';
+import { describedFolder } from '@lockstep/client/internal';
 import type { DocumentFormat } from '@lockstep/editing/formats';
-import { type ExportedFolder, readFolder, renderedFile } from '@lockstep/editing/write';
+import { type ExportedFolder, readFolder, renderedFile, toEnvName } from '@lockstep/editing/write';
 import { isInternal } from '../keys/key-index.ts';
-import { bytesOf, bytesText, failureText } from '../page/format.ts';
+import { bytesOf, bytesText, failureText, nameText } from '../page/format.ts';
 import { maskedValue } from '../values/mask-secrets.ts';
 
 /** The size of the largest file that the page imports or exports. */
@@ -11,7 +12,7 @@ export const fileBytesMax = 16 * 1024 * 1024;
 export interface ExportedFile {
   readonly name: string;
   readonly text: string;
-  /** A sentence for each key that the format cannot hold. */
+  /** A sentence for each key or name that the format cannot hold. */
   readonly problems: readonly string[];
 }
 
@@ -73,8 +74,18 @@ export class Export {
     if (typeDoubt !== undefined && format !== 'env') throw new Error(typeDoubt);
     const name = `${this.folder.split('/').at(-2) || 'keys'}.${format}`;
     const { files, problems } = renderedFile(name, values, { format, upcase, nested: true, outer });
-    this.#file = { name, text: new TextDecoder().decode(files.get(name)), problems };
+    const text = new TextDecoder().decode(files.get(name));
+    const garbled = format === 'env' && upcase ? garbledNames(values) : [];
+    this.#file = { name, text, problems: [...problems, ...garbled] };
   }
+}
+
+function garbledNames(values: ExportedFolder['values']): string[] {
+  return values.flatMap(({ name = '' }) =>
+    /[^\0-\x7f]/.test(name) && describedFolder(name) === undefined
+      ? `the name ${nameText(name)} becomes ${toEnvName(name)}, because variable names must be ASCII`
+      : [],
+  );
 }
 
 async function valuesIn(

@@ -16,7 +16,7 @@ import type { DocumentFormat } from './formats.ts';
 import { byAge, isValue, type Layout, layeredValues, type NamedValue } from './named-value.ts';
 import { formatYaml, quoteYamlString } from './yaml-writer.ts';
 
-export { type ExportedFolder, readFolder, type Shape, shapeOf };
+export { type ExportedFolder, readFolder, type Shape, shapeOf, toEnvName };
 
 interface WritablePairs {
   readonly pairs: readonly Pair[];
