@@ -9,7 +9,7 @@ import {
 import { KeyVersions } from '../history/key-versions.ts';
 import { bytesOf, failureText } from '../page/format.ts';
 import { normalizeLineBreaks } from '../values/line-breaks.ts';
-import { type MergeResult, merge } from '../values/three-way-merge.ts';
+import { type MergeResult, merge, mergeJson } from '../values/three-way-merge.ts';
 import { detectFormat, formatValue, parseValue, type ValueFormat } from '../values/value-format.ts';
 import type { KeyWriter, Write } from './key-writer.ts';
 
@@ -209,7 +209,8 @@ export class OpenKey {
       (kv) => kv && formatValue(valueIn(kv), draft.form),
     );
     if (!base || !theirs || 'fault' in base || 'fault' in theirs) return undefined;
-    return merge(normalizeLineBreaks(base.text), draft.text, normalizeLineBreaks(theirs.text));
+    const mergeTexts = draft.form === 'json' ? mergeJson : merge;
+    return mergeTexts(normalizeLineBreaks(base.text), draft.text, normalizeLineBreaks(theirs.text));
   }
 
   /** Merges the current version's changes into the draft. The user still has to save it. */

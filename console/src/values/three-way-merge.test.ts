@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { merge } from './three-way-merge.ts';
+import { merge, mergeJson } from './three-way-merge.ts';
 
 const merged = (...texts: [string, string, string]) => {
   const [base = '', mine = '', theirs = ''] = texts.map((text) => [...text].join('\n'));
@@ -31,4 +31,34 @@ test('merge() does not take a setting that both have added, in different places'
     merge('a:\n x: 1\nb:\n x: 1', 'a:\n x: 2\nb:\n x: 1', 'a:\n x: 1\nb:\n x: 3').collisions,
     0,
   );
+});
+
+const mergedJson = (base: object, mine: object, theirs: object) => {
+  const { text, collisions } = mergeJson(
+    ...[base, mine, theirs].map((value) => JSON.stringify(value, null, 2)),
+  );
+  assert.equal(text, JSON.stringify(JSON.parse(text), null, 2));
+  return [JSON.parse(text), collisions];
+};
+
+test('mergeJson() takes different fields that both have appended, and an edit of the last one', () => {
+  assert.deepEqual(mergedJson({ a: 1 }, { a: 1, b: 2 }, { a: 1, c: { d: [3, 4] } }), [
+    { a: 1, b: 2, c: { d: [3, 4] } },
+    0,
+  ]);
+  assert.deepEqual(mergedJson({ a: 1 }, { a: 5 }, { a: 1, c: 3 }), [{ a: 5, c: 3 }, 0]);
+});
+
+test('mergeJson() reports the same field, and items of unknown order, as conflicts', () => {
+  assert.deepEqual(mergedJson({ a: 1 }, { a: 1, é: 2 }, { a: 1, é: 3 }), [{ a: 1, é: 2 }, 1]);
+  assert.deepEqual(mergedJson([1], [1, 2], [1, 3]), [[1, 2], 1]);
+});
+
+test('mergeJson() adds no commas to a draft that is not valid yet', () => {
+  const { text } = mergeJson(
+    '{\n"a": 1,\n"b": 2\n}',
+    '{\n"a": x\n"b": 2\n}',
+    '{\n"a": 1,\n"b": 3\n}',
+  );
+  assert.equal(text, '{\n"a": x\n"b": 3\n}');
 });

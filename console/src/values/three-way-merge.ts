@@ -25,12 +25,58 @@ interface Edit {
 
 /** Performs a three-way merge. In a conflict, `mine` wins. */
 export function merge(base: string, mine: string, theirs: string): MergeResult {
+  return mergeLines(base, mine, theirs, collide);
+}
+
+/** Like {@link merge}, but resolves conflicts over a line's comma or the order of new fields. */
+export function mergeJson(base: string, mine: string, theirs: string): MergeResult {
+  const plain = merge(base, mine, theirs);
+  const bare = (text: string): string => text.replace(/,$/gm, '');
+  const result = mergeLines(
+    bare(base),
+    bare(mine),
+    bare(theirs),
+    (a, b) => collide(a, b) && !addOtherFields(a, b),
+  );
+  const text = withCommas(result.text);
+  const isBetter = result.collisions < plain.collisions && parsed(text) !== undefined;
+  return isBetter ? { ...result, text } : plain;
+}
+
+/** Puts a comma after each line that ends a value, unless the next line closes its container. */
+function withCommas(text: string): string {
+  return text.replace(/(?<=[^\s{[:,])(?=\n\s*[^\s}\],])/g, ',');
+}
+
+function parsed(json: string): unknown {
+  try {
+    return JSON.parse(json);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns whether both edits only insert whole fields, with different names. */
+function addOtherFields(a: Edit, b: Edit): boolean {
+  const [one, other] = [a, b].map(({ from, to, lines }) =>
+    from === to ? parsed(`{${withCommas(lines.join('\n'))}}`) : undefined,
+  );
+  if (!one || !other) return false;
+  return !Object.keys(one).some((name) => Object.hasOwn(other, name));
+}
+
+function mergeLines(
+  base: string,
+  mine: string,
+  theirs: string,
+  conflict: (a: Edit, b: Edit) => boolean,
+): MergeResult {
   const lines = base.split('\n');
   const own = editsOf(lines, mine.split('\n'));
   const other = editsOf(lines, theirs.split('\n'));
   const others = other.filter((one) => !own.some((edit) => isSame(edit, one)));
   const lost = others.filter((one) =>
-    own.some((edit) => collide(edit, one) || addSameSetting(lines, edit, one)),
+    own.some((edit) => conflict(edit, one) || addSameSetting(lines, edit, one)),
   );
   const edits = [...own, ...others.filter((one) => !lost.includes(one))];
   let [result, at]: [string[], number] = [[], 0];
