@@ -86,10 +86,7 @@ export class AppHost implements Host {
     return { isGreen: false, why: 'the proxy is not sending requests yet' };
   }
 
-  async reboot({ id }: HookFacts): Promise<HookResult> {
-    if (this.#wanted === this.#options.facts.version) {
-      return { isDone: false, why: `there is no longer an update for ${id}` };
-    }
+  async reboot(): Promise<HookResult> {
     this.#options.reboot(this.#wanted);
     return { isDone: true };
   }
