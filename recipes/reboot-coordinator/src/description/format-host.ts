@@ -56,6 +56,11 @@ export function awaitedBlockedVersion({ whyNot }: HostStatus): string | undefine
   return whyNot?.find(({ version }) => version !== undefined)?.version;
 }
 
+/** Returns what a waiting host still waits for; empty if it is next. */
+export function remainingWaits({ whyNot = [] }: HostStatus): WaitReason[] {
+  return whyNot.filter(({ kind }) => kind !== 'next');
+}
+
 export function causeText(host: HostStatus): string {
   const { phase, refusedAt } = decodeView(host);
   const { failure, request: stored } = host;
@@ -130,7 +135,7 @@ export function refusalTexts(host: HostStatus, now: number): string[] {
 }
 
 /** Returns the problem that makes a host count as down. */
-function downProblemOf(host: HostStatus): HostProblem | undefined {
+export function downProblemOf(host: HostStatus): HostProblem | undefined {
   return host.grant === undefined
     ? problemOf(host, 'left', 'absent', 'red', 'starting')
     : problemOf(host, 'failed', 'overdue');

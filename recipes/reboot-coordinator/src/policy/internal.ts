@@ -8,6 +8,7 @@ export type { GroupProblem } from './diagnosis/group-and-fleet-problems.ts';
 export { missingCanaryOf } from './diagnosis/group-and-fleet-problems.ts';
 export { firstOf, type HostProblem, problemText } from './diagnosis/host-problems.ts';
 export type { Incident, Symptom } from './diagnosis/incidents.ts';
+export { manualRebootWaits } from './diagnosis/manual-reboot-waits.ts';
 export { doubtKinds } from './diagnosis/problem-kinds.ts';
 export { statusOf } from './diagnosis/status.ts';
 export { Fleet } from './fleet/fleet.ts';
