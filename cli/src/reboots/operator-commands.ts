@@ -3,6 +3,7 @@ import {
   durationOption,
   orderText,
   redCheckOf,
+  remainingWaits,
 } from '@lockstep/reboot-coordinator/internal/description';
 import {
   type Answer,
@@ -348,15 +349,18 @@ async function rebootHostNow(
   return sendToHost(context, host, { order: 'now', reason, done }, async (operator, id) => {
     const status = await operator.status().catch(() => undefined);
     const known = status?.hosts.find((one) => one.id === id);
-    const { paused, grant, whyNot = [] } = known ?? {};
+    const { paused, grant } = known ?? {};
     const failingCheck = known && redCheckOf(known);
     if (failingCheck !== undefined && grant === undefined)
       await confirmUnhealthy(context, host, failingCheck);
     await operator.now(id, reason, { ignoresWindows, ...time });
-    const stops = ['version_blocked', 'breaker_open', 'canary'];
-    for (const { message } of whyNot.filter(({ kind }) => stops.includes(kind)))
-      warn(context.io, printableText(`${host} may still have to wait because ${message}`));
-    if (paused === undefined) return;
+    if (paused === undefined) {
+      const after = await operator.status().catch(() => undefined);
+      const queued = after?.hosts.find((one) => one.id === id);
+      for (const { message } of queued ? remainingWaits(queued) : [])
+        warn(context.io, printableText(`${host} may still have to wait because ${message}`));
+      return;
+    }
     const advice = `lockstep reboot resume --host ${host}, then request the reboot again`;
     warn(
       context.io,

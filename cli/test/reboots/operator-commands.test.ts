@@ -91,6 +91,13 @@ describe('operator requests and history', () => {
       /w2 is paused by \S+: a new disk; first run lockstep reboot resume --host w2/,
     );
     await printed(member, 'resume', '--host', 'w2');
+    await printed(member, 'pause', '--group', 'web', '--reason', 'a sale');
+    assert.match(
+      (await member.at('reboot', 'now', 'w2')).stderr,
+      /w2 may still have to wait because group "web" is paused/,
+    );
+    await printed(member, 'resume', '--group', 'web');
+    await printed(member, 'resume', '--host', 'w2');
   });
 
   test('release removes the slot of a host, and requires a reason', async () => {
