@@ -2,7 +2,14 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { op } from '@lockstep/client';
 import { noBrowser } from '../../support/processes/browser.ts';
-import { ConsoleSuite, confirm, shows } from '../support/console-page.ts';
+import {
+  button,
+  ConsoleSuite,
+  confirm,
+  importText,
+  inFolderMenu,
+  shows,
+} from '../support/console-page.ts';
 
 describe('undo in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
@@ -35,6 +42,60 @@ describe('undo in the console', { skip: noBrowser }, () => {
     await page.locator('.log li.deleted .undo').click();
     await confirm(page, 'Undo');
     await page.getByText('30 keys restored.').waitFor();
+  });
+
+  test("a toast's Undo keeps someone else's later write or deletion", async (t) => {
+    await suite.put({ 'v/a': '1', 'v/b': '1' });
+    const page = await suite.open(t, 'keys/v/');
+    const undoIsRejected = async (why: string) => {
+      await page.keyboard.press('Control+z');
+      await shows(page.locator('#dialog-fault'), [
+        `Nothing was written because ${why} since your change.`,
+      ]);
+      assert.equal(await button(page.getByRole('dialog'), 'Undo').isDisabled(), true);
+      await confirm(page, 'Cancel');
+    };
+    await importText(page, '{"a": 2, "b": 2}');
+    await suite.put({ 'v/a': '99' });
+    await undoIsRejected('v/a has been modified');
+    await importText(page, '{"a": 3, "b": 3}');
+    await suite.client.delete('v/b');
+    await undoIsRejected('v/b has been deleted');
+  });
+
+  test('Enter renames a folder, and Undo leads back to it', async (t) => {
+    await suite.put({ 'old/a': '1', 'old/b': '2' });
+    const page = await suite.open(t, 'keys/old/');
+    await inFolderMenu(page, 'Rename folder…');
+    await page.getByLabel('New name').fill('new/');
+    await shows(page.locator('#summary'), ['2 keys to add, 2 to delete']);
+    await page.keyboard.press('Enter');
+    await page.waitForURL(/#keys\/new\/$/);
+    await button(page, 'Undo').click();
+    await confirm(page, 'Undo');
+    await page.waitForURL(/#keys\/old\/$/);
+    assert.deepEqual(await suite.values('old/'), { a: '1', b: '2' });
+  });
+
+  test('a change of type alone is listed, and can be undone', async (t) => {
+    const page = await suite.open(t, 'keys/typed/');
+    await importText(page, '{"n": 5}');
+    await importText(page, '{"n": "5"}');
+    await page.reload();
+    await shows(page.locator('.log li'), [/^typed\/ types or key order Changed/, /^n 5 Created/]);
+    await page.locator('.log .undo').first().click();
+    await shows(page.locator('.plan li'), ['change typed/n text to number']);
+    await confirm(page, 'Undo');
+    await button(page, 'Export').click();
+    await shows(page.locator('.plan.file'), ['{ "n": 5 }']);
+  });
+
+  test("on a phone, Recent changes lists only the open folder's", async (t) => {
+    await suite.put({ 'here/a': '1', 'elsewhere/b': '2' });
+    const page = await suite.open(t, 'keys/here/');
+    await page.setViewportSize({ width: 390, height: 800 });
+    await page.getByRole('link', { name: 'Recent changes' }).click();
+    await shows(page.locator('.view-events .log li'), [/^a 1 Created/]);
   });
 
   test('Ctrl+Z undoes a toggle', async (t) => {

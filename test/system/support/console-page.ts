@@ -164,6 +164,13 @@ export async function confirm(page: Page, command: string, reason?: string): Pro
   await dialog.waitFor({ state: 'detached' });
 }
 
+/** Imports JSON into the open folder. */
+export async function importText(page: Page, json: string): Promise<void> {
+  await button(page, 'Import').click();
+  await page.getByLabel('File contents').fill(json);
+  await confirm(page, 'Import');
+}
+
 export async function logIn(page: Page, name: string, password: string): Promise<void> {
   await page.getByLabel('User').fill(name);
   await page.getByLabel('Password').fill(password);
