@@ -15,7 +15,7 @@ import type { Concern, ConcernNote, RawOutput } from '../overview/concern.ts';
 import { failureText } from '../page/format.ts';
 import { viewAddress } from '../page/url-fragment.ts';
 import { consequencesOf, groupsText } from './consequences.ts';
-import { culpritsOf, type Failure } from './failures.ts';
+import { culpritsOf, type Failure, isOut } from './failures.ts';
 import { groupActions, versionActions } from './fleet-actions.ts';
 import { byName, type FleetViewModel } from './fleet-view-model.ts';
 import { minorTitleOf } from './problem-titles.ts';
@@ -30,10 +30,14 @@ export function failureCard(failure: Failure, model: FleetViewModel): Concern {
   const [first] = incident.problems;
   const host = first.of === 'host' ? model.hosts.get(first.host) : undefined;
   const [unblock] =
-    blockedVersion === undefined ? [] : versionActions(blockedVersion, model.status);
+    blockedVersion === undefined || awaitsOnlyResume(failure)
+      ? []
+      : versionActions(blockedVersion, model.status);
+  const failed = failedHostsOf(failure);
   const notes = [
+    downNote(failure),
     atRiskNote(failure),
-    { label: 'Next', text: nextStepsOf(failure, host).join(' ') },
+    { label: 'Next', text: nextStepsOf(failure, host, model).join(' ') },
     { label: 'Impact', text: impactOf(failure, model.status).join(' ') },
   ];
   return {
@@ -42,7 +46,7 @@ export function failureCard(failure: Failure, model: FleetViewModel): Concern {
     ...(first.of === 'host' && host
       ? hostHeadline(first, host, failure, model.status.at)
       : headline(failure, model)),
-    outputs: outputsOf(failure, host),
+    outputs: outputsOf(failure, failed.length > 1 ? undefined : host, model),
     notes: notes.filter((note): note is ConcernNote => Boolean(note?.text)),
     override: unblock && {
       action: unblock,
@@ -58,14 +62,35 @@ function hostHeadline(
   now: number,
 ): Headline {
   const [what, detail] = hostStateTexts(symptom, host, failure, now);
+  const failed = failedHostsOf(failure);
   return {
-    title: `Host ${hostName(host)} ${what}`,
+    title:
+      failed.length > 1
+        ? `Hosts ${listText(failed)} ${failedText(failure.blockedVersion, 'have')}`
+        : `Host ${hostName(host)} ${what}`,
     address: viewAddress('fleet', host.id),
     // Link to the host instead of offering actions here, so that the operator looks at it first.
     link: `Show ${hostName(host)}`,
     detail: detail === undefined ? '' : failureText(detail),
     actions: [],
   };
+}
+
+/** Returns the names of the hosts that have failed, if the incident starts with one of them. */
+function failedHostsOf({ incident: { problems } }: Failure): string[] {
+  if (problems[0].kind !== 'failed') return [];
+  return problems.flatMap((one) => (one.of === 'host' && one.kind === 'failed' ? one.name : []));
+}
+
+/** Returns whether the hosts are repaired and past the blocked version, but a halt remains. */
+function awaitsOnlyResume(failure: Failure): boolean {
+  const { incident, blockedVersion, broken, isBlockInEffect, fullDisks } = failure;
+  return (
+    incident.problems[0].kind === 'breaker-open' &&
+    blockedVersion !== undefined &&
+    !isBlockInEffect &&
+    broken.length + fullDisks.length === 0
+  );
 }
 
 /** Returns the end of the title, and any explanation besides the host's raw output. */
@@ -111,48 +136,94 @@ function headline({ incident, reports }: Failure, { status }: FleetViewModel): H
 }
 
 /** Returns each distinct output once, with its hosts unless the title already names them. */
-function outputsOf({ reports }: Failure, titleHost: HostStatus | undefined): RawOutput[] {
+function outputsOf(
+  { reports }: Failure,
+  titleHost: HostStatus | undefined,
+  { hosts }: FleetViewModel,
+): RawOutput[] {
   return [...new Set(reports.map(({ output }) => output))].map((text) => {
     const alike = reports.filter(({ output }) => output === text);
     if (alike.every(({ host }) => host === titleHost?.id)) return { text };
     const [version, ...others] = new Set(alike.map((one) => one.version));
     const verb = alike.length === 1 ? 'has' : 'have';
     const failed = failedText(others.length === 0 ? version : undefined, verb);
-    return { caption: `${listText(alike.map(({ name }) => name))} ${failed}:`, text };
+    const isOver = !alike.flatMap(({ host }) => hosts.get(host) ?? []).some(isOut);
+    const names = listText(alike.map(({ name }) => name));
+    return { caption: `${names} ${isOver ? failed.slice(verb.length + 1) : failed}:`, text };
   });
 }
 
-function atRiskNote({ atRisk, blockedVersion }: Failure): ConcernNote | undefined {
-  if (atRisk.length === 0) return undefined;
-  return {
-    label: 'At risk',
-    isUrgent: true,
-    links: byName(atRisk).map((host) => ({
-      text: hostName(host),
-      address: viewAddress('fleet', host.id),
-    })),
-    text: `already ${atRisk.length === 1 ? 'runs' : 'run'} ${blockedVersion}, and may fail too.`,
-  };
+function downNote({ down, blockedVersion }: Failure): ConcernNote | undefined {
+  const text =
+    down.length === 1 ? `runs ${blockedVersion} and is` : `run ${blockedVersion} and are`;
+  return hostsNote('Down', down, `${text} down.`);
 }
 
-function nextStepsOf(failure: Failure, host: HostStatus | undefined): string[] {
+function atRiskNote({ atRisk, blockedVersion, reports }: Failure): ConcernNote | undefined {
+  const runs = `${atRisk.length === 1 ? 'runs' : 'run'} ${blockedVersion}`;
+  const haveFailed = atRisk.every(({ id }) => reports.some(({ host }) => host === id));
+  const text = haveFailed
+    ? `still ${runs}, and may fail again.`
+    : `already ${runs}, and may fail too.`;
+  return hostsNote('At risk', atRisk, text);
+}
+
+function hostsNote(
+  label: string,
+  hosts: readonly HostStatus[],
+  text: string,
+): ConcernNote | undefined {
+  const links = byName(hosts).map((host) => ({
+    text: hostName(host),
+    address: viewAddress('fleet', host.id),
+  }));
+  return links.length === 0 ? undefined : { label, isUrgent: true, links, text };
+}
+
+function nextStepsOf(
+  failure: Failure,
+  host: HostStatus | undefined,
+  model: FleetViewModel,
+): string[] {
   const { blockedVersion, broken, fullDisks, haltedGroups, pauseAdvice, incident } = failure;
-  const names = listText(broken.map(hostName));
   const resume = haltedGroups.length > 0 && `resume ${groupsText(haltedGroups)}`;
   const then = resume ? [`Then ${resume}.`] : [];
   if (fullDisks.length > 0)
     return [`Free up disk space on ${listText(fullDisks)}, and unblock the update.`, ...then];
   if (blockedVersion !== undefined) {
     const ownRemedy = host && !broken.includes(host) ? [remedyOf(incident.problems[0], host)] : [];
-    // Nobody waits for the blocked version, so the fix may have been published already.
-    if (resume && broken.length + failure.waiting.length === 0)
-      return [...ownRemedy, `Once a fixed version is published, ${resume}.`];
-    const repair = broken.length === 0 ? 'Publish' : `Repair ${names} and publish`;
-    return [...ownRemedy, `${repair} a fixed version, which will roll out automatically.`, ...then];
+    const repair = broken.length > 0 && `Repair ${listText(byName(broken).map(hostName))}`;
+    const fix = fixOf(failure, model);
+    if (fix !== undefined) {
+      const steps = repair ? [`${repair}.`, ...then] : resume ? [failureText(resume)] : [];
+      return [...ownRemedy, `Version ${fix} is available instead.`, ...steps];
+    }
+    if (resume && !repair && !failure.isBlockInEffect) {
+      const when = failure.halted.length > 0 ? '' : 'once a fixed version is published, ';
+      return [...ownRemedy, failureText(when + resume)];
+    }
+    const publish = repair ? `${repair} and publish` : 'Publish';
+    return [
+      ...ownRemedy,
+      `${publish} a fixed version, which will roll out automatically.`,
+      ...then,
+    ];
   }
   const pause = pauseAdvice === undefined ? [] : [sentenceWithCommand(pauseAdvice)];
   if (host !== undefined) return [remedyOf(incident.problems[0], host), ...then, ...pause];
   return [`Fix the cause on ${listText(culpritsOf(failure)) || 'the hosts'}.`, ...then, ...pause];
+}
+
+/** Returns the version that the affected groups get instead, once no host needs the blocked one. */
+function fixOf(failure: Failure, { status }: FleetViewModel): string | undefined {
+  if (failure.isBlockInEffect) return undefined;
+  const groups = new Set([...failure.haltedGroups, ...failure.broken.map(({ group }) => group)]);
+  return status.hosts.find(
+    ({ group, request, version, whyNot }) =>
+      groups.has(group) &&
+      whyNot?.every(({ kind }) => kind !== 'version_blocked') &&
+      (request?.target ?? version) !== version,
+  )?.request?.target;
 }
 
 function remedyOf({ kind, cure }: Symptom, host: HostStatus): string {
@@ -173,10 +244,10 @@ function sentenceWithCommand(text: string): string {
 }
 
 function impactOf(failure: Failure, status: FleetStatus): string[] {
-  const { incident, blockedVersion, waiting } = failure;
+  const { incident, blockedVersion, waiting, halted } = failure;
   const isInTitle = incident.problems[0].kind === 'version-stopped';
-  const names = byName(waiting).map(hostName);
-  const waiters = `${listText(names)} ${names.length === 1 ? 'is' : 'are'} waiting`;
+  const [names = [], haltedNames = []] = [waiting, halted].map((all) => byName(all).map(hostName));
+  const waiters = waitingText(names);
   const block =
     blockedVersion === undefined || isInTitle ? undefined : `Version ${blockedVersion} is blocked`;
   const blockSentence =
@@ -185,6 +256,14 @@ function impactOf(failure: Failure, status: FleetStatus): string[] {
       : block
         ? `${block}, so ${waiters}.`
         : `${waiters} for a fix.`;
-  const named = [...names, ...culpritsOf(failure)];
-  return [...(blockSentence ? [blockSentence] : []), ...consequencesOf(incident, status, named)];
+  const named = [...names, ...haltedNames, ...culpritsOf(failure)];
+  return [
+    ...(blockSentence ? [blockSentence] : []),
+    ...consequencesOf(incident, status, named),
+    ...(halted.length > 0 ? [`${waitingText(haltedNames)} for the rollout to be resumed.`] : []),
+  ];
+}
+
+function waitingText(names: readonly string[]): string {
+  return `${listText(names)} ${names.length === 1 ? 'is' : 'are'} waiting`;
 }

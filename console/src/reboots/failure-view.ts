@@ -4,39 +4,51 @@ import { html, nothing, type TemplateResult } from 'lit-html';
 import { repeat } from 'lit-html/directives/repeat.js';
 import type { ConsoleState } from '../console-state.ts';
 import { concernRow } from '../overview/concern-view.ts';
-import { countOf, nameText } from '../page/format.ts';
+import { countText, nameText } from '../page/format.ts';
 import { focus } from '../page/rendering.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { failureCard } from './failure-card.ts';
 import { culpritsOf, type Failure } from './failures.ts';
 import type { FleetBoard } from './fleet-board.ts';
+import { hostConcerns } from './fleet-concerns.ts';
 import type { FleetViewModel } from './fleet-view-model.ts';
 
-/** How many cards each kind of failure gets, so that many of one kind can't hide another. */
-const cardLimits: readonly (readonly [limit: number, isOfKind: (failure: Failure) => boolean])[] = [
-  [3, ({ incident }) => incident.problems[0].of === 'host'],
-  [5, ({ blockedVersion }) => blockedVersion !== undefined],
-  [3, ({ haltedGroups }) => haltedGroups.length > 0],
-];
+/** The number of cards that are shown until the user asks for all of them. */
+const cardsShown = 3;
 
-/** Shows the first failures, and the one that the user has asked for through a link. */
+/** Shows the cards of the failures, followed by those of other hosts that need attention. */
 export function failureCards(
   app: ConsoleState,
   fleet: FleetBoard,
   picture: FleetViewModel,
 ): TemplateResult | typeof nothing {
   const { failures, status } = picture;
-  if (failures.length === 0) return nothing;
-  const first = cardLimits.flatMap(([limit, isOfKind]) =>
-    failures.filter(isOfKind).slice(0, limit),
-  );
-  const shown = failures.filter((one) => first.includes(one) || one.id === fleet.requestedFailure);
-  const rest = failures.length - shown.length;
-  const card = (failure: Failure): TemplateResult =>
-    concernRow(app, failureCard(failure, picture), { now: status.at, id: cardIdOf(failure) });
+  const { showsAllCards } = fleet;
+  const others = hostConcerns(picture);
+  const count = failures.length + others.length;
+  if (count === 0) return nothing;
+  const limit = showsAllCards ? count : cardsShown;
+  const cards = [
+    ...failures
+      .slice(0, limit)
+      .map((one) => ({ id: cardIdOf(one), card: failureCard(one, picture) })),
+    ...others.map((card) => ({ id: `card-${encodeURIComponent(card.title)}`, card })),
+  ].slice(0, limit);
+  const toggle = html`<p><button class="plain" aria-expanded=${showsAllCards} @click=${() => fleet.showAllCards(!showsAllCards)}
+    >${showsAllCards ? 'Show fewer' : `Show ${countText(count - cardsShown)} more`}</button></p>`;
   return html`
-    <ul class="concerns" aria-label="Failures">${repeat(shown, ({ id }) => id, card)}</ul>
-    ${rest > 0 ? html`<p class="quiet">and ${countOf(rest, 'more failure')} in the groups below</p>` : nothing}`;
+    <ul class="concerns" aria-label="Failures" @click=${revealChosenHost}>${repeat(
+      cards,
+      ({ id }) => id,
+      ({ id, card }) => concernRow(app, card, { now: status.at, id }),
+    )}</ul>
+    ${count > cardsShown ? toggle : nothing}`;
+}
+
+/** A link to the host that is already selected doesn't navigate, so nothing else would scroll. */
+function revealChosenHost({ target }: Event): void {
+  if ((target as Element).closest('a')?.hash === location.hash)
+    document.querySelector('[data-reveal]')?.scrollIntoView({ block: 'nearest' });
 }
 
 function cardIdOf({ id }: Failure): string {
@@ -47,8 +59,11 @@ function cardIdOf({ id }: Failure): string {
 export function failureLink(fleet: FleetBoard, failure: Failure, text: string): TemplateResult {
   const show = (event: Event): void => {
     event.preventDefault();
-    fleet.showFailure(failure.id);
-    focus(cardIdOf(failure));
+    const id = cardIdOf(failure);
+    if (document.getElementById(id) === null) fleet.showAllCards(true);
+    focus(id);
+    // The focus alone would center a card that is taller than the space for it.
+    document.getElementById(id)?.scrollIntoView({ block: 'start' });
   };
   return html`<a class="to-failure" href=${fragmentOf(viewAddress('fleet'))} @click=${show}>${nameText(text)}</a>`;
 }

@@ -1,6 +1,7 @@
 /** Gathers the facts about each failed update or host, so that one card can state them. */
 import {
   awaitedBlockedVersion,
+  downProblemOf,
   hostName,
   runsBlockedVersion,
 } from '@lockstep/reboot-coordinator/internal/description';
@@ -46,33 +47,57 @@ export interface Failure {
   readonly reports: readonly FailureReport[];
   /** The hosts that need to be repaired. */
   readonly broken: readonly HostStatus[];
+  /** The hosts that run the blocked version and are down, without holding a slot. */
+  readonly down: readonly HostStatus[];
   readonly atRisk: readonly HostStatus[];
   /** The hosts that wait because the version is blocked. */
   readonly waiting: readonly HostStatus[];
+  /** Whether any host still waits for the blocked version, or skips it. */
+  readonly isBlockInEffect: boolean;
   readonly haltedGroups: readonly string[];
+  /** The hosts in those groups whose update is not blocked. */
+  readonly halted: readonly HostStatus[];
   /** The names of the hosts with a full disk, if nothing else has blocked the version. */
   readonly fullDisks: readonly string[];
   /** Advice to pause a version that has halted a rollout without being blocked. */
   readonly pauseAdvice: string | undefined;
 }
 
-/** Returns whether a host runs a blocked version without having failed on it so far. */
-export function isAtRisk(host: HostStatus, status: FleetStatus): boolean {
-  return runsBlockedVersion(host, status) && !firstOf(host.problems, 'failed', 'overdue');
+/** Returns why a host without a slot is down. One in its soak period is only starting. */
+export function outageOf(host: HostStatus): HostProblem | undefined {
+  const problem =
+    host.grant === undefined && host.problems?.length ? downProblemOf(host) : undefined;
+  return problem?.kind === 'starting' ? undefined : problem;
 }
 
-/** Returns the failures: those with hosts at risk first, then the earliest. */
+/** Returns whether a host has failed, is overdue or is down. */
+export function isOut(host: HostStatus): boolean {
+  return (firstOf(host.problems, 'failed', 'overdue') ?? outageOf(host)) !== undefined;
+}
+
+/** Returns whether a host runs a blocked version, and is still up. */
+export function isAtRisk(host: HostStatus, status: FleetStatus): boolean {
+  return runsBlockedVersion(host, status) && !isOut(host);
+}
+
+/**
+ * Returns the failures: first those of hosts, then those with hosts at risk, each newest first.
+ * @param nameOf returns the name of a host, even if it has been removed.
+ */
 export function failuresOf(
   fleet: Fleet,
   status: FleetStatus,
   hosts: ReadonlyMap<string, HostStatus>,
+  nameOf: (id: string) => string,
 ): Failure[] {
-  const rank = ({ atRisk }: Failure): number => (atRisk.length > 0 ? 0 : 1);
-  const since = ({ incident }: Failure): number => incident.problems[0].since ?? status.at;
+  const rank = ({ incident, atRisk }: Failure): number =>
+    incident.problems[0].of === 'host' ? 0 : atRisk.length > 0 ? 1 : 2;
+  const latest = ({ incident }: Failure): number =>
+    incident.problems.filter(isFailure).reduce((at, { since = 0 }) => Math.max(at, since), 0);
   return (status.incidents ?? [])
     .filter(({ problems }) => problems.some(isFailure))
-    .map((incident) => failureOf(incident, fleet, status, hosts))
-    .sort((a, b) => rank(a) - rank(b) || since(a) - since(b));
+    .map((incident) => failureOf(incident, fleet, status, hosts, nameOf))
+    .sort((a, b) => rank(a) - rank(b) || latest(b) - latest(a));
 }
 
 function isFailure(symptom: Symptom): boolean {
@@ -85,6 +110,7 @@ function failureOf(
   fleet: Fleet,
   status: FleetStatus,
   hosts: ReadonlyMap<string, HostStatus>,
+  nameOf: (id: string) => string,
 ): Failure {
   const { id = '', version, problems } = incident;
   const block = status.stoppedVersions?.find((one) => one.version === version);
@@ -95,8 +121,7 @@ function failureOf(
     block?.failures ?? [],
     haltedGroups.flatMap((name) => haltFailuresOf(fleet, name)),
   ];
-  const nameOf = (host: string): string => hostName(hosts.get(host) ?? { id: host });
-  const down = [
+  const ownHosts = [
     ...new Set(problems.flatMap((one) => (isOutage(one) && hosts.get(one.host)) || [])),
   ];
   const recorded = [...ofBlock, ...ofHalts].map(
@@ -108,15 +133,28 @@ function failureOf(
     }),
   );
   const affected = block === undefined ? [] : status.hosts;
+  const running = affected.filter((host) => host.version === version);
+  // A host's outage may be an incident of its own, although it followed this update.
+  const down = [
+    ...new Set([...running, ...recorded.flatMap(({ host }) => hosts.get(host) ?? [])]),
+  ].filter((host) => outageOf(host)?.needsPerson);
   return {
     id,
     incident,
     blockedVersion: block?.version,
-    reports: withoutDuplicates([...down.flatMap(currentReportOf), ...recorded]),
-    broken: down.filter((host) => !isSoaking(host)),
-    atRisk: affected.filter((host) => host.version === version && isAtRisk(host, status)),
+    reports: withoutDuplicates([...ownHosts.flatMap(currentReportOf), ...recorded]),
+    broken: [...new Set([...ownHosts.filter((host) => !isSoaking(host)), ...down])],
+    down: running.filter((host) => outageOf(host) !== undefined),
+    atRisk: running.filter((host) => isAtRisk(host, status)),
     waiting: affected.filter((host) => awaitedBlockedVersion(host) === version),
+    isBlockInEffect: problems.some((one) => one.kind === 'version-stopped' && one.needsPerson),
     haltedGroups,
+    halted: (haltedGroups.length === 0 ? [] : status.hosts).filter(
+      (host) =>
+        haltedGroups.includes(host.group) &&
+        host.whyNot?.some(({ kind }) => kind === 'breaker_open') &&
+        !host.whyNot.some(({ kind }) => kind === 'version_blocked'),
+    ),
     fullDisks: ofBlock.every(({ isLocal }) => isLocal)
       ? [...new Set(ofBlock.map(({ host }) => nameOf(host)))]
       : [],

@@ -1,14 +1,24 @@
 /** The `lockstep reboot` operator requests that the console offers. */
 import type { Operator } from '@lockstep/reboot-coordinator';
-import { hostName, orderText, redCheckOf } from '@lockstep/reboot-coordinator/internal/description';
+import {
+  hostName,
+  orderText,
+  redCheckOf,
+  remainingWaits,
+  withoutCure,
+} from '@lockstep/reboot-coordinator/internal/description';
 import type {
   FleetStatus,
   GroupStatus,
   HostStatus,
+  WaitReason,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { type Action, withRecheck } from '../actions/action.ts';
+import { textPreview } from '../page/format.ts';
 import { LazyModule } from '../page/lazy-module.ts';
+import { maskedText } from '../values/mask-secrets.ts';
+import type { FleetViewModel } from './fleet-view-model.ts';
 
 export const operatorModule = new LazyModule(() => import('./operator.ts'));
 
@@ -16,12 +26,13 @@ const keys = new FleetKeys();
 
 function operatorRequest(
   send: (operator: Operator, reason: string) => Promise<void>,
-  result: string,
+  result: string | ((operator: Operator) => Promise<string>),
 ): Action['run'] {
   return async ({ client, by, reason }) => {
     const { Operator } = await operatorModule.load();
-    await send(new Operator(client, { by }), reason);
-    return result;
+    const operator = new Operator(client, { by });
+    await send(operator, reason);
+    return typeof result === 'string' ? result : result(operator);
   };
 }
 
@@ -133,15 +144,22 @@ export function versionActions(version: string, status: FleetStatus): Action[] {
 }
 
 /** Returns the actions that fit the state of a host, the likeliest first. */
-export function hostActions(host: HostStatus): Action[] {
-  const { grant, paused, isQuarantined, isAlive } = host;
-  const actions = [
-    ...(isAlive ? [] : [remove(host)]),
-    grant === undefined ? rebootNow(host) : release(host),
-    paused !== undefined || isQuarantined ? resumeHost(host) : pauseHost(host),
-  ];
-  return withStatusRecheck(actions, ({ hosts }) =>
-    hosts.filter(({ id }) => id === host.id).flatMap(hostActions),
+export function hostActions(shown: HostStatus, model: FleetViewModel): Action[] {
+  // The recheck keeps these reasons: they change with every reboot, and don't add to the risk.
+  const waits = model.waitsIfRequested(shown.id);
+  const isRequested = model.requestFor(shown.id) !== undefined;
+  const actionsOf = (host: HostStatus): Action[] => {
+    const { grant, paused, isQuarantined, isAlive } = host;
+    const canResume = paused !== undefined || isQuarantined;
+    return [
+      ...(isAlive ? [] : [remove(host)]),
+      grant === undefined ? rebootNow(host, waits) : release(host),
+      ...(isRequested && grant === undefined && !canResume ? [cancelReboot(host)] : []),
+      canResume ? resumeHost(host) : pauseHost(host),
+    ];
+  };
+  return withStatusRecheck(actionsOf(shown), ({ hosts }) =>
+    hosts.filter(({ id }) => id === shown.id).flatMap(actionsOf),
   );
 }
 
@@ -182,14 +200,15 @@ function resumeHost(host: HostStatus): Action {
   };
 }
 
-function rebootNow(host: HostStatus): Action {
+function rebootNow(host: HostStatus, waits: readonly WaitReason[]): Action {
   const [{ id, group, paused }, name, red] = [host, hostName(host), redCheckOf(host)];
   return {
     label: 'Reboot now',
     title: `Reboot ${name} now`,
     effects: [
-      `It will reboot ahead of all other hosts in ${group}, even if it does not need a reboot.`,
-      'Limits, windows, pauses and checks still apply.',
+      `It will reboot even if it does not need to, ahead of the hosts in ${group} that have no such request.`,
+      ...waits.map((reason) => `It will still have to wait because ${waitText(reason)}.`),
+      ...(waits.length === 0 ? ['Limits, windows, pauses and checks still apply.'] : []),
       ...(paused === undefined ? [] : ['It is paused. Resume it first, then request the reboot.']),
     ],
     risk:
@@ -199,7 +218,39 @@ function rebootNow(host: HostStatus): Action {
     deed: `requested a reboot of ${name}`,
     run: operatorRequest(
       (operator, reason) => operator.now(id, reason),
-      `${name} will reboot next in ${group}.`,
+      (operator) => requestOutcome(operator, host),
+    ),
+  };
+}
+
+/** A reason may quote a check's output, which can be long or contain a secret. */
+function waitText(reason: WaitReason): string {
+  return textPreview(maskedText(withoutCure(reason)).text, 200);
+}
+
+/** Says what a host waits for now that its reboot has been requested. */
+async function requestOutcome(operator: Operator, host: HostStatus): Promise<string> {
+  const status = await operator.status().catch(() => undefined);
+  const [queued, name] = [status?.hosts.find(({ id }) => id === host.id), hostName(host)];
+  if (queued === undefined) return `A reboot of ${name} was requested.`;
+  const waits = remainingWaits(queued).map(waitText);
+  return waits.length === 0
+    ? `${name} will reboot next in ${host.group}.`
+    : `A reboot of ${name} was requested, but it has to wait because ${waits.join(', and ')}.`;
+}
+
+/** Resuming a host that is neither paused nor quarantined cancels the request. */
+function cancelReboot(host: HostStatus): Action {
+  const [{ id }, name] = [host, hostName(host)];
+  return {
+    label: 'Withdraw request',
+    title: `Withdraw the request to reboot ${name}`,
+    effects: ['If it needs a reboot for an update, it will wait for its turn.'],
+    key: keys.now(id),
+    deed: `withdrew the request to reboot ${name}`,
+    run: operatorRequest(
+      (operator, reason) => operator.resume({ host: id }, reason),
+      `The request to reboot ${name} was withdrawn.`,
     ),
   };
 }

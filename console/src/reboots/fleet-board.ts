@@ -34,7 +34,7 @@ type DetailLevel = 'hosts' | 'concerns' | 'count';
 
 /**
  * The state of the fleet view. It watches the records of the reboot coordinator, and their history
- * once the view is open.
+ * once the view is open or a card needs the name of a removed host.
  */
 export class FleetBoard {
   readonly #client: Client;
@@ -47,7 +47,7 @@ export class FleetBoard {
   #selected: string | undefined;
   #active: string | undefined;
   #filter: FleetSign | undefined;
-  #requestedFailure: string | undefined;
+  #showsAllCards = false;
   #concerns: readonly Concern[] = [];
   #detailLevel: DetailLevel = 'count';
   #drawnAt = Number.NEGATIVE_INFINITY;
@@ -132,13 +132,12 @@ export class FleetBoard {
     this.#changed();
   }
 
-  /** The ID of a failure whose card is shown even if there are too many to show them all. */
-  get requestedFailure(): string | undefined {
-    return this.#requestedFailure;
+  get showsAllCards(): boolean {
+    return this.#showsAllCards;
   }
 
-  showFailure(id: string): void {
-    this.#requestedFailure = id;
+  showAllCards(areShown: boolean): void {
+    this.#showsAllCards = areShown;
     this.#changed();
   }
 
@@ -177,8 +176,15 @@ export class FleetBoard {
     if (this.#fleet === undefined || now === undefined) return;
     const begun = performance.now();
     const memberFault = memberFaultOf(this.#cluster);
-    this.#viewModel = viewModelOf(this.#fleet, statusOf(this.#fleet, { now, memberFault }));
-    this.#concerns = fleetConcerns(this.#viewModel);
+    const status = statusOf(this.#fleet, { now, memberFault });
+    const model = viewModelOf(this.#fleet, status, { memberFault, history: this.#history });
+    this.#viewModel = model;
+    this.#concerns = fleetConcerns(model);
+    const namesRemovedHost = model.failures.some(({ reports }) =>
+      reports.some(({ host }) => !model.hosts.has(host)),
+    );
+    if (namesRemovedHost && !this.#followsHistory && this.#historyFault === undefined)
+      this.#followHistory().catch(() => {});
     const ended = performance.now();
     this.#drawnAt = ended;
     this.#nextUpdateAt = ended + Math.max(updateMsMin, (ended - begun) * pauseFactor);

@@ -4,7 +4,7 @@ import { Fleet, FleetKeys, statusOf } from '@lockstep/reboot-coordinator/interna
 import { cardBodyLines } from '../../../test/support/card-text.ts';
 import { connectedAgent, soaked } from '../../../test/support/connected-agent.ts';
 import { fleetConcerns } from './fleet-concerns.ts';
-import { limitOf, viewModelOf } from './fleet-view-model.ts';
+import { awaitedBy, viewModelOf } from './fleet-view-model.ts';
 
 const now = Date.UTC(2026, 4, 4, 12);
 
@@ -113,7 +113,7 @@ test('one bad update is one card, which moves on to the next step and then clear
   assert.deepEqual(cardsOf(picture()), [
     [
       'Group db is halted',
-      'db-1 has failed on v2: HTTP 500',
+      'db-1 failed on v2: HTTP 500',
       atRisk,
       'Next: Publish a fixed version, which will roll out automatically. Then resume group db.',
       'Impact: Version v2 is blocked, so db-2 and web-1 are waiting.',
@@ -125,7 +125,7 @@ test('one bad update is one card, which moves on to the next step and then clear
   assert.deepEqual(cardsOf(picture()), [
     [
       'Version v2 is blocked',
-      'db-1 has failed on v2: HTTP 500',
+      'db-1 failed on v2: HTTP 500',
       atRisk,
       'Next: Publish a fixed version, which will roll out automatically.',
       'Impact: db-2 and web-1 are waiting for a fix.',
@@ -140,13 +140,38 @@ test('one bad update is one card, which moves on to the next step and then clear
 
 test('a halt that outlasts the fix asks only for the group to be resumed', () => {
   const fixed = { ...waiting, request: { ...request, target: 'v3' } };
-  const { keys, write, picture } = fleetWith({ 'db-1': fixed });
+  const { keys, write, writeHost, picture } = fleetWith({ 'db-1': {} });
   write(keys.versionPause('v2'), blockBy(ofDb1));
   write(keys.breaker('db'), stopBy(ofDb1));
   assert.equal(
     cardsOf(picture())[0][2],
     'Next: Once a fixed version is published, resume group db.',
   );
+  writeHost('db-1', fixed);
+  assert.deepEqual(cardsOf(picture())[0].slice(2), [
+    'Next: Version v3 is available instead. Resume group db.',
+    'Impact: Version v2 is blocked. db-1 is waiting for the rollout to be resumed.',
+    'action: Resume group db',
+  ]);
+});
+
+test('a card names all of its failed hosts', () => {
+  const failed = { ...holding, state: 'failed', failure };
+  const { keys, write, picture } = fleetWith({ 'db-1': failed, 'web-1': failed });
+  write(keys.versionPause('v2'), blockBy(ofDb1));
+  assert.equal(cardsOf(picture())[0][0], 'Hosts db-1 and web-1 have failed on v2');
+});
+
+test('paused groups get one card while hosts wait for someone to resume them', () => {
+  const { keys, write, picture } = fleetWith({ 'api-1': {}, 'db-1': waiting, 'web-1': waiting });
+  const pause = { by: 'ann', reason: 'sale', at: now };
+  write(keys.groupPause('api'), pause);
+  write(keys.groupPause('db'), { ...pause, until: now + 60_000 });
+  assert.deepEqual(cardsOf(picture()), []);
+  for (const group of ['db', 'web']) write(keys.groupPause(group), pause);
+  assert.deepEqual(cardsOf(picture()), [
+    ['Groups db and web are paused', '2 hosts are waiting to reboot.'],
+  ]);
 });
 
 test('a host that is back and soaking needs no repair', () => {
@@ -159,7 +184,7 @@ test('a host that is back and soaking needs no repair', () => {
   assert.match(nextStep(), /^Next: Repair db-1 and publish/);
 });
 
-test('unrelated failures get a card each, and the one with hosts at risk comes first', () => {
+test('unrelated failures get a card each, and the newest comes first', () => {
   const earlier = { ...holding, state: 'failed', since: now - 1 };
   const { keys, write, picture } = fleetWith({
     'api-1': { ...earlier, failure: { at: now - 1, reason: 'no disk' } },
@@ -184,8 +209,8 @@ test('a halt without a block suggests pausing the version, and states each outpu
   assert.deepEqual(cardsOf(picture()), [
     [
       'Group db is halted',
-      'db-1 and db-2 have failed on v2: HTTP 500',
-      'db-3 has failed on v2: timeout',
+      'db-1 and db-2 failed on v2: HTTP 500',
+      'db-3 failed on v2: timeout',
       'Next: Fix the cause on db-1, db-2 and db-3. Then resume group db. If the update is the cause, run: lockstep reboot pause --os-version v2',
       'action: Resume group db',
     ],
@@ -223,7 +248,7 @@ test('a waiting host names its limit, and a group with a free slot says why it w
   });
   write(keys.fleet, { limit: { count: 1 } });
   const { status, groups } = picture();
-  assert.deepEqual(status.hosts.map(limitOf), [undefined, 'the group limit', 'the fleet limit']);
+  assert.deepEqual(status.hosts.map(awaitedBy), [undefined, 'the group limit', 'the fleet limit']);
   assert.deepEqual(
     groups.map(({ slots }) => slots),
     ['1 of 1 slot in use', '0 of 1 slot in use; waiting because the fleet has 1 of 1 slots in use'],

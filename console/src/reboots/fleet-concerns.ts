@@ -10,24 +10,33 @@ import { countOf, failureText } from '../page/format.ts';
 import { viewAddress } from '../page/url-fragment.ts';
 import { consequencesOf } from './consequences.ts';
 import { failureCard } from './failure-card.ts';
-import { fleetActions, hostActions } from './fleet-actions.ts';
+import { fleetActions, groupActions, hostActions } from './fleet-actions.ts';
 import type { FleetViewModel } from './fleet-view-model.ts';
-import { minorTitleOf, minorTitles } from './problem-titles.ts';
+import { absenceRemedy, minorTitleOf, minorTitles } from './problem-titles.ts';
 
-/** Returns a card for each incident, and one for a paused fleet. */
+/** Returns a card for each incident, and for the pauses that hold reboots back. */
 export function fleetConcerns(model: FleetViewModel): Concern[] {
   const { status, failures } = model;
-  const failed = new Set(failures.map(({ incident }) => incident));
-  const incidents = status.incidents?.filter((one) => !failed.has(one)) ?? [];
   const paused = status.blocks.find(({ kind }) => kind === 'paused');
+  return [
+    ...failures.map((one) => failureCard(one, model)),
+    ...otherIncidents(model)
+      .filter(({ problems }) => problems[0].of !== 'host')
+      .map((one) => incidentConcern(one, model)),
+    ...(paused === undefined
+      ? pausedGroupConcerns(model)
+      : [fleetCard('The fleet is paused', withoutCure(paused), fleetActions(status))]),
+    ...hostConcerns(model),
+  ];
+}
+
+/** Returns the cards of the hosts that need attention without being part of a failure. */
+export function hostConcerns(model: FleetViewModel): Concern[] {
+  const incidents = otherIncidents(model).filter(({ problems }) => problems[0].of === 'host');
   const isMinor = ({ kind, version, problems: [first] }: Incident): boolean =>
     version === undefined && kind === first.kind && kind in minorTitles;
   return [
-    ...failures.map((one) => failureCard(one, model)),
     ...incidents.filter((one) => !isMinor(one)).map((one) => incidentConcern(one, model)),
-    ...(paused === undefined
-      ? []
-      : [fleetCard('The fleet is paused', withoutCure(paused), fleetActions(status))]),
     ...Object.entries(minorTitles).flatMap(([kind, [, several]]) =>
       summarize(
         incidents.filter((one) => one.kind === kind && isMinor(one)),
@@ -36,6 +45,28 @@ export function fleetConcerns(model: FleetViewModel): Concern[] {
       ),
     ),
   ];
+}
+
+function otherIncidents({ status, failures }: FleetViewModel): Incident[] {
+  const failed = new Set(failures.map(({ incident }) => incident));
+  return status.incidents?.filter((one) => !failed.has(one)) ?? [];
+}
+
+/** Returns one card for all groups in which hosts wait for a pause that has no end. */
+function pausedGroupConcerns({ status }: FleetViewModel): Concern[] {
+  const groups = status.groups.filter(
+    ({ paused, waiting }) => paused !== undefined && paused.until === undefined && waiting > 0,
+  );
+  const [first] = groups;
+  if (first === undefined) return [];
+  const waiting = groups.reduce((sum, group) => sum + group.waiting, 0);
+  const names = listText(groups.map(({ name }) => name));
+  const card = fleetCard(
+    groups.length === 1 ? `Group ${names} is paused` : `Groups ${names} are paused`,
+    `${countOf(waiting, 'host')} ${waiting === 1 ? 'is' : 'are'} waiting to reboot`,
+    groups.length === 1 ? groupActions(first) : [],
+  );
+  return [{ ...card, level: 'warn' }];
 }
 
 function fleetCard(title: string, detail: string, actions: readonly Action[] = []): Concern {
@@ -54,7 +85,8 @@ function incidentConcern(incident: Incident, model: FleetViewModel): Concern {
   };
 }
 
-function symptomConcern(symptom: Symptom, { hosts }: FleetViewModel): Concern {
+function symptomConcern(symptom: Symptom, model: FleetViewModel): Concern {
+  const { hosts } = model;
   const { kind, why, since } = symptom;
   if (symptom.of === 'fleet') {
     return kind === 'undelivered'
@@ -67,9 +99,9 @@ function symptomConcern(symptom: Symptom, { hosts }: FleetViewModel): Concern {
       level: 'warn',
       title: `Host ${symptom.name} ${minorTitleOf(symptom.kind)}`,
       address: viewAddress('fleet', symptom.host),
-      detail: failureText(why),
+      detail: failureText(why) + (kind === 'absent' ? ` ${absenceRemedy}` : ''),
       since: undefined,
-      actions: host && kind === 'absent' ? hostActions(host).slice(0, 1) : [],
+      actions: host && kind === 'absent' ? hostActions(host, model).slice(0, 1) : [],
     };
   }
   const blocker = hosts.get(symptom.blockedBy ?? '');

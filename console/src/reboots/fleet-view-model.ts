@@ -10,18 +10,22 @@ import type {
   BlockKind,
   FleetStatus,
   GroupStatus,
+  HistoryEntry,
   HostStatus,
+  Order,
+  WaitReason,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import {
   type Fleet,
   firstOf,
   type GroupProblem,
+  manualRebootWaits,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import { countOf, countText, secondsText } from '../page/format.ts';
-import { type Failure, failuresOf, isAtRisk, severeKinds } from './failures.ts';
+import { type Failure, failuresOf, isAtRisk, outageOf, severeKinds } from './failures.ts';
 
-/** A host's state or badge, or the fact that it runs a blocked version. */
-export type FleetSign = HostSign | 'at-risk';
+/** A host's state or badge, or the fact that it is down or runs a blocked version. */
+export type FleetSign = HostSign | 'at-risk' | 'down';
 
 /**
  * The SVG icon path for each host state and badge, on a 16 by 16 grid. Colors alone are not
@@ -38,6 +42,7 @@ export const hostIconPaths: Readonly<Record<FleetSign, string>> = {
   failed: 'M8 2 14.5 13.5h-13zM8 6.5v3M8 11.5v.01',
   done: 'm3 8.5 3.2 3.2L13 4.8',
   'at-risk': 'M8 1.5 14.5 8 8 14.5 1.5 8zM8 5v3.5M8 10.8v.01',
+  down: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M5.8 5.8l4.4 4.4M10.2 5.8l-4.4 4.4',
   absent: 'M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M3.8 3.8l8.4 8.4',
   paused: 'M5.5 3.5v9M10.5 3.5v9',
   quarantined: 'M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2',
@@ -60,7 +65,7 @@ export interface GroupViewModel {
 
 export interface FleetViewModel {
   readonly status: FleetStatus;
-  /** Groups with a failed host come first, then those with hosts at risk, then halted ones. */
+  /** Groups with a failed host come first, then those with hosts down or at risk, then halted ones. */
   readonly groups: readonly GroupViewModel[];
   readonly failures: readonly Failure[];
   /** The failure that a host's problem is part of, by the host's ID. */
@@ -70,14 +75,35 @@ export interface FleetViewModel {
   readonly counts: ReadonlyMap<FleetSign, number>;
   /** All hosts, by ID. */
   readonly hosts: ReadonlyMap<string, HostStatus>;
+  /** Returns the name of a host, even if it has been removed. */
+  nameOf(id: string): string;
+  /** Returns the operator's pending request to reboot a host. */
+  requestFor(id: string): Order | undefined;
+  /** Returns what a host would wait for after such a request. */
+  waitsIfRequested(id: string): readonly WaitReason[];
 }
 
-export function viewModelOf(fleet: Fleet, status: FleetStatus): FleetViewModel {
+interface Surroundings {
+  /** Why a host that runs a store member must wait. */
+  readonly memberFault?: string | undefined;
+  /** The only record of a removed host's name. */
+  readonly history?: readonly HistoryEntry[];
+}
+
+export function viewModelOf(
+  fleet: Fleet,
+  status: FleetStatus,
+  { memberFault, history = [] }: Surroundings = {},
+): FleetViewModel {
   const hosts = new Map(status.hosts.map((host) => [host.id, host]));
+  const nameOf = (id: string): string =>
+    hostName(
+      hosts.get(id) ?? { id, name: history.findLast((one) => one.host === id && one.name)?.name },
+    );
   const counts = new Map<FleetSign, number>();
   for (const host of status.hosts)
     for (const sign of shownSignsOf(host, status)) counts.set(sign, (counts.get(sign) ?? 0) + 1);
-  const failures = failuresOf(fleet, status, hosts);
+  const failures = failuresOf(fleet, status, hosts, nameOf);
   const failureOfHost = new Map<string, Failure>();
   const holdsOfGroup = new Map<string, Hold[]>();
   for (const failure of failures) {
@@ -108,6 +134,9 @@ export function viewModelOf(fleet: Fleet, status: FleetStatus): FleetViewModel {
     groups: ranked.sort((a, b) => a.rank - b.rank).map(({ group }) => group),
     counts,
     hosts,
+    nameOf,
+    requestFor: (id) => (hosts.get(id)?.grant ? undefined : fleet.hosts.get(id)?.ordered),
+    waitsIfRequested: (id) => manualRebootWaits(fleet, id, { now: status.at, memberFault }),
   };
 }
 
@@ -123,14 +152,21 @@ function riskNotesOf(status: FleetStatus, failures: readonly Failure[]): string[
 
 function rankOf({ status, hosts }: GroupViewModel, fleet: FleetStatus): number {
   if (hosts.some(({ problems }) => firstOf(problems, ...severeKinds))) return 0;
-  if (hosts.some((host) => isAtRisk(host, fleet))) return 1;
+  if (hosts.some((host) => isAtRisk(host, fleet) || outageOf(host)?.needsPerson)) return 1;
   return status.isBreakerOpen ? 2 : 3;
 }
 
-/** Returns the state that a host is shown in. One that runs a blocked version is never "done". */
+/**
+ * Returns the state that a host is shown in. It is never "done" if it is down, runs a blocked
+ * version or was rolled back.
+ */
 export function shownStateOf(host: HostStatus, status: FleetStatus): FleetSign {
-  const isSettled = host.state === 'idle' || host.state === 'done';
-  return isSettled && isAtRisk(host, status) ? 'at-risk' : host.state;
+  const { state, version, failure } = host;
+  if (state !== 'failed' && outageOf(host) !== undefined) return 'down';
+  if (state !== 'idle' && state !== 'done') return state;
+  if (isAtRisk(host, status)) return 'at-risk';
+  const failedOn = failure?.version;
+  return failedOn === undefined || failedOn === version ? state : 'idle';
 }
 
 /** Returns the entries of the legend that count this host. */
@@ -140,7 +176,17 @@ export function shownSignsOf(host: HostStatus, status: FleetStatus): readonly Fl
 }
 
 export function signLabel(sign: FleetSign): string {
-  return sign === 'at-risk' ? 'at risk' : signText(sign);
+  return sign === 'at-risk' ? 'at risk' : sign === 'down' ? sign : signText(sign);
+}
+
+/** Returns whether a host counts as down only until it has completed its soak period. */
+export function isStarting({ problems }: HostStatus): boolean {
+  return firstOf(problems, 'starting') !== undefined;
+}
+
+/** Returns the update that a host is testing in its canary period. */
+export function canaryUpdateOf({ trying, grant }: HostStatus): string | undefined {
+  return grant === undefined && trying?.forMs ? trying.version : undefined;
 }
 
 const rebooting: ReadonlySet<HostSign> = new Set(['granted', 'draining', 'rebooting', 'verifying']);
@@ -157,9 +203,11 @@ function slotsText({ taken, slots }: GroupStatus, hosts: readonly HostStatus[]):
   if (granted > slots) parts.push('over the limit');
   if (taken > granted) {
     const absent = others.filter(({ isAlive }) => !isAlive).length;
-    const down = taken - granted - absent;
+    const starting = others.filter(isStarting).length;
+    const down = taken - granted - absent - starting;
     if (absent > 0) parts.push(`${countOf(absent, 'host')} not connected`);
     if (down > 0) parts.push(`${countOf(down, 'host')} down`);
+    if (starting > 0) parts.push(`${countOf(starting, 'host')} starting`);
   }
   // Explain why hosts are waiting although slots are free.
   const [wider] = hosts.flatMap(({ whyNot: [reason] = [] }) =>
@@ -181,16 +229,35 @@ export function stateTimeText(state: FleetSign, ms: number): string {
     : `for ${time}`;
 }
 
-const limitNames: Partial<Record<BlockKind, string>> = {
-  full: 'group',
-  zone_full: 'zone',
-  fleet_full: 'fleet',
+/** Completes "waiting for". A reason without a name is routine, or has a badge of its own. */
+const waitNames: Readonly<Record<BlockKind, string | undefined>> = {
+  full: 'the group limit',
+  zone_full: 'the zone limit',
+  fleet_full: 'the fleet limit',
+  canary: 'the canary',
+  paused: 'a pause to end',
+  breaker_open: 'the halt to end',
+  window_closed: 'a maintenance window',
+  version_blocked: 'a paused or blocked version',
+  gap: 'the gap between reboots',
+  backend: 'another server in its backend',
+  members: 'the cluster',
+  condition: 'a condition',
+  quarantined: 'its quarantine to be lifted',
+  undeclared_group: 'its group to be declared',
+  no_coordinator: 'a coordinator',
+  unreadable: 'a record to be repaired',
+  clock: 'a clock to be corrected',
+  absent: undefined,
+  red: undefined,
+  later: undefined,
+  behind: undefined,
+  next: undefined,
 };
 
-/** Returns the limit that a host is waiting for, unless something else comes first. */
-export function limitOf({ whyNot: [reason] = [] }: HostStatus): string | undefined {
-  const name = reason && limitNames[reason.kind];
-  return name && `the ${name} limit`;
+/** Names the first thing that a host is waiting for. */
+export function awaitedBy({ whyNot: [reason] = [] }: HostStatus): string | undefined {
+  return reason && waitNames[reason.kind];
 }
 
 /** Sorts `web-2` before `web-10`. */

@@ -16,12 +16,13 @@ import { emptyPage } from '../page/empty-states.ts';
 import { countOf, countText, failureText, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
 import { failureCards } from './failure-view.ts';
+import { outageOf } from './failures.ts';
 import { fleetActions, operatorModule, versionActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import {
+  awaitedBy,
   type FleetSign,
   type FleetViewModel,
-  limitOf,
   shownSignsOf,
   shownStateOf,
   signLabel,
@@ -44,7 +45,7 @@ const atRiskInOverview = 5;
 
 /** Failures lead, because a phone shows only the start of the legend. */
 const legendOrder = [
-  ...new Set<FleetSign>(['failed', 'overdue', 'at-risk', 'quarantined', ...hostSigns]),
+  ...new Set<FleetSign>(['failed', 'overdue', 'down', 'at-risk', 'quarantined', ...hostSigns]),
 ];
 
 /** Shows the hosts in a grid, by group, and the details of the selected host. */
@@ -82,14 +83,15 @@ function emptyFleet(): TemplateResult {
   return html`<div class="empty">${emptyPage('fleet', 'No hosts are registered.')}</div>`;
 }
 
-/** Lists the hosts that have failed, are at risk, reboot or wait, while no host is chosen. */
+/** Lists the hosts that are down, at risk, rebooting or waiting, while no host is chosen. */
 function overview({ status }: FleetViewModel): TemplateResult {
   const { hosts, at } = status;
   const isIdleAtRisk = (host: HostStatus): boolean => shownStateOf(host, status) === 'at-risk';
   const busy = hosts.filter((host) => !['idle', 'done'].includes(shownStateOf(host, status)));
   const rank = (host: HostStatus): number => {
     const { state, position = 0 } = host;
-    if (state === 'failed' || state === 'overdue') return -2;
+    if (state === 'failed' || state === 'overdue') return -3;
+    if (shownStateOf(host, status) === 'down') return -2;
     if (state === 'waiting') return 1 + position;
     return isIdleAtRisk(host) ? 0 : -1;
   };
@@ -99,18 +101,20 @@ function overview({ status }: FleetViewModel): TemplateResult {
     .sort((a, b) => rank(a) - rank(b))
     .slice(0, hostsInOverview);
   const doing = (host: HostStatus): string => {
-    const [blocked, limit] = [awaitedBlockedVersion(host), limitOf(host)];
+    const [blocked, awaited] = [awaitedBlockedVersion(host), awaitedBy(host)];
+    if (shownStateOf(host, status) === 'down')
+      return outageOf(host)?.kind === 'red' ? 'down' : `down, ${signText('absent')}`;
     if (isIdleAtRisk(host)) return `at risk on ${host.version}`;
     if (blocked !== undefined) return `waiting: ${blocked} is blocked`;
-    return limit
-      ? `waiting ${secondsText((at - host.since) / 1000)} for ${limit}`
+    return awaited
+      ? `waiting ${secondsText((at - host.since) / 1000)} for ${awaited}`
       : `${signText(host.state)} ${stateTimeText(host.state, at - host.since)}`;
   };
   const line = (host: HostStatus) => html`
     <li class="standing ${shownStateOf(host, status)}">
       ${signIcon(shownStateOf(host, status))}
       <a class="name cut" href=${fragmentOf(viewAddress('fleet', host.id))} tabindex="-1">${hostName(host)}</a>
-      <span class="quiet cut">${doing(host)}</span>
+      <span class="quiet">${doing(host)}</span>
     </li>`;
   return html`
     <div class="bar"><h2>${busy.length === 0 ? 'No hosts are rebooting or waiting' : 'Now and next'}</h2></div>
@@ -134,15 +138,18 @@ function notices(app: ConsoleState, picture: FleetViewModel): TemplateResult {
     const { version } = reason;
     return version === undefined
       ? notice(text, [])
-      : html`<div class="hold dormant"><p class="quiet">${text}</p>${actionButtons(app, versionActions(version, status), 'danger')}<p class="quiet">Unblocking releases this version to the remaining hosts.</p></div>`;
+      : html`<div class="hold dormant"><p class="quiet">${text}</p>${actionButtons(app, versionActions(version, status), 'danger')}<p class="quiet">Only if the update wasn't to blame.</p></div>`;
   };
   // Routine waits for a slot aren't worth showing.
   const waitReasons = status.blocks.filter(
     ({ kind, isLasting }) => kind !== 'fleet_full' || isLasting,
   );
+  // A block without a card holds nobody back, so it matters only while a host runs that version.
   const versionReasons = (status.versionBlocks ?? []).filter(
     ({ version }) =>
-      version === undefined || !failures.some((one) => one.blockedVersion === version),
+      version === undefined ||
+      (!failures.some((one) => one.blockedVersion === version) &&
+        status.hosts.some((host) => host.version === version)),
   );
   return html`
     ${picture.riskNotes.map((text) => notice(withHostLinks(text, picture), []))}
@@ -188,7 +195,13 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
   return html`
     ${failureCards(app, fleet, picture)}
     ${notices(app, picture)}
-    ${guard([picture, fleet.reboots, only], () => timeline(reboots(), picture))}
+    ${guard([picture, fleet.reboots, only], () =>
+      timeline(
+        reboots(),
+        status.hosts.filter((host) => host.state === 'waiting' && isShown(host)),
+        picture,
+      ),
+    )}
     ${fleet.historyFault && html`<p class="quiet">The timeline is unavailable. ${fleet.historyFault}</p>`}
     <div class="groups" @focusin=${choose} @click=${choose} @keydown=${moveInGrid}>
       ${repeat(

@@ -26,8 +26,10 @@ import { causeLink } from './failure-view.ts';
 import { groupActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import {
+  canaryUpdateOf,
   type FleetViewModel,
   type GroupViewModel,
+  isStarting,
   shownStateOf,
   signLabel,
   stateTimeText,
@@ -64,6 +66,7 @@ export function groupSection(
         </div>
         ${progress(hosts, picture.status)}
         <p class="slots quiet">${slots}</p>
+        ${canaryWait(group, shown)}
         ${groupNotices(group).map((text) => html`<p class="notice">${withHostLinks(app.shownText(failureText(text)), picture)}</p>`)}
       </div>
       <ul class="cells">${repeat(
@@ -82,6 +85,15 @@ function holdLinks({ holds }: GroupViewModel, fleet: FleetBoard): TemplateResult
     );
     return html`<span class="tag ${isHalt ? 'bad' : 'warn'}">${causeLink(fleet, failure, isHalt ? 'Halted' : 'Held up')}</span>`;
   });
+}
+
+/** Explains a routine wait for a canary. One that needs an operator has a notice instead. */
+function canaryWait({ hosts }: GroupViewModel, { app, picture }: GridContext): unknown {
+  const isRoutine = ({ kind, isLasting }: WaitReason): boolean => kind === 'canary' && !isLasting;
+  const reason = hosts.find(({ whyNot }) => whyNot?.some(isRoutine))?.whyNot?.find(isRoutine);
+  if (reason === undefined) return nothing;
+  const until = reason.until === undefined ? '' : `, until ${formatTime(reason.until)}`;
+  return html`<p class="canary">Waiting because ${withHostLinks(app.shownText(reason.message), picture)}${until}.</p>`;
 }
 
 function groupNotices({ status, holds }: GroupViewModel): string[] {
@@ -122,6 +134,7 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
   const isOnBlocked = runsBlockedVersion(host, picture.status);
   const sign = shownStateOf(host, picture.status);
   const awaited = awaitedBlockedVersion(host);
+  const activities = activitiesOf(host, picture);
   const seen = [
     sign,
     awaited,
@@ -136,8 +149,7 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
     isTabbed,
     isChosen,
     hiddenProblemOf(host),
-    host.grant?.isRunning,
-    runText(host),
+    activities.join(),
   ];
   return guard(
     seen,
@@ -146,12 +158,12 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
         <button class="cell ${sign} ${isAlive ? '' : 'not-there'}" data-host=${id} tabindex=${isTabbed ? 0 : -1}
           aria-current=${isChosen} ?data-reveal=${isChosen}>
           ${signIcon(sign)}
-          <span class="name cut">${name}</span>
+          <span class="name">${name}</span>
           <span class="doing">${signLabel(sign)} ${sign === state ? html`<span class="since">${time}</span>` : nothing}</span>
           <span class="version cut">${version ?? '–'}</span>
           ${isOnBlocked ? html`<span class="blocked-note">blocked version</span>` : nothing}
           ${awaited === undefined ? nothing : html`<span class="awaited">${awaited} is blocked</span>`}
-          ${hostBadges(host)}
+          ${hostBadges(host, activities)}
         </button>
       </li>`,
   );
@@ -165,11 +177,25 @@ function hiddenProblemOf({ grant, problems, unfitCause }: HostStatus): string | 
   return firstOf(problems, ...doubtKinds) && 'status unknown';
 }
 
-function hostBadges(host: HostStatus): TemplateResult | typeof nothing {
+/** Returns what a host is doing that its state doesn't reveal. */
+function activitiesOf(host: HostStatus, picture: FleetViewModel): [HostSign, string][] {
+  const canaryUpdate = canaryUpdateOf(host);
+  const all: [HostSign, string | false | undefined][] = [
+    ['draining', host.grant?.isRunning ? 'running a command' : runText(host) && 'for a run'],
+    ['verifying', isStarting(host) && 'starting'],
+    ['verifying', canaryUpdate && `canary for ${canaryUpdate}`],
+    ['granted', picture.requestFor(host.id) && 'reboot requested'],
+  ];
+  return all.filter((one): one is [HostSign, string] => Boolean(one[1]));
+}
+
+function hostBadges(
+  host: HostStatus,
+  activities: readonly [HostSign, string][],
+): TemplateResult | typeof nothing {
   const [found, hiddenProblem] = [marksOf(host), hiddenProblemOf(host)];
-  const run = host.grant?.isRunning ? 'running a command' : runText(host) && 'for a run';
-  if (found.length === 0 && (hiddenProblem ?? run) === undefined) return nothing;
+  if (found.length + activities.length === 0 && hiddenProblem === undefined) return nothing;
   const line = (mark: HostSign, text = signText(mark)) => html`
     <span class="mark ${mark}">${signIcon(mark)}${text}</span>`;
-  return html`<span class="marks">${found.map((mark) => line(mark))}${hiddenProblem && line('failed', hiddenProblem)}${run && line('draining', run)}</span>`;
+  return html`<span class="marks">${found.map((mark) => line(mark))}${hiddenProblem && line('failed', hiddenProblem)}${activities.map((one) => line(...one))}</span>`;
 }

@@ -27,10 +27,11 @@ import { outline } from '../page/icons.ts';
 import { fragmentOf, keyAddress, viewAddress } from '../page/url-fragment.ts';
 import { toolButton } from '../page/widgets.ts';
 import { causeLink, failureLink } from './failure-view.ts';
-import { isOnCard, severeKinds } from './failures.ts';
+import { isOnCard, outageOf, severeKinds } from './failures.ts';
 import { hostActions } from './fleet-actions.ts';
 import type { FleetBoard } from './fleet-board.ts';
 import {
+  canaryUpdateOf,
   type FleetSign,
   type FleetViewModel,
   hostIconPaths,
@@ -38,6 +39,7 @@ import {
   signLabel,
   stateTimeText,
 } from './fleet-view-model.ts';
+import { absenceRemedy } from './problem-titles.ts';
 
 const entriesShown = 12;
 const holdersShown = 10;
@@ -81,7 +83,7 @@ export function hostDetail(
   const close = toolButton('close', 'Close', () => app.go(viewAddress('fleet')), 'bare');
   if (host === undefined) {
     return html`
-      <div class="title"><h2>${id}</h2>${close}</div>
+      <div class="title"><h2>${picture.nameOf(id)}</h2>${close}</div>
       <p class="notice" role="status">This host is no longer registered.</p>`;
   }
   const { at } = picture.status;
@@ -91,6 +93,7 @@ export function hostDetail(
   const problem = problemOf(host, picture);
   const isStated = (text: string): boolean =>
     isOnCard(picture.failures, id, text) || (problem?.includes(text) ?? false);
+  const [canaryUpdate, request] = [canaryUpdateOf(host), picture.requestFor(id)];
   const key = bytesFromText(fleet.keyOf(id));
   const entries = fleet.history
     .filter((entry) => entry.host === id)
@@ -105,8 +108,10 @@ export function hostDetail(
     ${failure ? html`<p>${failureLink(fleet, failure, 'See what failed and what to do')}</p>` : nothing}
     ${problemSection(app, host, problem)}
     ${blocked === undefined || failure?.blockedVersion === blocked ? nothing : html`<p class="notice">This host runs version ${app.shownText(blocked)}, which is blocked.</p>`}
+    ${canaryUpdate === undefined ? nothing : html`<p>It is in its canary period for ${app.shownText(canaryUpdate)}.</p>`}
+    ${request === undefined ? nothing : html`<p>Its reboot was requested by ${app.shownText(orderText(request))}.</p>`}
     ${host.whyNot === undefined ? nothing : whyNot(app, fleet, host, picture)}
-    <div class="actions">${actionButtons(app, hostActions(host))}</div>
+    <div class="actions">${actionButtons(app, hostActions(host, picture))}</div>
     <dl class="pairs">${facts(app, host, isStated)}</dl>
     ${entries.length === 0 ? nothing : html`<section class="history" aria-label="History"><h3>History</h3><ol>${entries.map((entry) => historyItem(app, entry, isStated))}</ol></section>`}
     ${key && html`<p class="details"><a href=${fragmentOf(keyAddress(key, true))}>View record</a></p>`}`;
@@ -126,7 +131,9 @@ function problemOf(host: HostStatus, picture: FleetViewModel): string | undefine
   return (
     severe?.why ??
     (departure && problemText(departure)) ??
+    outageOf(host)?.why ??
     (isCheckOnCard ? undefined : delay) ??
+    firstOf(problems, 'starting')?.why ??
     unknownNeedText(host)
   );
 }
@@ -137,9 +144,9 @@ function problemSection(
   text: string | undefined,
 ): TemplateResult | typeof nothing {
   if (!text) return nothing;
-  // Omit the remedy if the host's agent is gone, because the Remove button already covers it.
-  const remedy =
-    isDown(host) && host.isAlive && host.via === 'agent' ? failureText(cureText(host)) : undefined;
+  // The CLI's remedy for an agent that is gone has a command, which the Remove button replaces.
+  const cure = isDown(host) && host.isAlive && host.via === 'agent' ? cureText(host) : '';
+  const remedy = outageOf(host)?.kind === 'absent' ? absenceRemedy : cure && failureText(cure);
   return html`
     <div class="notice">
       <p><strong>${app.shownText(failureText(text))}</strong></p>

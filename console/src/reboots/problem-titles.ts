@@ -26,3 +26,6 @@ export const minorTitles: Partial<
 export function minorTitleOf(kind: HostProblem['kind']): string {
   return minorTitles[kind]?.[0] ?? 'needs attention';
 }
+
+/** The CLI's remedy for an agent that is not connected, without its command. */
+export const absenceRemedy = 'Start the agent, or remove the host if it is gone.';

@@ -4,6 +4,7 @@ import type { FleetStatus, HostStatus } from '@lockstep/reboot-coordinator/inter
 import { doubtKinds, firstOf } from '@lockstep/reboot-coordinator/internal/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { countText } from '../page/format.ts';
+import { outageOf } from './failures.ts';
 
 /**
  * The segments of the progress bar: the host state or badge that gives each its color, and its
@@ -20,8 +21,9 @@ const segments = [
 
 function segmentOf(host: HostStatus, status: FleetStatus): (typeof segments)[number][0] {
   const { state, problems } = host;
+  if (state !== 'failed' && outageOf(host) !== undefined) return 'absent';
   if (state === 'idle' || state === 'done') {
-    if (firstOf(problems, 'left', 'absent', 'red', ...doubtKinds)) return 'absent';
+    if (firstOf(problems, ...doubtKinds)) return 'absent';
     return runsBlockedVersion(host, status) ? 'at-risk' : 'done';
   }
   if (firstOf(problems, 'failed', 'overdue')) return 'failed';

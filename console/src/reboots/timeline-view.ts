@@ -1,51 +1,74 @@
 /** The timeline of the whole fleet's reboots. */
-import { runsBlockedVersion } from '@lockstep/reboot-coordinator/internal/description';
+import { namesPackages } from '@lockstep/reboot-coordinator/internal/description';
+import type { HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { clockText, countOf, formatTime, nameText, secondsText } from '../page/format.ts';
 import { fragmentOf, viewAddress } from '../page/url-fragment.ts';
-import { type FleetViewModel, stateTimeText } from './fleet-view-model.ts';
+import { isOut } from './failures.ts';
+import { type FleetSign, type FleetViewModel, stateTimeText } from './fleet-view-model.ts';
 import { type Reboot, type Step, stepKinds, type TimeAxis, timeAxisOf } from './timeline.ts';
 
-export function timeline(reboots: readonly Reboot[], picture: FleetViewModel): TemplateResult {
+/** @param waiting the hosts whose reboots are still to come, for which room is kept. */
+export function timeline(
+  reboots: readonly Reboot[],
+  waiting: readonly HostStatus[],
+  picture: FleetViewModel,
+): TemplateResult {
   const now = picture.status.at;
   const axis = timeAxisOf(reboots, now);
   const rows = reboots
-    .map((reboot) => ({ reboot, isAtRisk: leftAtRisk(reboot, picture) }))
+    .map((reboot) => ({ reboot, setback: setbackOf(reboot, picture) }))
     .sort((a, b) => rankOf(a) - rankOf(b) || b.reboot.from - a.reboot.from);
-  const row = ({ reboot, isAtRisk }: Row): TemplateResult => html`
+  const row = ({ reboot, setback }: Row): TemplateResult => html`
     <li>
-      <a class="name cut" href=${fragmentOf(viewAddress('fleet', reboot.host))} tabindex="-1">${reboot.name}</a>
+      <a class="name cut" href=${fragmentOf(viewAddress('fleet', reboot.host))} title=${nameText(reboot.name)} tabindex="-1">${reboot.name}</a>
       <span class="in-group quiet cut">${reboot.group}</span>
-      <span class="version cut ${isAtRisk ? 'at-risk' : ''}" title=${nameText(reboot.version ?? '')}>${nameText(reboot.version ?? '')}</span>
+      <span class="version cut ${setback?.sign ?? ''}" title=${nameText(reboot.version ?? '')}>${nameText(reboot.version ?? '')}</span>
       ${lane(reboot, axis, now)}
-      ${isAtRisk ? html`<span class="result at-risk">at risk <span class="quiet">took ${durationOf(reboot)}</span></span>` : outcome(reboot, now)}
+      ${setback ? html`<span class="result ${setback.sign}">${setback.text}${reboot.hasFailed ? nothing : html` <span class="quiet">took ${durationOf(reboot)}</span>`}</span>` : outcome(reboot, now)}
     </li>`;
+  const hosts = new Set([...reboots.map(({ host }) => host), ...waiting.map(({ id }) => id)]);
   const kinds = new Set(reboots.flatMap(({ steps }) => steps.map(({ kind }) => kind)));
   // An empty timeline is hidden instead of removed, so that it remembers whether it was collapsed.
   return html`
     <details class="timeline" open ?hidden=${reboots.length === 0}>
       <summary>Timeline <span class="quiet">${countOf(reboots.length, 'reboot')}</span>
         <span class="key" aria-hidden="true">${stepKinds.map((kind) => (kinds.has(kind) ? html`<span class=${kind}>${kind}</span>` : nothing))}</span></summary>
-      <ol aria-label="Reboots">${rows.map(row)}</ol>
+      <ol aria-label="Reboots" .style=${`--rows:${hosts.size}`}>${rows.map(row)}</ol>
       <div class="axis-row">${axisLabels(axis, now)}</div>
     </details>`;
 }
 
-interface Row {
-  readonly reboot: Reboot;
-  readonly isAtRisk: boolean;
+interface Setback {
+  readonly sign: FleetSign;
+  readonly text: string;
 }
 
-/** Returns whether a reboot succeeded, but left its host on a version that is now blocked. */
-function leftAtRisk({ host: id, version, end }: Reboot, picture: FleetViewModel): boolean {
-  const host = picture.hosts.get(id);
-  if (host === undefined || end?.kind !== 'done' || host.version !== version) return false;
-  return runsBlockedVersion(host, picture.status);
+interface Row {
+  readonly reboot: Reboot;
+  readonly setback: Setback | undefined;
+}
+
+/** Returns why a completed reboot is no success. */
+function setbackOf(reboot: Reboot, { hosts, status }: FleetViewModel): Setback | undefined {
+  const { version, end, hasFailed } = reboot;
+  if (end?.kind !== 'done') return undefined;
+  const host = hosts.get(reboot.host);
+  const running = host?.version ?? end.version;
+  const isReplaced = version !== undefined && running !== undefined && running !== version;
+  if (hasFailed) {
+    const isOlder = isReplaced && running.localeCompare(version, 'en', { numeric: true }) < 0;
+    if (isOlder && !namesPackages(version)) return { sign: 'failed', text: 'failed, rolled back' };
+    return { sign: 'failed', text: host && isOut(host) ? 'failed' : 'failed, recovered' };
+  }
+  if (!status.stoppedVersions?.some((one) => one.version === version)) return undefined;
+  if (host === undefined || isReplaced) return { sign: 'idle', text: 'now blocked' };
+  return isOut(host) ? { sign: 'down', text: 'down' } : { sign: 'at-risk', text: 'at risk' };
 }
 
 /** A large rollout scrolls, so the reboots that need attention must be at the top. */
-function rankOf({ reboot: { steps, end }, isAtRisk }: Row): number {
-  if (isAtRisk) return 2;
+function rankOf({ reboot: { steps, end }, setback }: Row): number {
+  if (setback !== undefined) return 2;
   if (end !== undefined) return 3;
   const kind = steps.at(-1)?.kind;
   return kind === 'failed' || kind === 'overdue' ? 0 : 1;

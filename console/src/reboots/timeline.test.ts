@@ -48,6 +48,15 @@ test('a reboot has the version that it booted, or the one that it failed on', ()
   assert.equal(versionAfter(['granted'], ['done']), undefined);
 });
 
+test("only a host's latest reboot is listed, and a failure in its canary period marks it", () => {
+  const kinds = ['granted', 'done', 'granted', 'done', 'failed'] as const;
+  const reboots = rolloutsIn(kinds.map((kind, at) => entry(at, kind, 'a'))).get('web');
+  assert.deepEqual(
+    reboots.map(({ from, end, hasFailed }) => [from / 60_000, end.kind, hasFailed]),
+    [[2, 'done', true]],
+  );
+});
+
 test("timeAxisOf() spans the fleet's latest rollout, across all groups", () => {
   const axisAt = (now: number, entries: ReturnType<typeof entry>[]): number[] => {
     const { from, to } = timeAxisOf([...rolloutsIn(entries).values()].flat(), now * 60_000);

@@ -29,7 +29,9 @@ export interface Reboot {
   readonly from: number;
   readonly steps: Step[];
   /** The history entry that ended the reboot. If there is none, `asFinished` uses the last step. */
-  end?: Pick<HistoryEntry, 'kind' | 'at'>;
+  end?: Pick<HistoryEntry, 'kind' | 'at' | 'version'>;
+  /** Set if the host failed on this version, during the reboot or its canary period. */
+  hasFailed?: true;
 }
 
 /** Returns the reboot as it appears once its host no longer holds a slot. */
@@ -41,14 +43,14 @@ export function asFinished(reboot: Reboot): Reboot {
 }
 
 /**
- * Returns the reboots of the last rollout of each group, oldest first.
+ * Returns each host's latest reboot in the last rollout of its group, oldest first.
  * @param entries oldest first.
  */
 export function rolloutsIn(
   entries: readonly HistoryEntry[],
 ): ReadonlyMap<string, readonly Reboot[]> {
   const rollouts = new Map<string, Reboot[]>();
-  const open = new Map<string, Reboot>();
+  const latest = new Map<string, Reboot>();
   const movedAt = new Map<string, number>();
   for (const entry of entries) {
     const { kind, at, host, name = host, group } = entry;
@@ -56,26 +58,23 @@ export function rolloutsIn(
     if (!host || !name || !group || (step === undefined && !endKinds.includes(kind))) continue;
     if (kind === 'granted') {
       const reboot = { host, name, group, version: undefined, from: at, steps: [] };
-      const earlier = (rollouts.get(group) ?? []).map((one) =>
-        one.host === host ? asFinished(one) : one,
-      );
+      const earlier = (rollouts.get(group) ?? []).filter((one) => one.host !== host);
       const isNew = at - (movedAt.get(group) ?? 0) > rolloutGapMs;
       rollouts.set(group, [...earlier.filter(({ end }) => !isNew || end === undefined), reboot]);
-      open.set(host, reboot);
+      latest.set(host, reboot);
     }
     movedAt.set(group, at);
-    const reboot = open.get(host);
+    const reboot = latest.get(host);
     if (reboot === undefined) continue;
     // A repair may boot another version, but the bar is about the one that failed.
-    if (!reboot.steps.some((one) => one.kind === 'failed'))
+    if (!reboot.hasFailed && reboot.end === undefined)
       reboot.version = entry.version ?? reboot.version;
+    if (kind === 'failed') reboot.hasFailed = true;
+    if (reboot.end !== undefined) continue;
     const last = reboot.steps.at(-1);
     if (last !== undefined) last.to = at;
     if (step !== undefined) reboot.steps.push({ kind: step, from: at, to: undefined });
-    else {
-      reboot.end = entry;
-      open.delete(host);
-    }
+    else reboot.end = entry;
   }
   return rollouts;
 }

@@ -2,15 +2,14 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, test } from 'node:test';
 import { type Client, op } from '@lockstep/client';
 import type { HostRecord } from '@lockstep/reboot-coordinator';
-import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Page } from 'playwright-core';
-import { connectedAgent, soaked } from '../../support/connected-agent.ts';
+import { connectedAgent } from '../../support/connected-agent.ts';
 import { noBrowser } from '../../support/processes/browser.ts';
+import { details, group, hostOf, keys, registerHosts } from '../support/console-fleet.ts';
 import { ConsoleSuite, shows } from '../support/console-page.ts';
 
 describe('the fleet in the console', { skip: noBrowser }, () => {
   const suite = new ConsoleSuite();
-  const keys = new FleetKeys();
   let client: Client;
 
   beforeEach(async () => {
@@ -19,29 +18,11 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
   });
 
   const cell = (page: Page, name: string) => page.getByRole('button', { name: new RegExp(name) });
-  const group = (page: Page, name: string) => page.getByRole('region', { name: `Group ${name}` });
-  const details = (page: Page) => page.getByRole('region', { name: 'Host', exact: true });
 
-  const hostOf = (id: string, more: Partial<HostRecord> = {}): HostRecord => ({
-    id,
-    group: 'web',
-    via: 'agent',
-    state: 'idle',
-    since: Date.now(),
-    version: '6.1',
-    ...soaked,
-    ...more,
-  });
   const writeHost = (host: HostRecord) => client.put(keys.host(host.id), JSON.stringify(host));
   const wish = { at: Date.now(), reason: 'linux-image-6.2', isAsking: true };
 
-  async function register(...hosts: HostRecord[]): Promise<void> {
-    await client.put(keys.group('web'), '{"limit":{"count":1}}');
-    for (const host of hosts) {
-      await client.put(keys.alive(host.id), JSON.stringify(connectedAgent));
-      await writeHost(host);
-    }
-  }
+  const register = (...hosts: HostRecord[]) => registerHosts(client, hosts);
 
   test('shows the first step if there is no fleet, and a host once it registers', async (t) => {
     const page = await suite.open(t, 'fleet');
@@ -97,7 +78,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     await client.put(keys.hostPause('web-1'), order);
     await cell(page, 'web-1 idle .*paused').waitFor();
     await client.delete(keys.alive('web-1'));
-    await cell(page, 'web-1 idle .*agent not connected .*paused').waitFor();
+    await cell(page, 'web-1 down .*agent not connected .*paused').waitFor();
     await client.put(keys.host('odd'), 'no JSON');
     await page.getByText(/reboot\/hosts\/odd cannot be read/).waitFor();
   });
@@ -234,35 +215,10 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     assert.deepEqual(await counts(), [1, 1]);
   });
 
-  test('shows the card of a fourth failed host on request, and that of a blocked version regardless', async (t) => {
-    const grant = { id: 'grant-7', at: Date.now(), startBy: Date.now() + 300_000 };
-    const failed = (number: number) => {
-      const failure = { at: Date.now(), reason: `error ${number}` };
-      return hostOf(`web-${number}`, {
-        state: 'failed',
-        since: Date.now() + number,
-        request: wish,
-        grant,
-        failure,
-      });
-    };
-    await register(...[1, 2, 3, 4].map(failed));
-    const page = await suite.open(t, 'fleet/web-4');
-    await page.getByText('and 1 more failure').waitFor();
-    await details(page).getByRole('link', { name: 'See what failed and what to do' }).click();
-    await shows(page.locator('.concern:focus .output'), ['error 4']);
-    await writeHost(hostOf('web-5', { state: 'waiting', request: { ...wish, target: '6.2' } }));
-    const at = Date.now() + 10;
-    const failures = [{ at, reason: 'no', version: '6.2', host: 'db-1', group: 'db' }];
-    const block = { by: 'coordinator', at, reason: '1', stop: { at, reason: '1', failures } };
-    await client.put(keys.versionPause('6.2'), JSON.stringify(block));
-    await page.getByRole('heading', { name: 'Version 6.2 is blocked' }).waitFor();
-  });
-
   test('keeps the timeline collapsed after a filter that matches no reboot', async (t) => {
     t.after(() => client.delete({ prefix: keys.history }));
     await stageBadUpdate('boom');
-    await writeHost(hostOf('db-9'));
+    await register(hostOf('db-9'));
     const page = await suite.open(t, 'fleet');
     const timeline = page.locator('.timeline');
     await timeline.locator('summary').click();
@@ -317,20 +273,6 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     assert.equal(new URL(page.url()).hash, '#fleet');
     await page.keyboard.press('ArrowRight');
     await details(page).getByRole('heading', { name: 'web-2' }).waitFor();
-  });
-
-  test('shows the card of a failed host beside many halted groups', async (t) => {
-    const at = Date.now() - 60_000;
-    for (const name of ['a', 'b', 'c', 'd']) {
-      await client.put(keys.group(name), '{"limit":{"count":1}}');
-      await client.put(keys.breaker(name), JSON.stringify({ at, reason: '2 failures' }));
-    }
-    const grant = { id: 'grant-7', at, startBy: at };
-    await register(
-      hostOf('web-1', { state: 'failed', request: wish, grant, failure: { at, reason: 'no' } }),
-    );
-    const page = await suite.open(t, 'fleet');
-    await shows(page.locator('.concern h3'), [/^Group a/, /^Group b/, /^Group c/, /^Host web-1/]);
   });
 
   test('works with the keyboard alone', async (t) => {

@@ -15,6 +15,7 @@ export {
   settingWords,
 } from '../policy/records/policy-settings.ts';
 export { orderText } from '../policy/records/record-types.ts';
+export { namesPackages } from '../policy/records/update.ts';
 export { withoutCure } from '../policy/rules/wait-reason.ts';
 export { hostsByGroup, openingText, unknownGroupText } from './format-group.ts';
 export { entryReason, historyLine, logLine } from './format-history.ts';
