@@ -127,7 +127,7 @@ function transferContent(
       <p id="summary" role="status">${state === 'comparing' ? 'Comparing…' : plan && summaryOf(plan)}</p>
       <div class="actions">
         <button ?disabled=${state === 'writing'} @click=${() => app.showDialog(undefined)}>Cancel</button>
-        <button class=${isDestructive ? 'primary danger' : 'primary'} ?disabled=${!transfer.canWrite}
+        <button class=${isDestructive ? 'primary danger' : 'primary'} ?disabled=${!canWrite(app, transfer)}
           @click=${() => write(app, transfer)}>${state === 'writing' ? 'Writing…' : actionLabelOf(job)}</button>
       </div>
     </div>`;
@@ -280,8 +280,14 @@ function planItem(
     </li>`;
 }
 
+/** Members have the last word on a schema, but an etcd behind a gateway would store anything. */
+function canWrite({ cluster }: ConsoleState, transfer: Transfer): boolean {
+  const isEtcd = cluster.status?.clusterVersion === 0;
+  return transfer.canWrite && !(isEtcd && transfer.plan?.objections?.length);
+}
+
 async function write(app: ConsoleState, transfer: Transfer): Promise<void> {
-  const outcome = await transfer.write();
+  const outcome = canWrite(app, transfer) ? await transfer.write() : undefined;
   if (outcome === undefined) return;
   app.showDialog(undefined);
   const { job } = transfer;

@@ -17,7 +17,7 @@ import { typesFrom } from '../values/value-types.ts';
 import { isAmbiguousString } from '../values/value-view.ts';
 
 export interface ImportCheck {
-  /** Why the members will probably reject the import. This is only advice: they decide. */
+  /** The schema violations that the import would cause. */
   readonly objections: readonly string[];
   /** The added keys whose value is a string, although it looks like another type. */
   readonly strings: ReadonlySet<ByteString>;

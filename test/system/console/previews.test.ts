@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { Client } from '@lockstep/client';
 import type { Page } from 'playwright-core';
+import { noEtcd } from '../../support/etcd/etcd-process.ts';
+import { startGateways } from '../../support/gateways/gateways.ts';
 import { noBrowser } from '../../support/processes/browser.ts';
 import {
   button,
@@ -26,6 +29,25 @@ describe('what the console shows before it writes', { skip: noBrowser }, () => {
     await shows(page.locator('#dialog-fault'), [
       'The schema will reject this import: app/mode must be "live"',
     ]);
+  });
+
+  test('behind a gateway, an import may add no violation of the schema', {
+    skip: noEtcd,
+  }, async (t) => {
+    const { endpoints } = await startGateways(t, { gateways: 1 });
+    const client = new Client({ endpoints });
+    t.after(() => client.close());
+    await client.put('.lockstep-schema/app/', '{"additionalProperties":{"type":"integer"}}');
+    await client.put('app/old', 'invalid');
+    const page = await suite.open(t, 'keys/app/', { addresses: endpoints });
+    await button(page, 'Import').click();
+    await page.getByLabel('File contents').fill('{"old": "invalid", "port": "many"}');
+    await shows(page.locator('#dialog-fault'), [/import: app\/port must be integer, not string$/]);
+    await button(page.getByRole('dialog'), 'Import').and(page.locator(':disabled')).waitFor();
+    await page.getByLabel('File contents').fill('{"old": "invalid", "port": 80}');
+    await confirm(page, 'Import');
+    assert.equal((await client.get('app/port'))?.value, '80');
+    await page.close();
   });
 
   test('editing an earlier version warns if it would not keep its type', async (t) => {
