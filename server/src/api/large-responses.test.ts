@@ -66,16 +66,26 @@ test('[W-8] a stalled response of any size takes one part, and holds up no other
   assert.equal(large.unsentBytes, 0);
 });
 
-test('[W-8] at the limit, reads wait in order, but a write or a single part does not', async (t) => {
-  const { large, respond, settle } = rig(t);
+test('[W-8] at the limit, reads wait in order, but a write or a much smaller read does not', async (t) => {
+  const { respond, settle } = rig(t);
   const [first] = [respond(30), respond(30)];
-  const later = [respond(30), respond(30), respond(1), respond(5, { isRead: false })];
+  const later = [respond(30), respond(30), respond(16), respond(30, { isRead: false })];
   const written = () => settle().then(() => later.map((call) => call.written));
-  assert.deepEqual([await written(), large.isUsedUp], [[0, 0, 1, 1], true]);
+  assert.deepEqual(await written(), [0, 0, 1, 1]);
+  later[3].close();
   first.close();
   assert.deepEqual(await written(), [1, 0, 1, 1]);
-  later[1].close();
-  assert.equal(large.isUsedUp, false);
+});
+
+test('[W-8] a read that finds no room for 20 s is refused, and the slow readers continue', (t) => {
+  const { respond } = rig(t);
+  const calls = [respond(30), respond(30), respond(30)];
+  const failuresAfter = (ms) => {
+    for (let passed = 0; passed < ms; passed += 100) t.mock.timers.tick(100);
+    return calls.map(({ failure }) => failure);
+  };
+  assert.deepEqual(failuresAfter(19_900), [undefined, undefined, undefined]);
+  assert.deepEqual(failuresAfter(100), [undefined, undefined, 'too_many_requests']);
 });
 
 test('[W-8] only a read is refused when the replies take too much memory', (t) => {

@@ -14,8 +14,10 @@ import { pieceBytes } from './write-pieces.ts';
 
 /** Bytes to encode per event loop iteration, which takes a few milliseconds. */
 const iterationBytesMax = 1024 * 1024;
-/** How often to look for replies whose pairs may have been overwritten. */
+/** How often to look for replies that have waited too long, or may have been overwritten. */
 const checkMs = 100;
+/** A read is refused after this long without room, before its connection times out as idle. */
+const waitMsMax = 20_000;
 
 export interface ReplyWeight {
   /** The size of the reply's lists. */
@@ -36,8 +38,19 @@ export interface KeptReply {
 
 export type ReplySource = Pick<Service, 'ownsReplies' | 'replacedBytes'>;
 
+/** Responses wait only for others of a similar size. */
+interface Lane {
+  readonly responseBytesMax: number;
+  readonly bytesMax: number;
+  /** The remaining bytes of its responses, each of which counts for at most half the limit. */
+  bytes: number;
+  /** The number of the check after which each read began to wait. */
+  readonly waiting: Map<Entry, number>;
+}
+
 interface Entry {
   readonly weight: ReplyWeight;
+  readonly lane: Lane;
   readonly call: { fail(error: RequestError): void };
   /** The store's `replacedBytes` when the reply was complete. */
   readonly replacedBefore: number;
@@ -53,24 +66,23 @@ export class LargeResponses {
   readonly #source: ReplySource;
   /** The replies that aren't completely encoded. */
   readonly #kept = new Set<Entry>();
-  readonly #waiting = new Set<Entry>();
+  readonly #lanes: readonly Lane[];
   readonly #ready = new Set<Entry>();
   #ownBytes = 0;
   #dataBytes = 0;
-  /** Like `unsentBytes`, but one response counts for at most half the limit. */
-  #sendingBytes = 0;
   #isScheduled = false;
+  #checks = 0;
   #timer: NodeJS.Timeout | undefined;
 
   /** @param bytesMax limits both the replies' own memory and the responses that are being sent. */
   constructor(bytesMax: number, source: ReplySource) {
     this.#bytesMax = bytesMax;
     this.#source = source;
-  }
-
-  /** Whether some responses wait for others to be read. */
-  get isUsedUp(): boolean {
-    return this.#waiting.size > 0;
+    this.#lanes = [
+      { responseBytesMax: pieceBytes, bytesMax: bytesMax / 2 },
+      { responseBytesMax: 16 * pieceBytes, bytesMax: bytesMax / 2 },
+      { responseBytesMax: Number.POSITIVE_INFINITY, bytesMax },
+    ].map((limits) => ({ bytes: 0, waiting: new Map(), ...limits }));
   }
 
   /**
@@ -84,11 +96,12 @@ export class LargeResponses {
       throw new RequestError('too_many_requests');
     }
     const replacedBefore = this.#source.replacedBytes();
-    const entry = { weight, call, replacedBefore, transfer: undefined, leftBytes: undefined };
+    const lane = this.#lanes.find((one) => weight.encodedBytes <= one.responseBytesMax) as Lane;
+    const entry = { weight, lane, call, replacedBefore, transfer: undefined, leftBytes: undefined };
     this.#kept.add(entry);
     this.#ownBytes += own;
     this.#dataBytes += weight.dataBytes;
-    this.#timer ??= setTimeout(this.#checkReplaced, checkMs).unref();
+    this.#timer ??= setTimeout(this.#check, checkMs).unref();
     return {
       send: (parts, sink) => this.#send(entry, parts, sink),
       close: () => this.#close(entry),
@@ -103,19 +116,15 @@ export class LargeResponses {
     if (!this.#kept.has(entry)) return;
     entry.transfer = new Transfer(parts, sink, (bytes) => this.#taken(entry, bytes));
     entry.transfer.isEager = this.#source.ownsReplies;
-    const { isRead, encodedBytes } = entry.weight;
-    const mayOvertake = encodedBytes <= pieceBytes && this.#sendingBytes < 2 * this.#bytesMax;
-    if (!isRead || mayOvertake) this.#start(entry);
-    else {
-      this.#waiting.add(entry);
-      this.#startWaiting();
-    }
+    if (!entry.weight.isRead) return this.#start(entry);
+    entry.lane.waiting.set(entry, this.#checks);
+    this.#startWaiting(entry.lane);
   }
 
-  #startWaiting(): void {
-    for (const entry of this.#waiting) {
-      if (this.#sendingBytes >= this.#bytesMax) return;
-      this.#waiting.delete(entry);
+  #startWaiting(lane: Lane): void {
+    for (const entry of lane.waiting.keys()) {
+      if (lane.bytes >= lane.bytesMax) return;
+      lane.waiting.delete(entry);
       this.#start(entry);
     }
   }
@@ -129,23 +138,23 @@ export class LargeResponses {
     if (entry.leftBytes === undefined) return;
     this.#setLeft(entry, Math.max(0, entry.leftBytes - bytes));
     this.#proceed(entry);
-    this.#startWaiting();
+    this.#startWaiting(entry.lane);
   }
 
   #close(entry: Entry): void {
     entry.transfer = undefined;
     this.#release(entry);
-    this.#waiting.delete(entry);
+    entry.lane.waiting.delete(entry);
     this.#ready.delete(entry);
     this.#setLeft(entry, undefined);
-    this.#startWaiting();
+    this.#startWaiting(entry.lane);
   }
 
   #setLeft(entry: Entry, bytes: number | undefined): void {
-    const [before, now, half] = [entry.leftBytes ?? 0, bytes ?? 0, this.#bytesMax / 2];
+    const [before, now, half] = [entry.leftBytes ?? 0, bytes ?? 0, entry.lane.bytesMax / 2];
     entry.leftBytes = bytes;
     this.unsentBytes += now - before;
-    this.#sendingBytes += Math.min(now, half) - Math.min(before, half);
+    entry.lane.bytes += Math.min(now, half) - Math.min(before, half);
   }
 
   #release(entry: Entry): void {
@@ -179,7 +188,19 @@ export class LargeResponses {
     this.#schedule();
   };
 
-  readonly #checkReplaced = (): void => {
+  readonly #check = (): void => {
+    this.#checks++;
+    for (const { waiting } of this.#lanes) {
+      for (const [{ call }, since] of waiting) {
+        if ((this.#checks - since) * checkMs < waitMsMax) break;
+        call.fail(new RequestError('too_many_requests'));
+      }
+    }
+    this.#freeReplaced();
+    this.#timer = this.#kept.size === 0 ? undefined : setTimeout(this.#check, checkMs).unref();
+  };
+
+  #freeReplaced(): void {
     const replacedBytes = this.#source.replacedBytes();
     for (const entry of this.#kept) {
       // At most this much has left the store, but is still in memory for this reply and newer ones.
@@ -194,7 +215,5 @@ export class LargeResponses {
         this.#proceed(entry);
       }
     }
-    this.#timer =
-      this.#kept.size === 0 ? undefined : setTimeout(this.#checkReplaced, checkMs).unref();
-  };
+  }
 }

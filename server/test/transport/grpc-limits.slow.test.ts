@@ -108,7 +108,7 @@ test('when the response budgets are exhausted, only a large read is refused', as
   const full = new SendBudget(mebibyte);
   full.hold(mebibyte);
   const large = new LargeResponses(mebibyte, { ownsReplies: false, replacedBytes: () => 0 });
-  t.after(large.keep({ ownBytes: mebibyte, dataBytes: 0 }, {}).close);
+  t.after(large.keep({ ownBytes: mebibyte, dataBytes: 0, encodedBytes: 0 }, {}).close);
   const { port } = await openHttp2(t, (stream) => {
     const method = methods.find(({ name }) => stream.headers[':path']?.endsWith(`/${name}`));
     assert.ok(method?.kind === 'unary');

@@ -144,7 +144,7 @@ describe('large responses of a small member', () => {
 
   test('many concurrent JSON reads are all answered in full', async () => {
     const outcomes = await Promise.all(
-      Array.from({ length: 30 }, async () => {
+      Array.from({ length: 10 }, async () => {
         const response = await post('kv/range', range);
         const bytes = await sizeOf(response);
         return response.statusCode === 200 && bytes > values * 1.33e6

@@ -151,10 +151,9 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   });
   port.http2.open((socket, begunAt) => etcd.accept(socket, begunAt));
   port.early.release();
-  const isOverloaded = (): boolean => unsent.isUsedUp || large.isUsedUp;
   const timers = [
     setInterval(service.startRequestHistory(), rateSampleMs),
-    setInterval(() => sweep({ ...apis, etcd }, responses, isOverloaded(), allowed), sweepMs),
+    setInterval(() => sweep({ ...apis, etcd }, responses, unsent, allowed), sweepMs),
   ];
   let stopped: Promise<void> | undefined;
   const stop = async () => {
@@ -214,16 +213,16 @@ const etcdVersions = {
 function sweep(
   { webSockets, gateway, etcd }: OpenApis,
   responses: StalledResponses,
-  isOverloaded: boolean,
+  unsent: SendBudget,
   allowed: ApiLimits,
 ): void {
-  const stallMs = isOverloaded ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
+  const stallMs = unsent.isUsedUp ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
   webSockets.sweep(Math.ceil(stallMs / sweepMsOf(allowed)));
   gateway.sweep(stallMs);
   etcd.sweep(stallMs);
   // Plain HTTP responses need sweeping only under overload; normally Node's socket timeout handles
   // stalls.
-  if (isOverloaded) responses.sweep(stallMs);
+  if (unsent.isUsedUp) responses.sweep(stallMs);
 }
 
 interface OpenApis {

@@ -114,11 +114,13 @@ export class HttpCall implements CallSink {
   result(json: string): void {
     this.#sendHeaders();
     const line = `{"result":${json}}\n`;
-    const release = this.#unread.add(line.length);
+    // The callback must not refer to the line, or a long one would stay on the heap.
+    const { length } = line;
+    const release = this.#unread.add(length);
     this.#writer.write(line, () => {
       release();
       // The last piece of a long line may be too short to cause a 'drain' event.
-      if (line.length > pieceBytes) this.#resume();
+      if (length > pieceBytes) this.#resume();
     });
   }
 
@@ -157,6 +159,8 @@ export class HttpCall implements CallSink {
 
   /** Disconnects a client that has read none of its pending responses for `stallMs`. */
   sweep(stallMs: number): void {
+    // Other calls have the socket's idle timeout, which also sees progress within a write.
+    if (!this.#isLongRunning) return;
     const { socket } = this.#response;
     const now = performance.now();
     const written = socket?.bytesWritten ?? 0;
