@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { pause } from '@lockstep/client';
 import { Election, PeriodicJob, pauseJob } from '@lockstep/election';
 import { problemsOf, QueueMonitor } from '@lockstep/election/internal';
-import { Mutex, resizeSemaphore, Semaphore } from '@lockstep/locks';
+import { Mutex, RwLock, resizeSemaphore, Semaphore } from '@lockstep/locks';
 import { startCluster } from '../../../test/support/contests/contenders.ts';
 
 const minute = 60_000;
@@ -60,16 +60,33 @@ test('a lock is stuck even if its waiters time out and are replaced', async (t) 
   assert.equal(seen.at(-1), 'a stuck');
 });
 
-test('standby candidates, third-party waiters and a paused semaphore may wait forever', async (t) => {
+test('standby candidates and third-party waiters may wait forever', async (t) => {
   const { client, problemsDuring } = await startMonitor(t);
   for (const id of ['7', '8']) {
     new Election(client, 'billing').campaign().catch(nothing);
     await client.leases.grant({ id, ttl: 3_600 });
     await client.put(`scheduler/${id}`, 'node', { lease: id });
   }
-  await resizeSemaphore(client, 'gpu', 0);
-  new Semaphore(client, 'gpu').acquire().catch(nothing);
   assert.deepEqual(await problemsDuring(7 * minute), []);
+});
+
+test('a semaphore that is left at a limit of 0 is stuck until it admits its waiter', async (t) => {
+  const { client, problemsDuring } = await startMonitor(t);
+  await resizeSemaphore(client, 'gpu', 0);
+  for (const _ of [1, 2]) new Semaphore(client, 'gpu').acquire().catch(nothing);
+  assert.deepEqual(await problemsDuring(6 * minute), ['gpu stuck']);
+  await resizeSemaphore(client, 'gpu', 1);
+  assert.deepEqual(await problemsDuring(minute), []);
+});
+
+test('a writer stays stuck behind a hung reader when another reader leaves', async (t) => {
+  const { cluster, client, problemsDuring } = await startMonitor(t);
+  await new RwLock(client, 'a').read.acquire();
+  const second = await new RwLock(cluster.client(), 'a').read.acquire();
+  new RwLock(cluster.client(), 'a').write.acquire().catch(nothing);
+  assert.deepEqual(await problemsDuring(6 * minute), ['a stuck']);
+  await second.release();
+  assert.deepEqual(await problemsDuring(minute), ['a stuck']);
 });
 
 test('an election needs attention if its first candidate never takes over', async (t) => {

@@ -56,20 +56,17 @@ export function problemsOf(one: Facts, nowMs: number): readonly Problem[] {
  */
 export function stalledSince(
   { kind }: FoundQueue,
-  { holders, waiting, limit }: QueueState,
+  { holders, waiting }: QueueState,
   before: ObservedQueue | undefined,
   nowMs: number,
 ): number | undefined {
   if (waiting.length === 0) return undefined;
   // Standby candidates may wait forever.
   if (kind === 'election') return holders.length > 0 ? undefined : (before?.stalledSince ?? nowMs);
-  // A limit of 0 pauses a semaphore.
-  if (limit === 0) return undefined;
   const since = waitingSince(waiting);
   if (since === undefined || before === undefined) return since;
-  const tokens = (some: QueueState['holders']): string => some.map(({ token }) => token).join();
-  const hasMoved = tokens(holders) !== tokens(before.state.holders);
-  return hasMoved || before.state.limit === 0 ? nowMs : (before.stalledSince ?? since);
+  const known = new Set(before.state.holders.map(({ token }) => token));
+  return holders.some(({ token }) => !known.has(token)) ? nowMs : (before.stalledSince ?? since);
 }
 
 /**
