@@ -53,15 +53,29 @@ describe('exporter', () => {
     assert.ok(lines.includes('lockstep_election_candidates{name="billing"} 0'));
   });
 
-  test('counts locks without a series for each', async (t) => {
+  test('counts locks, and names only the five that have been stuck the longest', async (t) => {
     await member.client.leases.grant({ id: '7', ttl: 600 });
     const enqueue = (key: string, since = Date.now()) =>
       member.client.put(key, JSON.stringify({ since }), { lease: '7' });
     await Promise.all(Array.from({ length: 150 }, (_, at) => enqueue(`customer/${at}/7.mutex-a`)));
     await enqueue('customer/149/7.mutex-b', Date.now() - 1_000_000);
-    const lines = await (await start(t))('lockstep_locks 150');
-    assert.doesNotMatch(lines.join('\n'), /customer/);
+    const scrapeUntil = await start(t);
+    const named = (samples: string[]) =>
+      samples
+        .join()
+        .match(/customer\/\d+/g)
+        ?.join();
+    const lines = await scrapeUntil('lockstep_locks 150');
+    assert.equal(named(lines), 'customer/149');
+    assert.match(lines.join(), /lockstep_lock_stuck_seconds\{name="customer\/149"\} 1\d{3}\b/);
     assert.match(lines.slice(-3).join(), /_stuck 1,\w+_waiters 1,\w+_wait_seconds 1\d{3}\b/);
+    for (const at of [2, 3, 4, 5, 6, 7])
+      await enqueue(`customer/${at}/7.mutex-b`, Date.now() - at * 1_000_000);
+    for (const id of ['a', 'b']) await enqueue(`customer/7/write/7.rwlock-${id}`, 1);
+    assert.equal(
+      named(await scrapeUntil('lockstep_locks_stuck 8')),
+      'customer/7,customer/6,customer/5,customer/4,customer/3',
+    );
   });
 
   test('follows the permissions of its user, and keeps its last values without any', async (t) => {

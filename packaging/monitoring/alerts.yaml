@@ -178,12 +178,13 @@ groups:
         annotations:
           summary: 'Election {{ $labels.name }} has no leader. Start its replicas, or silence this alert for a day if you retired it.'
 
+      # The range bridges the pauses of waiters that time out and retry.
       - alert: LockstepLockStuck
-        expr: max by (job) (lockstep_locks_stuck) > 0
+        expr: max_over_time(lockstep_lock_stuck_seconds[2m]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'Clients are waiting for a lock that is not changing hands. Run "lockstep inspect lock" or open the console.'
+          summary: 'Clients are waiting for the lock {{ $labels.name }}, which is not changing hands. Run "lockstep inspect lock" to find its holder.'
 
       - alert: LockstepExporterFailing
         expr: max by (job, instance) (1 - lockstep_exporter_up > 0 or lockstep_exporter_unreadable > 0)

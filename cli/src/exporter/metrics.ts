@@ -19,6 +19,9 @@ interface Gauge {
   readonly help: string;
 }
 
+/** A service may have a lock for each customer, so only this many get a series of their own. */
+const namedLocksMax = 5;
+
 export const exporterGauges = {
   lockstep_exporter_up: {
     labels: [],
@@ -50,6 +53,10 @@ export const exporterGauges = {
   lockstep_locks_stuck: {
     labels: [],
     help: 'Locks that have had waiters for over five minutes without changing hands.',
+  },
+  lockstep_lock_stuck_seconds: {
+    labels: ['name'],
+    help: 'How long the lock has been stuck. Present only for the five locks that have been stuck the longest.',
   },
   lockstep_lock_waiters: { labels: [], help: 'Clients that are waiting for a lock.' },
   lockstep_lock_longest_wait_seconds: {
@@ -120,13 +127,23 @@ function* electionSamples({ all, elections }: Reading): Generator<Sample> {
   }
 }
 
-/** Locks have no labels, because a service may have a lock for each customer. */
 function* lockSamples({ all, nowMs }: Reading): Generator<Sample> {
   const locks = all.filter(({ kind }) => kind !== 'job' && kind !== 'election');
   const queues = locks.flatMap((one) => (one.type === 'queue' ? [one.state.waiting] : []));
   const oldest = queues.reduce((first, one) => Math.min(first, waitingSince(one) ?? nowMs), nowMs);
+  const stuck = locks
+    .flatMap((one) =>
+      problemsOf(one, nowMs).map(({ since }) => ({ name: one.name, ms: nowMs - Number(since) })),
+    )
+    .sort((a, b) => b.ms - a.ms);
+  // Different kinds of lock can share a name, and thus a series.
+  for (const [name, [longest]] of [...Map.groupBy(stuck, (one) => one.name)].slice(
+    0,
+    namedLocksMax,
+  ))
+    yield ['lockstep_lock_stuck_seconds', (longest?.ms ?? 0) / 1_000, { name }];
   yield ['lockstep_locks', locks.length];
-  yield ['lockstep_locks_stuck', locks.filter((one) => problemsOf(one, nowMs).length > 0).length];
+  yield ['lockstep_locks_stuck', stuck.length];
   yield ['lockstep_lock_waiters', queues.reduce((sum, { length }) => sum + length, 0)];
   yield ['lockstep_lock_longest_wait_seconds', (nowMs - oldest) / 1_000];
 }

@@ -60,6 +60,19 @@ test('a lock is stuck even if its waiters time out and are replaced', async (t) 
   assert.equal(seen.at(-1), 'a stuck');
 });
 
+test('a lock is stuck if its waiters retry after a pause, but not after a long one', async (t) => {
+  const { cluster, client, problemsDuring } = await startMonitor(t);
+  await new Mutex(client, 'a').acquire();
+  const attempt = (): Promise<string[]> => {
+    new Mutex(cluster.client(), 'a').acquire({ timeoutMs: 40_000 }).catch(nothing);
+    return problemsDuring(minute);
+  };
+  for (let at = 0; at < 5; at++) assert.deepEqual(await attempt(), []);
+  assert.deepEqual(await attempt(), ['a stuck']);
+  assert.deepEqual(await problemsDuring(3 * minute), []);
+  assert.deepEqual(await attempt(), []);
+});
+
 test('standby candidates and third-party waiters may wait forever', async (t) => {
   const { client, problemsDuring } = await startMonitor(t);
   for (const id of ['7', '8']) {

@@ -13,8 +13,8 @@ tests:
         values: '_x4 1x10 stale'
       - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="mail", kind="failed"}'
         values: '1x10 stale'
-      - series: 'lockstep_locks_stuck{job="lockstep-exporter", instance="a"}'
-        values: '1x10 0x10'
+      - series: 'lockstep_lock_stuck_seconds{job="lockstep-exporter", instance="a", name="deploy"}'
+        values: '301+60x10 stale'
       - series: 'lockstep_election_has_leader{job="lockstep-exporter", instance="a", name="deployed"}'
         values: '1x4 0x3 1x20'
       - series: 'lockstep_exporter_up{job="lockstep-exporter", instance="a"}'
@@ -30,7 +30,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="LockstepJobLate", name="sync"}', value: 1 }
           - { labels: '{alertname="LockstepJobFailed", name="mail"}', value: 1 }
-          - { labels: '{alertname="LockstepLockStuck"}', value: 1 }
+          - { labels: '{alertname="LockstepLockStuck", name="deploy"}', value: 1 }
           - { labels: '{alertname="LockstepExporterFailing"}', value: 1 }
       - expr: count by (alertname, name) (ALERTS)
         eval_time: 17m
@@ -70,3 +70,17 @@ tests:
         eval_time: 30m
         exp_samples:
           - { labels: '{alertname="LockstepMemberDown"}', value: 1 }
+
+  - name: a stuck lock fires although its waiters pause between attempts
+    interval: 1m
+    input_series:
+      - series: 'lockstep_lock_stuck_seconds{job="lockstep-exporter", instance="a", name="deploy"}'
+        values: '301 stale 421 stale 541 stale 661 stale'
+    alert_rule_test:
+      - alertname: LockstepLockStuck
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { job: lockstep-exporter, instance: a, name: deploy, severity: warning }
+            exp_annotations:
+              summary: 'Clients are waiting for the lock deploy, which is not changing hands. Run "lockstep inspect lock" to find its holder.'
+      - { alertname: LockstepLockStuck, eval_time: 9m, exp_alerts: [] }

@@ -15,7 +15,7 @@ import { respondsOk, Server } from '../../support/processes/server.ts';
 import { stageFailingJob, stageStuckLock } from '../support/troubled-cluster.ts';
 import { noPrometheus, Prometheus } from './prometheus.ts';
 
-/** Replaces the alerts' five minutes, which the rule tests cover. */
+/** Replaces the alerts' five minutes, which the rule tests cover. Their ranges shrink to match. */
 const delayMs = 15_000;
 const packaged = new URL('../../../packaging/monitoring/alerts.yaml', import.meta.url);
 
@@ -35,7 +35,10 @@ describe('the alerts for jobs, elections and locks', { skip: noPrometheus }, () 
     exporter = new Server({ name: 'the exporter', address, args, isReady });
     await exporter.run();
     const rules = join(temporaryDirectory(), 'alerts.yaml');
-    writeFileSync(rules, readFileSync(packaged, 'utf8').replaceAll('for: 5m', `for: ${delayMs}ms`));
+    const faster = readFileSync(packaged, 'utf8')
+      .replaceAll('for: 5m', `for: ${delayMs}ms`)
+      .replaceAll('[2m]', '[6s]');
+    writeFileSync(rules, faster);
     prometheus = await Prometheus.start({ 'lockstep-exporter': [address] }, rules);
   });
   after(async () => {
@@ -110,7 +113,7 @@ describe('the alerts for jobs, elections and locks', { skip: noPrometheus }, () 
       'LockstepElectionLeaderless billing',
       'LockstepJobFailed mail "daily"',
       'LockstepJobLate sync',
-      'LockstepLockStuck',
+      'LockstepLockStuck deploy',
     ];
     await untilFiring(...incidents);
     const input = (await http(exporter.address, '/metrics')).body;

@@ -15,8 +15,14 @@ export interface ObservedJob extends FoundQueue {
 export interface ObservedQueue extends FoundQueue {
   readonly type: 'queue';
   readonly state: QueueState;
-  /** The result of {@link stalledSince}. */
-  readonly stalledSince: number | undefined;
+  readonly stall: Stall | undefined;
+}
+
+/** A period in which clients have been waiting without progress. */
+interface Stall {
+  readonly since: number;
+  /** When the last waiter left. Present while there is none. */
+  readonly idleSince?: number;
 }
 
 /** `uncontended` is a lock with a single client, which needs no read to be known as healthy. */
@@ -31,42 +37,50 @@ type Facts =
   | {
       readonly type: 'queue';
       readonly kind: string | undefined;
-      readonly stalledSince: number | undefined;
+      readonly stall: Stall | undefined;
     }
   | { readonly type: 'uncontended' | 'unreadable' };
 
 /** A lock is stuck once clients have waited this long without it changing hands. */
 const stuckAfterMs = 5 * 60_000;
+/** A stall outlasts this much time without a waiter, because clients pause before they retry. */
+const retryGapMs = 2 * 60_000;
 
 /** Returns the reasons why a job, an election or a lock needs attention, most urgent first. */
 export function problemsOf(one: Facts, nowMs: number): readonly Problem[] {
   if (one.type === 'job') return jobProblems(one.job, nowMs);
-  if (one.type !== 'queue' || one.stalledSince === undefined) return [];
+  if (one.type !== 'queue' || one.stall === undefined) return [];
+  const { since, idleSince } = one.stall;
   const [kind, afterMs] =
     one.kind === 'election'
       ? (['no-leader', toleranceMs] as const)
       : (['stuck', stuckAfterMs] as const);
-  return nowMs - one.stalledSince > afterMs ? [{ kind, since: new Date(one.stalledSince) }] : [];
+  return idleSince === undefined && nowMs - since > afterMs
+    ? [{ kind, since: new Date(since) }]
+    : [];
 }
 
 /**
- * Returns since when clients have been waiting without progress, or undefined if none is. The store
- * doesn't record when a lock changed hands, so this compares consecutive reads. It thereby tells a
- * long queue that moves from a stuck one, even if the latter's waiters time out and try again.
+ * Returns the queue's current stall, if any. The store doesn't record when a lock changed hands, so
+ * this looks for a new holder in consecutive reads. It thereby tells a long queue that moves from a
+ * stuck one, even if the latter's waiters time out and try again.
  */
-export function stalledSince(
+export function stallOf(
   { kind }: FoundQueue,
   { holders, waiting }: QueueState,
   before: ObservedQueue | undefined,
   nowMs: number,
-): number | undefined {
-  if (waiting.length === 0) return undefined;
+): Stall | undefined {
   // Standby candidates may wait forever.
-  if (kind === 'election') return holders.length > 0 ? undefined : (before?.stalledSince ?? nowMs);
-  const since = waitingSince(waiting);
-  if (since === undefined || before === undefined) return since;
-  const known = new Set(before.state.holders.map(({ token }) => token));
-  return holders.some(({ token }) => !known.has(token)) ? nowMs : (before.stalledSince ?? since);
+  if (kind === 'election')
+    return holders.length > 0 ? undefined : (before?.stall ?? { since: nowMs });
+  const known = new Set(before?.state.holders.map(({ token }) => token));
+  const hasMoved = before !== undefined && holders.some(({ token }) => !known.has(token));
+  const idleSince = before?.stall?.idleSince ?? nowMs;
+  const ongoing = hasMoved || nowMs - idleSince > retryGapMs ? undefined : before?.stall;
+  const arrivedAt = waitingSince(waiting);
+  if (arrivedAt === undefined) return ongoing && { since: ongoing.since, idleSince };
+  return { since: hasMoved ? nowMs : (ongoing?.since ?? arrivedAt) };
 }
 
 /**

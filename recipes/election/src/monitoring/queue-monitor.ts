@@ -3,7 +3,7 @@ import { follow, type KeySource, LinkedController } from '@lockstep/client/inter
 import { type FoundQueue, LockQueues } from '@lockstep/locks/internal';
 import { isJobName } from '../jobs/job-list.ts';
 import { jobExists, jobsNamed } from '../jobs/job-status.ts';
-import { type Observation, type ObservedQueue, stalledSince } from './attention.ts';
+import { type Observation, type ObservedQueue, stallOf } from './attention.ts';
 import { affectsOneQueue, readQueueState } from './queue-state.ts';
 
 const concurrency = 50;
@@ -140,16 +140,17 @@ export class QueueMonitor {
         const jobs = isJobName(name) ? await jobsNamed(this.#client, name) : [];
         return jobs.filter(jobExists).map((job) => ({ type: 'job', job, ...queue }));
       }
-      // A semaphore's only client may be waiting, and an election's may not be leading.
-      if (clients === 1 && kind !== 'semaphore' && kind !== 'election' && !isWanted)
-        return [{ type: 'uncontended', ...queue }];
-      const state = await readQueueState(this.#client, queue);
-      if (state.holders.length + state.waiting.length === 0) return [];
       const before = this.#observed
         .get(name)
         ?.find((one): one is ObservedQueue => one.type === 'queue' && one.kind === kind);
-      const since = stalledSince(queue, state, before, this.#options.now());
-      return [{ type: 'queue', state, stalledSince: since, ...queue }];
+      // A semaphore's only client may be waiting, and an election's may not be leading.
+      const isHeld = clients === 1 && kind !== 'semaphore' && kind !== 'election';
+      if (isHeld && !isWanted && before?.stall === undefined)
+        return [{ type: 'uncontended', ...queue }];
+      const state = await readQueueState(this.#client, queue);
+      if (state.holders.length + state.waiting.length === 0) return [];
+      const stall = stallOf(queue, state, before, this.#options.now());
+      return [{ type: 'queue', state, stall, ...queue }];
     } catch (error) {
       if (!affectsOneQueue(error)) throw error;
       return [{ type: 'unreadable', error, ...queue }];
