@@ -150,9 +150,10 @@ groups:
   # lockstep-exporter, so that LockstepMemberDown covers it. The delays outlast a rolling deploy.
   - name: lockstep-jobs
     rules:
+      # Failing for more than five of the last eight minutes. With "for", each occasional success
+      # would restart the delay.
       - alert: LockstepJobFailed
-        expr: max by (job, name) (lockstep_job_problem{kind=~"failed|interrupted|overlapped"}) > 0
-        for: 5m
+        expr: count_over_time((max without (kind) (lockstep_job_problem{kind=~"failed|interrupted|overlapped"}))[8m:15s]) > 20
         labels: { severity: warning }
         annotations:
           summary: 'Job {{ $labels.name }} has failed. Run "lockstep jobs --check" for details.'

@@ -84,3 +84,19 @@ tests:
             exp_annotations:
               summary: 'Clients are waiting for the lock deploy, which is not changing hands. Run "lockstep inspect lock" to find its holder.'
       - { alertname: LockstepLockStuck, eval_time: 9m, exp_alerts: [] }
+
+  - name: a job that fails seven of eight runs fires until it is fixed, and a single failure is silent
+    interval: 30s
+    input_series:
+      - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="flaky", kind="failed"}'
+        values: '1x6 stale 1x6 stale 1x6 stale 1x6 stale'
+      - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="every-four-minutes", kind="failed"}'
+        values: '1x7 stale'
+      - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="deployed", kind="interrupted"}'
+        values: '1 stale _ 1 stale _ 1 stale _ 1 stale _ 1 stale'
+    promql_expr_test:
+      # Every minute from the sixth to the eighteenth.
+      - expr: sum by (alertname, name) (count_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="LockstepJobFailed", name="flaky"}', value: 13 }

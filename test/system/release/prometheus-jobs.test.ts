@@ -37,6 +37,7 @@ describe('the alerts for jobs, elections and locks', { skip: noPrometheus }, () 
     const rules = join(temporaryDirectory(), 'alerts.yaml');
     const faster = readFileSync(packaged, 'utf8')
       .replaceAll('for: 5m', `for: ${delayMs}ms`)
+      .replaceAll('[8m:15s]', '[24s:750ms]')
       .replaceAll('[2m]', '[6s]');
     writeFileSync(rules, faster);
     prometheus = await Prometheus.start({ 'lockstep-exporter': [address] }, rules);
