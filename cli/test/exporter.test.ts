@@ -99,6 +99,11 @@ describe('exporter', () => {
     assert.doesNotMatch(lines.join(), /payroll/);
     await auth.grantPermission('metrics', 'read', 'payroll/run.last-run');
     await scrapeUntil('lockstep_exporter_unreadable 1');
+    await new Election(root, 'payroll/leader').campaign();
+    await auth.grantPermission('metrics', 'read', { prefix: 'payroll/leader/' });
+    const unread = await scrapeUntil('lockstep_election_candidates{name="payroll/leader"} 1');
+    assert.ok(unread.includes('lockstep_exporter_unreadable 2'));
+    assert.doesNotMatch(unread.join(), /has_leader/);
     await auth.grantPermission('metrics', 'read', { prefix: 'payroll/' });
     const payroll = 'lockstep_job_paused{name="payroll/run"} 0';
     await scrapeUntil(payroll);

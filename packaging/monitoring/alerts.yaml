@@ -28,7 +28,7 @@ groups:
       # Members that are down cannot report that they have no leader.
       - alert: LockstepMajorityDown
         expr: >-
-          sum by (job) (up{job=~".*lockstep.*", job!~".*lockstep.(gateway|exporter)s?"})
+          sum by (job) (up{job=~".*lockstep.*", job!~".*lockstep.gateways?|.*exporter.*"})
           <= count by (job) (up{job=~".*lockstep.*"}) / 2
         for: 1m
         labels: { severity: critical }
@@ -146,8 +146,10 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is dropping log lines because it cannot write to standard output.'
 
-  # These rules use the metrics of "lockstep exporter". Its scrape job must be named
-  # lockstep-exporter, so that LockstepMemberDown covers it. The delays outlast a rolling deploy.
+  # These rules use the metrics of "lockstep exporter". Its scrape job must have both "lockstep" and
+  # "exporter" in its name, so that LockstepMemberDown covers it and LockstepMajorityDown doesn't.
+  # The delays outlast a rolling deploy. Each rule keeps the target's labels, so that clusters and
+  # exporters don't affect each other.
   - name: lockstep-jobs
     rules:
       # Failing for more than five of the last eight minutes. With "for", each occasional success
@@ -159,21 +161,20 @@ groups:
           summary: 'Job {{ $labels.name }} has failed. Run "lockstep jobs --check" for details.'
 
       - alert: LockstepJobLate
-        expr: max by (job, name) (lockstep_job_problem{kind!~"failed|interrupted|overlapped"}) > 0
+        expr: max without (kind) (lockstep_job_problem{kind!~"failed|interrupted|overlapped"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'Job {{ $labels.name }} is not running on schedule. Run "lockstep jobs --check" for details.'
 
       # An election without candidates has no keys. The exporter remembers it for a day, and the
-      # second half of this rule does the same if the exporter has restarted since.
+      # second half of this rule does the same if the exporter has restarted since. That half applies
+      # only once the exporter has read the store, which is when it starts to report lockstep_locks.
       - alert: LockstepElectionLeaderless
         expr: >-
-          max by (job, name) (lockstep_election_has_leader) == 0
-          or (
-            max by (job, name) (max_over_time(lockstep_election_candidates[1d])) > 0
-            unless max by (job, name) (lockstep_election_has_leader)
-          ) and on (job) lockstep_exporter_unreadable == 0
+          lockstep_election_has_leader == 0
+          or (max_over_time(lockstep_election_candidates[1d]) > 0 unless lockstep_election_candidates)
+          and ignoring (name) lockstep_locks
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -188,7 +189,7 @@ groups:
           summary: 'Clients are waiting for the lock {{ $labels.name }}, which is not changing hands. Run "lockstep inspect lock" to find its holder.'
 
       - alert: LockstepExporterFailing
-        expr: max by (job, instance) (1 - lockstep_exporter_up > 0 or lockstep_exporter_unreadable > 0)
+        expr: lockstep_exporter_up == 0 or lockstep_exporter_unreadable > 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -118,7 +118,11 @@ function* electionSamples({ all, elections }: Reading): Generator<Sample> {
   );
   for (const name of elections) {
     const one = found.get(name);
-    if (one !== undefined && one.type !== 'queue') continue;
+    if (one !== undefined && one.type !== 'queue') {
+      // Without any series, the alert would take an unreadable election for one without candidates.
+      yield ['lockstep_election_candidates', one.clients, { name }];
+      continue;
+    }
     const { holders = [], waiting = [] } = one?.state ?? {};
     yield ['lockstep_election_has_leader', holders.length, { name }];
     yield ['lockstep_election_candidates', holders.length + waiting.length, { name }];

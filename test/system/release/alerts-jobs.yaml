@@ -36,14 +36,14 @@ tests:
         eval_time: 17m
         exp_samples: []
 
-  - name: an election stays leaderless for a day, also if the exporter was replaced
+  - name: an election stays leaderless for a day, also if the exporter has restarted
     interval: 1m
     input_series:
-      - series: 'lockstep_election_candidates{job="lockstep-exporter", instance="old", name="billing"}'
+      - series: 'lockstep_election_candidates{job="lockstep-exporter", instance="a", name="billing"}'
         values: '2x10 stale'
-      - series: 'lockstep_election_has_leader{job="lockstep-exporter", instance="old", name="billing"}'
+      - series: 'lockstep_election_has_leader{job="lockstep-exporter", instance="a", name="billing"}'
         values: '1x10 stale'
-      - series: 'lockstep_exporter_unreadable{job="lockstep-exporter", instance="new"}'
+      - series: 'lockstep_locks{job="lockstep-exporter", instance="a"}'
         values: '_x12 0x1500'
     promql_expr_test:
       - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
@@ -63,8 +63,12 @@ tests:
         values: '2x5 stale'
       - series: 'lockstep_election_has_leader{job="lockstep-exporter", instance="a", name="billing"}'
         values: '1x5 stale'
-      - series: 'lockstep_exporter_unreadable{job="lockstep-exporter", instance="a"}'
+      - series: 'lockstep_locks{job="lockstep-exporter", instance="a"}'
         values: '0x5 stale'
+      - series: 'lockstep_locks{job="lockstep-exporter", instance="b"}'
+        values: '0x35'
+      - series: 'lockstep_exporter_unreadable{job="lockstep-exporter", instance="b"}'
+        values: '0x35'
     promql_expr_test:
       - expr: count by (alertname) (ALERTS)
         eval_time: 30m
@@ -95,8 +99,48 @@ tests:
       - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="deployed", kind="interrupted"}'
         values: '1 stale _ 1 stale _ 1 stale _ 1 stale _ 1 stale'
     promql_expr_test:
-      # Every minute from the sixth to the eighteenth.
+      # Every minute from the sixth to the seventeenth; the last failure ends in the sixteenth.
       - expr: sum by (alertname, name) (count_over_time(ALERTS{alertstate="firing"}[1h]))
         eval_time: 30m
         exp_samples:
-          - { labels: '{alertname="LockstepJobFailed", name="flaky"}', value: 13 }
+          - { labels: '{alertname="LockstepJobFailed", name="flaky"}', value: 12 }
+
+  - name: an exporter is not taken for a majority, whatever else its scrape job is called
+    interval: 1m
+    input_series:
+      - { series: 'up{job="lockstep-exporter-prod", instance="a"}', values: '0x10' }
+      - { series: 'up{job="lockstep-prod-exporter", instance="a"}', values: '0x10' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS)
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="LockstepMemberDown"}', value: 2 }
+
+  - name: one cluster doesn't hide the problems of another, and the alerts say which has them
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_election_has_leader{cluster="prod", name="billing"}', values: '0x10' }
+      - { series: 'lockstep_election_has_leader{cluster="staging", name="billing"}', values: '1x10' }
+      - { series: 'lockstep_job_problem{cluster="prod", name="mail", kind="failed"}', values: '1x10' }
+      - { series: 'lockstep_job_problem{cluster="prod", name="sync", kind="late"}', values: '1x10' }
+      - { series: 'lockstep_exporter_up{cluster="prod"}', values: '0x10' }
+    promql_expr_test:
+      - expr: count by (cluster) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{cluster="prod"}', value: 4 }
+
+  - name: an unreadable election is not leaderless, and doesn't hide one that is
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_locks{instance="a"}', values: '0x30' }
+      - { series: 'lockstep_exporter_unreadable{instance="a"}', values: '1x30' }
+      - { series: 'lockstep_election_candidates{instance="a", name="unreadable"}', values: '2x30' }
+      - { series: 'lockstep_election_has_leader{instance="a", name="unreadable"}', values: '1 stale' }
+      - { series: 'lockstep_election_candidates{instance="a", name="billing"}', values: '2 0x8 stale' }
+      - { series: 'lockstep_election_has_leader{instance="a", name="billing"}', values: '1 0x8 stale' }
+    promql_expr_test:
+      - expr: count by (name) (ALERTS{alertname="LockstepElectionLeaderless", alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - { labels: '{name="billing"}', value: 1 }
