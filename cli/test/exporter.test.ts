@@ -53,6 +53,14 @@ describe('exporter', () => {
     assert.ok(lines.includes('lockstep_election_candidates{name="billing"} 0'));
   });
 
+  test('reports both an election and a job that share a name', async (t) => {
+    const term = await new Election(member.client, 'sync').campaign();
+    await member.client.put('sync.last-run', JSON.stringify({ number: 1, startedAt: 0 }));
+    const lines = await (await start(t))('lockstep_job_paused{name="sync"} 0');
+    await term.resign();
+    assert.ok(lines.includes('lockstep_election_has_leader{name="sync"} 1'));
+  });
+
   test('counts locks, and names only the five that have been stuck the longest', async (t) => {
     await member.client.leases.grant({ id: '7', ttl: 600 });
     const enqueue = (key: string, since = Date.now()) =>

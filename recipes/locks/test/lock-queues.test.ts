@@ -68,6 +68,21 @@ test('counts the clients of each kind of queue, but not their records', () => {
   );
 });
 
+test('finds an election that shares its name with a job, but lists a job of early 0.1 once', () => {
+  const queues = queuesWith(
+    'a/ff.election-1',
+    'a.candidates/ff.election-1',
+    'a.last-run',
+    'b/ff.0a1',
+    'b.candidates/ff.0a1',
+    'b.last-run',
+  );
+  assert.deepEqual(
+    queues.list().map(({ name, kind }) => `${name} ${kind}`),
+    ['a election', 'a job', 'b job'],
+  );
+});
+
 test('forgets a lock when its last client leaves', () => {
   const queues = queuesWith('a/ff', 'a/ff.1');
   const left = (key: string) => {

@@ -67,7 +67,9 @@ export class LockQueues {
     const kinds = new Set(keys.map(({ kind }) => kind));
     // Avoid listing an election twice. Candidates from early 0.1 have no kind, but their records do.
     if (kinds.has('election') || kinds.has('job')) kinds.delete(undefined);
-    if (kinds.has('job')) kinds.delete('election');
+    // Those records look like an election's even if they belong to a job.
+    const hasCandidate = keys.some(({ kind, isClient }) => isClient && kind === 'election');
+    if (kinds.has('job') && !hasCandidate) kinds.delete('election');
     return [...kinds].map((kind) => ({
       name,
       kind,
