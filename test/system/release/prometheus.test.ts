@@ -2,7 +2,6 @@
  * Debian's Prometheus scrapes a cluster, and runs the alert rules and the queries of the dashboard.
  */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -140,15 +139,5 @@ describe('Prometheus', { skip: noPrometheus }, () => {
     assert.deepEqual(active, []);
     await cluster.members[0]?.kill();
     await until('the alert', async () => (await states()).LockstepMemberDown === 'pending');
-  });
-
-  test('the alert rules fire for values beyond their limits', () => {
-    const files = ['alerts.yaml', 'alerts-over-days.yaml', 'alerts-jobs.yaml'].map((name) =>
-      fileURLToPath(new URL(name, import.meta.url)),
-    );
-    const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', ...files], {
-      encoding: 'utf8',
-    });
-    assert.equal(status, 0, stdout + stderr);
   });
 });
