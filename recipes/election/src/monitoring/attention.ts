@@ -22,7 +22,7 @@ export interface ObservedQueue extends FoundQueue {
 interface Stall {
   readonly since: number;
   /** When the last waiter left. Present while there is none. */
-  readonly idleSince?: number;
+  readonly idleSince?: number | undefined;
 }
 
 /** `uncontended` is a lock with a single client, which needs no read to be known as healthy. */
