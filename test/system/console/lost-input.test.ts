@@ -57,6 +57,38 @@ describe('clicks and keystrokes that must not lose data', { skip: noBrowser }, (
     assert.deepEqual(await suite.values('twice/'), { a: 'ok' });
   });
 
+  test('the second click of a double click switches a toggle back', async (t) => {
+    await suite.put({ 'toggles/flag': 'false', 'toggles/inner/a': '1' });
+    const page = await suite.open(t, 'keys/toggles/');
+    for (const [toggle, state] of [
+      [page.getByRole('switch'), 'aria-checked'],
+      [button(page, 'Folders in toggles'), 'aria-expanded'],
+      [page.locator('button.secrets'), 'aria-pressed'],
+    ] as const) {
+      const before = await toggle.getAttribute(state);
+      await page.mouse.click(...(await centerOf(toggle)));
+      await toggle.and(page.locator(`:not([${state}="${before}"])`)).waitFor();
+      await page.mouse.down({ clickCount: 2 });
+      await page.mouse.up({ clickCount: 2 });
+      await toggle.and(page.locator(`[${state}="${before}"]`)).waitFor();
+    }
+    await page.locator('#pause').dblclick();
+    await page.evaluate(() => new Promise(requestAnimationFrame));
+    await shows(page.locator('#pause'), ['Pause']);
+    assert.equal((await suite.client.get('toggles/flag'))?.value, 'false');
+  });
+
+  test('a double click that began elsewhere flips no switch', async (t) => {
+    await suite.put({ 'behind/flag': 'false' });
+    const page = await suite.open(t, 'keys/behind/');
+    await page.locator('#key-count').click();
+    await page.evaluate(() => document.addEventListener('click', () => (window.isClicked = true)));
+    await page.mouse.move(...(await centerOf(page.getByRole('switch'))));
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
+    assert.equal(await page.evaluate(() => window.isClicked), undefined);
+  });
+
   test("another client's write moves no version under the pointer", async (t) => {
     for (const value of ['one', 'two']) await suite.client.put('still/a', value);
     const page = await suite.open(t, 'keys/still/a');
