@@ -5,7 +5,12 @@
 
 import type { Client } from '@lockstep/client';
 import { isReserved, messageOf } from '@lockstep/client/internal';
-import { bytesFromArray, noLease, textFromBytes } from '@lockstep/client/internal/protocol';
+import {
+  type ByteString,
+  bytesFromArray,
+  noLease,
+  textFromBytes,
+} from '@lockstep/client/internal/protocol';
 import {
   bytesOfText,
   type Change,
@@ -181,8 +186,8 @@ function deleteComparison(prefix: string, noteSkipped: (key: Uint8Array) => void
 
 /**
  * Returns the comparison that undoes a bulk operation, by returning the written keys to their state
- * before `revisions`. Other keys are left alone. Comparing fails if someone has since changed one
- * of the written keys.
+ * before `revisions`. Other keys are left alone. Comparing fails if someone has since deleted one
+ * of the written keys, or given it another value.
  */
 export function undoComparison(
   client: Client,
@@ -195,10 +200,13 @@ export function undoComparison(
   const parts = inKeyOrder(selectors).map(
     (selector) => new StoredKeys(client, { selector, revision }),
   );
+  let ownValues: ReadonlyMap<ByteString, ByteString> = new Map();
   return {
     selectors,
     target: {
       async *pairs() {
+        // A comparison reads the first pair before it calls `includes`, which cannot await.
+        ownValues = await overwrittenValues(client, selectors, changes, revisions);
         for (const part of parts)
           for await (const pair of part.pairs())
             if (changes.has(bytesFromArray(pair.key))) yield pair;
@@ -212,6 +220,8 @@ export function undoComparison(
       if (own === undefined) return false;
       const { current } = one;
       if (current ? revisions.includes(current.modRevision) : own.type === 'delete') return true;
+      if (current && ownValues.get(bytesFromArray(key)) === bytesFromArray(current.valueBytes))
+        return true;
       // Recent changes can merge type metadata, whereas restoring it would drop newer types.
       throw new Error(
         isMetadataChange({ key })
@@ -220,4 +230,28 @@ export function undoComparison(
       );
     },
   };
+}
+
+/** Returns the values that `revisions` wrote, for only those keys that have been written again. */
+async function overwrittenValues(
+  client: Client,
+  selectors: Comparison['selectors'],
+  changes: ReadonlyMap<ByteString, Change>,
+  revisions: readonly number[],
+): Promise<ReadonlyMap<ByteString, ByteString>> {
+  const values = new Map<ByteString, ByteString>();
+  for (const selector of selectors) {
+    const overwritten = new Set<ByteString>();
+    for await (const { keyBytes, modRevision } of client.scan(selector, { keysOnly: true })) {
+      const key = bytesFromArray(keyBytes);
+      if (changes.has(key) && !revisions.includes(modRevision)) overwritten.add(key);
+    }
+    if (overwritten.size === 0) continue;
+    for await (const kv of client.scan(selector, { revision: revisions.at(-1) ?? 0 })) {
+      const key = bytesFromArray(kv.keyBytes);
+      if (overwritten.has(key) && revisions.includes(kv.modRevision))
+        values.set(key, bytesFromArray(kv.valueBytes));
+    }
+  }
+  return values;
 }

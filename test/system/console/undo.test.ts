@@ -63,6 +63,17 @@ describe('undo in the console', { skip: noBrowser }, () => {
     await undoIsRejected('v/b has been deleted');
   });
 
+  test("a toast's Undo works after someone else has written the same values", async (t) => {
+    await suite.put({ 'same/a': '1', 'same/b': '1' });
+    const page = await suite.open(t, 'keys/same/');
+    await importText(page, '{"a": 2, "b": 2, "c": 2}');
+    await suite.put({ 'same/a': '2', 'same/c': '2' });
+    await page.keyboard.press('Control+z');
+    await shows(page.locator('#summary'), ['2 keys to change, 1 to delete']);
+    await confirm(page, 'Undo');
+    assert.deepEqual(await suite.values('same/'), { a: '1', b: '1' });
+  });
+
   test('Enter renames a folder, and Undo leads back to it', async (t) => {
     await suite.put({ 'old/a': '1', 'old/b': '2' });
     const page = await suite.open(t, 'keys/old/');
