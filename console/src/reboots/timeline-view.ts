@@ -27,14 +27,15 @@ export function timeline(
       ${lane(reboot, axis, now)}
       ${setback ? html`<span class="result ${setback.sign}">${setback.text}${reboot.hasFailed ? nothing : html` <span class="quiet">took ${durationOf(reboot)}</span>`}</span>` : outcome(reboot, now)}
     </li>`;
-  const hosts = new Set([...reboots.map(({ host }) => host), ...waiting.map(({ id }) => id)]);
+  const hosts = new Set(reboots.map(({ host }) => host));
+  const rowCount = reboots.length + waiting.filter(({ id }) => !hosts.has(id)).length;
   const kinds = new Set(reboots.flatMap(({ steps }) => steps.map(({ kind }) => kind)));
   // An empty timeline is hidden instead of removed, so that it remembers whether it was collapsed.
   return html`
     <details class="timeline" open ?hidden=${reboots.length === 0}>
       <summary>Timeline <span class="quiet">${countOf(reboots.length, 'reboot')}</span>
         <span class="key" aria-hidden="true">${stepKinds.map((kind) => (kinds.has(kind) ? html`<span class=${kind}>${kind}</span>` : nothing))}</span></summary>
-      <ol aria-label="Reboots" .style=${`--rows:${hosts.size}`}>${rows.map(row)}</ol>
+      <ol aria-label="Reboots" .style=${`--rows:${rowCount}`}>${rows.map(row)}</ol>
       <div class="axis-row">${axisLabels(axis, now)}</div>
     </details>`;
 }
@@ -51,16 +52,20 @@ interface Row {
 
 /** Returns why a completed reboot is no success. */
 function setbackOf(reboot: Reboot, { hosts, status }: FleetViewModel): Setback | undefined {
-  const { version, end, hasFailed } = reboot;
-  if (end?.kind !== 'done') return undefined;
+  const { version, steps, end, hasFailed } = reboot;
+  if (end === undefined) return undefined;
   const host = hosts.get(reboot.host);
   const running = host?.version ?? end.version;
   const isReplaced = version !== undefined && running !== undefined && running !== version;
   if (hasFailed) {
     const isOlder = isReplaced && running.localeCompare(version, 'en', { numeric: true }) < 0;
-    if (isOlder && !namesPackages(version)) return { sign: 'failed', text: 'failed, rolled back' };
+    const hasBooted = end.kind === 'done' || steps.some(({ kind }) => kind === 'verifying');
+    if (isOlder && hasBooted && !namesPackages(version))
+      return { sign: 'failed', text: 'failed, rolled back' };
+    if (end.kind !== 'done') return undefined;
     return { sign: 'failed', text: host && isOut(host) ? 'failed' : 'failed, recovered' };
   }
+  if (end.kind !== 'done') return undefined;
   if (!status.stoppedVersions?.some((one) => one.version === version)) return undefined;
   if (host === undefined || isReplaced) return { sign: 'idle', text: 'now blocked' };
   return isOut(host) ? { sign: 'down', text: 'down' } : { sign: 'at-risk', text: 'at risk' };

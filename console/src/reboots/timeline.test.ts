@@ -37,6 +37,26 @@ test('rolloutsIn() has the steps of each reboot since the last long pause', () =
   ]);
 });
 
+test('a failed update stays until the host reaches that version or a newer one', () => {
+  const versionsAfter = (minute: number, ...steps: [HistoryKind, string?][]) =>
+    rolloutsIn([
+      entry(0, 'granted', 'a'),
+      { ...entry(1, 'failed', 'a'), version: '6.2' },
+      entry(2, 'released', 'a'),
+      ...steps.map(([kind, version], at) => ({ ...entry(minute + at, kind, 'a'), version })),
+    ])
+      .get('web')
+      ?.map(({ version }) => version);
+  for (const minute of [3, 1000])
+    assert.deepEqual(versionsAfter(minute, ['granted'], ['done', '6.1']), ['6.2', '6.1']);
+  assert.deepEqual(versionsAfter(3, ['granted'], ['given back'], ['granted'], ['done', '6.1']), [
+    '6.2',
+    '6.1',
+  ]);
+  assert.deepEqual(versionsAfter(3, ['granted'], ['done', '6.2']), ['6.2']);
+  assert.deepEqual(versionsAfter(3, ['granted'], ['done', '6.10']), ['6.10']);
+});
+
 test('a reboot has the version that it booted, or the one that it failed on', () => {
   const versionAfter = (...steps) => {
     const entries = steps.map(([kind, version], at) => ({ ...entry(at, kind, 'a'), version }));

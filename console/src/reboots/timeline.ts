@@ -1,3 +1,4 @@
+import { namesPackages } from '@lockstep/reboot-coordinator/internal/description';
 import type { HistoryEntry, HistoryKind } from '@lockstep/reboot-coordinator/internal/policy';
 
 /** A longer pause between two reboots of a group ends a rollout. */
@@ -43,7 +44,8 @@ export function asFinished(reboot: Reboot): Reboot {
 }
 
 /**
- * Returns each host's latest reboot in the last rollout of its group, oldest first.
+ * Returns each host's latest reboot in the last rollout of its group, oldest first. It is preceded
+ * by the host's failed update, unless it has reached that version or a newer one.
  * @param entries oldest first.
  */
 export function rolloutsIn(
@@ -51,6 +53,7 @@ export function rolloutsIn(
 ): ReadonlyMap<string, readonly Reboot[]> {
   const rollouts = new Map<string, Reboot[]>();
   const latest = new Map<string, Reboot>();
+  const failureBefore = new Map<Reboot, Reboot>();
   const movedAt = new Map<string, number>();
   for (const entry of entries) {
     const { kind, at, host, name = host, group } = entry;
@@ -61,6 +64,11 @@ export function rolloutsIn(
       const earlier = (rollouts.get(group) ?? []).filter((one) => one.host !== host);
       const isNew = at - (movedAt.get(group) ?? 0) > rolloutGapMs;
       rollouts.set(group, [...earlier.filter(({ end }) => !isNew || end === undefined), reboot]);
+      const previous = latest.get(host);
+      const failure = previous?.hasFailed
+        ? asFinished(previous)
+        : previous && previous.end?.kind !== 'done' && failureBefore.get(previous);
+      if (failure) failureBefore.set(reboot, failure);
       latest.set(host, reboot);
     }
     movedAt.set(group, at);
@@ -76,7 +84,24 @@ export function rolloutsIn(
     if (step !== undefined) reboot.steps.push({ kind: step, from: at, to: undefined });
     else reboot.end = entry;
   }
+  const withFailure = (reboot: Reboot): readonly Reboot[] => {
+    const failure = failureBefore.get(reboot);
+    return failure === undefined || supersedes(reboot, failure) ? [reboot] : [failure, reboot];
+  };
+  for (const [group, reboots] of rollouts)
+    rollouts.set(
+      group,
+      reboots.flatMap(withFailure).sort((a, b) => a.from - b.from),
+    );
   return rollouts;
+}
+
+function supersedes({ version, end, hasFailed }: Reboot, { version: failed }: Reboot): boolean {
+  if (version === undefined || failed === undefined) return false;
+  // Until the reboot has a result, its version may be only a target.
+  if (end?.kind !== 'done' && !hasFailed) return false;
+  if (version === failed) return true;
+  return !namesPackages(failed) && version.localeCompare(failed, 'en', { numeric: true }) > 0;
 }
 
 export interface TimeAxis {

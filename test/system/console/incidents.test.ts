@@ -110,6 +110,23 @@ describe("a fleet's incidents in the console", { skip: noBrowser }, () => {
     assert.equal(await page.locator('.fleet :is(.result, .cell).done').count(), 0);
   });
 
+  test('keeps a failed update in the timeline after a later reboot rolls it back', async (t) => {
+    await register(hostOf('web-1', { state: 'done', version: '6.1' }));
+    await writeHistory(
+      ['web-1', 'granted'],
+      ['web-1', 'verifying', '6.2'],
+      ['web-1', 'failed', '6.2'],
+      ['web-1', 'released'],
+      ['web-1', 'granted'],
+      ['web-1', 'done', '6.1'],
+    );
+    const page = await suite.open(t, 'fleet');
+    await shows(page.locator('.timeline li'), [
+      'web-1 web 6.2 failed, rolled back',
+      'web-1 web 6.1 took 1 s',
+    ]);
+  });
+
   test('says what a requested reboot waits for, and withdraws the request', async (t) => {
     await register(hostOf('web-1'), hostOf('web-2', waiting));
     await block('db-1');
