@@ -9,6 +9,7 @@ import { SchemaCheck } from './editor/schema-check.ts';
 import { RecentChanges } from './history/recent-changes.ts';
 import { KeyBrowser } from './keys/key-browser.ts';
 import { KeyLoader } from './keys/key-loader.ts';
+import { selectorOf } from './keys/key-range.ts';
 import { LeasesModel } from './leases/leases-model.ts';
 import { LocksModel } from './locks/locks-model.ts';
 import { CurrentUser } from './login/current-user.ts';
@@ -80,6 +81,8 @@ export class ConsoleState {
   #dialog: Dialog | undefined;
   #fleet: FleetBoard | undefined;
   #needsFleet = false;
+  /** The number of readable keys, if the status doesn't have it. A gateway's always says 0. */
+  #countedKeys: number | undefined;
   #lostAt: Date | undefined;
   #wasConnected = false;
   readonly #userChanged: ConsoleOptions['userChanged'];
@@ -217,6 +220,15 @@ export class ConsoleState {
     return this.view === 'overview' || this.view === 'locks' || this.view === 'jobs';
   }
 
+  /** False until the number of keys is known. */
+  get #isStoreSmall(): boolean {
+    const { feed } = this.keys;
+    if (feed.index.more > 0) return false;
+    if (feed.isLive && feed.scope === emptyBytes) return true;
+    const count = this.cluster.status?.keys || this.#countedKeys;
+    return count !== undefined && feed.hasCapacityFor(count);
+  }
+
   hidesSecretsOf(open: OpenKey): boolean {
     return !this.keys.showsSecrets && !open.showsSecrets;
   }
@@ -257,8 +269,6 @@ export class ConsoleState {
 
   start(address: Address): void {
     this.#show(address);
-    // On every page, the header counts the problems of the fleet, jobs and locks that the keys reveal.
-    if (address.view !== 'keys') this.keys.feed.need(emptyBytes);
     this.#followConnection().catch(() => {});
     this.#poll().catch(() => {});
     const ticks = setInterval(() => {
@@ -370,14 +380,34 @@ export class ConsoleState {
   }
 
   /**
-   * Starts watching the fleet, jobs and locks once their keys appear or may be hidden, so that the header can count
-   * their problems. Also refreshes the overview's action log.
+   * Starts watching the fleet, jobs and locks once their keys appear or may be hidden, so that the
+   * header can count their problems. Finding the jobs and locks takes a scan of all keys, which a
+   * large store leaves to the pages that show them. Also refreshes the overview's action log.
    */
   #followFleetAndLocks(): void {
     const { index, isPartial } = this.keys.feed;
     if (index.hasPrefix(fleetRoot) || isPartial) this.#followFleet();
-    if (isPartial || index.entries.some(({ isInternal }) => isInternal)) this.locks.open();
+    if (this.#isStoreSmall && (isPartial || index.entries.some(({ isInternal }) => isInternal)))
+      this.locks.open();
     if (this.view === 'overview') this.actionLog.refresh(index.get(actionKey as ByteString)?.kv);
+  }
+
+  /** Completes the header's count in a small store, on the pages that don't load the key index. */
+  async #followWithoutIndex(): Promise<void> {
+    const loadsIndex = this.view === 'keys' || this.view === 'events' || this.view === 'overview';
+    if (loadsIndex || this.keys.feed.isLive) return;
+    if (!this.cluster.status?.keys) this.#countedKeys ??= await this.#countKeys(emptyBytes);
+    if (!this.#isStoreSmall) return;
+    this.locks.open();
+    if (!this.#needsFleet && (await this.#countKeys(fleetRoot)) > 0) this.#followFleet();
+  }
+
+  async #countKeys(prefix: ByteString): Promise<number> {
+    const ranges = this.currentUser.mayReadSome(prefix) ? this.currentUser.rangesIn(prefix) : [];
+    let total = 0;
+    for (const range of ranges)
+      total += (await this.client.range(selectorOf(range), { countOnly: true })).count;
+    return total;
   }
 
   /** The overview is for operators. A link to a specific page still opens that page. */
@@ -428,6 +458,7 @@ export class ConsoleState {
         this.#openHomeFolder();
         this.keys.feed.checkRights();
         this.#followFleetAndLocks();
+        this.#followWithoutIndex().catch(() => {}); // The next poll tries again.
         this.changed();
         if (this.view === 'leases') await this.leases.refresh(this.#address.name);
         await this.locks.refresh();

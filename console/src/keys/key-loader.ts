@@ -78,6 +78,11 @@ export class KeyLoader {
     return this.#state === 'denied' || this.#index.more > 0;
   }
 
+  /** Returns whether the index can hold this many keys. */
+  hasCapacityFor(keys: number): boolean {
+    return keys <= this.#limits.keys;
+  }
+
   get fault(): string | undefined {
     return this.#fault;
   }
