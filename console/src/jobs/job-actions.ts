@@ -6,7 +6,8 @@ import type { JobStatus } from '@lockstep/election';
 import type { JobProblem, Problem } from '@lockstep/election/internal';
 import { type Action, withRecheck } from '../actions/action.ts';
 import { clientText, recipes } from '../locks/lock-state.ts';
-import type { Concern } from '../overview/concern.ts';
+import type { Concern, ConcernNote } from '../overview/concern.ts';
+import { bytesOf } from '../page/format.ts';
 import { viewAddress } from '../page/url-fragment.ts';
 
 export function jobActions(job: JobStatus): Action[] {
@@ -107,20 +108,43 @@ export function problemsOf(job: JobStatus, now: number): readonly JobProblem[] {
   return recipes.now?.jobProblems(job, now) ?? [];
 }
 
-export function jobConcern(job: JobStatus, problems: readonly Problem[]): Concern | undefined {
+/** @param sharesName true if both a crontab and a program have a job of this name. */
+export function jobConcern(
+  job: JobStatus,
+  problems: readonly Problem[],
+  sharesName: boolean,
+): Concern | undefined {
   const own = problems.filter((problem) => 'summary' in problem);
   const [first] = own;
   if (first === undefined) return undefined;
   // Offer no actions for a job started by cron, because removing it would only hide its problem.
   const isCronJob = job.schedule?.kind === 'command';
   const isLocked = isCronJob && first.kind === 'overdue';
+  const isShadowed = isCronJob && sharesName;
   return {
     level: first.kind === 'failed' ? 'bad' : 'warn',
-    title: `Job ${job.name} ${first.summary}`,
+    title: `${isShadowed ? 'Crontab job' : 'Job'} ${job.name} ${first.summary}`,
     address: viewAddress(isLocked ? 'locks' : 'jobs', job.name),
     link: isLocked ? 'Show its lock' : 'View history',
     detail: own.map(formatProblem).join(' '),
     since: first.since?.getTime(),
     actions: isCronJob ? [] : jobActions(job),
+    ...(isShadowed && !isLocked && { notes: [crontabRecordNote(job)] }),
+  };
+}
+
+function crontabRecordNote({ name }: JobStatus): ConcernNote {
+  const folder = `${name}.once/`;
+  const key = `${folder}runs`;
+  const address = {
+    ...viewAddress('keys'),
+    folder: bytesOf(folder),
+    key: bytesOf(key),
+    internal: true,
+  };
+  return {
+    label: 'Next',
+    links: [{ text: key, address }],
+    text: "is the crontab's record, which is separate from the Node job of the same name. If cron no longer runs the job, delete this key to clear the problem.",
   };
 }

@@ -22,14 +22,16 @@ export function concernsOf({ cluster, fleet, locks: { checked } }: ConsoleState)
 const cached = new WeakMap<Checked, readonly Concern[]>();
 
 function jobAndLockConcerns(checked: Checked): readonly Concern[] {
-  const concerns =
-    cached.get(checked) ??
-    [...checked.jobs, ...checked.locks].flatMap((one) => {
-      const problems = checked.problems.get(one);
-      if (problems?.[0] === undefined) return [];
-      if (one.type === 'job') return jobConcern(one.job, problems) ?? [];
-      return one.type === 'queue' ? lockConcern(one, problems[0]) : [];
-    });
+  const known = cached.get(checked);
+  if (known !== undefined) return known;
+  const jobsByName = Map.groupBy(checked.jobs, ({ name }) => name);
+  const concerns = [...checked.jobs, ...checked.locks].flatMap((one) => {
+    const problems = checked.problems.get(one);
+    if (problems?.[0] === undefined) return [];
+    if (one.type === 'job')
+      return jobConcern(one.job, problems, jobsByName.get(one.name)?.length !== 1) ?? [];
+    return one.type === 'queue' ? lockConcern(one, problems[0]) : [];
+  });
   cached.set(checked, concerns);
   return concerns;
 }

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
-import { beforeEach, describe, test } from 'node:test';
+import { beforeEach, describe, type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { op, Session } from '@lockstep/client';
+import { PeriodicJob } from '@lockstep/election';
 import { CommandRuns } from '@lockstep/election/internal';
 import { inspectMutex, Mutex } from '@lockstep/locks';
 import { noBrowser } from '../../support/processes/browser.ts';
-import { button, ConsoleSuite, confirm, shows } from '../support/console-page.ts';
+import { hostOf, registerHosts } from '../support/console-fleet.ts';
+import { button, ConsoleSuite, confirm, keyPanel, shows } from '../support/console-page.ts';
 import { stageFailingJob, stageStuckLock } from '../support/troubled-cluster.ts';
 
 const numbers = Array.from({ length: 150 }, (_, at) => String(at + 1).padStart(3, '0'));
@@ -30,6 +33,18 @@ describe('many jobs and locks in the console', { skip: noBrowser }, () => {
       names.map((name) => new Mutex(session, name, { identity: 'worker' }).acquire()),
     );
     return session;
+  }
+
+  /** Opens a page that counts the bytes it receives from the member. */
+  async function openMetered(t: TestContext, fragment: string) {
+    const page = await suite.newPage(t);
+    const received = { bytes: 0 };
+    page.on('websocket', (socket) =>
+      socket.on('framereceived', ({ payload }) => (received.bytes += payload.length)),
+    );
+    await page.goto(`http://${suite.address}/#${fragment}`);
+    await page.getByText('Connected', { exact: true }).waitFor();
+    return { page, received };
   }
 
   test('checks all of them, lists problems first, and finds the others by name', async (t) => {
@@ -70,6 +85,63 @@ describe('many jobs and locks in the console', { skip: noBrowser }, () => {
     await runCommand('backup', 'exit 3');
     for (const view of ['members', 'leases', 'fleet'])
       await shows((await suite.open(t, view)).locator('header .count'), ['1 need attention']);
+  });
+
+  test('counts hosts and jobs in the header without loading the values of other keys', async (t) => {
+    await runCommand('backup', 'exit 3');
+    const failure = { at: Date.now(), reason: 'HTTP 500', version: '6.2' };
+    await registerHosts(suite.client, [hostOf('web-1', { state: 'failed', failure })]);
+    await suite.put({ 'app/large': 'x'.repeat(500_000) });
+    const { page, received } = await openMetered(t, 'members');
+    await shows(page.locator('header .count'), ['2 need attention']);
+    assert.ok(received.bytes < 500_000, `${received.bytes} bytes`);
+  });
+
+  test('scans a large store only for the pages that show jobs and locks', async (t) => {
+    await runCommand('backup', 'exit 3');
+    await suite.put({ 'app/color': 'blue' });
+    for (let from = 0; from < 50_000; from += 2_000)
+      await Promise.all(
+        Array.from({ length: 20 }, (_, txn) =>
+          suite.client.txn({
+            success: Array.from({ length: 100 }, (_, at) =>
+              op.put(`data/${from + txn * 100 + at}`, ''),
+            ),
+          }),
+        ),
+      );
+    const members = await openMetered(t, 'members');
+    const { page, received } = await openMetered(t, 'keys/app/');
+    await shows(page.locator('#key-count'), ['1 key']);
+    // Long enough for a poll, and for a scan that it might start.
+    await sleep(4_000);
+    assert.ok(members.received.bytes < 100_000, `${members.received.bytes} bytes`);
+    const before = received.bytes;
+    await page.getByRole('link', { name: 'Jobs', exact: true }).click();
+    await shows(page.locator('header .count'), ['1 need attention']);
+    assert.ok(received.bytes - before > 1_000_000, 'the Jobs page starts the scan');
+  });
+
+  test('names the key that clears the failure of a job that has left its crontab', async (t) => {
+    await runCommand('nightly', 'exit 3');
+    const page = await suite.open(t, '');
+    await shows(page.locator('.concern h3 a'), ['Job nightly has failed']);
+    const job = new PeriodicJob(suite.client, 'nightly', { everyMs: 3_600_000, task() {} });
+    void job.run({ onError() {} });
+    t.after(() => job.stop());
+    await shows(page.locator('.concern'), [
+      /^Crontab job nightly has failed .* Next nightly.once\/runs is the crontab's record.* delete this key/,
+    ]);
+    await page.getByRole('link', { name: 'nightly.once/runs' }).click();
+    await keyPanel(page)
+      .getByRole('button', { name: /^Delete/ })
+      .click();
+    await page
+      .getByRole('group', { name: 'Delete this key?' })
+      .getByRole('button', { name: /^Delete/ })
+      .click();
+    await page.getByRole('link', { name: /^Overview/ }).click();
+    await shows(page.locator('.calm'), ['Nothing needs attention.']);
   });
 
   test('shows no check mark if a lock cannot be checked', async (t) => {
