@@ -148,7 +148,7 @@ export class ConsoleState {
 
   /**
    * The fleet view's state. Undefined until its code has loaded, which happens only if the cluster
-   * has a fleet or the user opens the view.
+   * may have a fleet or the user opens the view.
    */
   get fleet(): FleetBoard | undefined {
     return this.#fleet;
@@ -396,14 +396,15 @@ export class ConsoleState {
   async #followWithoutIndex(): Promise<void> {
     const loadsIndex = this.view === 'keys' || this.view === 'events' || this.view === 'overview';
     if (loadsIndex || this.keys.feed.isLive) return;
-    if (!this.cluster.status?.keys) this.#countedKeys ??= await this.#countKeys(emptyBytes);
+    if (!this.cluster.status?.keys) this.#countedKeys ??= await this.#countKeys();
     if (!this.#isStoreSmall) return;
     this.locks.open();
-    if (!this.#needsFleet && (await this.#countKeys(fleetRoot)) > 0) this.#followFleet();
+    if (this.currentUser.mayReadSome(fleetRoot)) this.#followFleet();
   }
 
-  async #countKeys(prefix: ByteString): Promise<number> {
-    const ranges = this.currentUser.mayReadSome(prefix) ? this.currentUser.rangesIn(prefix) : [];
+  async #countKeys(): Promise<number> {
+    const user = this.currentUser;
+    const ranges = user.mayReadSome(emptyBytes) ? user.rangesIn(emptyBytes) : [];
     let total = 0;
     for (const range of ranges)
       total += (await this.client.range(selectorOf(range), { countOnly: true })).count;
