@@ -1,6 +1,6 @@
 const repeatMs = 500;
 const repeatPixels = 8;
-const toggles = '[aria-pressed], [aria-expanded], [role="switch"], #pause';
+const toggles = '[aria-expanded], [role="switch"], #pause';
 
 let last: { readonly click: MouseEvent; readonly button: Element | null } | undefined;
 
@@ -12,7 +12,7 @@ let last: { readonly click: MouseEvent; readonly button: Element | null } | unde
 export function dropRepeatedClick(click: MouseEvent): void {
   // The keyboard and labels also send clicks, without a count.
   if (click.detail === 0 || !(click.target instanceof Element)) return;
-  const button = click.target.closest('button');
+  const button = click.target.closest('button:not([aria-pressed])');
   const switchesBack = button === last?.button && button?.matches(toggles) === true;
   // Not every browser counts the taps on a touch screen.
   const isRepeat =
