@@ -72,8 +72,10 @@ describe('clicks and keystrokes that must not lose data', { skip: noBrowser }, (
       await page.mouse.up({ clickCount: 2 });
       await toggle.and(page.locator(`[${state}="${before}"]`)).waitFor();
     }
-    await page.locator('#pause').dblclick();
-    await page.evaluate(() => new Promise(requestAnimationFrame));
+    await page.locator('#pause').click();
+    await shows(page.locator('#pause'), ['Resume']);
+    await page.mouse.down({ clickCount: 2 });
+    await page.mouse.up({ clickCount: 2 });
     await shows(page.locator('#pause'), ['Pause']);
     assert.equal((await suite.client.get('toggles/flag'))?.value, 'false');
   });

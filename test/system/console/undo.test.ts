@@ -70,7 +70,9 @@ describe('undo in the console', { skip: noBrowser }, () => {
     await suite.put({ 'same/a': '2', 'same/c': '2' });
     await page.keyboard.press('Control+z');
     await shows(page.locator('#summary'), ['2 keys to change, 1 to delete']);
-    await confirm(page, 'Undo');
+    // A click this soon, where Import just was, would count as part of a double click.
+    await button(page.getByRole('dialog'), 'Undo').press('Enter');
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
     assert.deepEqual(await suite.values('same/'), { a: '1', b: '1' });
   });
 
