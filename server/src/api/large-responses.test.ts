@@ -88,6 +88,20 @@ test('[W-8] a read that finds no room for 20 s is refused, and the slow readers 
   assert.deepEqual(failuresAfter(100), [undefined, undefined, 'too_many_requests']);
 });
 
+test('[W-8] waiting reads count as blocked only while none of them gets room', (t) => {
+  const { large, respond } = rig(t);
+  const calls = [respond(30), respond(30), respond(30), respond(30)];
+  const isBlockedAfter = (ms) => {
+    for (let passed = 0; passed < ms; passed += 100) t.mock.timers.tick(100);
+    return large.isBlocked;
+  };
+  assert.equal(isBlockedAfter(900), false);
+  calls[0].close();
+  assert.deepEqual([isBlockedAfter(900), isBlockedAfter(100)], [false, true]);
+  calls[3].close();
+  assert.equal(isBlockedAfter(5_000), false);
+});
+
 test('[W-8] only a read is refused when the replies take too much memory', (t) => {
   const { respond } = rig(t);
   const first = respond(1, { own: 50 });

@@ -18,6 +18,8 @@ const iterationBytesMax = 1024 * 1024;
 const checkMs = 100;
 /** A read is refused after this long without room, before its connection times out as idle. */
 const waitMsMax = 20_000;
+/** Clients that read make room more often than this. */
+const blockedMs = 1_000;
 
 export interface ReplyWeight {
   /** The size of the reply's lists. */
@@ -46,6 +48,8 @@ interface Lane {
   bytes: number;
   /** The number of the check after which each read began to wait. */
   readonly waiting: Map<Entry, number>;
+  /** For how long reads have been waiting without any of them getting room. */
+  stuckMs: number;
 }
 
 interface Entry {
@@ -82,7 +86,12 @@ export class LargeResponses {
       { responseBytesMax: pieceBytes, bytesMax: bytesMax / 2 },
       { responseBytesMax: 16 * pieceBytes, bytesMax: bytesMax / 2 },
       { responseBytesMax: Number.POSITIVE_INFINITY, bytesMax },
-    ].map((limits) => ({ bytes: 0, waiting: new Map(), ...limits }));
+    ].map((limits) => ({ bytes: 0, waiting: new Map(), stuckMs: 0, ...limits }));
+  }
+
+  /** Whether reads are held up by clients that may have stopped reading. */
+  get isBlocked(): boolean {
+    return this.#lanes.some(({ waiting, stuckMs }) => waiting.size > 0 && stuckMs >= blockedMs);
   }
 
   /**
@@ -125,6 +134,7 @@ export class LargeResponses {
     for (const entry of lane.waiting.keys()) {
       if (lane.bytes >= lane.bytesMax) return;
       lane.waiting.delete(entry);
+      lane.stuckMs = 0;
       this.#start(entry);
     }
   }
@@ -190,8 +200,9 @@ export class LargeResponses {
 
   readonly #check = (): void => {
     this.#checks++;
-    for (const { waiting } of this.#lanes) {
-      for (const [{ call }, since] of waiting) {
+    for (const lane of this.#lanes) {
+      if (lane.waiting.size > 0) lane.stuckMs += checkMs;
+      for (const [{ call }, since] of lane.waiting) {
         if ((this.#checks - since) * checkMs < waitMsMax) break;
         call.fail(new RequestError('too_many_requests'));
       }

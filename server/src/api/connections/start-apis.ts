@@ -153,7 +153,7 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   port.early.release();
   const timers = [
     setInterval(service.startRequestHistory(), rateSampleMs),
-    setInterval(() => sweep({ ...apis, etcd }, responses, unsent, allowed), sweepMs),
+    setInterval(() => sweep({ ...apis, etcd }, responses, budgets, allowed), sweepMs),
   ];
   let stopped: Promise<void> | undefined;
   const stop = async () => {
@@ -213,16 +213,17 @@ const etcdVersions = {
 function sweep(
   { webSockets, gateway, etcd }: OpenApis,
   responses: StalledResponses,
-  unsent: SendBudget,
+  { unsent, large }: Budgets,
   allowed: ApiLimits,
 ): void {
-  const stallMs = unsent.isUsedUp ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
+  const isOverloaded = unsent.isUsedUp || large.isBlocked;
+  const stallMs = isOverloaded ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
   webSockets.sweep(Math.ceil(stallMs / sweepMsOf(allowed)));
   gateway.sweep(stallMs);
   etcd.sweep(stallMs);
   // Plain HTTP responses need sweeping only under overload; normally Node's socket timeout handles
   // stalls.
-  if (unsent.isUsedUp) responses.sweep(stallMs);
+  if (isOverloaded) responses.sweep(stallMs);
 }
 
 interface OpenApis {
