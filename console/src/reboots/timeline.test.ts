@@ -37,7 +37,7 @@ test('rolloutsIn() has the steps of each reboot since the last long pause', () =
   ]);
 });
 
-test('a failed update stays until the host reaches that version or a newer one', () => {
+test('a failed update stays in its rollout until the host reaches that version or a newer one', () => {
   const versionsAfter = (minute: number, ...steps: [HistoryKind, string?][]) =>
     rolloutsIn([
       entry(0, 'granted', 'a'),
@@ -47,8 +47,8 @@ test('a failed update stays until the host reaches that version or a newer one',
     ])
       .get('web')
       ?.map(({ version }) => version);
-  for (const minute of [3, 1000])
-    assert.deepEqual(versionsAfter(minute, ['granted'], ['done', '6.1']), ['6.2', '6.1']);
+  assert.deepEqual(versionsAfter(3, ['granted'], ['done', '6.1']), ['6.2', '6.1']);
+  assert.deepEqual(versionsAfter(1000, ['granted'], ['done', '6.1']), ['6.1']);
   assert.deepEqual(versionsAfter(3, ['granted'], ['given back'], ['granted'], ['done', '6.1']), [
     '6.2',
     '6.1',

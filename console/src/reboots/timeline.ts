@@ -45,7 +45,7 @@ export function asFinished(reboot: Reboot): Reboot {
 
 /**
  * Returns each host's latest reboot in the last rollout of its group, oldest first. It is preceded
- * by the host's failed update, unless it has reached that version or a newer one.
+ * by the host's failed update in that rollout, unless it has reached that version or a newer one.
  * @param entries oldest first.
  */
 export function rolloutsIn(
@@ -68,7 +68,7 @@ export function rolloutsIn(
       const failure = previous?.hasFailed
         ? asFinished(previous)
         : previous && previous.end?.kind !== 'done' && failureBefore.get(previous);
-      if (failure) failureBefore.set(reboot, failure);
+      if (failure && !isNew) failureBefore.set(reboot, failure);
       latest.set(host, reboot);
     }
     movedAt.set(group, at);
