@@ -28,7 +28,7 @@ groups:
       # Members that are down cannot report that they have no leader.
       - alert: LockstepMajorityDown
         expr: >-
-          sum by (job) (up{job=~".*lockstep.*", job!~".*lockstep.gateways?|.*exporter.*"})
+          sum by (job) (up{job=~".*lockstep.*", job!~".*lockstep.gateways?|.*lockstep.*exporter.*"})
           <= count by (job) (up{job=~".*lockstep.*"}) / 2
         for: 1m
         labels: { severity: critical }
@@ -146,7 +146,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is dropping log lines because it cannot write to standard output.'
 
-  # These rules use the metrics of "lockstep exporter". Its scrape job must have both "lockstep" and
+  # These rules use the metrics of "lockstep exporter". Its scrape job must have "lockstep" and then
   # "exporter" in its name, so that LockstepMemberDown covers it and LockstepMajorityDown doesn't.
   # The delays outlast a rolling deploy. Each rule keeps the target's labels, so that clusters and
   # exporters don't affect each other.

@@ -116,6 +116,16 @@ tests:
         exp_samples:
           - { labels: '{alertname="LockstepMemberDown"}', value: 2 }
 
+  - name: members in a namespace that is named after some exporter still count as a majority
+    interval: 1m
+    input_series:
+      - { series: 'up{job="invoice-exporter/lockstep", instance="a"}', values: '0x10' }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname="LockstepMajorityDown"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="LockstepMajorityDown"}', value: 1 }
+
   - name: one cluster doesn't hide the problems of another, and the alerts say which has them
     interval: 1m
     input_series:
