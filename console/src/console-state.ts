@@ -381,13 +381,13 @@ export class ConsoleState {
 
   /**
    * Starts watching the fleet, jobs and locks once their keys appear or may be hidden, so that the
-   * header can count their problems. Finding the jobs and locks takes a scan of all keys, which a
-   * large store leaves to the pages that show them. Also refreshes the overview's action log.
+   * header can count their problems. Finding the jobs and locks takes a scan of all keys, so in a
+   * large store, that requires a sign of them. Also refreshes the overview's action log.
    */
   #followFleetAndLocks(): void {
     const { index, isPartial } = this.keys.feed;
     if (index.hasPrefix(fleetRoot) || isPartial) this.#followFleet();
-    if (this.#isStoreSmall && (isPartial || index.entries.some(({ isInternal }) => isInternal)))
+    if ((isPartial && this.#isStoreSmall) || index.entries.some(({ isInternal }) => isInternal))
       this.locks.open();
     if (this.view === 'overview') this.actionLog.refresh(index.get(actionKey as ByteString)?.kv);
   }

@@ -33,8 +33,8 @@ function isTyping(at: HTMLElement | undefined): boolean {
 
 function focusSearch(app: ConsoleState): void {
   if (app.view !== 'locks' && app.view !== 'jobs') {
-    // On narrow screens, an open key hides the list. Closing would discard a new key's bare name.
-    if (isNarrow() && app.creating?.isDirty !== false) app.closeKey();
+    // On narrow screens, an open key hides the list.
+    if (isNarrow()) app.closeKey();
     else app.go(app.keys.address);
   }
   focus('search');

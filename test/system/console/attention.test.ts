@@ -97,8 +97,9 @@ describe('many jobs and locks in the console', { skip: noBrowser }, () => {
     assert.ok(received.bytes < 500_000, `${received.bytes} bytes`);
   });
 
-  test('scans a large store only for the pages that show jobs and locks', async (t) => {
-    await runCommand('backup', 'exit 3');
+  test('scans a large store only once a page shows jobs, locks or their keys', async (t) => {
+    // This job's keys come after those that fit into the index.
+    await runCommand('report', 'exit 3');
     await suite.put({ 'app/color': 'blue' });
     for (let from = 0; from < 50_000; from += 2_000)
       await Promise.all(
@@ -120,6 +121,8 @@ describe('many jobs and locks in the console', { skip: noBrowser }, () => {
     await page.getByRole('link', { name: 'Jobs', exact: true }).click();
     await shows(page.locator('header .count'), ['1 need attention']);
     assert.ok(received.bytes - before > 1_000_000, 'the Jobs page starts the scan');
+    await runCommand('backup', 'exit 3');
+    await shows((await suite.open(t, 'keys')).locator('header .count'), ['2 need attention']);
   });
 
   test('names the key that clears the failure of a job that has left its crontab', async (t) => {
@@ -177,14 +180,13 @@ describe('many jobs and locks in the console', { skip: noBrowser }, () => {
     await shows(page.locator('.deeds li'), [/^Revoked the lease for .* \(151 locks\) “it hangs”/]);
   });
 
-  test('keeps a new key when the search shortcut is pressed in a narrow window', async (t) => {
+  test('closes a new key without a value for the search shortcut in a narrow window', async (t) => {
     const page = await suite.open(t, 'keys');
     await page.setViewportSize({ width: 390, height: 800 });
     await button(page, 'New key').first().click();
-    await page.getByRole('textbox').first().fill('draft');
     await button(page, 'Create').press('/');
-    await button(page, 'Create').click();
-    await page.getByText('draft was created').waitFor();
+    await page.getByRole('searchbox').waitFor();
+    assert.equal(await button(page, 'Create').count(), 0);
   });
 
   test('shows why a job was paused', async (t) => {
