@@ -28,7 +28,7 @@ groups:
       # Members that are down cannot report that they have no leader.
       - alert: LockstepMajorityDown
         expr: >-
-          sum by (job) (up{job=~".*lockstep.*", job!~".*lockstep.gateways?|.*lockstep.*exporter.*"})
+          sum by (job) (up{job=~".*lockstep.*", job!~".*lockstep.gateways?|.*lockstep[^/]*.exporter.*"})
           <= count by (job) (up{job=~".*lockstep.*"}) / 2
         for: 1m
         labels: { severity: critical }
