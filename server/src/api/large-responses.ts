@@ -9,16 +9,15 @@
  */
 import { RequestError } from '@lockstep/client/internal/protocol';
 import type { Service } from '../service/service.ts';
+import { iterationBytesMax } from './send-budget.ts';
 import { type PartSink, type Parts, Transfer } from './transfer.ts';
 import { pieceBytes } from './write-pieces.ts';
 
-/** Bytes to encode per event loop iteration, which takes a few milliseconds. */
-const iterationBytesMax = 1024 * 1024;
 /** How often to look for replies that have waited too long, or may have been overwritten. */
 const checkMs = 100;
 /** A read is refused after this long without room, before its connection times out as idle. */
 const waitMsMax = 20_000;
-/** Clients that read make room more often than this. */
+/** A queue counts as blocked after this long without progress. Slow readers can cause that too. */
 const blockedMs = 1_000;
 
 export interface ReplyWeight {

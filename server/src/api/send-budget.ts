@@ -6,7 +6,7 @@ import { ByteBudget } from './byte-budget.ts';
  */
 export const largeBytes = 64 * 1024;
 /** Bytes to send per event loop iteration, which takes a few milliseconds. The rest waits. */
-const iterationBytesMax = 1024 * 1024;
+export const iterationBytesMax = 1024 * 1024;
 /** Waiting callers to resume per iteration. */
 const resumedMax = 64;
 
