@@ -64,9 +64,11 @@ describe(`members of ${latestRelease}`, { skip: noHistory }, () => {
     const downgraded = before.member(1);
     downgraded.start(command);
     assert.equal((await downgraded.program.ended()).code, 1);
+    // The member learns the version from its own log, or from its peers if it stopped before it had
+    // written the commit index.
     assert.match(
       downgraded.describe(),
-      /the cluster is at version 7, but this build supports only versions 1 to 6/,
+      /the cluster is at version 7, but (this build|the build running on b) supports only versions 1 to 6/,
     );
     await after.member(1).run();
     await checkLoad(load, after);
