@@ -26,5 +26,6 @@ export type { HoldOptions, LeaseHold } from './session/renewer-controller.ts';
 export { leaseOptionRules } from './session/session.ts';
 export { SharedSession } from './session/shared-session.ts';
 export { simulateThread } from './session/thread-access.ts';
+export * from './space/json-tree.ts';
 export type { Failures } from './transport/connection-failures.ts';
 export { RevisionWaiters } from './watch/revision-waiters.ts';

@@ -1,5 +1,5 @@
 import type { WatchEvent } from '@lockstep/client';
-import { describedFolder } from '@lockstep/client/internal';
+import { describedFolder } from '@lockstep/client/internal/protocol';
 import { colorsOf, type Io, printable, printableText, textOf } from '../framework/index.ts';
 
 const charactersMax = 100;

@@ -1,7 +1,7 @@
 import {
   DocumentError,
   type DocumentObject,
-  isDocumentObject,
+  isJsonObject,
   jsonText,
   storedText,
 } from '@lockstep/client/internal';
@@ -57,6 +57,6 @@ function parseDocument(file: Buffer, format: DocumentFormat): DocumentObject {
 function flattenDocument(object: DocumentObject, before: string): [string, string][] {
   return [...object].flatMap(([name, value]): [string, string][] => [
     [before + name, storedText(value)],
-    ...(isDocumentObject(value) ? flattenDocument(value, `${before}${name}/`) : []),
+    ...(isJsonObject(value) ? flattenDocument(value, `${before}${name}/`) : []),
   ]);
 }

@@ -1,7 +1,7 @@
 import type { ResultOf } from '@lockstep/client/protocol';
+import { shapeName } from '../../protocol/index.ts';
 import type { KeyChanges } from '../cache/follow-keys.ts';
 import type { Client } from '../core/client.ts';
-import { shapeName } from '../documents/document.ts';
 import { readVisibleShape } from '../documents/read-shape.ts';
 import { DeniedError, LockstepError } from '../errors/errors.ts';
 import type { KeyValue } from '../kv/key-value.ts';

@@ -4,11 +4,11 @@
  * write back its defaults and coercions.
  */
 
-import { type DocumentValue, isDocumentObject, jsonText } from '../documents/document.ts';
-import { parseStrictJson } from '../documents/strict-json.ts';
 import type { Bytes, KeyValue } from '../kv/key-value.ts';
 import type { Codec } from './codec.ts';
 import { jsonCodecs } from './json-codecs.ts';
+import type { JsonTree } from './json-tree.ts';
+import { isJsonObject, jsonText, parseStrictJson } from './json-tree.ts';
 import type { FieldPath } from './schema-issues.ts';
 
 interface Merge {
@@ -21,7 +21,7 @@ interface Merge {
 interface UntouchedField {
   readonly path: FieldPath;
   /** Undefined if the value is only a default. */
-  readonly stored: DocumentValue | undefined;
+  readonly stored: JsonTree | undefined;
   /** True if the callback couldn't see the field. */
   readonly isHidden: boolean;
 }
@@ -70,17 +70,17 @@ class FieldComparison {
   /** Hidden fields of changed arrays. Items may have moved, so their fields cannot be matched. */
   readonly inArrays = new Set<string>();
 
-  constructor(stored: DocumentValue, seen: DocumentValue, next: DocumentValue) {
+  constructor(stored: JsonTree, seen: JsonTree, next: JsonTree) {
     this.#compare([], stored, seen, next);
   }
 
-  #compare(path: FieldPath, stored: DocumentValue, seen: DocumentValue, next: DocumentValue): void {
+  #compare(path: FieldPath, stored: JsonTree, seen: JsonTree, next: JsonTree): void {
     if (Array.isArray(stored) && Array.isArray(seen) && Array.isArray(next) && next.length > 0) {
       const name = path.join('.');
       const known = new Set([...fieldsIn(seen, name), ...fieldsIn(next, name)]);
       for (const field of fieldsIn(stored, name)) if (!known.has(field)) this.inArrays.add(field);
     }
-    if (!isDocumentObject(stored) || !isDocumentObject(seen) || !isDocumentObject(next)) return;
+    if (!isJsonObject(stored) || !isJsonObject(seen) || !isJsonObject(next)) return;
     for (const name of new Set([...stored.keys(), ...next.keys()])) {
       const [original, before, after] = [stored, seen, next].map((object) => object.get(name));
       const field = { path: [...path, name], stored: original, isHidden: before === undefined };
@@ -88,7 +88,7 @@ class FieldComparison {
       if (before === undefined || after === undefined) continue;
       const afterText = jsonText(after);
       if (original !== undefined && jsonText(original) === afterText) continue;
-      const isSection = original !== undefined && [original, after].every(isDocumentObject);
+      const isSection = original !== undefined && [original, after].every(isJsonObject);
       if (!isSection && rounded(jsonText(before)) === rounded(afterText))
         this.untouched.push(field);
       else this.#compare(field.path, original ?? new Map(), before, after);
@@ -115,7 +115,7 @@ function restore(text: string, fields: readonly UntouchedField[]): string {
   const tree = fields.length === 0 ? undefined : treeOf(text);
   if (tree === undefined) return text;
   for (const { path, stored } of fields) {
-    type Section = Map<string, DocumentValue>;
+    type Section = Map<string, JsonTree>;
     const section = path
       .slice(0, -1)
       .reduce((at, name) => at.get(name) as Section, tree as Section);
@@ -135,9 +135,9 @@ function nameOf({ path }: UntouchedField): string {
   return path.join('.');
 }
 
-function fieldsIn(value: DocumentValue, path: string): string[] {
+function fieldsIn(value: JsonTree, path: string): string[] {
   if (Array.isArray(value)) return value.flatMap((item) => fieldsIn(item, `${path}[]`));
-  if (!isDocumentObject(value)) return [];
+  if (!isJsonObject(value)) return [];
   return [...value].flatMap(([name, item]) => [
     fieldPath(path, name),
     ...fieldsIn(item, fieldPath(path, name)),
@@ -148,7 +148,7 @@ function fieldPath(parent: string, name: string): string {
   return parent === '' ? name : `${parent}.${name}`;
 }
 
-function treeOf(bytes: Bytes | undefined): DocumentValue | undefined {
+function treeOf(bytes: Bytes | undefined): JsonTree | undefined {
   const text = (typeof bytes === 'string' ? bytes : new TextDecoder().decode(bytes)).trim();
   if (!/^[[{]/.test(text)) return undefined;
   try {

@@ -1,6 +1,6 @@
 import { KeyValue } from '@lockstep/client';
-import { describedFolder, isProgramRecord, reservedStart } from '@lockstep/client/internal';
-import { type ByteString, noLease } from '@lockstep/client/internal/protocol';
+import { isProgramRecord, reservedStart } from '@lockstep/client/internal';
+import { type ByteString, describedFolder, noLease } from '@lockstep/client/internal/protocol';
 import { bytesOf } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
 

@@ -1,5 +1,5 @@
 import type { Client, KeyValue } from '@lockstep/client';
-import { describedFolder } from '@lockstep/client/internal';
+import { describedFolder } from '@lockstep/client/internal/protocol';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { type ExportedFolder, readFolder, renderedFile, toEnvName } from '@lockstep/editing/write';
 import { isInternal } from '../keys/key-index.ts';

@@ -1,8 +1,8 @@
 import { type Client, DeniedError } from '@lockstep/client';
-import { describedFolder } from '@lockstep/client/internal';
 import {
   type ByteString,
   bytesFromArray,
+  describedFolder,
   schemaKeyStart,
   textFromBytes,
 } from '@lockstep/client/internal/protocol';

@@ -1,6 +1,10 @@
 import { type Client, KeyHistory, type KeyValue, type WatchEvent } from '@lockstep/client';
-import { describedFolder } from '@lockstep/client/internal';
-import { type ByteString, schemaKeyStart, textFromBytes } from '@lockstep/client/internal/protocol';
+import {
+  type ByteString,
+  describedFolder,
+  schemaKeyStart,
+  textFromBytes,
+} from '@lockstep/client/internal/protocol';
 import { cursorAt } from '../history/history-cursor.ts';
 import { isInternal } from '../keys/key-index.ts';
 import { type KeyRange, keyAfter, selectorOf } from '../keys/key-range.ts';

@@ -11,11 +11,11 @@ import {
   pause,
   readVisibleShape,
   type Shape,
-  shapeName,
   shapeOf,
   typeOf,
   valueIn,
 } from '@lockstep/client/internal';
+import { shapeName } from '@lockstep/client/internal/protocol';
 
 const retryMs = 1_000;
 const pollMs = 2_000;

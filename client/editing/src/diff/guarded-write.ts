@@ -7,11 +7,12 @@ import {
   type Operation,
   type Selector,
 } from '@lockstep/client';
-import { describedFolder, historyOf } from '@lockstep/client/internal';
+import { historyOf } from '@lockstep/client/internal';
 import {
   arrayFromBytes,
   type ByteString,
   bytesFromArray,
+  describedFolder,
 } from '@lockstep/client/internal/protocol';
 import { bytesOfText } from '../bytes.ts';
 import { printable, shortList } from '../printable.ts';

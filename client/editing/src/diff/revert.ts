@@ -12,7 +12,6 @@ import {
   isAlwaysText,
   jobOfKey,
   readVisibleShape,
-  shapeName,
   typeOf,
 } from '@lockstep/client/internal';
 import {
@@ -21,6 +20,7 @@ import {
   bytesFromArray,
   noLease,
   schemaKeyStart,
+  shapeName,
 } from '@lockstep/client/internal/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import {

@@ -6,11 +6,11 @@ import {
   documentOf,
   emptyShape,
   jsonText,
-  shapeName,
   shapeText,
   type Values,
   valueIn,
 } from '@lockstep/client/internal';
+import { shapeName } from '@lockstep/client/internal/protocol';
 import * as fc from 'fast-check';
 import { parse as parseYaml } from 'yaml';
 import { folderOf } from '../entries/read-entries.ts';

@@ -1,4 +1,5 @@
-import { describedFolder, doubtOfTypes, layeredNames, type Shape } from '@lockstep/client/internal';
+import { doubtOfTypes, layeredNames, type Shape } from '@lockstep/client/internal';
+import { describedFolder } from '@lockstep/client/internal/protocol';
 import { compareBytes } from '../bytes.ts';
 import { printableText, textOf } from '../printable.ts';
 

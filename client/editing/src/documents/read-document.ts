@@ -1,4 +1,4 @@
-import { DocumentError, type DocumentObject, isDocumentObject } from '@lockstep/client/internal';
+import { DocumentError, type DocumentObject, isJsonObject } from '@lockstep/client/internal';
 import { readEnv } from './dotenv.ts';
 import type { DocumentFormat, ParsedDocument } from './formats.ts';
 import { readJson } from './json-reader.ts';
@@ -34,7 +34,7 @@ export function readDocument(bytes: Uint8Array, format: DocumentFormat): FileCon
   const read =
     format === 'env' ? readEnv(text) : format === 'json' ? readJson(text) : readYaml(text);
   const { value } = read;
-  if (!isDocumentObject(value)) throw new DocumentError('the top-level value must be an object');
+  if (!isJsonObject(value)) throw new DocumentError('the top-level value must be an object');
   const indent = format === 'env' ? undefined : /^([ \t]+)\S/m.exec(text)?.[1];
   return { ...read, value, indent: indent ?? '  ' };
 }

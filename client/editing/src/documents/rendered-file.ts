@@ -5,9 +5,9 @@ import {
   jsonText,
   layeredDocument,
   type Shape,
-  shapeName,
   shapeOf,
 } from '@lockstep/client/internal';
+import { shapeName } from '@lockstep/client/internal/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
 import { printable, textOf } from '../printable.ts';
 import { isUnsafeVariable, toEnvName } from './dotenv.ts';

@@ -1,9 +1,4 @@
-import {
-  type DocumentValue,
-  isDocumentObject,
-  isTextInOldYaml,
-  Word,
-} from '@lockstep/client/internal';
+import { type DocumentValue, isJsonObject, isTextInOldYaml, Word } from '@lockstep/client/internal';
 import { Document, Pair, Scalar, type ScalarTag, YAMLMap, YAMLSeq } from 'yaml';
 
 /** Characters that YAML forbids or treats as line breaks. The library doesn't escape them. */
@@ -35,7 +30,7 @@ export function formatYaml(value: DocumentValue, plainNames: readonly string[] =
     if (one instanceof Word) return rawScalar(one.text);
     if (typeof one === 'string' && one.startsWith('"')) return textNode(JSON.parse(one));
     if (typeof one === 'string') return rawScalar(isTextInOldYaml(one) ? `!!float ${one}` : one);
-    if (!isDocumentObject(one)) return Object.assign(new YAMLSeq(), { items: one.map(nodeOf) });
+    if (!isJsonObject(one)) return Object.assign(new YAMLSeq(), { items: one.map(nodeOf) });
     const nameOf = (name: string): Scalar => (plain.has(name) ? rawScalar(name) : textNode(name));
     const items = [...one].map(([name, item]) => new Pair(nameOf(name), nodeOf(item)));
     return Object.assign(new YAMLMap(), { items });

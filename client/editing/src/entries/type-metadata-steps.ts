@@ -1,5 +1,4 @@
 import {
-  describedFolder,
   emptyShape,
   foldersAbove,
   jsonText,
@@ -8,6 +7,7 @@ import {
   shapeText,
   unknownKind,
 } from '@lockstep/client/internal';
+import { describedFolder } from '@lockstep/client/internal/protocol';
 import { bytesOfText } from '../bytes.ts';
 import { type Change, changeOf, type Difference } from '../diff/diff.ts';
 import { textOf } from '../printable.ts';

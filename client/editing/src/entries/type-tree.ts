@@ -3,7 +3,7 @@
 import {
   type DocumentObject,
   type DocumentValue,
-  isDocumentObject,
+  isJsonObject,
   type Kind,
 } from '@lockstep/client/internal';
 import type { Leaf } from './entries.ts';
@@ -11,7 +11,7 @@ import type { Leaf } from './entries.ts';
 export function leavesOf(names: DocumentObject, before: readonly string[] = []): Leaf[] {
   return [...names].flatMap(([name, value]) => {
     const path = [...before, name];
-    return isDocumentObject(value)
+    return isJsonObject(value)
       ? leavesOf(value, path)
       : { name: path.join('/'), path, kind: value as Kind };
   });
@@ -23,7 +23,7 @@ export function treeOf(leaves: Iterable<Leaf>): DocumentObject {
   for (const { path, kind } of leaves) {
     let object = tree;
     for (const name of path.slice(0, -1)) {
-      if (!isDocumentObject(object.get(name) ?? '')) object.set(name, new Map());
+      if (!isJsonObject(object.get(name) ?? '')) object.set(name, new Map());
       object = object.get(name) as typeof tree;
     }
     const last = path.at(-1) ?? '';
