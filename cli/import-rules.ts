@@ -16,6 +16,7 @@ export const modules: readonly ModuleRule[] = [
       'start',
       'config',
       'backup',
+      'recipes/config',
       'recipes/locks',
       'locks: queue',
       'recipes/election',

@@ -5,10 +5,11 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const clientSource = fileURLToPath(new URL('../client/src/', import.meta.url));
+const root = fileURLToPath(new URL('..', import.meta.url));
 const originsByPackage = {
-  '@lockstep/client': originsOf(join(clientSource, 'index.ts')),
-  '@lockstep/client/internal': originsOf(join(clientSource, 'internal.ts')),
+  '@lockstep/client': originsOf(join(root, 'client/src/index.ts')),
+  '@lockstep/client/internal': originsOf(join(root, 'client/src/internal.ts')),
+  '@lockstep/config/internal': originsOf(join(root, 'recipes/config/src/internal.ts')),
 };
 
 /**
@@ -16,7 +17,8 @@ const originsByPackage = {
  * package.
  */
 export function withDirectImports(source) {
-  const clientImport = /^import \{([^}]*)\} from '(@lockstep\/client(?:\/internal)?)';/gm;
+  const clientImport =
+    /^import \{([^}]*)\} from '(@lockstep\/(?:client|client\/internal|config\/internal))';/gm;
   return source.replace(clientImport, (_, list, from) =>
     valuesIn(list)
       .map(

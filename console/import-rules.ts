@@ -12,6 +12,7 @@ export const modules: readonly ModuleRule[] = [
       'client',
       'protocol',
       'editing',
+      'recipes/config',
       'recipes/locks',
       'locks: queue',
       'recipes/election',

@@ -1,26 +1,26 @@
 // Writes the modules of the package `lockstep` into dist: `lockstep/locks` is `@lockstep/locks`,
-// and so on for each entry point of the libraries. `lockstep` itself is front-door.ts.
+// and so on for each entry point of the libraries. `lockstep` itself is front-door.ts, and
+// `lockstep/client`, which includes the configuration recipe, is client-entry.ts.
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { transform } from 'esbuild';
 import { libraries, root } from './libraries.js';
 
+const inClientEntry = ['@lockstep/client', '@lockstep/config'];
 const entries = (await libraries()).flatMap(({ manifest: { name, exports } }) =>
   Object.keys(exports).map((path) => `${name}${path.slice(1)}`),
 );
-for (const entry of entries) {
-  const file = join(root, 'dist', entry.replace('@lockstep/', ''));
-  await mkdir(dirname(file), { recursive: true });
-  const all = `export * from '${entry}';\n`;
-  await writeFile(`${file}.js`, all);
-  await writeFile(`${file}.d.ts`, all);
-  await writeFile(`${file}.d.cts`, all);
-  await writeFile(`${file}.cjs`, `module.exports = require('${entry}');\n`);
-}
+for (const entry of entries.filter((name) => !inClientEntry.includes(name)))
+  await writeModule(entry.replace('@lockstep/', ''), `export * from '${entry}';\n`);
+await writeModule('index', await readFile(join(root, 'packaging/front-door.ts'), 'utf8'));
+await writeModule('client', await readFile(join(root, 'packaging/client-entry.ts'), 'utf8'));
 
-const front = await readFile(join(root, 'packaging/front-door.ts'), 'utf8');
-const index = join(root, 'dist/index');
-for (const extension of ['d.ts', 'd.cts']) await writeFile(`${index}.${extension}`, front);
-await writeFile(`${index}.js`, (await transform(front, { loader: 'ts' })).code);
-const commonJs = await transform(front, { loader: 'ts', format: 'cjs', platform: 'node' });
-await writeFile(`${index}.cjs`, commonJs.code);
+/** Writes a module that only re-exports, so that its source is also its type declarations. */
+async function writeModule(name, source) {
+  const file = join(root, 'dist', name);
+  await mkdir(dirname(file), { recursive: true });
+  for (const extension of ['d.ts', 'd.cts']) await writeFile(`${file}.${extension}`, source);
+  await writeFile(`${file}.js`, (await transform(source, { loader: 'ts' })).code);
+  const commonJs = await transform(source, { loader: 'ts', format: 'cjs', platform: 'node' });
+  await writeFile(`${file}.cjs`, commonJs.code);
+}

@@ -19,7 +19,6 @@ export {
   KeyHistory,
   LeaseLostError,
   LiveCache,
-  LiveDocument,
   LockstepError,
   op,
   Space,
@@ -28,6 +27,7 @@ export {
   UnavailableError,
   WatchCompactedError,
 } from '@lockstep/client';
+export { LiveDocument } from '@lockstep/config';
 export {
   Election,
   type JobContext,

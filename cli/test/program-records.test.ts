@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { LiveDocument } from '@lockstep/client';
+import { LiveDocument } from '@lockstep/config';
 import { PeriodicJob, pauseJob, runJobNow } from '@lockstep/election';
 import { Semaphore } from '@lockstep/locks';
 import { Operator } from '@lockstep/reboot-coordinator';

@@ -7,10 +7,10 @@ import {
   type DecodeError,
   InvalidError,
   LiveCache,
-  LiveDocument,
   Space,
   UnavailableError,
 } from '@lockstep/client';
+import { LiveDocument } from '@lockstep/config';
 import { createTestCluster } from '@lockstep/server/testing';
 import { connect, startMember } from '../../test/support/members/clients.ts';
 import type { FakeMember } from '../../test/support/members/fake-member.ts';

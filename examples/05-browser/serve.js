@@ -8,16 +8,20 @@ import { dirname, extname, join, normalize } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const here = dirname(fileURLToPath(import.meta.url));
-const { resolve } = createRequire(createRequire(import.meta.url).resolve('lockstep/client'));
-const client = dirname(dirname(resolve('@lockstep/client')));
+const entry = createRequire(import.meta.url).resolve('lockstep/client');
+const { resolve } = createRequire(entry);
+const folders = new Map([
+  ['lockstep', dirname(entry)],
+  ['client', dirname(dirname(resolve('@lockstep/client')))],
+  ['config', dirname(resolve('@lockstep/config'))],
+]);
 const types = { '.html': 'text/html', '.js': 'text/javascript' };
 
 const server = createServer((request, response) => {
   const path = normalize(new URL(request.url ?? '/', 'http://page').pathname);
   const name = path === '/' ? '/index.html' : path;
-  const file = name.startsWith('/client/')
-    ? join(client, name.slice('/client/'.length))
-    : join(here, name);
+  const [, first, ...rest] = name.split('/');
+  const file = folders.has(first) ? join(folders.get(first), ...rest) : join(here, name);
   const type = types[extname(file)];
   if (type === undefined || !existsSync(file)) {
     response.writeHead(404).end();

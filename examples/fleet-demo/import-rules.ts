@@ -12,6 +12,7 @@ export const modules: readonly ModuleRule[] = [
     modules: [
       'client',
       'recipes/election',
+      'recipes/config',
       'recipes/locks',
       'recipes/reboot-coordinator',
       'reboot: Node alone',

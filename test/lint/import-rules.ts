@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
 import { modules as cli } from '../../cli/import-rules.ts';
-import { modules as editing } from '../../client/editing/import-rules.ts';
 import { modules as client } from '../../client/import-rules.ts';
 import { modules as console } from '../../console/import-rules.ts';
 import { modules as demo } from '../../examples/fleet-demo/import-rules.ts';
 import { modules as examples } from '../../examples/import-rules.ts';
+import { modules as config } from '../../recipes/config/import-rules.ts';
 import { modules as recipes } from '../../recipes/import-rules.ts';
 import { modules as reboots } from '../../recipes/reboot-coordinator/import-rules.ts';
 import { modules as server } from '../../server/import-rules.ts';
@@ -21,7 +21,7 @@ export const modules: readonly ModuleRule[] = [
   ...reboots,
   ...demo,
   ...examples,
-  ...editing,
+  ...config,
 ];
 
 /** Maps each specifier in the `exports` and `imports` of a package.json to its source file. */

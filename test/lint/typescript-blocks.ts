@@ -66,7 +66,11 @@ const newProject = {
 };
 
 function configOf(files: readonly string[]): object {
-  const paths = [...entryPoints, ['lockstep', 'packaging/front-door.ts'] as const]
+  const combined = [
+    ['lockstep', 'packaging/front-door.ts'],
+    ['lockstep/client', 'packaging/client-entry.ts'],
+  ] as const;
+  const paths = [...entryPoints, ...combined]
     .filter(([specifier]) => /^@?lockstep(\/|$)/.test(specifier))
     .map(([specifier, source]) => [specifier, [join(root, source)]]);
   return {

@@ -48,7 +48,8 @@ export function libraryPages(): [string, string][] {
     const exportsOf = (name: string): readonly DeclaredExport[] => {
       const exports = found.get(`@lockstep/${name}`);
       if (exports === undefined) throw new Error(`${name} is not built: run "npm run build"`);
-      return exports;
+      // See packaging/client-entry.ts.
+      return name === 'client' ? [...exports, ...exportsOf('config')] : exports;
     };
     const pages = new Map(names.map((name) => [basename(fileOf(name)), exportsOf(name)]));
     return [

@@ -27,7 +27,7 @@ async function start(t) {
   const visit = async (version) => {
     const client = clientOf(store.cluster, version);
     const options = { schema, cacheFile: join(directory, 'app.cache') };
-    const opening = version.client.LiveDocument.open(client, 'app/', options);
+    const opening = version.config.LiveDocument.open(client, 'app/', options);
     const document = await store.cluster.advanceUntil(opening);
     const seen = [document.value, document.staleReason];
     await document[Symbol.asyncDispose]();

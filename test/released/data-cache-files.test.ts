@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { LiveDocument } from '@lockstep/client';
+import { LiveDocument } from '@lockstep/config';
 import { z } from 'zod';
 import { startCluster } from '../support/contests/contenders.ts';
 import { warningsOf } from '../support/warnings.ts';

@@ -7,7 +7,7 @@ import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import * as v from 'valibot';
 import { z } from 'zod';
-import { startFolder } from '../../client/test/support/documents.ts';
+import { startFolder } from '../../recipes/config/test/support/documents.ts';
 import { clientOf, present } from '../support/versions.ts';
 import { warningsOf } from '../support/warnings.ts';
 import { withRelease } from './with-release.ts';
@@ -104,7 +104,7 @@ function opensEveryCase(version) {
       if (keys === undefined) cluster.members[0].kill();
       const client = clientOf(cluster, version);
       t.after(() => client.close({ drainMs: 0 }));
-      const opening = version.client.LiveDocument.open(client, 'app/', {
+      const opening = version.config.LiveDocument.open(client, 'app/', {
         schema,
         fallback,
         cacheFile,

@@ -22,5 +22,7 @@ export type ReleasedVersion = Version & Libraries;
 /** Returns the libraries of the latest release. The first call on a machine builds them. */
 export async function releasedVersion(): Promise<ReleasedVersion> {
   const libraries: Libraries = await import(pathToFileURL(await releasedCommand()).href);
-  return { name: latestRelease, ...libraries };
+  // In 1.8, the client contains the configuration recipe.
+  const config = libraries.client as unknown as Version['config'];
+  return { name: latestRelease, config, ...libraries };
 }

@@ -34,7 +34,7 @@ const packages = [
   'server',
   'cli',
   'console',
-  ...['locks', 'election', 'reboot-coordinator', 'redis', 'rendezvous'].map(
+  ...['config', 'locks', 'election', 'reboot-coordinator', 'redis', 'rendezvous'].map(
     (name) => `recipes/${name}`,
   ),
 ];

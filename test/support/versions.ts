@@ -1,5 +1,6 @@
 import * as client from '@lockstep/client';
 import { announceStop, simulateThread } from '@lockstep/client/internal';
+import * as config from '@lockstep/config';
 import * as election from '@lockstep/election';
 import * as locks from '@lockstep/locks';
 import * as rebootExports from '@lockstep/reboot-coordinator';
@@ -13,6 +14,7 @@ const rebootCoordinator = { ...rebootExports, Coordinator, FleetLock };
 export interface Version {
   readonly name: string;
   readonly client: typeof client;
+  readonly config: typeof config;
   readonly locks: typeof locks;
   readonly election: typeof election;
   readonly rebootCoordinator: typeof rebootCoordinator;
@@ -25,6 +27,7 @@ export interface Version {
 export const present: Version = {
   name: 'present',
   client,
+  config,
   locks,
   election,
   rebootCoordinator,

@@ -70,7 +70,7 @@ async function copy(
   how: { readonly renames: boolean; readonly deletes: boolean },
 ): Promise<number> {
   checkApplyOptions(given);
-  const { deniedAmong, folderPrefix } = await import('@lockstep/client/internal');
+  const { deniedAmong, folderPrefix } = await import('@lockstep/config/internal');
   const { overlap } = await import('@lockstep/editing');
   const { copyComparison } = await import('@lockstep/editing/moves');
   const { apply } = await import('./apply-changes.ts');

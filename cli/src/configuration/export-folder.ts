@@ -1,6 +1,6 @@
 import { realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { folderPrefix } from '@lockstep/client/internal';
+import { folderPrefix } from '@lockstep/config/internal';
 import { isValue } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { readFolder, renderedFile } from '@lockstep/editing/write';

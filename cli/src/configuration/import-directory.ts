@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { accessSync, constants, type Dirent, readdirSync, type Stats, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { reservedStart } from '@lockstep/client/internal';
+import { reservedStart } from '@lockstep/config/internal';
 import {
   type RequestLimits,
   shortList,

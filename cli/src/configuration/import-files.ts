@@ -1,7 +1,8 @@
 import { createReadStream } from 'node:fs';
 import type { Client } from '@lockstep/client';
-import { DocumentError, folderPrefix, foldersAbove, limitsOf } from '@lockstep/client/internal';
+import { limitsOf } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/internal/protocol';
+import { DocumentError, folderPrefix, foldersAbove } from '@lockstep/config/internal';
 import { type Comparison, shortList, withValues } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { DocumentFile, fileBytesMax, type OtherKeys, QuotingError } from '@lockstep/editing/read';

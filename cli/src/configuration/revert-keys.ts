@@ -1,6 +1,6 @@
 import { type Client, DeniedError, KeyHistory, type WatchEvent } from '@lockstep/client';
-import { folderPrefix, foldersAbove } from '@lockstep/client/internal';
 import { schemaKeyStart } from '@lockstep/client/internal/protocol';
+import { folderPrefix, foldersAbove } from '@lockstep/config/internal';
 import { type Comparison, keyIn, type Range, shortList } from '@lockstep/editing';
 import { ForgottenError, revertComparison } from '@lockstep/editing/moves';
 import { type Context, printable, printableText, withClient } from '../framework/index.ts';

@@ -138,7 +138,7 @@ export async function requireSchemas(client: Client): Promise<void> {
 async function schemaLocationOf(given: string): Promise<{ prefix: string; key: string }> {
   if (given === '') throw new UsageError('a schema requires a prefix, such as config/');
   const { schemaKeyStart } = await import('@lockstep/client/internal/protocol');
-  const { folderPrefix } = await import('@lockstep/client/internal');
+  const { folderPrefix } = await import('@lockstep/config/internal');
   const prefix = folderPrefix(given);
   return { prefix, key: schemaKeyStart + prefix };
 }

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, open, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { reservedStart } from '@lockstep/client/internal';
 import { replaceFile } from '@lockstep/client/internal/node';
+import { reservedStart } from '@lockstep/config/internal';
 
 const temporaryPrefix = `${reservedStart}tmp-`;
 

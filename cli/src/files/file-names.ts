@@ -1,4 +1,4 @@
-import { reservedStart } from '@lockstep/client/internal';
+import { reservedStart } from '@lockstep/config/internal';
 import { byAge, isValue, type Layout, type NamedValue } from '@lockstep/editing';
 import { printable } from '../framework/index.ts';
 

@@ -1,10 +1,5 @@
-import {
-  DocumentError,
-  type DocumentObject,
-  isJsonObject,
-  jsonText,
-  storedText,
-} from '@lockstep/client/internal';
+import { isJsonObject, jsonText } from '@lockstep/client/internal';
+import { DocumentError, type DocumentObject, storedText } from '@lockstep/config/internal';
 import type { Layout, NamedValue } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { readDocument } from '@lockstep/editing/read';

@@ -40,10 +40,6 @@ export function withEnvOptions(): never {
   throw invalid('Client.fromEnv() works only in Node');
 }
 
-export function openCacheFile(): never {
-  throw invalid('cacheFile works only in Node');
-}
-
 /** Maps each client to its internals; see `platform-node.ts`. */
 export const connections: WeakMap<object, unknown> = new WeakMap();
 

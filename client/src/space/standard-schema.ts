@@ -28,7 +28,7 @@ export function isStandardSchema(value: unknown): boolean {
  */
 export type Validation<Value> =
   | { readonly value: Value; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[]; readonly failure?: string };
+  | { readonly issues: readonly SchemaIssue[]; readonly failure?: string | undefined };
 
 const schemaFailure =
   'a transform threw an error, or the schema is asynchronous; use a synchronous one that reports issues';

@@ -1,5 +1,5 @@
 import { type Client, KeyHistory, type KeyValue } from '@lockstep/client';
-import { reservedStart } from '@lockstep/client/internal';
+import { reservedStart } from '@lockstep/config/internal';
 import type { WriteInfo } from '../page/widgets.ts';
 
 /**

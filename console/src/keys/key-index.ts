@@ -1,6 +1,6 @@
 import { KeyValue } from '@lockstep/client';
-import { isProgramRecord, reservedStart } from '@lockstep/client/internal';
 import { type ByteString, describedFolder, noLease } from '@lockstep/client/internal/protocol';
+import { isProgramRecord, reservedStart } from '@lockstep/config/internal';
 import { bytesOf } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
 

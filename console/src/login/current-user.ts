@@ -5,8 +5,8 @@ import {
   type Permission,
   UnauthenticatedError,
 } from '@lockstep/client';
-import { reservedStart } from '@lockstep/client/internal';
 import { type ByteString, emptyBytes } from '@lockstep/client/internal/protocol';
+import { reservedStart } from '@lockstep/config/internal';
 import { intersectRanges, type KeyRange, keyAfter, rangeOf } from '../keys/key-range.ts';
 import { bytesOf } from '../page/format.ts';
 import { folderOf } from '../page/url-fragment.ts';

@@ -4,13 +4,14 @@
  */
 
 import type { Client } from '@lockstep/client';
-import { isReserved, messageOf } from '@lockstep/client/internal';
+import { messageOf } from '@lockstep/client/internal';
 import {
   type ByteString,
   bytesFromArray,
   noLease,
   textFromBytes,
 } from '@lockstep/client/internal/protocol';
+import { isReserved } from '@lockstep/config/internal';
 import {
   bytesOfText,
   type Change,

@@ -1,21 +1,19 @@
 import { type Client, KeyHistory, type KeyValue } from '@lockstep/client';
+import { follow, pause, readVisibleShape } from '@lockstep/client/internal';
+import { shapeName } from '@lockstep/client/internal/protocol';
 import {
   cureOfDoubt,
   deniedAmong,
   describedBy,
   foldersAbove,
-  follow,
   isAlwaysText,
   type Kind,
   kindsIn,
-  pause,
-  readVisibleShape,
   type Shape,
   shapeOf,
   typeOf,
   valueIn,
-} from '@lockstep/client/internal';
-import { shapeName } from '@lockstep/client/internal/protocol';
+} from '@lockstep/config/internal';
 
 const retryMs = 1_000;
 const pollMs = 2_000;

@@ -1,6 +1,6 @@
 import type { KeyValue } from '@lockstep/client';
-import { typeOf, valueIn } from '@lockstep/client/internal';
 import type { ByteString } from '@lockstep/client/protocol';
+import { typeOf, valueIn } from '@lockstep/config/internal';
 import { html, nothing, type TemplateResult } from 'lit-html';
 import { flagOf } from '../editor/key-writer.ts';
 import { countOf, countText } from '../page/format.ts';

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, LiveDocument } from '@lockstep/client';
+import { Client } from '@lockstep/client';
+import { LiveDocument } from '@lockstep/config';
 import { PeriodicJob } from '@lockstep/election';
 import { Mutex } from '@lockstep/locks';
 

@@ -3,7 +3,8 @@ import { temporaryDirectory, until } from '../../support/processes/processes.ts'
 import { released } from './latest.ts';
 import { cachedDocuments } from './stored-values.ts';
 
-const { Client, LiveDocument } = released.client;
+const { Client } = released.client;
+const { LiveDocument } = released.config;
 
 /** Returns a directory with a `LiveDocument` cache file for each of {@link cachedDocuments}. */
 export async function writeCacheFiles(endpoints: string): Promise<string> {

@@ -5,7 +5,7 @@ export const settingsBugs: readonly PlantedBug[] = [
     name: 'restart-forgets-valid-settings',
     edits: [
       {
-        file: 'client/src/live-document/valid-value.ts',
+        file: 'recipes/config/src/live-document/valid-value.ts',
         find: 'if (file.saved === undefined) return;',
         replace: 'return;',
       },

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { LiveDocument } from '@lockstep/client';
+import { LiveDocument } from '@lockstep/config';
 import { createTestCluster } from '@lockstep/server/testing';
 import { z } from 'zod';
 import { warningsOf } from '../../support/warnings.ts';

@@ -6,7 +6,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Client, compare, LiveDocument, op } from '@lockstep/client';
+import { type Client, compare, op } from '@lockstep/client';
+import { LiveDocument } from '@lockstep/config';
 import { GuardedWrite, planOf } from '@lockstep/editing';
 import { revertComparison } from '@lockstep/editing/moves';
 import { DocumentFile } from '@lockstep/editing/read';

@@ -73,6 +73,7 @@ test('lockstep loads neither the server nor the reboot recipe', async () => {
     'client',
     'dist',
     'node_modules',
+    'recipes/config',
     'recipes/election',
     'recipes/locks',
     'recipes/redis',

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import * as clientApi from '@lockstep/client';
+import * as configApi from '@lockstep/config';
 import * as electionApi from '@lockstep/election';
 import * as locksApi from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
@@ -14,7 +15,7 @@ import * as fc from 'fast-check';
 import { z } from 'zod';
 import { warningsOf } from '../../support/warnings.ts';
 
-const api = { ...clientApi, ...locksApi, ...electionApi };
+const api = { ...clientApi, ...configApi, ...locksApi, ...electionApi };
 const { codecs, compare, op } = api;
 const password = 'correct-horse';
 const task = () => 'v';

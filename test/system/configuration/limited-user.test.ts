@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { Auth, Client, LiveDocument } from '@lockstep/client';
+import { Auth, Client } from '@lockstep/client';
 import { readVisibleShape } from '@lockstep/client/internal';
+import { LiveDocument } from '@lockstep/config';
 import { Export } from '../../../console/src/transfer/export.ts';
 import { lockstep } from '../../support/command.ts';
 import { startGateways } from '../../support/gateways/gateways.ts';

@@ -1,0 +1,195 @@
+/**
+ * A document's cache file, which holds one JSON object:
+ *
+ *     { "folders": ["app/", "common/"], "filled": ["app/"], "document": { ... }, "store": { ... } }
+ *
+ * `document` is the last valid document, and `store` is a {@link SavedKeys}.
+ * While a folder is empty, `document` keeps its old keys so that they can be restored, and another
+ * field, `emptied`, has the document without them. `endpoints`, which files from 1.x lack, says
+ * which store the file belongs to.
+ */
+
+import { accessSync, constants, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import type { WarningCode } from '@lockstep/client/internal';
+import { messageOf, preserveNumbers, stringify, warnWithCause } from '@lockstep/client/internal';
+import type {
+  CacheFile,
+  OtherContent,
+  SavedDocument,
+  SavedKeys,
+  ValidDocument,
+} from './cache-file.ts';
+import { CacheFileWriter } from './cache-file-writer-node.ts';
+import { isPlainObject } from './plain-data.ts';
+
+const opening = '{"folders":';
+
+/** Reads the file. Never throws: a service must start even if its cache file is unusable. */
+export function openCacheFile(
+  path: string,
+  folders: readonly string[],
+  endpoints: readonly string[],
+): CacheFile {
+  return new LocalCacheFile(resolve(path), folders, endpoints);
+}
+
+class LocalCacheFile implements CacheFile {
+  saved: SavedDocument | undefined;
+  readonly path: string;
+  other: OtherContent | undefined;
+  readonly #folders: readonly string[];
+  readonly #endpoints: readonly string[];
+  readonly #writer: CacheFileWriter;
+  /** True if the path names something other than a cache file, which must not be replaced. */
+  #isForeign = false;
+  #documents: Omit<SavedDocument, 'store'> | undefined;
+  /** The content of the latest update apart from its revision, and that revision. */
+  #latest: { readonly state: string; readonly revision: number } | undefined;
+  /** True from a warning until the next successful write. */
+  #hasWarned = false;
+
+  constructor(path: string, folders: readonly string[], endpoints: readonly string[]) {
+    this.path = path;
+    this.#endpoints = endpoints;
+    this.#folders = folders;
+    this.#writer = new CacheFileWriter(path, {
+      written: () => {
+        this.#hasWarned = false;
+      },
+      failed: (error, isFinal) =>
+        this.ignore(new Error(`it cannot be updated: ${messageOf(error)}`), isFinal),
+    });
+    try {
+      this.saved = this.#read();
+      this.#documents = this.saved;
+    } catch (error) {
+      this.ignore(error as Error);
+    }
+  }
+
+  acceptOther(): void {
+    this.saved = this.other?.saved;
+    this.#documents = this.saved;
+    this.other = undefined;
+  }
+
+  ignoreOther({ mayReplace }: { readonly mayReplace: boolean }): void {
+    if (this.other === undefined) return;
+    this.ignore(new Error(`it was saved for the store at ${this.other.address}`));
+    if (mayReplace) this.other = undefined;
+  }
+
+  ignore(cause: Error, isFinal = false): void {
+    if (!this.#hasWarned) {
+      const message = `LiveDocument for "${this.#folders[0]}" is ignoring its cache file ${this.path}: ${cause.message}`;
+      (isFinal ? warnImmediately : warnWithCause)(message, 'LOCKSTEP_CACHE_FILE', cause);
+    }
+    this.#hasWarned = true;
+  }
+
+  save(store: SavedKeys, valid: ValidDocument | undefined): void {
+    if (valid !== undefined) this.#documents = documentsAfter(this.#documents, valid);
+    if (this.#isForeign || this.other !== undefined || this.#documents === undefined) return;
+    const { filled, document, emptied } = this.#documents;
+    const fields = [
+      opening + JSON.stringify(this.#folders),
+      `"filled":${JSON.stringify(filled)}`,
+      `"document":${document}`,
+      ...(emptied === undefined ? [] : [`"emptied":${emptied}`]),
+    ];
+    const documents = `${fields.join(',')},"store":`;
+    const { revision, ...keys } = store;
+    const state = documents + JSON.stringify(keys).slice(0, -1);
+    // A put that changes no value must not cause a write.
+    if (state !== this.#latest?.state || revision < this.#latest.revision)
+      this.#latest = { state, revision };
+    const endpoints = JSON.stringify(this.#endpoints);
+    const content = `${state},"revision":${this.#latest.revision}},"endpoints":${endpoints}}\n`;
+    // Another release that shares the file may accept the folder, and so have a newer document.
+    const hasOtherDocument = (text: string): boolean =>
+      text.startsWith(opening) && !text.startsWith(documents);
+    this.#writer.write({ content, yieldsTo: valid === undefined ? hasOtherDocument : undefined });
+  }
+
+  close(): void {
+    this.#writer.close();
+  }
+
+  settled(): Promise<void> {
+    return this.#writer.settled();
+  }
+
+  #read(): SavedDocument | undefined {
+    const directory = dirname(this.path);
+    const stats = statSync(this.path, { throwIfNoEntry: false });
+    if (stats?.isFile() === false) return this.#leaveAlone();
+    const text = stats && readFileSync(this.path, 'utf8');
+    const content = text === undefined ? undefined : objectIn(text);
+    const { folders, filled, document, emptied, store, endpoints } = content ?? {};
+    if (text !== undefined && folders === undefined && !isRemnant(text)) return this.#leaveAlone();
+    // A file that cannot be updated may hold settings of any age.
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    accessSync(directory, constants.W_OK);
+    if (text === undefined) return undefined;
+    if (!Array.isArray(filled) || !isPlainObject(document)) throw new Error('it is damaged');
+    if (JSON.stringify(folders) !== JSON.stringify(this.#folders))
+      throw new Error('it was saved for another folder; give each document its own file');
+    this.#writer.assume(text);
+    // Large numbers must keep their digits, because the documents may be written back.
+    const exact = preserveNumbers(text, JSON.parse(text));
+    const saved = {
+      document: String(stringify(exact.document).text),
+      emptied: isPlainObject(emptied) ? String(stringify(exact.emptied).text) : undefined,
+      filled,
+      store: isSavedKeys(store) ? store : undefined,
+    };
+    if (!Array.isArray(endpoints) || this.#endpoints.some((one) => endpoints.includes(one)))
+      return saved;
+    this.other = { saved, address: endpoints.join(', ') };
+    return undefined;
+  }
+
+  #leaveAlone(): never {
+    this.#isForeign = true;
+    throw new Error('it is not a cache file, and will not be replaced; choose another path');
+  }
+}
+
+/** Returns whether the text is empty, or what a crash or a full disk may leave of a cache file. */
+function isRemnant(text: string): boolean {
+  const start = text.replaceAll('\0', '').trim();
+  return start === '{}' || start.startsWith(opening) || opening.startsWith(start);
+}
+
+function documentsAfter(
+  before: Omit<SavedDocument, 'store'> | undefined,
+  { text, filled, isIntact }: ValidDocument,
+): Omit<SavedDocument, 'store'> {
+  const isEmptied = !isIntact && before !== undefined && before.filled.length > 0;
+  return isEmptied ? { ...before, emptied: text } : { document: text, filled, emptied: undefined };
+}
+
+function isSavedKeys(store: unknown): store is SavedKeys {
+  const isKey = (key: unknown): boolean =>
+    Array.isArray(key) && key.map((part) => typeof part).join() === 'string,string,number';
+  return (
+    isPlainObject(store) &&
+    [store.keys, store.lost].every((keys) => Array.isArray(keys) && keys.every(isKey))
+  );
+}
+
+/** Discards the parser's error, because it quotes the text. */
+function objectIn(text: string): Record<string, unknown> | undefined {
+  try {
+    const value: unknown = JSON.parse(text);
+    return isPlainObject(value) ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** `process.emitWarning` waits for the next tick, which never comes after `process.exit()`. */
+function warnImmediately(text: string, code: WarningCode, cause: Error): void {
+  process.emit('warning', Object.assign(new Error(text, { cause }), { name: 'Warning', code }));
+}
