@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { diskTmpdir } from '../../test/runner/environment.ts';
 import { turn } from '../../test/support/time/turn.ts';
-import { removeLeftovers, replaceSharedFile } from '../src/files/atomic-file.ts';
+import { removeLeftovers, replaceSharedFile } from '../src/framework/atomic-file.ts';
 
 function emptyDirectory(t: TestContext): string {
   const directory = mkdtempSync(join(diskTmpdir(), 'lockstep-atomic-'));

@@ -16,6 +16,7 @@ import {
 } from '../src/certificates/certificate.ts';
 import { planCertificate } from '../src/cluster/setup/invitation-certificate.ts';
 import { checkOutbound } from '../src/cluster/setup/peer-connectivity.ts';
+import { pathsBelow } from '../src/host-files/paths.ts';
 import { parseMemberAddress } from '../src/setup/member-address.ts';
 import {
   extendedCertificate,
@@ -23,7 +24,6 @@ import {
   namesOf,
   parseTlsSans,
 } from '../src/setup/member-certificate.ts';
-import { pathsBelow } from '../src/setup/paths.ts';
 
 const validTo = new Date(Date.now() + 3_600_000);
 const ca = createAuthority('members', validTo);

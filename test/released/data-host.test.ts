@@ -6,9 +6,9 @@ import { describe, type TestContext, test } from 'node:test';
 import { areTrialsOn, StateDirectory } from '@lockstep/reboot-coordinator/internal/node';
 import { LinuxHost } from '@lockstep/reboot-coordinator/node';
 import { decodeInvitation } from '../../cli/src/cluster/setup/invitation.ts';
+import { pathsBelow } from '../../cli/src/host-files/paths.ts';
 import { decodeToken } from '../../cli/src/reboots/setup/join-token.ts';
 import { pastMembership } from '../../cli/src/setup/membership-record.ts';
-import { pathsBelow } from '../../cli/src/setup/paths.ts';
 import {
   parseServerList,
   serversIn,

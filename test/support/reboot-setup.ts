@@ -1,8 +1,8 @@
 /** What `reboot init` and `reboot join` write, for simulated fleets. */
 import { fileURLToPath } from 'node:url';
+import { pathsBelow } from '../../cli/src/host-files/paths.ts';
 import { type AgentSettings, agentSettings } from '../../cli/src/reboots/agent/agent-settings.ts';
 import { planAgentFiles } from '../../cli/src/reboots/setup/agent-files.ts';
-import { pathsBelow } from '../../cli/src/setup/paths.ts';
 
 export { initialPolicy } from '../../cli/src/reboots/setup/initial-policy.ts';
 

@@ -9,7 +9,7 @@ import {
   UsageError,
   withClient,
 } from '../framework/index.ts';
-import { localBackupDirectory } from '../setup/paths.ts';
+import { localBackupDirectory } from '../host-files/paths.ts';
 
 /**
  * Timeout for erasing, which is slow: the members archive an hour of history and then write a full

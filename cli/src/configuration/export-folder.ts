@@ -4,7 +4,7 @@ import { folderPrefix } from '@lockstep/config/internal';
 import { isValue } from '@lockstep/editing';
 import type { DocumentFormat } from '@lockstep/editing/formats';
 import { readFolder, renderedFile } from '@lockstep/editing/write';
-import { replaceSharedFile } from '../files/atomic-file.ts';
+import { replaceSharedFile } from '../framework/atomic-file.ts';
 import {
   type Context,
   exitCodes,

@@ -10,8 +10,8 @@ import {
   type TargetPair,
   valueBytesMax,
 } from '@lockstep/editing';
-import { directoriesOf, nameFault } from '../files/file-names.ts';
 import { printable, printableText, textOf, UsageError } from '../framework/index.ts';
+import { directoriesOf, nameFault } from './file-names.ts';
 
 export interface DirectoryOptions {
   /** Include hidden files and editor backups. */

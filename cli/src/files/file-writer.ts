@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@lockstep/client/internal/base';
 import { syncDirectory } from '@lockstep/client/internal/node';
-import { removeLeftovers, replaceSharedFile } from './atomic-file.ts';
+import { removeLeftovers, replaceSharedFile } from '../framework/atomic-file.ts';
 import type { SyncSource } from './detect-data-loss.ts';
 import type { SyncStateFile } from './sync-state-file.ts';
 

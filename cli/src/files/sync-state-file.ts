@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
+import { nameFault } from '../configuration/file-names.ts';
+import { replaceSharedFile } from '../framework/atomic-file.ts';
 import { UsageError } from '../framework/index.ts';
-import { replaceSharedFile } from './atomic-file.ts';
 import { isSyncSource, type SyncSource } from './detect-data-loss.ts';
-import { nameFault } from './file-names.ts';
 
 interface SyncState {
   readonly prefix: string;

@@ -4,7 +4,6 @@
  */
 
 import type { Command } from 'commander';
-import { type Answer, show } from '../output/command-result.ts';
 import { pathOf } from './command-path.ts';
 import type { Context } from './context.ts';
 import { UsageError } from './failure.ts';
@@ -15,6 +14,7 @@ import {
   type OptionTable,
   type TextOf,
 } from './options.ts';
+import { type Answer, show } from './output/command-result.ts';
 
 /**
  * Where the help lists a command: among the common commands (`first`), only under its heading

@@ -1,5 +1,5 @@
 import type { Failures } from '@lockstep/client/internal';
-import { localClusterHint } from '../setup/local-cluster-hint.ts';
+import { localClusterHint } from '../host-files/local-cluster-hint.ts';
 import { usesDefaultEndpoint } from './default-endpoint.ts';
 
 /** Scripts depend on these codes. `lockstep help exit-codes` documents them. */

@@ -3,10 +3,6 @@
  * become one chunk of the bundle, which loads faster than many.
  */
 
-export * from '../output/colors.ts';
-export * from '../output/command-result.ts';
-export * from '../output/format.ts';
-export * from '../output/printable.ts';
 export * from './arguments.ts';
 export * from './command-path.ts';
 export * from './context.ts';
@@ -18,6 +14,10 @@ export * from './file-argument.ts';
 export * from './io.ts';
 export * from './operands.ts';
 export * from './options.ts';
+export * from './output/colors.ts';
+export * from './output/command-result.ts';
+export * from './output/format.ts';
+export * from './output/printable.ts';
 export * from './password.ts';
 export * from './prompt.ts';
 export * from './tls-files.ts';

@@ -6,9 +6,9 @@ import type {
   RwLockHolder,
   SemaphoreState,
 } from '@lockstep/locks';
-import { inspectElection } from '../elections/inspect-election.ts';
 import { defineCommand, group, printable, type Table, withClient } from '../framework/index.ts';
 import { holderCell, holderName } from './holder-name.ts';
+import { inspectElection } from './inspect-election.ts';
 
 export const inspect = group({
   name: 'inspect',

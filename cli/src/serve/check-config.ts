@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { GatewayConfig, MemberConfig } from '@lockstep/server/internal/config';
 import { type Io, warn } from '../framework/index.ts';
-import type { LoadedMemberConfig } from './member-config.ts';
+import type { LoadedMemberConfig } from '../member-config/member-config.ts';
 
 /**
  * `serve --check`: checks the files of a member and returns what the member would do.

@@ -2,10 +2,10 @@ import { resolve } from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import type { ManagedHost } from '@lockstep/server/internal/start';
 import { type Io, warn } from '../framework/index.ts';
-import { hasSetupMarker } from '../setup/env-file.ts';
+import { hasSetupMarker } from '../host-files/env-file.ts';
+import { pathsBelow } from '../host-files/paths.ts';
 import { readIfAny } from '../setup/host-changes.ts';
 import { recordMembership } from '../setup/membership-record.ts';
-import { pathsBelow } from '../setup/paths.ts';
 
 /**
  * Returns the safeguards for a host whose configuration file `init` or `join` wrote, or undefined

@@ -6,10 +6,10 @@ import { type Answer, type Context, exitCodes, type Io, warn } from '../framewor
 import { serveLiveness } from '../framework/liveness.ts';
 import { onReload } from '../framework/on-reload.ts';
 import { quotedArgument } from '../framework/shell-syntax.ts';
+import { type MemberOptions, readConfig } from '../member-config/member-config.ts';
 import { SystemdNotifications } from '../systemd/notifications.ts';
 import { checkGatewayConfig, checkMemberConfig } from './check-config.ts';
 import { managedHostOf, withMoveAdvice } from './managed-host.ts';
-import { type MemberOptions, readConfig } from './member-config.ts';
 import { createSelfSigned } from './self-signed.ts';
 import { limitYoungGeneration } from './v8-young-generation.ts';
 

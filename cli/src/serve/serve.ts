@@ -1,7 +1,7 @@
 import { etcdFlagWords } from '@lockstep/server/internal/etcd-flags';
 import { defineCommand, type OptionRow, programOf, wholeNumber } from '../framework/index.ts';
+import type { MemberOptions } from '../member-config/member-config.ts';
 import { planMembers } from './dev-members.ts';
-import type { MemberOptions } from './member-config.ts';
 import { serveFlags } from './serve-flags.ts';
 
 const etcdOption: OptionRow = { help: '', hidden: true };

@@ -2,10 +2,10 @@
  * Manages the secrets on the host where `init` ran: admin.env, with root's credentials, and the CA.
  */
 import { type Authority, readAuthority } from '../certificates/certificate.ts';
-import { assignment, hasSetupMarker, variablesIn } from './env-file.ts';
+import { assignment, hasSetupMarker, variablesIn } from '../host-files/env-file.ts';
+import type { Paths } from '../host-files/paths.ts';
 import { HostChanges, type PlannedFile, readIfAny, secretMode } from './host-changes.ts';
 import { parseMemberAddress } from './member-address.ts';
-import type { Paths } from './paths.ts';
 import type { StoreAccess } from './store-access.ts';
 import type { Machine } from './systemd-host.ts';
 

@@ -2,9 +2,9 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { readYaml } from '@lockstep/server/internal/config';
+import type { Paths } from '../host-files/paths.ts';
 import { readIfAny } from './host-changes.ts';
 import { packagedDataDir } from './member-yaml.ts';
-import type { Paths } from './paths.ts';
 import type { Machine } from './systemd-host.ts';
 
 /** Returns the data directory set in member.yaml. @throws ConfigError if that can't be parsed. */

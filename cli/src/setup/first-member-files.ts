@@ -3,12 +3,12 @@ import { type KeyObject, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Authority } from '../certificates/certificate.ts';
 import { createAuthority, type IssuedCertificate, selfSign } from '../certificates/certificate.ts';
-import { assignment, markerOf } from './env-file.ts';
+import { assignment, markerOf } from '../host-files/env-file.ts';
+import type { Paths } from '../host-files/paths.ts';
 import { type PlannedFile, publicMode, secretMode } from './host-changes.ts';
 import type { MemberAddress } from './member-address.ts';
 import { certificateFiles } from './member-certificate.ts';
 import { nameIn, ownedByMember, settingsFile } from './member-yaml.ts';
-import type { Paths } from './paths.ts';
 
 /**
  * Certificates last ten years, because nothing renews them, and a fleet that can't reach its store

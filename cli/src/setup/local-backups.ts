@@ -1,6 +1,6 @@
 import { messageOf } from '@lockstep/client/internal/base';
 import type { Answer } from '../framework/index.ts';
-import { localBackupDirectory } from './paths.ts';
+import { localBackupDirectory } from '../host-files/paths.ts';
 import { isEnabled, type Machine, startUnit } from './systemd-host.ts';
 
 const backupTimer = 'lockstep-backup.timer';

@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import type { Login } from '@lockstep/server/internal/backup';
 import { hasMemberData } from '@lockstep/server/internal/start';
+import { hasSetupMarker, markerIn } from '../host-files/env-file.ts';
+import type { Paths } from '../host-files/paths.ts';
 import { adminAccess, loadAuthority } from './admin-credentials.ts';
 import { dataDirOf, listDataFiles } from './data-directory.ts';
-import { hasSetupMarker, markerIn } from './env-file.ts';
 import {
   authorityFiles,
   credentialFiles,
@@ -29,7 +30,6 @@ import {
 import { addressIn, hasCustomSettings, listenAddressIn } from './member-yaml.ts';
 import { newMembershipRecord, pastMembership } from './membership-record.ts';
 import { type Move, planMovedFiles } from './move-member.ts';
-import type { Paths } from './paths.ts';
 import { lostClusterHint, recoverySteps } from './recovery-advice.ts';
 import type { StoreAccess } from './store-access.ts';
 import { isActive, type Machine, memberUnit } from './systemd-host.ts';

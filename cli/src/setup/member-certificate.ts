@@ -17,10 +17,10 @@ import {
   issue,
 } from '../certificates/certificate.ts';
 import { UsageError } from '../framework/index.ts';
+import type { Paths } from '../host-files/paths.ts';
 import { type PlannedFile, publicMode, readIfAny } from './host-changes.ts';
 import { type MemberAddress, parseMemberAddress } from './member-address.ts';
 import { addressIn, ownedByMember } from './member-yaml.ts';
-import type { Paths } from './paths.ts';
 
 /**
  * Added to every member certificate, for clients behind an SSH tunnel. Peers verify the address

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { rawFromYaml } from '../../../server/test/support/yaml-settings.ts';
+import { pathsBelow } from '../host-files/paths.ts';
 import { parseMemberAddress } from './member-address.ts';
 import { addressIn, hasCustomSettings, settingsFile } from './member-yaml.ts';
-import { pathsBelow } from './paths.ts';
 
 const packaged = readFileSync(
   new URL('../../../packaging/linux/member.yaml', import.meta.url),

@@ -1,9 +1,9 @@
 /** Parses and generates member.yaml, the configuration of the member that lockstep.service runs. */
 import { formatAddress, parseAddress } from '@lockstep/client/internal/base';
-import { activeLines, hasSetupMarker, markerIn, markerOf } from './env-file.ts';
+import { activeLines, hasSetupMarker, markerIn, markerOf } from '../host-files/env-file.ts';
+import type { Paths } from '../host-files/paths.ts';
 import { type PlannedFile, publicMode, secretMode } from './host-changes.ts';
 import type { MemberAddress } from './member-address.ts';
-import type { Paths } from './paths.ts';
 
 export const ownedByMember = { mode: secretMode, owner: 'lockstep' };
 export const packagedDataDir = '/var/lib/lockstep';

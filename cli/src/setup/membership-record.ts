@@ -5,8 +5,8 @@
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import type { Paths } from '../host-files/paths.ts';
 import { type PlannedFile, publicMode, readIfAny } from './host-changes.ts';
-import type { Paths } from './paths.ts';
 
 export type PastMembership = 'single' | 'multiple' | 'unknown';
 

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LockstepError, Members } from '@lockstep/client';
 import { type Context, UsageError, withClient } from '../framework/index.ts';
+import type { Paths } from '../host-files/paths.ts';
 import { adminFile, loadAuthority } from './admin-credentials.ts';
 import { dataDirOf } from './data-directory.ts';
 import { firstMemberSettings } from './first-member-files.ts';
@@ -15,7 +16,6 @@ import {
   readKeyIfAny,
 } from './member-certificate.ts';
 import { nameIn } from './member-yaml.ts';
-import type { Paths } from './paths.ts';
 import { recoverySteps } from './recovery-advice.ts';
 import { contextOf, type StoreAccess } from './store-access.ts';
 import { isActive, isStarted, type Machine, memberUnit, stopUnit } from './systemd-host.ts';

@@ -1,5 +1,5 @@
 /** Advice that leads an operator to the most complete copy of a cluster's data. */
-import type { Paths } from './paths.ts';
+import type { Paths } from '../host-files/paths.ts';
 
 export const lostClusterHint =
   'if a majority is lost but a member still has its data, see "lockstep member recover --help"; if none has, run "lockstep member init --restore BACKUP"';

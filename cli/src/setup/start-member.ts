@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
 import { bootstrapCluster } from '@lockstep/server/internal/start';
 import { type Context, isUnanswered, withClient } from '../framework/index.ts';
-import { singleMemberConfig } from '../snapshots/restore.ts';
+import { singleMemberConfig } from '../member-config/single-member-config.ts';
 import { stalePasswordError } from './admin-credentials.ts';
 import { dataDirOf, listDataFiles, prepareDataDir } from './data-directory.ts';
 import type { HostChanges } from './host-changes.ts';

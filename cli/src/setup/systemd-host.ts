@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
 import type { Io } from '../framework/index.ts';
-import { type Paths, pathsBelow } from './paths.ts';
+import { type Paths, pathsBelow } from '../host-files/paths.ts';
 
 export interface Machine {
   readonly paths: Paths;

@@ -1,6 +1,7 @@
 import type { RevisionBump } from '@lockstep/server/backup';
 import type { MemberConfig } from '@lockstep/server/internal/config';
 import { defineCommand, type Io, pluralize, UsageError } from '../framework/index.ts';
+import { singleMemberConfig } from '../member-config/single-member-config.ts';
 
 export const bumpOption = {
   '--bump-revision <count>':
@@ -78,21 +79,6 @@ function nextStep(members: MemberConfig['initialCluster'], name: string): string
   return [
     `Restore ${others.join(' and ')} from the same file with the same --initial-cluster, then start every member. The cluster forms only after all of them have started`,
   ];
-}
-
-/** Returns the settings that `serve` would have, without the other members. @throws ConfigError */
-export async function singleMemberConfig(io: Io, options: object): Promise<MemberConfig> {
-  if ('initialCluster' in options && options.initialCluster !== undefined) {
-    throw new UsageError(
-      '--config restores a single member, so it cannot be used with --initial-cluster',
-    );
-  }
-  const { readConfig } = await import('../serve/member-config.ts');
-  const given = await readConfig(io, { ...options });
-  if ('gateway' in given)
-    throw new UsageError('--config describes a gateway, which has no data to restore');
-  const { config } = given;
-  return { ...config, initialCluster: [{ name: config.name, address: config.peerAdvertise }] };
 }
 
 /**

@@ -12,7 +12,7 @@ import {
 import { memberProblemOf } from '@lockstep/client/internal';
 import { messageOf } from '@lockstep/client/internal/base';
 import { syncDirectory } from '@lockstep/client/internal/node';
-import { setAttributes } from '../files/atomic-file.ts';
+import { setAttributes } from '../framework/atomic-file.ts';
 import { type Context, warn, withClient } from '../framework/index.ts';
 import { formatBytes, hexHash } from './format-bytes.ts';
 import { NoRoomError } from './no-room-error.ts';

@@ -97,7 +97,7 @@ async function dataDirIn(config: string): Promise<string> {
   await readFileArgument(config, '--config');
   const [{ dataDirOf }, { pathsBelow }] = await Promise.all([
     import('../setup/data-directory.ts'),
-    import('../setup/paths.ts'),
+    import('../host-files/paths.ts'),
   ]);
   return dataDirOf({ ...pathsBelow('/'), member: config });
 }

@@ -119,7 +119,7 @@ async function writeSetupFiles(root: FakeRoot): Promise<void> {
   root.write('join-token', encodeToken(joinToken));
   const { encodeInvitation } = await releasedModule('cli/src/cluster/setup/invitation.ts');
   root.write('invitation', encodeInvitation(invitation));
-  const { pathsBelow } = await releasedModule('cli/src/setup/paths.ts');
+  const { pathsBelow } = await releasedModule('cli/src/host-files/paths.ts');
   const { recordMembership } = await releasedModule('cli/src/setup/membership-record.ts');
   recordMembership(pathsBelow(root.path), true);
 }

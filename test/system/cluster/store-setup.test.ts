@@ -16,10 +16,10 @@ import {
 import { createServer } from 'node:net';
 import { describe, test } from 'node:test';
 import { decodeInvitation, encodeInvitation } from '../../../cli/src/cluster/setup/invitation.ts';
+import { variablesIn } from '../../../cli/src/host-files/env-file.ts';
 import { knownMembersFile } from '../../../cli/src/reboots/agent/known-members.ts';
 import { localAccess } from '../../../cli/src/reboots/setup/local-credentials.ts';
 import { forgetEndpoint } from '../../../cli/src/setup/admin-credentials.ts';
-import { variablesIn } from '../../../cli/src/setup/env-file.ts';
 import { parseMemberAddress } from '../../../cli/src/setup/member-address.ts';
 import { namesOf, servedCertificate } from '../../../cli/src/setup/member-certificate.ts';
 import { agentUnit, memberUnit } from '../../../cli/src/setup/systemd-host.ts';

@@ -6,7 +6,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 import { chromium } from 'playwright-core';
-import { variablesIn } from '../../../cli/src/setup/env-file.ts';
+import { variablesIn } from '../../../cli/src/host-files/env-file.ts';
 import { freePortRun } from '../../support/network/ports.ts';
 import { browserPath, noBrowser } from '../../support/processes/browser.ts';
 import { harmless } from '../../support/processes/machine-guard.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import type { MemberInfo } from '@lockstep/client';
-import { variablesIn } from '../../../cli/src/setup/env-file.ts';
+import { variablesIn } from '../../../cli/src/host-files/env-file.ts';
 import { lockstep } from '../../support/command.ts';
 import { freePortRun } from '../../support/network/ports.ts';
 import { write } from '../../support/processes/installed-package.ts';

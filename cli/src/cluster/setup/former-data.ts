@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import type { Paths } from '../../host-files/paths.ts';
 import { dataDirOf } from '../../setup/data-directory.ts';
-import type { Paths } from '../../setup/paths.ts';
 
 /**
  * Returns a warning if a member that has joined set aside data from before a recovery or restore,

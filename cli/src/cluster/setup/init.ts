@@ -2,11 +2,11 @@
 import { Auth, type Client, type MemberInfo, Members } from '@lockstep/client';
 import { pauseIfRestored } from '@lockstep/reboot-coordinator/internal';
 import { type Answer, type Context, withClient } from '../../framework/index.ts';
+import type { Paths } from '../../host-files/paths.ts';
 import { agentSteps, clientSteps } from '../../reboots/setup/reconnect-steps.ts';
 import { HostChanges } from '../../setup/host-changes.ts';
 import { withLocalBackups } from '../../setup/local-backups.ts';
 import { type LocalMember, type MemberOptions, planMember } from '../../setup/local-member.ts';
-import type { Paths } from '../../setup/paths.ts';
 import { startMember } from '../../setup/start-member.ts';
 import { contextOf } from '../../setup/store-access.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/systemd-host.ts';

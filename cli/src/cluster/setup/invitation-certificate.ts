@@ -4,6 +4,7 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import type { Paths } from '../../host-files/paths.ts';
 import { type PlannedFile, readIfAny } from '../../setup/host-changes.ts';
 import { parseMemberAddress } from '../../setup/member-address.ts';
 import {
@@ -14,7 +15,6 @@ import {
   namesOf,
   without,
 } from '../../setup/member-certificate.ts';
-import type { Paths } from '../../setup/paths.ts';
 import type { Invitation } from './invitation.ts';
 
 export interface CertificatePlan {

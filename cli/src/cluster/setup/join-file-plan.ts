@@ -2,13 +2,13 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { MemberInfo } from '@lockstep/client';
+import { hasSetupMarker } from '../../host-files/env-file.ts';
+import type { Paths } from '../../host-files/paths.ts';
 import { adminAccess, adminFile } from '../../setup/admin-credentials.ts';
 import { dataDirOf, listDataFiles } from '../../setup/data-directory.ts';
-import { hasSetupMarker } from '../../setup/env-file.ts';
 import { type PlannedFile, publicMode, readIfAny } from '../../setup/host-changes.ts';
 import type { MemberAddress } from '../../setup/member-address.ts';
 import { hasCustomSettings, isAtAddress, nameIn, settingsFile } from '../../setup/member-yaml.ts';
-import type { Paths } from '../../setup/paths.ts';
 import { memberUnit } from '../../setup/systemd-host.ts';
 import type { Invitation } from './invitation.ts';
 

@@ -4,9 +4,10 @@
 import { isServingAt, type SourceCluster, sourceClusterOf } from '@lockstep/server/internal/backup';
 import type { Context } from '../../framework/index.ts';
 import { tryListen } from '../../framework/try-listen.ts';
+import { hasSetupMarker } from '../../host-files/env-file.ts';
+import type { Paths } from '../../host-files/paths.ts';
 import { adminAccess, adminFile } from '../../setup/admin-credentials.ts';
 import { dataDirOf, listDataFiles } from '../../setup/data-directory.ts';
-import { hasSetupMarker } from '../../setup/env-file.ts';
 import {
   credentialFiles,
   firstMemberSettings,
@@ -22,7 +23,6 @@ import {
   readKeyIfAny,
 } from '../../setup/member-certificate.ts';
 import { addressIn, hasCustomSettings } from '../../setup/member-yaml.ts';
-import type { Paths } from '../../setup/paths.ts';
 import { contextOf, type StoreAccess } from '../../setup/store-access.ts';
 import { type Machine, memberUnit, stopUnit } from '../../setup/systemd-host.ts';
 import { statusAt } from './fault-tolerance.ts';

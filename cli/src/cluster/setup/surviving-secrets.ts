@@ -3,11 +3,11 @@ import { createPrivateKey } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { Login } from '@lockstep/server/internal/backup';
 import { type Authority, readAuthority } from '../../certificates/certificate.ts';
+import type { Paths } from '../../host-files/paths.ts';
 import { loadAuthority } from '../../setup/admin-credentials.ts';
 import { authorityFiles, newAuthority, newRootPassword } from '../../setup/first-member-files.ts';
 import { type PlannedFile, publicMode, readIfAny } from '../../setup/host-changes.ts';
 import { readKeyIfAny } from '../../setup/member-certificate.ts';
-import type { Paths } from '../../setup/paths.ts';
 import type { StoreAccess } from '../../setup/store-access.ts';
 
 export interface RecoveredAuthority {

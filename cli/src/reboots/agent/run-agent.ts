@@ -25,7 +25,7 @@ import {
 } from '../../framework/index.ts';
 import { serveLiveness } from '../../framework/liveness.ts';
 import { onReload } from '../../framework/on-reload.ts';
-import { pathsBelow } from '../../setup/paths.ts';
+import { pathsBelow } from '../../host-files/paths.ts';
 import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeIfUnreachable } from '../close-if-unreachable.ts';
 import { deduplicateLog } from '../deduplicate-log.ts';

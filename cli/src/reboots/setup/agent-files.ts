@@ -10,9 +10,9 @@ import {
   markerOf,
   splitWords,
   variablesIn,
-} from '../../setup/env-file.ts';
+} from '../../host-files/env-file.ts';
+import type { Paths } from '../../host-files/paths.ts';
 import { type PlannedFile, publicMode, readIfAny, secretMode } from '../../setup/host-changes.ts';
-import type { Paths } from '../../setup/paths.ts';
 import { type AgentOptions, agentOptions } from '../agent/agent-options.ts';
 import type { Token } from './join-token.ts';
 

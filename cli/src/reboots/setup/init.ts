@@ -19,12 +19,12 @@ import {
   UsageError,
   withClient,
 } from '../../framework/index.ts';
+import { hasSetupMarker, markerIn, markerOf, variablesIn } from '../../host-files/env-file.ts';
+import type { Paths } from '../../host-files/paths.ts';
 import { adminFile } from '../../setup/admin-credentials.ts';
-import { hasSetupMarker, markerIn, markerOf, variablesIn } from '../../setup/env-file.ts';
 import { HostChanges, type PlannedFile, readIfAny, secretMode } from '../../setup/host-changes.ts';
 import { type LinesAnswer, withLocalBackups } from '../../setup/local-backups.ts';
 import { type LocalMember, planMember } from '../../setup/local-member.ts';
-import type { Paths } from '../../setup/paths.ts';
 import { startMember } from '../../setup/start-member.ts';
 import { contextOf, type StoreAccess } from '../../setup/store-access.ts';
 import { type Machine, memberUnit, requireRoot, requireUnit } from '../../setup/systemd-host.ts';

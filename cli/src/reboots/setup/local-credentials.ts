@@ -1,8 +1,8 @@
 /** Lets `reboot` commands work without options on a host that `init` or `join` has set up. */
 import { existsSync, readFileSync } from 'node:fs';
 import { UsageError } from '../../framework/index.ts';
-import { markerIn, variablesIn } from '../../setup/env-file.ts';
-import { type Paths, pathsBelow } from '../../setup/paths.ts';
+import { markerIn, variablesIn } from '../../host-files/env-file.ts';
+import { type Paths, pathsBelow } from '../../host-files/paths.ts';
 import { withKnownMembers } from '../agent/known-members.ts';
 
 export interface LocalAccess {

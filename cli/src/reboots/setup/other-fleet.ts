@@ -2,9 +2,9 @@
 
 import type { Operator } from '@lockstep/reboot-coordinator';
 import { StateDirectory } from '@lockstep/reboot-coordinator/internal/node';
-import { variablesIn } from '../../setup/env-file.ts';
+import { variablesIn } from '../../host-files/env-file.ts';
+import type { Paths } from '../../host-files/paths.ts';
 import { readIfAny } from '../../setup/host-changes.ts';
-import type { Paths } from '../../setup/paths.ts';
 import type { StoreAccess } from '../../setup/store-access.ts';
 import { isSameStore } from './join-token.ts';
 

@@ -1,7 +1,7 @@
 /** Explains how clients and agents reconnect to a store that has moved or been restored. */
 import { existsSync } from 'node:fs';
 import type { Client } from '@lockstep/client';
-import type { Paths } from '../../setup/paths.ts';
+import type { Paths } from '../../host-files/paths.ts';
 import { operatorOf } from '../with-operator.ts';
 
 export function clientSteps({ ca }: Paths, endpoints: readonly string[]): string[] {

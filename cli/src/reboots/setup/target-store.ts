@@ -1,11 +1,11 @@
 /** Decides whether `reboot init` uses this host's member, or a store that runs elsewhere. */
 import { type Context, UsageError } from '../../framework/index.ts';
+import type { Paths } from '../../host-files/paths.ts';
 import { adminAccess } from '../../setup/admin-credentials.ts';
 import { dataDirOf, listDataFiles } from '../../setup/data-directory.ts';
 import { readIfAny } from '../../setup/host-changes.ts';
 import type { MemberOptions } from '../../setup/local-member.ts';
 import { hasCustomSettings } from '../../setup/member-yaml.ts';
-import type { Paths } from '../../setup/paths.ts';
 import { contextOf } from '../../setup/store-access.ts';
 
 /**

@@ -31,7 +31,7 @@ import {
   type Table,
   untilStopped,
 } from '../../framework/index.ts';
-import { Screen } from '../../output/alternate-screen.ts';
+import { Screen } from '../../framework/output/alternate-screen.ts';
 import { hostsWith } from '../labels.ts';
 import { operatorOf, withOperator } from '../with-operator.ts';
 import { statusLines } from './status-lines.ts';

@@ -1,5 +1,5 @@
 import pc from 'picocolors';
-import type { Io } from '../framework/io.ts';
+import type { Io } from '../io.ts';
 
 export type Colors = ReturnType<typeof pc.createColors>;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
-import type { Io } from '../framework/io.ts';
+import type { Io } from '../io.ts';
 import { table } from './table.ts';
 
 function io(columns?: number, env: Record<string, string> = {}): Io {

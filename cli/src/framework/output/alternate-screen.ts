@@ -1,4 +1,4 @@
-import type { Io } from '../framework/io.ts';
+import type { Io } from '../io.ts';
 
 const rowsDefault = 24;
 

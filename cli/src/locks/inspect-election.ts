@@ -1,6 +1,6 @@
 import type { ElectionCandidate, ElectionState } from '@lockstep/election';
 import { defineCommand, printable, withClient } from '../framework/index.ts';
-import { holderCell, holderName } from '../locks/holder-name.ts';
+import { holderCell, holderName } from './holder-name.ts';
 
 export const inspectElection = defineCommand({
   usage: 'election <name>',

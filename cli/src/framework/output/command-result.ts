@@ -1,6 +1,6 @@
-import type { Context } from '../framework/context.ts';
-import { exitCodes } from '../framework/failure.ts';
-import { type Io, print, warn } from '../framework/io.ts';
+import type { Context } from '../context.ts';
+import { exitCodes } from '../failure.ts';
+import { type Io, print, warn } from '../io.ts';
 
 /**
  * What a command prints in each `--output` format. A function is called only if its format is

@@ -1,4 +1,4 @@
-import type { Io } from '../framework/io.ts';
+import type { Io } from '../io.ts';
 import { colorsOf } from './colors.ts';
 import { cellOverhead, cellWidths, naturalWidths } from './column-widths.ts';
 
