@@ -44,7 +44,7 @@ test('declaring all commands loads neither the client, the server nor the recipe
   const sources = loadedWith('cli/src/program.ts');
   assert.ok(sources.includes('cli/src/keys/get.ts'));
   const late =
-    /^(client\/(protocol|src\/(connection|core|errors|options|platform|runtime|tracing|transport))|server\/src\/(core|member)|recipes\/(locks|election)|recipes\/reboot-coordinator\/src\/(node|store))\/|^node:(crypto|net|child_process)$/;
+    /^(client\/(protocol|src\/(connection|core|errors|options|platform|runtime|tracing|transport))|server\/src\/(core|member)|recipes\/(config\/src|locks|election)|recipes\/reboot-coordinator\/src\/(node|store))\/|^node:(crypto|net|child_process)$/;
   assert.deepEqual(
     sources.filter((source) => late.test(source)),
     [],
@@ -55,7 +55,8 @@ test('get and lock load no declarations of other command groups', () => {
   for (const declarations of ['cli/src/keys/key-commands.ts', 'cli/src/locks/lock-commands.ts']) {
     const sources = loadedWith(declarations);
     assert.ok(sources.includes(declarations));
-    const others = /^(cli\/src\/(reboots|cluster|serve\/serve|configuration)|recipes)\b/;
+    const others =
+      /^(cli\/src\/(reboots|cluster|serve\/serve|configuration)|recipes(?!\/config\/editing))\b/;
     assert.deepEqual(
       sources.filter((source) => others.test(source)),
       [],
