@@ -1,17 +1,14 @@
 import type { ByteString } from '@lockstep/client/protocol';
-import { Reader, Writer } from '../base/codec.ts';
-import { decodeLatin1, encodeLatin1 } from '../base/latin1.ts';
-import { readMessage, writeMessage } from '../messages/log-codec.ts';
 import { bytes, count, flag, type Infer, Message } from '../messages/message-schema.ts';
-import { keyValueMessage } from '../messages/requests.ts';
 import { emptyBytes, isTombstone, type KeyValue } from '../model.ts';
 import { keyBytes } from './key-value.ts';
+import { packVersions, unpackVersions, VersionPacker } from './packed-versions.ts';
 
 export const pageMessage = new Message({
   key: bytes(),
   /** The number of earlier pages for this key, including dropped ones. */
   index: count(),
-  /** The packed versions, oldest first, each in the snapshot encoding but without its key. */
+  /** The packed versions, oldest first. */
   versions: bytes(),
   count: count(),
   /** The revision and the time of the write that replaced or deleted the last value. */
@@ -32,11 +29,6 @@ export interface Replacement {
   readonly prevKv: KeyValue;
 }
 
-const { key: _, ...versionFields } = keyValueMessage.shape;
-const versionMessage = new Message<Omit<KeyValue, 'key'>>(versionFields);
-
-/** The cluster version whose encoding pages use. */
-const pageVersion = 5;
 /** A page is full at this size. Until then, each append copies the page. */
 const fullPageBytes = 1024;
 /** The memory taken by a page's object and string header, measured on Node 20. */
@@ -44,41 +36,55 @@ const pageOverheadBytes = 104;
 /** The memory taken by the array that holds a key's pages. */
 const listOverheadBytes = 48;
 
-/** Reused for all pages. */
-const writer = new Writer(2 * fullPageBytes);
-const readBuffer = new Uint8Array(2 * fullPageBytes);
-
 /** Returns a key's pages with the replaced versions and deletions appended. */
 export function appendReplaced(pages: readonly Page[], writes: readonly Replacement[]): Page[] {
-  const last = pages.at(-1);
-  const open = last !== undefined && last.versions.length < fullPageBytes ? last : undefined;
-  const all = pages.slice(0, open === undefined ? undefined : -1);
-  let index = open?.index ?? (last?.index ?? -1) + 1;
-  let count = open?.count ?? 0;
-  let start = open?.versions ?? emptyBytes;
-  writer.reset();
-  for (const write of writes) {
-    const { kv, prevKv } = write;
-    const endsDeleted = isTombstone(kv);
-    for (const version of endsDeleted ? [prevKv, kv] : [prevKv]) {
-      writeMessage(writer, versionMessage, version, pageVersion);
-      count++;
-    }
-    if (start.length + writer.length < fullPageBytes && write !== writes.at(-1)) continue;
-    all.push({
-      key: last?.key ?? kv.key,
-      index: index++,
-      versions: concatFlat(start, writer.written()),
-      count,
-      endRevision: kv.modRevision,
-      endTime: kv.writtenAt,
-      endsDeleted,
-    });
-    writer.reset();
-    start = emptyBytes;
-    count = 0;
+  const all = [...pages];
+  for (let next = 0; next < writes.length;) {
+    const { page, taken } = fillPage(takeOpenPage(all), writes, next);
+    all.push(page);
+    next += taken;
   }
   return all;
+}
+
+type OpenPage = Pick<Page, 'index' | 'versions' | 'count'> & { readonly key?: ByteString };
+
+/** Removes and returns the last page if it has room, and otherwise returns its empty successor. */
+function takeOpenPage(pages: Page[]): OpenPage {
+  const last = pages.at(-1);
+  if (last === undefined) return { index: 0, versions: emptyBytes, count: 0 };
+  if (last.versions.length < fullPageBytes) return pages.pop() as Page;
+  return { key: last.key, index: last.index + 1, versions: emptyBytes, count: 0 };
+}
+
+/**
+ * Adds the writes from `first` on until the page is full, and at least one. Each adds the version
+ * that it replaced, and a delete also adds its tombstone.
+ */
+function fillPage(
+  open: OpenPage,
+  writes: readonly Replacement[],
+  first: number,
+): { readonly page: Page; readonly taken: number } {
+  const packer = new VersionPacker(open.versions);
+  let taken = 0;
+  let write: Replacement;
+  do {
+    write = writes[first + taken++] as Replacement;
+    packer.add(write.prevKv);
+    if (isTombstone(write.kv)) packer.add(write.kv);
+  } while (packer.length < fullPageBytes && first + taken < writes.length);
+  const page = {
+    // The pages of a key share one string.
+    key: open.key ?? write.kv.key,
+    index: open.index,
+    versions: packer.finish(),
+    count: open.count + packer.added,
+    endRevision: write.kv.modRevision,
+    endTime: write.kv.writtenAt,
+    endsDeleted: isTombstone(write.kv),
+  };
+  return { page, taken };
 }
 
 export type PageEnd = Pick<Page, 'endRevision' | 'endTime'>;
@@ -100,9 +106,7 @@ export function dropReplacedBefore(
   );
   if (ending === undefined) return { left: pages.slice(first), end: pages[first - 1] };
   const kept = versions.slice(versions.indexOf(ending) + Number(isTombstone(ending)));
-  writer.reset();
-  for (const version of kept) writeMessage(writer, versionMessage, version, pageVersion);
-  const cut = { ...page, versions: concatFlat(emptyBytes, writer.written()), count: kept.length };
+  const cut = { ...page, versions: packVersions(kept), count: kept.length };
   return {
     left: [...(kept.length > 0 ? [cut] : []), ...pages.slice(first + 1)],
     end: { endRevision: ending.modRevision, endTime: ending.writtenAt },
@@ -116,35 +120,13 @@ export function dropReplacedBefore(
 export function withoutValues(pages: readonly Page[]): Page[] {
   const last = pages.at(-1);
   if (last?.endsDeleted !== true) return [];
-  writer.reset();
-  writeMessage(writer, versionMessage, versionsOf(last).at(-1) as KeyValue, pageVersion);
-  return [
-    {
-      ...last,
-      index: last.index + 1,
-      versions: concatFlat(emptyBytes, writer.written()),
-      count: 1,
-    },
-  ];
-}
-
-/** Returns one flat string. The operator + would keep each part as an object. */
-function concatFlat(start: ByteString, added: Uint8Array): ByteString {
-  return [start, decodeLatin1(added, 0, added.length)].join('') as ByteString;
+  const tombstone = packVersions(versionsOf(last).slice(-1));
+  return [{ ...last, index: last.index + 1, versions: tombstone, count: 1 }];
 }
 
 /** Returns the versions of a page, oldest first. */
 export function versionsOf({ key, versions }: Page): KeyValue[] {
-  const { length } = versions;
-  const bytes =
-    length > readBuffer.length ? new Uint8Array(length) : readBuffer.subarray(0, length);
-  encodeLatin1(versions, bytes, 0);
-  const reader = new Reader(bytes);
-  const defaults = { ...keyValueMessage.empty, key };
-  const read: KeyValue[] = [];
-  while (!reader.atEnd)
-    read.push(readMessage(reader, versionMessage, pageVersion, defaults) as KeyValue);
-  return read;
+  return unpackVersions(key, versions);
 }
 
 export function pageBytes({ versions }: Page): number {
