@@ -6,15 +6,15 @@ import { promisify } from 'node:util';
 import { isLoopback } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import type { Disk } from '../io-interfaces.ts';
-import { isUntouched, latestMembers, type Recovered } from '../member/bootstrap.ts';
+import type { Recovered } from '../member/bootstrap.ts';
 import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
 import { expectsMemberAt } from '../member/membership/foreign-peers.ts';
 import {
   ClusterProbe,
   type ProbeIo,
-  peerInfoDefaults,
+  type ProbePlan,
 } from '../member/membership/probe-peer-clusters.ts';
-import type { MemberStage, PeerInfo } from '../member/peers/frame.ts';
+import type { PeerInfo } from '../member/peers/frame.ts';
 import {
   markSuperseded,
   readSupersededReason,
@@ -27,6 +27,7 @@ import {
   type StartingMember,
   type Verdict,
 } from './split-brain-guard.ts';
+import { startingMemberOf } from './starting-member.ts';
 
 /**
  * How long to wait at startup for peers to connect: twice the interval at which they redial a
@@ -34,6 +35,9 @@ import {
  */
 const listenTicks = 20;
 const lookupMsMax = 3_000;
+
+/** `barred` if a reason to stay down predates the probe, and `cleared` once the member may serve. */
+type Outlook = 'barred' | 'undecided' | 'cleared';
 
 export interface ProbeContext extends ProbeIo {
   readonly disk: Disk;
@@ -101,39 +105,55 @@ function probeAndDecide(
   starter: StartingMember,
   stayDownReason: string | undefined,
 ): Promise<{ readonly verdict: Verdict; readonly others: readonly PeerInfo[] }> {
-  let { self } = starter;
-  const isRestart = self.stage === 'starting' && stayDownReason === undefined;
-  const known = [...starter.knownPeers, ...starter.listed];
-  const addresses = known.filter((address) => host.bound(address) !== self.address);
-  const mayBeDialed = hasKnownPort(config) || addresses.length > 0;
-  // Decide whether to wait for peers to connect. Founding members of a larger cluster needn't: they
-  // wait for each other anyway, and `ForeignPeers` handles their dialers. A restored member that is
-  // still alone must, because a later restore may have superseded it.
-  const awaitsIncoming = isRestart
-    ? starter.isAlone && self.formerClusterIds.length > 0
-    : starter.isAlone || config.join !== undefined || stayDownReason !== undefined;
-  // A member that stays down reports itself as empty. It can't cause split brain, so it must not
-  // keep other members from serving.
-  if (stayDownReason !== undefined) self = { ...self, stage: 'empty' };
-  const plan = {
-    self: () => self,
-    addresses,
-    listenMs: mayBeDialed && awaitsIncoming ? listenTicks * config.heartbeatMs : 0,
-    isConclusive: (other: PeerInfo) =>
-      isRestart ? isOwnClusterRunning(other, self) : expectsMemberAt(other, self.address),
-  };
+  const isBarred = stayDownReason !== undefined;
+  const plan = planProbe(config, host, starter, isBarred);
+  const decide = (others: readonly PeerInfo[]): Verdict =>
+    stayDownReason === undefined
+      ? decideStart(starter, others)
+      : { kind: 'stayDown', sentence: stayDownReason };
+  // The probe keeps answering peers after the decision, until the member takes over the port.
+  let outlook: Outlook = isBarred ? 'barred' : 'undecided';
   return new Promise((resolve) => {
-    new ClusterProbe(host, plan, (others) => {
-      const verdict: Verdict =
-        stayDownReason === undefined
-          ? decideStart(starter, others)
-          : { kind: 'stayDown', sentence: stayDownReason };
-      // Report `starting` from now on. Any peer that probes later is too late to stop this member,
-      // and must stay down itself.
-      if (verdict.kind === 'serve' && starter.isAlone) self = { ...self, stage: 'starting' };
+    new ClusterProbe(host, { ...plan, self: () => reportedSelf(starter, outlook) }, (others) => {
+      const verdict = decide(others);
+      if (verdict.kind === 'serve') outlook = 'cleared';
       resolve({ verdict, others });
     }).start();
   });
+}
+
+/** Returns how a member describes itself to the peers that probe it. */
+function reportedSelf({ self, isAlone }: StartingMember, outlook: Outlook): PeerInfo {
+  // It can't cause split brain, so it must not keep other members from serving.
+  if (outlook === 'barred') return { ...self, stage: 'empty' };
+  // A peer that probes now is too late to stop this member, and must stay down itself.
+  if (outlook === 'cleared' && isAlone) return { ...self, stage: 'starting' };
+  return self;
+}
+
+/** Chooses whom to probe, how long to wait for peers to connect, and which answer is enough. */
+function planProbe(
+  config: MemberConfig,
+  host: ProbeContext,
+  { self, isAlone, knownPeers, listed }: StartingMember,
+  isBarred: boolean,
+): Omit<ProbePlan, 'self'> {
+  const isRestart = self.stage === 'starting' && !isBarred;
+  const known = [...knownPeers, ...listed];
+  const addresses = known.filter((address) => host.bound(address) !== self.address);
+  const mayBeDialed = hasKnownPort(config) || addresses.length > 0;
+  // Founding members of a larger cluster needn't wait for peers to connect: they wait for each
+  // other anyway, and `ForeignPeers` handles their dialers. A restored member that is still alone
+  // must, because a later restore may have superseded it.
+  const awaitsIncoming = isRestart
+    ? isAlone && self.formerClusterIds.length > 0
+    : isAlone || config.join !== undefined || isBarred;
+  return {
+    addresses,
+    listenMs: mayBeDialed && awaitsIncoming ? listenTicks * config.heartbeatMs : 0,
+    isConclusive: (other) =>
+      isRestart ? isOwnClusterRunning(other, self) : expectsMemberAt(other, self.address),
+  };
 }
 
 /**
@@ -143,48 +163,6 @@ function probeAndDecide(
 function hasKnownPort({ peerListen, hasPeerSetting = false }: MemberConfig): boolean {
   const { host, port } = splitAddress(peerListen);
   return hasPeerSetting || (port !== 0 && !isLoopback(host));
-}
-
-/** Returns the peer addresses in the settings. */
-function configuredPeers({ join, initialCluster }: MemberConfig): readonly string[] {
-  return join ?? initialCluster.map(({ address }) => address);
-}
-
-function startingMemberOf(
-  config: MemberConfig,
-  address: string,
-  recovered: Recovered | undefined,
-): StartingMember {
-  const self: PeerInfo = {
-    ...peerInfoDefaults,
-    name: config.name,
-    address,
-    clusterId: '',
-    stage: 'empty',
-  };
-  const listed = configuredPeers(config);
-  if (recovered === undefined) {
-    const isAlone = config.join === undefined && config.initialCluster.length === 1;
-    return { self, isAlone, knownPeers: [], listed };
-  }
-  const { clusterId, memberId } = recovered.identity;
-  const { formerClusterIds } = recovered.machine.history;
-  const knownPeers = latestMembers(recovered)
-    .filter((member) => member.memberId !== memberId && member.promotion === undefined)
-    .map(({ peerAddress }) => peerAddress);
-  return {
-    self: { ...self, clusterId, formerClusterIds, stage: stageOf(recovered) },
-    isAlone: knownPeers.length === 0,
-    knownPeers,
-    listed,
-  };
-}
-
-function stageOf(recovered: Recovered): MemberStage {
-  const { identity, machine, raft } = recovered;
-  if (identity.origin === undefined) return isUntouched(recovered) ? 'empty' : 'starting';
-  const isRegistered = machine.members.get(identity.memberId)?.directoryId !== '';
-  return isRegistered || raft.entries.length > 0 ? 'starting' : 'restored';
 }
 
 /** Returns the member that was added at this member's address but has not started yet. */
