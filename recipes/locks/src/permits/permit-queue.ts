@@ -72,3 +72,11 @@ export class PermitQueue {
     return keys;
   }
 }
+
+export function permitsPrefix(name: string): string {
+  return `${name}/permits/`;
+}
+
+export function weightOf(entries: readonly KeyValue[]): number {
+  return entries.reduce((sum, kv) => sum + permitIn(kv).weight, 0);
+}

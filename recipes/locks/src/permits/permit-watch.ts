@@ -17,7 +17,7 @@ import {
   readQueues,
   watchUntil,
 } from '../queue/read-queues.ts';
-import { PermitQueue, permitIn } from './permit-queue.ts';
+import { PermitQueue, permitIn, permitsPrefix } from './permit-queue.ts';
 import { allowsWeight, limitKey, type StoredLimit, validLimitIn } from './semaphore-limit.ts';
 
 export interface PermitRequest {
@@ -63,7 +63,7 @@ export class PermitWatch {
   private constructor(client: Client, name: string) {
     this.#client = client;
     this.#name = name;
-    this.#prefix = `${name}/permits/`;
+    this.#prefix = permitsPrefix(name);
   }
 
   /** Returns undefined unless the client is waiting for this semaphore. */
