@@ -1,7 +1,8 @@
 import { type Client, DeniedError, type KeyValue } from '@lockstep/client';
 import { noLease, schemaKeyStart } from '@lockstep/client/internal/protocol';
 import { bytesOfText, compareBytes } from '../bytes.ts';
-import { byName, type FolderContent, mergeEntries } from '../entries/entries.ts';
+import { byName, type FolderContent } from '../entries/entries.ts';
+import { mergeEntries } from '../entries/entry-order.ts';
 import {
   type Folder,
   readEntries,

@@ -24,10 +24,9 @@ import {
   type FolderContent,
   filterEntries,
   isSameKind,
-  mergeEntries,
-  reorderedSections,
   typedValue,
 } from '../entries/entries.ts';
+import { mergeEntries, reorderedSections } from '../entries/entry-order.ts';
 import {
   type Folder,
   hiddenTypesWarning,

@@ -24,11 +24,10 @@ import {
   type FolderContent,
   filterEntries,
   isSameKind,
-  mergeEntries,
-  reorderedSections,
   sectionsOf,
   typedValue,
 } from '../entries/entries.ts';
+import { mergeEntries, reorderedSections } from '../entries/entry-order.ts';
 import type { Folder } from '../entries/read-entries.ts';
 import type { DocumentFormat } from './formats.ts';
 import type { FileContent } from './read-document.ts';

@@ -8,13 +8,8 @@ import {
 } from '@lockstep/config/internal';
 import type { TypeChange } from '../diff/diff.ts';
 import { printableText } from '../printable.ts';
-import {
-  type Entry,
-  type FolderContent,
-  isSameKind,
-  reorderedSections,
-  typedValue,
-} from './entries.ts';
+import { type Entry, type FolderContent, isSameKind, typedValue } from './entries.ts';
+import { reorderedSections } from './entry-order.ts';
 import type { Folder } from './read-entries.ts';
 
 /**
