@@ -274,9 +274,13 @@ test('a cron job reports a record from the future', async (t) => {
 });
 
 test('an undefined cron expression beside everyMs makes a periodic job', async (t) => {
-  const client = (await startCluster(t, 1)).client();
-  const options = { everyMs: minuteMs, cron: undefined, task: () => {} };
-  new PeriodicJob(client, 'poll', options);
+  const cluster = await startCluster(t, 1);
+  const log = newLog();
+  startReplica(t, cluster, log, { everyMs: 25_000, cron: undefined });
+  await cluster.advance(minuteMs);
+  const secondsAfterFirst = log.runs.map(({ at }) => Math.round((at - log.runs[0].at) / 1000));
+  assert.deepEqual(secondsAfterFirst, [0, 25, 50]);
+  assert.deepEqual(log.errors, []);
 });
 
 test('a cron job refuses invalid options', async (t) => {

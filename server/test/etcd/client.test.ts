@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { errorTable } from '@lockstep/client/internal/protocol';
 import { EtcdClient } from '../../src/etcd/client/etcd-client.ts';
 import { KV, Watch } from '../../src/etcd/gen/rpc_pb.ts';
-import { GrpcError } from '../../src/etcd/messages/grpc-status.ts';
+import { GrpcError, grpcCodes } from '../../src/etcd/messages/grpc-status.ts';
 import { MigrationSide } from '../support/migration-rig.ts';
 
 test('closing a watch keeps the connection and its other calls', async (t) => {
@@ -50,11 +50,17 @@ test('the client can be closed while it receives responses', async (t) => {
   for (let round = 0; round < 20; round++) {
     const client = new EtcdClient({ endpoints: [proxy.address], callTimeoutMs: 5_000 });
     let left = 500;
+    const revisions = new Set<bigint | undefined>();
+    const put = () => client.call(KV.method.put, { key: Buffer.from('a') });
     const write = async (): Promise<void> => {
-      while (left-- > 0) await client.call(KV.method.put, { key: Buffer.from('a') });
+      while (left-- > 0) revisions.add((await put()).header?.revision);
       client.close();
     };
-    const writes = Array.from({ length: 100 }, write);
-    await Promise.allSettled(writes);
+    const outcomes = await Promise.allSettled(Array.from({ length: 100 }, write));
+    const errors = outcomes.flatMap((one) => (one.status === 'rejected' ? [one.reason] : []));
+    // Each call either got a response of its own, or failed because of the close.
+    assert.equal(revisions.size + errors.length, 500);
+    for (const error of errors) assert.equal(error.code, grpcCodes.unavailable, error);
+    await assert.rejects(put(), /the client is closed/);
   }
 });
