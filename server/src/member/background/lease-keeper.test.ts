@@ -36,16 +36,48 @@ function ticks(count: number, leads = true): void {
   for (let tick = 0; tick < count; tick++) keeper.tick(leads);
 }
 
-test('the first renewal is proposed immediately, and later ones in that tick are batched for the next', () => {
-  for (const id of ['1', '2', '3']) table.grant({ id, ttl: 5 });
+/** Renews this many different leases, and returns the size of each entry that it causes. */
+function renewLeases(count: number): number[] {
+  for (let id = 1; id <= count; id++) keeper.renew(String(id), () => {});
+  const sizes = [];
+  while (proposed.length > 0) sizes.push(apply().ids.length);
+  return sizes;
+}
+
+test('on a busy member, the first renewal is proposed immediately, and later ones in that tick are batched for the next', () => {
+  for (const id of ['1', '2', '3', '4']) table.grant({ id, ttl: 5 });
+  renewLeases(3);
+  ticks(1);
   const ttls: number[] = [];
   const renew = (id: string) => keeper.renew(id, (_error, ttl) => ttls.push(ttl));
-  for (const id of ['1', '2', '3', '2', '9']) renew(id);
-  assert.deepEqual(apply(), { type: 'leaseRenew', ids: ['1'] });
+  for (const id of ['4', '2', '3', '2', '9']) renew(id);
+  assert.deepEqual(apply(), { type: 'leaseRenew', ids: ['4'] });
   assert.equal(proposed.length, 0);
   ticks(1);
   assert.deepEqual(apply(), { type: 'leaseRenew', ids: ['2', '3', '9'] });
   assert.deepEqual(ttls, [5, 5, 5, 5, 0], 'an unknown lease has TTL 0');
+});
+
+test('on a quiet member, no renewal waits, also shortly after it was busy', () => {
+  renewLeases(30);
+  ticks(2);
+  renewLeases(0);
+  for (let round = 0; round < 30; round++) {
+    assert.deepEqual(renewLeases(2), [1, 1]);
+    if (round % 10 === 0) ticks(1);
+  }
+});
+
+test('steady renewals take one entry per tick', () => {
+  renewLeases(30);
+  for (let tick = 0; tick < 10; tick++) {
+    ticks(1);
+    assert.equal(renewLeases(30).length, 1);
+  }
+});
+
+test('a burst of renewals does not wait for the tick', () => {
+  assert.deepEqual(renewLeases(200), [1, 1, 1, 64, 64, 64, 5]);
 });
 
 test('a lease expires after its full TTL, counted from the last renewal', () => {

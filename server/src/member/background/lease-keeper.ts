@@ -21,6 +21,10 @@ const expiredPerEntry = 256;
 const keysPerEntry = 1_000;
 const checkpointsPerEntry = 1_000;
 const renewalsPerEntry = 5_000;
+/** This many renewals are worth an entry of their own. It is below a connection's limit of calls. */
+const fullBatch = 64;
+/** While no more leases than this are renewed in two ticks, waiting would save few entries. */
+const quietLeasesMax = 3;
 /** Limit of renewals that wait for the next tick or for their log entry. */
 const renewalsWaitingMax = 200_000;
 /** Starting the countdown for this many leases takes a few milliseconds. */
@@ -31,8 +35,9 @@ const startedPerStep = 1_000;
  * and the leader proposes the expirations. A new leader continues with its own count, and a lagging
  * member never expires a lease early.
  *
- * Renewals within a tick share one log entry, but the first after an idle tick is proposed
- * immediately.
+ * Renewals wait for the next tick to share one log entry, because an entry costs far more CPU time
+ * than a renewal. They don't wait if they are the first in a tick, if the member is quiet, or if
+ * they fill a batch.
  */
 export class LeaseKeeper {
   readonly #propose: Propose;
@@ -45,6 +50,9 @@ export class LeaseKeeper {
   #queuedRenewals = new Map<LeaseId, RenewCallback[]>();
   #waiting = 0;
   #sentThisTick = false;
+  /** The leases renewed in this tick and the one before, up to one more than a quiet member has. */
+  #renewedNow = new Set<LeaseId>();
+  #renewedBefore = new Set<LeaseId>();
   #expiring = false;
   #checkpointing = false;
 
@@ -91,12 +99,21 @@ export class LeaseKeeper {
     const others = this.#queuedRenewals.get(id);
     if (others === undefined) this.#queuedRenewals.set(id, [done]);
     else others.push(done);
-    if (!this.#sentThisTick) this.#sendRenewals();
+    if (this.#renewedNow.size <= quietLeasesMax) this.#renewedNow.add(id);
+    if (!this.#sentThisTick || this.#isQuiet || this.#queuedRenewals.size >= fullBatch)
+      this.#sendRenewals();
+  }
+
+  get #isQuiet(): boolean {
+    if (this.#renewedNow.size > quietLeasesMax) return false;
+    return this.#renewedNow.union(this.#renewedBefore).size <= quietLeasesMax;
   }
 
   tick(leads: boolean): void {
     this.#clock.tick();
     this.#sentThisTick = false;
+    this.#renewedBefore = this.#renewedNow;
+    this.#renewedNow = new Set();
     if (this.#queuedRenewals.size > 0) this.#sendRenewals();
     if (!leads) return;
     this.#expire();
@@ -112,6 +129,9 @@ export class LeaseKeeper {
         this.#waiting -= waiting.length;
         for (const done of waiting) settle(outcome, at, done);
       });
+      // The rest of a burst doesn't wait either.
+      if (outcome.ok && taken.length >= fullBatch && this.#queuedRenewals.size > 0)
+        this.#sendRenewals();
     });
   }
 
