@@ -76,6 +76,14 @@ class ListSource implements WatchSource {
     return newest?.version === 0 ? undefined : newest;
   }
 
+  visitNextChanges(range: KeyRange, revision: number, visit: (changed: number) => boolean): void {
+    assert.ok(revision > this.compactRevision, 'the index was asked about the compaction point');
+    for (const key of keys.filter((one) => inRange(range, one))) {
+      const next = this.all.find((kv) => kv.key === key && kv.modRevision >= revision);
+      if (visit(next?.modRevision ?? Number.POSITIVE_INFINITY)) return;
+    }
+  }
+
   write(random: Random): KeyValue[] {
     const revision = this.revision + 1;
     const events = keys

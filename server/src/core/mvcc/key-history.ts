@@ -55,6 +55,13 @@ export function countAt(versions: readonly KeyValue[], revision: number): number
   return low;
 }
 
+/** Returns the first revision from `revision` on that changed the key, or Infinity. */
+export function firstChangeFrom(versions: Versions, revision: number): number {
+  if (latestOf(versions).modRevision < revision) return Number.POSITIVE_INFINITY;
+  const first = Array.isArray(versions) ? versions[countAt(versions, revision - 1)] : versions;
+  return (first as KeyValue).modRevision;
+}
+
 /** Returns the key's version at `revision`, or undefined if the key didn't exist then. */
 export function liveAt(versions: Versions, revision: number): KeyValue | undefined {
   const version = versionAt(versions, revision);

@@ -1,10 +1,11 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
-import { isTombstone, type KeyRange, type KeyValue, noLease } from '../model.ts';
+import { emptyBytes, isTombstone, type KeyRange, type KeyValue, noLease } from '../model.ts';
 import { EventLog } from './event-log.ts';
 import {
   appendVersion,
   compactVersions,
   countOf,
+  firstChangeFrom,
   latestOf,
   liveAt,
   oldestOf,
@@ -200,6 +201,17 @@ export class MvccStore {
     if (revision <= this.#compactRevision) return undefined;
     const versions = this.#index.get(key);
     return versions === undefined ? undefined : liveAt(versions, revision - 1);
+  }
+
+  /**
+   * Calls `visit` for each key of the range until it returns true, with the first revision from
+   * `revision` on that changed the key, or Infinity. `revision` must be above the compaction point,
+   * where the index may already have dropped a deleted key.
+   */
+  visitNextChanges(range: KeyRange, revision: number, visit: (changed: number) => boolean): void {
+    this.#index.walk(range, emptyBytes, true, (versions) =>
+      visit(firstChangeFrom(versions, revision)),
+    );
   }
 
   latest(key: ByteString): KeyValue | undefined {

@@ -10,6 +10,7 @@ import type {
 import type { BatchMaker } from './batch-maker.ts';
 import { type Delivery, estimatedBytes } from './deliveries.ts';
 import { type EventPart, EventReader, isBefore, type WatchPosition } from './event-reader.ts';
+import { HistorySkipper } from './history-skipper.ts';
 import { routeEvents } from './route-events.ts';
 import { type WatchGroup, WatchGroups } from './watch-group.ts';
 import type { WatchSource } from './watch-spec.ts';
@@ -105,6 +106,7 @@ export class ConnectionWatches {
   /** Revisions for live watches that wait for this connection's turn. Batches are shared. */
   readonly #queue: QueuedRevision[] = [];
   readonly #syncCallbacks: ((revision: number) => void)[] = [];
+  #skipper: HistorySkipper | undefined;
 
   constructor(host: DispatcherContext, sink: WatchSink) {
     this.#dispatcher = host;
@@ -352,8 +354,11 @@ export class ConnectionWatches {
     for (const watch of this.#behind) groups.add(watch.spec, watch);
     const { eventsPerPart } = this.#dispatcher;
     const reader = new EventReader(source.events, next, eventsPerPart);
+    this.#skipper ??= new HistorySkipper(eventsPerPart);
+    const laggards = { watches: this.#behind, keys: groups };
     let left = eventsPerPart;
     while (left > 0 && this.sink.ready()) {
+      left -= this.#skipper.skip(reader, source, laggards);
       const read = reader.read();
       if (read === undefined) {
         next = { revision: source.revision + 1, part: 0 };

@@ -36,6 +36,43 @@ export class EventReader {
     this.#index = log.positionOf(start.revision) + start.part * partSize;
   }
 
+  /** The position of the part that {@link read} returns next. */
+  get next(): WatchPosition {
+    return this.#next;
+  }
+
+  /** The log position of the next event. */
+  get index(): number {
+    return this.#index;
+  }
+
+  /** Continues at the start of a later revision. */
+  seek(revision: number): void {
+    this.#index = this.#log.positionOf(revision);
+    this.#next = { revision, part: 0 };
+  }
+
+  /**
+   * Moves past whole revisions that have no watched key, but not past the latest one. Returns how
+   * many events it looked at, which is at most `eventsMax`.
+   */
+  skipUnwatched(watched: { has(key: string): boolean }, eventsMax: number): number {
+    const log = this.#log;
+    const from = this.#index;
+    const end = Math.min(log.length - 1, from + eventsMax);
+    let at = from;
+    while (at < end && !watched.has(log.at(at).key)) at++;
+    const seen = at - from;
+    if (seen === 0) return 0;
+    const revision = log.at(at).modRevision;
+    while (at > from && log.at(at - 1).modRevision === revision) at--;
+    if (at > from) {
+      this.#index = at;
+      this.#next = { revision, part: 0 };
+    }
+    return seen;
+  }
+
   /** Returns undefined at the end of the log. */
   read(): EventPart | undefined {
     const log = this.#log;

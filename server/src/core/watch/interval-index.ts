@@ -36,6 +36,18 @@ export class IntervalIndex<Value> {
   visit(key: string, visit: (value: Value) => void): void {
     find(this.#root, key, visit);
   }
+
+  /** Returns whether any range contains `key`. */
+  has(key: string): boolean {
+    for (let node = this.#root; node !== undefined;) {
+      if (node.start <= key && (node.end === undefined || key < node.end)) return true;
+      // If a range on the left ends after the key but starts after it, so do all on the right.
+      const { left } = node;
+      const mayBeLeft = left !== undefined && (left.highest === undefined || key < left.highest);
+      node = mayBeLeft ? left : node.right;
+    }
+    return false;
+  }
 }
 
 /** Returns the exclusive end. A single key is a range up to the next possible key. */

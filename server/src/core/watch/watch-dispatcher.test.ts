@@ -32,6 +32,11 @@ class FirstWrites implements WatchSource {
   }))(this.all);
 
   before(): undefined {}
+
+  /** Reports every revision as a change, so that nothing is skipped. */
+  visitNextChanges(_range: unknown, revision: number, visit: (changed: number) => boolean): void {
+    visit(revision);
+  }
 }
 
 const plain = { prevKv: false, noPut: false, noDelete: false, keysOnly: false };

@@ -145,6 +145,11 @@ export class WatchGroups<Stream, Watch extends GroupMember<Stream>> {
     return group;
   }
 
+  /** Returns whether any group watches the key. */
+  has(key: string): boolean {
+    return (this.#byKey.size > 0 && this.#byKey.has(key)) || this.#ranges.has(key);
+  }
+
   /**
    * Returns the groups that match at least one event, each with the indexes of the matching events.
    * Filters are applied later.

@@ -1,6 +1,7 @@
 /** Watch options: which events a watch receives, and what they contain. */
 import {
   isTombstone,
+  type KeyRange,
   type KeyValue,
   type WatchEvent,
   type WatchSpec,
@@ -47,4 +48,6 @@ export interface WatchSource {
     positionOf(revision: number): number;
   };
   before(key: KeyValue['key'], revision: number): KeyValue | undefined;
+  /** See `MvccStore.visitNextChanges`. */
+  visitNextChanges(range: KeyRange, revision: number, visit: (changed: number) => boolean): void;
 }
