@@ -25,16 +25,17 @@ export function jsonText(value: JsonTree<ForeignScalar>, indent = '', outer = ''
   if (typeof value === 'string') return value;
   if ('json' in value) return value.json;
   const inner = outer + indent;
-  const items = isJsonObject(value)
-    ? [...value].map(([name, item]) => {
-        const colon = indent === '' ? ':' : ': ';
-        return `${JSON.stringify(name)}${colon}${jsonText(item, indent, inner)}`;
-      })
-    : value.map((item) => jsonText(item, indent, inner));
-  const [open, close] = isJsonObject(value) ? ['{', '}'] : ['[', ']'];
-  if (items.length === 0) return open + close;
-  if (indent === '') return `${open}${items.join(',')}${close}`;
-  return `${open}\n${inner}${items.join(`,\n${inner}`)}\n${outer}${close}`;
+  const before = indent === '' ? '' : `\n${inner}`;
+  const colon = indent === '' ? ':' : ': ';
+  let items = '';
+  let comma = '';
+  value.forEach((item: JsonTree<ForeignScalar>, name: string | number) => {
+    const label = typeof name === 'string' ? JSON.stringify(name) + colon : '';
+    items += comma + before + label + jsonText(item, indent, inner);
+    comma = ',';
+  });
+  const after = indent === '' || comma === '' ? '' : `\n${outer}`;
+  return isJsonObject(value) ? `{${items}${after}}` : `[${items}${after}]`;
 }
 
 /**
@@ -42,7 +43,8 @@ export function jsonText(value: JsonTree<ForeignScalar>, indent = '', outer = ''
  * for invalid JSON, duplicate names or excessive nesting.
  */
 export function parseStrictJson(text: string): JsonTree | undefined {
-  // Fast path: most configuration values are plain text.
+  // Most configuration values are plain text, whole numbers or booleans.
+  if (/^(?:0|-?[1-9]\d*|true|false)$/.test(text)) return text;
   if (!/^\s*(?:["[{\d-]|true|false|null)/.test(text)) return undefined;
   try {
     JSON.parse(text);

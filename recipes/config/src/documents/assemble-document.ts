@@ -1,22 +1,9 @@
 import { depthMax, isJsonObject } from '@lockstep/client/internal';
-import { describedFolder, shapeName } from '@lockstep/client/internal/protocol';
-import type { DocumentObject, DocumentValue } from './document.ts';
-import {
-  addNames,
-  emptyShape,
-  joined,
-  type Kind,
-  kindsIn,
-  living,
-  nested,
-  overridden,
-  type Shape,
-  shapeOf,
-  valueIn,
-} from './type-metadata.ts';
-
-/** Values by key name, relative to the prefix. */
-export type Values = ReadonlyMap<string, string>;
+import { describedFolder } from '@lockstep/client/internal/protocol';
+import type { DocumentObject, DocumentValue, Values } from './document.ts';
+import { type Section, wholeShape } from './layout.ts';
+import { LayoutCache } from './layout-cache.ts';
+import { kindsIn, type Shape, valueIn } from './type-metadata.ts';
 
 export interface Assembled {
   readonly document: DocumentObject;
@@ -32,32 +19,31 @@ type MutableObject = Map<string, DocumentValue>;
 /**
  * Assembles keys into a document. Keys that aren't listed in any type metadata come last.
  * @param outer the type metadata inherited from parent folders or from the defaults.
+ * @param layouts pass the same one for each version of a document.
  */
-export function documentOf(values: Values, outer?: Shape): Assembled {
-  const shape = wholeShape(values, outer);
-  const left = new Map([...values].filter(([name]) => describedFolder(name) === undefined));
+export function documentOf(
+  values: Values,
+  outer?: Shape,
+  layouts: LayoutCache = new LayoutCache(),
+): Assembled {
+  const { shape, listed, unlisted } = layouts.layoutOf(values, outer);
+  const texts = [...values.values()];
   const placed: MutableObject = new Map();
-  /** Builds the part of the document that is listed in the type metadata. */
-  const known = (names: DocumentObject, before: string): MutableObject => {
+  const fill = (section: Section): MutableObject => {
     const object: MutableObject = new Map();
-    for (const [name, kind] of names) {
-      const path = before + name;
-      const text = left.get(path);
-      if (isJsonObject(kind)) {
-        const inner = known(kind, `${path}/`);
-        if (inner.size > 0) object.set(name, inner);
-      } else if (text !== undefined) {
-        const value = valueIn(text, kind as Kind);
-        left.delete(path);
-        object.set(name, value);
-        placed.set(path, value);
-      }
+    for (const field of section) {
+      const value =
+        'section' in field ? fill(field.section) : valueIn(texts[field.at] as string, field.kind);
+      object.set(field.name, value);
+      if ('path' in field) placed.set(field.path, value);
     }
     return object;
   };
-  const document = known(shape.names, '');
-  const others = [...left].map(([name, text]) => [name, valueIn(text)] as const);
-  return { document, shape, placed, displaced: placeAll(document, others, placed) };
+  const document = fill(listed);
+  const displaced = unlisted
+    .filter((key) => !place(document, key, valueIn(texts[key.at] as string), placed))
+    .map(({ path }) => path);
+  return { document, shape, placed, displaced };
 }
 
 /**
@@ -70,43 +56,43 @@ export function documentByKeys(
   prefix: string,
 ): Pick<Assembled, 'document' | 'displaced'> {
   const kinds = kindsIn(wholeShape(values));
-  const own = [...values]
-    .filter(([key]) => describedFolder(key) === undefined)
-    .map(([key, text]) => [key.slice(prefix.length), valueIn(text, kinds.get(key))] as const);
   const document: MutableObject = new Map();
-  return { document, displaced: placeAll(document, own, new Map()) };
+  const placed: MutableObject = new Map();
+  const displaced: string[] = [];
+  for (const [key, text] of values) {
+    if (describedFolder(key) !== undefined) continue;
+    const path = key.slice(prefix.length);
+    const value = valueIn(text, kinds.get(key));
+    if (!place(document, { path, names: path.split('/') }, value, placed)) displaced.push(path);
+  }
+  return { document, displaced };
 }
 
-/**
- * Inserts each value into the document at its path. Returns the paths that conflict or are nested
- * too deeply.
- */
-function placeAll(
+/** Inserts a value at its path. Returns false if the path conflicts or is nested too deeply. */
+function place(
   document: MutableObject,
-  values: readonly (readonly [string, DocumentValue])[],
+  { path, names }: { readonly path: string; readonly names: readonly string[] },
+  value: DocumentValue,
   placed: MutableObject,
-): string[] {
-  const place = (path: string, value: DocumentValue): boolean => {
-    const names = path.split('/');
-    if (names.length > depthMax) return false;
-    const last = names.pop() ?? '';
-    let object = document;
-    for (const [at, name] of names.entries()) {
-      const present = object.get(name);
-      if (present === undefined || isEmpty(present)) {
-        if (present !== undefined) placed.delete(names.slice(0, at + 1).join('/'));
-        object.set(name, new Map());
-      } else if (!isJsonObject(present)) return false;
-      // The cast is safe, because every object in the document was created during this assembly.
-      object = object.get(name) as MutableObject;
-    }
-    const present = object.get(last);
-    if (present !== undefined) return isEmpty(value) && isJsonObject(present);
-    object.set(last, value);
-    placed.set(path, value);
-    return true;
-  };
-  return values.flatMap(([path, value]) => (place(path, value) ? [] : [path]));
+): boolean {
+  if (names.length > depthMax) return false;
+  let object = document;
+  for (let at = 0; at < names.length - 1; at++) {
+    const name = names[at] as string;
+    const present = object.get(name);
+    if (present === undefined || isEmpty(present)) {
+      if (present !== undefined) placed.delete(names.slice(0, at + 1).join('/'));
+      object.set(name, new Map());
+    } else if (!isJsonObject(present)) return false;
+    // The cast is safe, because every object in the document was created during this assembly.
+    object = object.get(name) as MutableObject;
+  }
+  const last = names.at(-1) as string;
+  const present = object.get(last);
+  if (present !== undefined) return isEmpty(value) && isJsonObject(present);
+  object.set(last, value);
+  placed.set(path, value);
+  return true;
 }
 
 /**
@@ -115,42 +101,4 @@ function placeAll(
  */
 function isEmpty(value: DocumentValue): boolean {
   return value === 'null' || (isJsonObject(value) && value.size === 0);
-}
-
-/**
- * Merges the type metadata of all documents under the prefix. A parent folder's metadata wins
- * unless overridden, but `outer` has the lowest priority.
- */
-export function wholeShape(values: Values, outer?: Shape): Shape {
-  const shapeIn = (folder: string): Shape | undefined => {
-    const shape = shapeOf(values.get(folder + shapeName));
-    return shape && living(shape, (name) => values.has(folder + name));
-  };
-  const own = shapeIn('');
-  const names: MutableObject = new Map(own?.names);
-  const plainNames = new Set(own?.plainNames);
-  const folders = [...values.keys()].flatMap((name) => describedFolder(name) || []);
-  const parts: Shape[] = [];
-  for (const folder of folders.sort(
-    (one, other) => one.split('/').length - other.split('/').length,
-  )) {
-    const inner = shapeIn(folder);
-    if (inner === undefined || folder.split('/').length > depthMax) continue;
-    const part = { ...inner, names: nested(folder.slice(0, -1), inner.names) };
-    parts.push(part);
-    addNames(names, part.names);
-    for (const name of inner.plainNames) plainNames.add(name);
-  }
-  const { indent } = own ?? outer ?? emptyShape;
-  const whole = joined(outer, overridden({ indent, names, plainNames: [...plainNames] }, parts));
-  // Restore the field order of `outer`, so that a section with its own metadata keeps its position
-  // in the enclosing document.
-  const inOrder = (all: DocumentValue, order: DocumentValue, folder: string): DocumentValue => {
-    if (!isJsonObject(all) || !isJsonObject(order) || values.has(folder + shapeName)) return all;
-    const ordered = new Map(order);
-    for (const [name, value] of all)
-      ordered.set(name, inOrder(value, order.get(name) ?? '', `${folder}${name}/`));
-    return ordered;
-  };
-  return { ...whole, names: inOrder(whole.names, outer?.names ?? '', '') as DocumentObject };
 }

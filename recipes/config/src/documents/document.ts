@@ -33,6 +33,9 @@ export class Word {
 export type DocumentValue = JsonTree<Word>;
 export type DocumentObject = ReadonlyMap<string, DocumentValue>;
 
+/** Stored texts by key name, relative to the prefix. */
+export type Values = ReadonlyMap<string, string>;
+
 /** The content of a file cannot be stored. The message names the line. */
 export class DocumentError extends Error {}
 

@@ -2,8 +2,10 @@
 
 import { isJsonObject, shellQuoted } from '@lockstep/client/internal';
 import { describedFolder, shapeName } from '@lockstep/client/internal/protocol';
-import { type Assembled, documentOf, type Values, wholeShape } from './assemble-document.ts';
-import { type DocumentObject, type DocumentValue, foldersAbove } from './document.ts';
+import { type Assembled, documentOf } from './assemble-document.ts';
+import { type DocumentObject, type DocumentValue, foldersAbove, type Values } from './document.ts';
+import { wholeShape } from './layout.ts';
+import type { LayoutCache } from './layout-cache.ts';
 import {
   changedKinds,
   joined,
@@ -28,6 +30,7 @@ export interface Layer {
  */
 export interface AgedLayer extends Layer {
   readonly createRevisionOf: (name: string) => number;
+  readonly layouts?: LayoutCache | undefined;
 }
 
 /**
@@ -98,8 +101,8 @@ export function isChangedAsNumber(text: string): boolean {
   return typeOf(valueIn(text)) === 'number' && String(Number(text)) !== text.trim();
 }
 
-export function documentByAge({ values, outer, createRevisionOf }: AgedLayer): Assembled {
-  const inOrder = documentOf(values, outer);
+export function documentByAge({ values, outer, createRevisionOf, layouts }: AgedLayer): Assembled {
+  const inOrder = documentOf(values, outer, layouts);
   if (inOrder.displaced.length === 0) return inOrder;
   const byAge = [...values].sort(
     ([one], [other]) => createRevisionOf(one) - createRevisionOf(other),

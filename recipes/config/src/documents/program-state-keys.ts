@@ -29,6 +29,11 @@ export function isProgramRecord(
   return jobOfKey(key) !== undefined && hasFields(value, ['number', 'startedAt']);
 }
 
+/** Returns whether {@link isProgramRecord} can depend on this key's value. */
+export function isRecordByValue(key: string): boolean {
+  return key.endsWith('/limit') || jobOfKey(key) !== undefined;
+}
+
 /**
  * Matches keys that only a fleet has, and captures the fleet's name. They sort before its other
  * keys.

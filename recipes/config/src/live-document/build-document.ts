@@ -1,13 +1,14 @@
-/** Builds a document from the keys of its folders. Nothing here has an effect. */
+/** Builds a document from the keys of its folders. Nothing here has a visible effect. */
 
-import type { LiveCache } from '@lockstep/client';
+import type { KeyValue, LiveCache } from '@lockstep/client';
 import type { FieldPath } from '@lockstep/client/internal';
 import { jsonText } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/internal/protocol';
-import { wholeShape } from '../documents/assemble-document.ts';
 import { type AgedLayer, doubtOfTypes, layeredDocument } from '../documents/layered-defaults.ts';
+import { wholeShape } from '../documents/layout.ts';
+import type { LayoutCache } from '../documents/layout-cache.ts';
 import { kindsIn } from '../documents/type-metadata.ts';
-import { type FollowedFolders, outerIn, settingsAmong } from './folder-watch.ts';
+import { type FollowedFolders, outerIn } from './folder-watch.ts';
 import type { LostKeys } from './lost-keys.ts';
 
 /** Something that deserves one warning for as long as it lasts. */
@@ -36,13 +37,13 @@ interface Layer extends AgedLayer {
   readonly binaryKeys: readonly string[];
 }
 
-/** @param folders the folder, followed by its defaults folder if it has one. */
+/** @param folders the folder, followed by its defaults folder if it has one, with their layouts. */
 export function buildDocument(
-  folders: readonly string[],
+  folders: ReadonlyMap<string, LayoutCache>,
   { cache, hidden }: FollowedFolders,
   lost: LostKeys['keys'],
 ): BuiltDocument {
-  const layers = folders.map((folder) => layerOf(folder, cache, lost));
+  const layers = Array.from(folders, ([folder, layouts]) => layerOf(folder, layouts, cache, lost));
   const [main, defaults] = layers as [Layer, Layer?];
   const { document, displaced } = layeredDocument(main, defaults);
   const text = jsonText(document);
@@ -72,17 +73,25 @@ function typedKeysOf({ folder, values, outer }: Layer): string[] {
   return [...kindsIn(wholeShape(values, outer)).keys()].map((name) => folder + name);
 }
 
-function layerOf(folder: string, cache: LiveCache, lost: LostKeys['keys']): Layer {
+function layerOf(
+  folder: string,
+  layouts: LayoutCache,
+  cache: LiveCache,
+  lost: LostKeys['keys'],
+): Layer {
+  const entries = [...cache.entries(), ...lost.values()];
+  const keys = entries.map(({ wireKey }) => wireKey);
   const values = new Map<string, string>();
   const binaryKeys: string[] = [];
-  for (const kv of settingsAmong([...cache.entries(), ...lost.values()], folder)) {
-    const { wireKey: key, wireValue: value } = kv;
-    if (typeof key !== 'string' || kv.lease !== noLease) continue;
-    if (typeof value === 'string') values.set(key.slice(folder.length), value);
-    else binaryKeys.push(key);
+  for (const { at, name, isRecord } of layouts.settingKeysOf(keys, folder)) {
+    const { wireValue: value, lease } = entries[at] as KeyValue;
+    if (name === undefined || lease !== noLease || isRecord(value)) continue;
+    if (typeof value === 'string') values.set(name, value);
+    else binaryKeys.push(folder + name);
   }
   return {
     folder,
+    layouts,
     values,
     binaryKeys,
     outer: outerIn(cache, folder, lost),

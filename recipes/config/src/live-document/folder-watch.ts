@@ -19,9 +19,9 @@ import {
   startCache,
   wireSelector,
 } from '@lockstep/client/internal';
-import { bytesFromWire, shapeName } from '@lockstep/client/internal/protocol';
-import { foldersAbove, isReserved } from '../documents/document.ts';
-import { recordFilter } from '../documents/program-state-keys.ts';
+import { shapeName } from '@lockstep/client/internal/protocol';
+import { foldersAbove } from '../documents/document.ts';
+import { settingKeysOf } from '../documents/setting-keys.ts';
 import { outerShape, type Shape, shapeOf } from '../documents/type-metadata.ts';
 import { covers, readUnwatchedShape, type ShapeReading } from './unwatched-shape.ts';
 
@@ -225,11 +225,9 @@ export function settingsIn(cache: LiveCache, folder: string): KeyValue[] {
 }
 
 export function settingsAmong(entries: Iterable<KeyValue>, folder: string): KeyValue[] {
-  const start = bytesFromWire(folder) ?? '';
-  const isRecord = recordFilter(folder);
-  return [...entries]
-    .map((kv) => ({ kv, key: bytesFromWire(kv.wireKey) ?? '' }))
-    .filter(({ key }) => key.startsWith(start) && !isReserved(key))
-    .sort((one, other) => (one.key < other.key ? -1 : 1))
-    .flatMap(({ kv }) => (isRecord(kv.wireKey, kv.wireValue) ? [] : kv));
+  const all = [...entries];
+  const keys = all.map(({ wireKey }) => wireKey);
+  return settingKeysOf(keys, folder)
+    .filter(({ at, isRecord }) => !isRecord(all[at]?.wireValue))
+    .map(({ at }) => all[at] as KeyValue);
 }

@@ -13,6 +13,7 @@ import {
 } from '@lockstep/client/internal';
 import { openCacheFile } from '#cache-file';
 import { folderPrefix } from '../documents/document.ts';
+import { LayoutCache } from '../documents/layout-cache.ts';
 import { buildDocument } from './build-document.ts';
 import type { CacheFile } from './cache-file.ts';
 import { DocumentWarnings } from './document-warnings.ts';
@@ -104,6 +105,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   readonly #clock: Clock;
   /** The folder and its defaults folder. */
   readonly #folders: readonly string[];
+  readonly #layouts: ReadonlyMap<string, LayoutCache>;
   readonly #warnings = new DocumentWarnings();
   /** Undefined if the cache has changed since the last refresh. */
   #content: Content<Value> | undefined;
@@ -222,6 +224,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     this.#lost = lost;
     this.#valid = valid;
     this.#folders = folders;
+    this.#layouts = new Map(folders.map((folder) => [folder, new LayoutCache()]));
     this.#clock = clock;
     this.#file = file;
     this.#cache.subscribe(() => this.#onCacheChange());
@@ -389,7 +392,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const { current } = this.#valid;
     if (current !== undefined && this.revision === 0) return { value: current.value, omitted: [] };
 
-    const built = buildDocument(this.#folders, this.#followed, this.#lost.keys);
+    const built = buildDocument(this.#layouts, this.#followed, this.#lost.keys);
     this.#warnings.report(built);
     const { text, omitted, hasEmptyFolder, keyOf, isUntyped } = built;
     const { isIntact, filled } = this.#emptied;

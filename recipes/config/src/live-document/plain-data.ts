@@ -11,8 +11,11 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
 export function copyOf<Value>(value: Value, finish = (copy: object): object => copy): Value {
   if (Array.isArray(value)) return finish(value.map((item) => copyOf(item, finish))) as Value;
   if (!isPlainObject(value)) return value;
-  const entries = Object.entries(value).map(([name, item]) => [name, copyOf(item, finish)]);
-  return finish(Object.fromEntries(entries)) as Value;
+  // A spread is much faster than adding fields one by one, and keeps one that is named `__proto__`.
+  const copy: Record<string, unknown> = { ...value };
+  for (const name of Object.keys(copy))
+    if (typeof copy[name] === 'object') copy[name] = copyOf(copy[name], finish);
+  return finish(copy) as Value;
 }
 
 /** Copies before freezing, because fallbacks and defaults belong to the caller. */

@@ -14,8 +14,8 @@ import {
   documentByKeys,
   documentOf,
   foldersAbove,
+  LayoutCache,
   outerShape,
-  recordFilter,
   type Shape,
   shapeOf,
   type Values,
@@ -31,7 +31,7 @@ import { problemsMax, withBoundedErrors } from './schema-error-limit.ts';
 import { multipleOf } from './schema-multiple-of.ts';
 import { decode } from './text-encoding.ts';
 
-export { problemsMax };
+export { LayoutCache, problemsMax };
 
 /** A schema is invalid, or keys do not match it. The message names each key with the cause. */
 export class SchemaError extends Error {}
@@ -60,27 +60,33 @@ export type NestingMode = keyof typeof documentBuilders;
  * Returns the document as applications see it.
  * @param values includes the parent folders' type metadata.
  */
-function exportedDocument(values: Values, prefix: string): Assembled {
+function exportedDocument(values: Values, prefix: string, layouts: LayoutCache): Assembled {
   const [own, above] = [new Map<string, string>(), new Map<string, Shape>()];
-  const isRecord = recordFilter(prefix);
   for (const folder of foldersAbove(prefix)) {
     const shape = shapeOf(values.get(folder + shapeName));
     if (shape !== undefined) above.set(folder, shape);
   }
-  for (const [key, text] of [...values].sort(([one], [other]) => (one < other ? -1 : 1)))
-    if (key.startsWith(prefix) && !isRecord(key, text)) own.set(key.slice(prefix.length), text);
+  const texts = [...values.values()];
+  for (const { at, name = '', isRecord } of layouts.settingKeysOf([...values.keys()], prefix))
+    if (!isRecord(texts[at])) own.set(name, texts[at] as string);
   return documentOf(
     own,
     outerShape(above, prefix, (key) => values.has(key)),
+    layouts,
   );
 }
 
 /** The JSON Schema of a prefix. It describes the document that the keys with the prefix make up. */
 export class Schema {
   readonly #validate: ValidateFunction;
+  readonly #layouts: LayoutCache;
 
-  /** @throws SchemaError */
-  constructor(file: Uint8Array, prefix: string) {
+  /**
+   * @param layouts schemas may share one, which bounds their memory.
+   * @throws SchemaError
+   */
+  constructor(file: Uint8Array, prefix: string, layouts: LayoutCache = new LayoutCache()) {
+    this.#layouts = layouts;
     this.#validate = withSchemaError(prefix, () => compileSchema(file));
   }
 
@@ -97,18 +103,24 @@ export class Schema {
     replaced: ReadonlyMap<ByteString, ByteString> = new Map(),
   ): Problem[] {
     const values = new Map<string, string>();
+    const metadata = new Map<string, string>();
     const problems: Problem[] = [];
     const add = (subject: string, what: string): unknown =>
       problems.push({ subject, sentence: `${subject.slice(0, 200)} ${what}` });
     for (const [keyBytes, valueBytes] of stored) {
       const [key, value] = [textFromBytes(keyBytes), textFromBytes(valueBytes)];
       if (key === undefined || value === undefined) add(key ?? prefix, 'is not valid UTF-8');
-      else if (describedFolder(key)?.startsWith(prefix) && shapeOf(value) === undefined)
-        add(key, 'does not contain valid document metadata');
-      else values.set(key, value);
+      else {
+        values.set(key, value);
+        if (describedFolder(key)?.startsWith(prefix)) metadata.set(key, value);
+      }
+    }
+    for (const key of this.#layouts.damagedAmong(metadata)) {
+      add(key, 'does not contain valid document metadata');
+      values.delete(key);
     }
     try {
-      const { document, displaced } = documentBuilders[reading](values, prefix);
+      const { document, displaced } = documentBuilders[reading](values, prefix, this.#layouts);
       for (const name of displaced)
         add(prefix + name, 'is nested too deeply, or uses the same name for a value and a folder');
       if (document.size === 0) return problems;
@@ -193,7 +205,7 @@ function filledFolders(stored: ReadonlyMap<ByteString, ByteString>): Set<string>
 }
 
 export function mayHaveSlashNames(values: Values): boolean {
-  return [...values].some(([key, text]) => key.endsWith(shapeName) && text.includes('/'));
+  return values.keys().some((key) => key.endsWith(shapeName) && values.get(key)?.includes('/'));
 }
 
 /**
