@@ -14,6 +14,7 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { syncDirectory } from '@lockstep/client/internal/node';
 import { setAttributes } from '../framework/atomic-file.ts';
 import { type Context, warn, withClient } from '../framework/index.ts';
+import { BackgroundWriter } from './background-writer.ts';
 import { formatBytes, hexHash } from './format-bytes.ts';
 import { NoRoomError } from './no-room-error.ts';
 
@@ -106,11 +107,10 @@ async function saveOnce(
       (await handle.stat()).mtimeMs,
     );
     const decoder = new BackupDecoder(file);
-    let bytes = 0;
+    const output = new BackgroundWriter(handle);
     const write = async (piece: Uint8Array): Promise<void> => {
       decoder.push(piece);
-      await writeAll(handle, piece);
-      bytes += piece.length;
+      await output.write(piece);
     };
     const { revision, endpoint } =
       dataDir === undefined
@@ -121,6 +121,7 @@ async function saveOnce(
             signal,
           );
     decoder.finish();
+    const bytes = await output.finish();
     if (force) await keepAttributes(handle, file);
     await handle.sync();
     await handle.close();
@@ -219,12 +220,6 @@ export async function removeStaleFiles(
     const path = join(directory, name);
     const age = now - (await stat(path).catch(() => ({ mtimeMs: now }))).mtimeMs;
     if (age > staleMs) await rm(path, { force: true }).catch(() => {});
-  }
-}
-
-async function writeAll(handle: FileHandle, bytes: Uint8Array): Promise<void> {
-  for (let at = 0; at < bytes.length;) {
-    at += (await handle.write(bytes, at)).bytesWritten;
   }
 }
 

@@ -30,11 +30,11 @@ export class BackupDecoder {
   readonly #file: string;
   readonly #onChunk: (chunk: Uint8Array) => void;
   #header: BackupHeader | undefined;
-  /** The received part of an incomplete frame, and the offset of that frame. */
-  #pieces: Uint8Array[] = [];
+  /** The frame that is being received, or only its header until that is complete. */
+  #frameBuffer = new Uint8Array(frameHeaderBytes);
   #bufferedBytes = 0;
+  /** The offset of that frame. */
   #offset = 0;
-  #wantedBytes = frameHeaderBytes;
   #state: 'frames' | 'zeros' | 'digest' = 'frames';
   #leftBytes = 0;
   #count = 0;
@@ -92,29 +92,27 @@ export class BackupDecoder {
 
   /** Collects the bytes of a frame. @returns the position of the next byte to read. */
   #readFrameBytes(bytes: Uint8Array, at: number): number {
-    const end = Math.min(bytes.length, at + this.#wantedBytes - this.#bufferedBytes);
-    this.#pieces.push(bytes.subarray(at, end));
+    const frame = this.#frameBuffer;
+    const end = Math.min(bytes.length, at + frame.length - this.#bufferedBytes);
+    frame.set(bytes.subarray(at, end), this.#bufferedBytes);
     this.#bufferedBytes += end - at;
-    if (this.#bufferedBytes < this.#wantedBytes) {
-      // Copy the piece, because the caller may reuse its buffer.
-      this.#pieces = [concatBytes(this.#pieces, this.#bufferedBytes)];
-      return end;
-    }
-    const frame = concatBytes(this.#pieces, this.#bufferedBytes);
-    this.#pieces = [frame];
-    if (this.#wantedBytes === frameHeaderBytes) {
+    if (this.#bufferedBytes < frame.length) return end;
+    if (frame.length === frameHeaderBytes) {
       const length = viewOf(frame).getUint32(4, true);
       const most = this.#header === undefined ? headerBytesMax : chunkBytesMax;
       if (length > most)
         throw this.#fault(this.#offset, this.#withFormatHint('a length is out of range'));
-      this.#wantedBytes = frameBytes(length);
-      if (this.#wantedBytes > frameHeaderBytes) return end;
+      if (length > 0) {
+        // Each frame has its own buffer, because `onChunk` may keep the payload.
+        this.#frameBuffer = new Uint8Array(frameBytes(length));
+        this.#frameBuffer.set(frame);
+        return end;
+      }
     }
     this.#frame(frame);
     this.#offset += frame.length;
-    this.#pieces = [];
+    this.#frameBuffer = new Uint8Array(frameHeaderBytes);
     this.#bufferedBytes = 0;
-    this.#wantedBytes = frameHeaderBytes;
     if (this.#state === 'zeros') this.#beginPadding();
     return end;
   }
@@ -198,14 +196,4 @@ export class BackupDecoder {
   #fault(offset: number, what: string): BackupError {
     return new BackupError(this.#file, offset, what);
   }
-}
-
-function concatBytes(pieces: readonly Uint8Array[], length: number): Uint8Array {
-  const bytes = new Uint8Array(length);
-  let at = 0;
-  for (const piece of pieces) {
-    bytes.set(piece, at);
-    at += piece.length;
-  }
-  return bytes;
 }
