@@ -44,7 +44,7 @@ test('a written database is read again, from empty buckets to three levels of pa
         let at = 0;
         for (const { key, value } of database.entries(name)) {
           const row = rows[at++];
-          assert.ok(row !== undefined && key.equals(row.key()) && value.length === row.valueBytes);
+          assert.ok(row !== undefined && key.equals(row.key) && value.length === row.valueBytes);
         }
         assert.equal(at, rows.length);
       }

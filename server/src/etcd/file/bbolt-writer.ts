@@ -1,3 +1,4 @@
+import { fieldSpareBytes } from '../messages/proto-writer.ts';
 import { type NewPage, PageAllocator, pageBytes, type Row, treePages } from './btree-pages.ts';
 import { BytesRow } from './bucket-rows.ts';
 import {
@@ -13,7 +14,8 @@ import {
 
 /** The page number with which etcd indicates that no freelist is stored. */
 const noFreeList = 0xffff_ffff_ffff_ffffn;
-const pagesPerStep = 16;
+const pagesPerStep = 64;
+const partBytesMin = pagesPerStep * pageBytes;
 
 /**
  * Maps bucket names, in sorted order, to functions that return their rows sorted by key. Each is
@@ -47,14 +49,27 @@ export class DatabaseWriter {
     }
     this.#bytes = count.total * pageBytes;
     yield Buffer.concat([0, 1].map((id) => metaPage(id, root, count.total)));
-    let part: Buffer[] = [];
+    let part: NewPage[] = [];
+    let bytes = 0;
     for (const page of databasePages(this.#buckets, new PageAllocator())) {
-      if (part.push(page.encode()) < pagesPerStep) continue;
-      yield Buffer.concat(part);
-      part = [];
+      part.push(page);
+      bytes += page.bytes;
+      if (bytes < partBytesMin) continue;
+      yield encodePages(part, bytes);
+      [part, bytes] = [[], 0];
     }
-    if (part.length > 0) yield Buffer.concat(part);
+    if (part.length > 0) yield encodePages(part, bytes);
   }
+}
+
+function encodePages(pages: readonly NewPage[], bytes: number): Buffer {
+  const part = Buffer.alloc(bytes + fieldSpareBytes);
+  let at = 0;
+  for (const page of pages) {
+    page.writeTo(part.subarray(at));
+    at += page.bytes;
+  }
+  return part.subarray(0, bytes);
 }
 
 /** Yields every page except the two meta pages, ending with the root. */

@@ -12,7 +12,8 @@ export interface Row {
   readonly valueBytes: number;
   /** The value is a bucket. */
   readonly isBucket?: boolean;
-  key(): Buffer;
+  /** Writes exactly `keyBytes`. */
+  writeKey(target: Buffer, at: number): void;
   /** Writes exactly `valueBytes`. */
   writeValue(writer: ProtoWriter): void;
 }
@@ -24,7 +25,9 @@ interface Child {
 
 /** A page that is not written yet, with its overflow pages. */
 export interface NewPage extends Child {
-  encode(): Buffer;
+  readonly bytes: number;
+  /** @param target zeros, with `fieldSpareBytes` more than the page needs. */
+  writeTo(target: Buffer): void;
 }
 
 /** Allocates page IDs in file order. */
@@ -32,11 +35,11 @@ export class PageAllocator {
   /** The number of all pages so far. The first two are meta pages. */
   total = 2;
 
-  add(bytes: number): { readonly id: number; readonly pages: number } {
+  add(bytes: number): { readonly id: number; readonly bytes: number } {
     const pages = Math.ceil(bytes / pageBytes);
     const id = this.total;
     this.total += pages;
-    return { id, pages };
+    return { id, bytes: pages * pageBytes };
   }
 }
 
@@ -106,54 +109,55 @@ class TreeBuilder {
 class LeafPage implements NewPage {
   readonly id: number;
   readonly firstRow: Row;
-  readonly #pages: number;
+  readonly bytes: number;
   readonly #rows: readonly Row[];
 
   constructor(rows: readonly Row[], bytes: number, count: PageAllocator) {
-    ({ id: this.id, pages: this.#pages } = count.add(bytes));
+    ({ id: this.id, bytes: this.bytes } = count.add(bytes));
     this.firstRow = rows[0] as Row;
     this.#rows = rows;
   }
 
-  encode(): Buffer {
+  writeTo(page: Buffer): void {
     const rows = this.#rows;
-    const page = emptyPage(this.id, this.#pages, pageKinds.leaf, rows.length);
+    writeHeader(page, this, pageKinds.leaf, rows.length);
+    const writer = new ProtoWriter(page);
+    writer.skip(pageHeaderBytes + rows.length * elementBytes);
     let at = pageHeaderBytes;
-    let keyAt = at + rows.length * elementBytes;
-    const writer = new ProtoWriter(page.length);
     for (const row of rows) {
+      const keyAt = writer.length;
       page.writeUInt32LE(row.isBucket ? bucketFlag : 0, at);
       page.writeUInt32LE(keyAt - at, at + 4);
       page.writeUInt32LE(row.keyBytes, at + 8);
       page.writeUInt32LE(row.valueBytes, at + 12);
       at += elementBytes;
-      keyAt += row.keyBytes + row.valueBytes;
-      writer.raw(row.key());
+      row.writeKey(page, keyAt);
+      writer.skip(row.keyBytes);
       row.writeValue(writer);
+      const size = row.keyBytes + row.valueBytes;
+      assert(writer.length === keyAt + size, 'a row does not have its declared size');
     }
-    assert(at + writer.length === keyAt, 'a row does not have its declared size');
-    writer.finish().copy(page, at);
-    return page;
+    assert(writer.finish().buffer === page.buffer, 'a page was not written in place');
   }
 }
 
 class BranchPage implements NewPage {
   readonly id: number;
   readonly firstRow: Row;
-  readonly #pages: number;
+  readonly bytes: number;
   readonly #children: readonly Child[];
 
   constructor(children: readonly Child[], count: PageAllocator) {
     let bytes = pageHeaderBytes;
     for (const { firstRow } of children) bytes += elementBytes + firstRow.keyBytes;
-    ({ id: this.id, pages: this.#pages } = count.add(bytes));
+    ({ id: this.id, bytes: this.bytes } = count.add(bytes));
     this.firstRow = (children[0] as Child).firstRow;
     this.#children = children;
   }
 
-  encode(): Buffer {
+  writeTo(page: Buffer): void {
     const children = this.#children;
-    const page = emptyPage(this.id, this.#pages, pageKinds.branch, children.length);
+    writeHeader(page, this, pageKinds.branch, children.length);
     let at = pageHeaderBytes;
     let keyAt = at + children.length * elementBytes;
     for (const { id, firstRow } of children) {
@@ -161,17 +165,15 @@ class BranchPage implements NewPage {
       page.writeUInt32LE(firstRow.keyBytes, at + 4);
       page.writeBigUInt64LE(BigInt(id), at + 8);
       at += elementBytes;
-      keyAt += firstRow.key().copy(page, keyAt);
+      firstRow.writeKey(page, keyAt);
+      keyAt += firstRow.keyBytes;
     }
-    return page;
   }
 }
 
-function emptyPage(id: number, pages: number, kind: number, elements: number): Buffer {
-  const page = Buffer.alloc(pages * pageBytes);
+function writeHeader(page: Buffer, { id, bytes }: NewPage, kind: number, elements: number): void {
   page.writeBigUInt64LE(BigInt(id), 0);
   page.writeUInt16LE(kind, 8);
   page.writeUInt16LE(elements, 10);
-  page.writeUInt32LE(pages - 1, 12);
-  return page;
+  page.writeUInt32LE(bytes / pageBytes - 1, 12);
 }

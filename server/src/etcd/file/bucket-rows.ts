@@ -10,26 +10,26 @@ import { revisionKeyBytes, tombstoneSuffix } from './buckets.ts';
 import type { SortedVersions } from './sort-by-revision.ts';
 
 export class BytesRow implements Row {
-  readonly #key: Buffer;
+  readonly key: Buffer;
   readonly #value: Buffer;
   readonly isBucket: boolean;
 
   constructor(key: string | Buffer, value: Uint8Array | string, isBucket = false) {
-    this.#key = Buffer.from(key);
+    this.key = Buffer.from(key);
     this.#value = Buffer.from(value);
     this.isBucket = isBucket;
   }
 
   get keyBytes(): number {
-    return this.#key.length;
+    return this.key.length;
   }
 
   get valueBytes(): number {
     return this.#value.length;
   }
 
-  key(): Buffer {
-    return this.#key;
+  writeKey(target: Buffer, at: number): void {
+    this.key.copy(target, at);
   }
 
   writeValue(writer: ProtoWriter): void {
@@ -45,34 +45,44 @@ export function bigEndian(value: number | bigint): Buffer {
 
 const separator = 0x5f;
 
-/** @param position the number of earlier writes at this revision. */
-export function revisionKey(revision: number, position = 0, isDeletion = false): Buffer {
-  const key = Buffer.alloc(revisionKeyBytes + (isDeletion ? 1 : 0), tombstoneSuffix);
-  key.writeBigUInt64BE(BigInt(revision), 0);
-  key[8] = separator;
-  key.writeBigUInt64BE(BigInt(position), 9);
+/** Returns the key of a revision's first write. */
+export function revisionKey(revision: number, isDeletion = false): Buffer {
+  const key = Buffer.alloc(revisionKeyBytes + (isDeletion ? 1 : 0));
+  writeRevisionKey(key, 0, revision, 0, isDeletion);
   return key;
 }
 
+/** @param position the number of earlier writes at this revision. */
+function writeRevisionKey(
+  target: Buffer,
+  at: number,
+  revision: number,
+  position: number,
+  isDeletion: boolean,
+): void {
+  target.writeUInt32BE(Math.floor(revision / 2 ** 32), at);
+  target.writeUInt32BE(revision % 2 ** 32, at + 4);
+  target[at + 8] = separator;
+  target.writeUInt32BE(0, at + 9);
+  target.writeUInt32BE(position, at + 13);
+  if (isDeletion) target[at + revisionKeyBytes] = tombstoneSuffix.charCodeAt(0);
+}
+
 class KeyRow implements Row {
+  readonly keyBytes: number;
+  readonly valueBytes: number;
   readonly #kv: KeyValue;
   readonly #position: number;
 
   constructor(kv: KeyValue, position: number) {
+    this.keyBytes = revisionKeyBytes + (isTombstone(kv) ? 1 : 0);
+    this.valueBytes = lengthOf(keyValueMessage, kv);
     this.#kv = kv;
     this.#position = position;
   }
 
-  get keyBytes(): number {
-    return revisionKeyBytes + (isTombstone(this.#kv) ? 1 : 0);
-  }
-
-  get valueBytes(): number {
-    return lengthOf(keyValueMessage, this.#kv);
-  }
-
-  key(): Buffer {
-    return revisionKey(this.#kv.modRevision, this.#position, isTombstone(this.#kv));
+  writeKey(target: Buffer, at: number): void {
+    writeRevisionKey(target, at, this.#kv.modRevision, this.#position, isTombstone(this.#kv));
   }
 
   writeValue(writer: ProtoWriter): void {
@@ -95,7 +105,7 @@ export function* keyRows(base: SortedVersions, store: StoreContent): Generator<R
     }
   }
   // After a restore, the store's revision is higher than any key's, so record it with an empty row.
-  if (revision < store.revision) yield new BytesRow(revisionKey(store.revision, 0, true), '');
+  if (revision < store.revision) yield new BytesRow(revisionKey(store.revision, true), '');
 }
 
 /** The Lease message from etcd's lease.proto. */
@@ -118,8 +128,8 @@ export class LeaseRow implements Row {
     return lengthOf(leaseMessage, this.#record);
   }
 
-  key(): Buffer {
-    return bigEndian(this.id);
+  writeKey(target: Buffer, at: number): void {
+    target.writeBigUInt64BE(this.id, at);
   }
 
   writeValue(writer: ProtoWriter): void {

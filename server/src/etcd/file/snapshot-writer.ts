@@ -98,18 +98,18 @@ export class EtcdSnapshotWriter {
   }
 }
 
-function sortedRows(rows: readonly Row[]): Row[] {
-  return [...rows].sort((left, right) => Buffer.compare(left.key(), right.key()));
+function sortedRows(rows: readonly BytesRow[]): Row[] {
+  return [...rows].sort((left, right) => Buffer.compare(left.key, right.key));
 }
 
-function userRow({ name, passwordHash, noPassword, roles }: AuthUser): Row {
+function userRow({ name, passwordHash, noPassword, roles }: AuthUser): BytesRow {
   const [id, password] = [Buffer.from(name), Buffer.from(passwordHash)];
   const user = create(UserSchema, { name: id, password, options: { noPassword } });
   user.roles = [...roles];
   return new BytesRow(name, toBinary(UserSchema, user));
 }
 
-function roleRow({ name, permissions }: AuthRole): Row {
+function roleRow({ name, permissions }: AuthRole): BytesRow {
   const keyPermission = permissions.map(({ kind, key, rangeEnd }) => ({
     permType: permissionTypes[kind],
     key: arrayOf(key),

@@ -5,6 +5,7 @@ import {
   frameHeadBytes,
   frameOf,
   frameTypes,
+  headOf,
   initialWindow,
   windowMax,
 } from './frames.ts';
@@ -20,7 +21,16 @@ const writeBytesMax = 256 * 1024;
 /** The HPACK instruction that sets the dynamic table size to 0 (RFC 7541, 6.3). */
 const emptyTable = Buffer.from([0x20]);
 
+/** A payload up to this size is cheaper to copy behind its head than to queue separately. */
+const copiedBytesMax = 1024;
+
 type WriteCallback = () => void;
+
+/** A frame whose payload is copied only once, into the write. */
+interface SplitFrame {
+  readonly head: Buffer;
+  readonly payload: Buffer;
+}
 
 export interface WaitingStream {
   push(): void;
@@ -41,7 +51,7 @@ export class FrameSender {
   readonly #waiting = new Set<WaitingStream>();
   readonly #streamBlocked = new Set<WaitingStream>();
   /** Frames, and callbacks that run when the frames before them are written. */
-  #queue: (Buffer | WriteCallback)[] = [];
+  #queue: (Buffer | SplitFrame | WriteCallback)[] = [];
   /** Bytes of the queue and of the write in progress. */
   #unsentBytes = 0;
   #currentWrite:
@@ -126,7 +136,7 @@ export class FrameSender {
     } while (at < whole.length);
   }
 
-  /** Sends data. The caller checks that the data fits the window. */
+  /** Sends data. The caller checks that the data fits the window, and must not modify it. */
   data(stream: number, bytes: Buffer, isLast: boolean): void {
     this.#window -= bytes.length;
     let at = 0;
@@ -139,7 +149,11 @@ export class FrameSender {
   }
 
   add(frame: Buffer): void {
-    this.#unsentBytes += frame.length;
+    this.#enqueue(frame, frame.length);
+  }
+
+  #enqueue(frame: Buffer | SplitFrame, bytes: number): void {
+    this.#unsentBytes += bytes;
     this.#queue.push(frame);
     if (this.isFull) this.#socket.pause();
     this.#scheduleFlush();
@@ -190,9 +204,12 @@ export class FrameSender {
     for (const item of this.#queue) {
       if (typeof item === 'function') taken.push(item);
       else if (bytes >= writeBytesMax) break;
-      else {
+      else if (item instanceof Uint8Array) {
         frames.push(item);
         bytes += item.length;
+      } else {
+        frames.push(item.head, item.payload);
+        bytes += frameHeadBytes + item.payload.length;
       }
       count++;
     }
@@ -213,7 +230,12 @@ export class FrameSender {
   }
 
   #addFrame(type: number, flags: number, stream: number, payload: Buffer): void {
-    const frame = frameOf(type, flags, stream, payload.length);
+    const { length } = payload;
+    if (length > copiedBytesMax) {
+      const head = headOf(type, flags, stream, length);
+      return this.#enqueue({ head, payload }, frameHeadBytes + length);
+    }
+    const frame = frameOf(type, flags, stream, length);
     frame.set(payload, frameHeadBytes);
     this.add(frame);
   }

@@ -68,7 +68,21 @@ export class Http2Error extends Error {
 
 /** Returns a frame without its payload, which the caller writes at {@link frameHeadBytes}. */
 export function frameOf(type: number, flags: number, stream: number, length: number): Buffer {
-  const frame = Buffer.allocUnsafe(frameHeadBytes + length);
+  return withHead(Buffer.allocUnsafe(frameHeadBytes + length), type, flags, stream, length);
+}
+
+/** Returns only the head of a frame. */
+export function headOf(type: number, flags: number, stream: number, length: number): Buffer {
+  return withHead(Buffer.allocUnsafe(frameHeadBytes), type, flags, stream, length);
+}
+
+function withHead(
+  frame: Buffer,
+  type: number,
+  flags: number,
+  stream: number,
+  length: number,
+): Buffer {
   frame[0] = length >>> 16;
   frame[1] = length >>> 8;
   frame[2] = length;

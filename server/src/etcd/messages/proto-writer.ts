@@ -1,3 +1,6 @@
+/** Writing a field needs this much room beyond its content, or the writer moves to a copy. */
+export const fieldSpareBytes = 16;
+
 /**
  * Writes the most frequent protobuf messages faster than the protobuf library, which first creates
  * a message object with BigInts. Omits zero and empty fields, as in proto3.
@@ -8,10 +11,15 @@ export class ProtoWriter {
   /** Bytes to reserve for a nested message's length prefix: a guess, based on the previous one. */
   #lengthBytes: number;
 
-  /** @param bytes the expected size of the message. */
-  constructor(bytes = 128) {
-    this.#buffer = Buffer.allocUnsafe(bytes);
-    this.#lengthBytes = varintBytes(bytes);
+  /** @param space the expected size of the message, or the buffer to write it to. */
+  constructor(space: number | Buffer = 128) {
+    this.#buffer = typeof space === 'number' ? Buffer.allocUnsafe(space) : space;
+    this.#lengthBytes = varintBytes(this.#buffer.length);
+  }
+
+  /** Leaves bytes for the owner of the buffer to fill. */
+  skip(bytes: number): void {
+    this.#length += bytes;
   }
 
   /** Returns the written bytes, a view of the writer's buffer. */
@@ -48,7 +56,7 @@ export class ProtoWriter {
 
   /** Like {@link number}, but also writes zero: for the fields of a `oneof`. */
   operand(field: number, value: number): void {
-    this.#reserve(16);
+    this.#reserve(fieldSpareBytes);
     this.#varint(field * 8);
     this.#varint(value);
   }
@@ -68,7 +76,7 @@ export class ProtoWriter {
   /** Writes a 64-bit integer field, signed or unsigned. */
   big(field: number, value: bigint): void {
     if (value === 0n) return;
-    this.#reserve(16);
+    this.#reserve(fieldSpareBytes);
     this.#varint(field * 8);
     let rest = BigInt.asUintN(64, value);
     while (rest > 0x7fn) {
@@ -89,14 +97,14 @@ export class ProtoWriter {
 
   /** Like {@link bytes}, but also writes an empty string. */
   bytesOperand(field: number, value: string): void {
-    this.#reserve(16 + value.length);
+    this.#reserve(fieldSpareBytes + value.length);
     this.announce(field, value.length);
     this.#length += this.#buffer.write(value, this.#length, 'latin1');
   }
 
   /** Writes the tag and the length of a nested message whose fields are written elsewhere. */
   announce(field: number, length: number): void {
-    this.#reserve(16);
+    this.#reserve(fieldSpareBytes);
     this.#varint(field * 8 + 2);
     this.#varint(length);
   }
@@ -115,7 +123,7 @@ export class ProtoWriter {
    * @param lengthBytes the expected size of the message's length.
    */
   begin(field: number, lengthBytes = this.#lengthBytes): number {
-    this.#reserve(16);
+    this.#reserve(fieldSpareBytes);
     this.#varint(field * 8 + 2);
     const start = this.#length;
     this.#buffer[start] = lengthBytes;

@@ -15,6 +15,7 @@ import type { KeyValue, RangeReply, TxnReply } from '../../../store.ts';
 import { largeBytes } from '../../send-budget.ts';
 import { pieceBytes } from '../../write-pieces.ts';
 import { EncodedResponse } from '../grpc/encoded-response.ts';
+import { storageVersion } from '../version.ts';
 import {
   encodeKeysInChunks,
   encodeLeaderInChunks,
@@ -88,6 +89,23 @@ export function encodeRangePart(reply: RangeReply, header?: Header): EncodedResp
     if (header !== undefined) writeHeader(writer, header);
     writeReply(writer, 'range', reply);
     writer.end(start);
+    return writer.finish();
+  });
+}
+
+/** Encodes a part of a snapshot. The protobuf library would copy its bytes twice. */
+export function encodeSnapshotPart(
+  header: Header,
+  blob: Uint8Array,
+  remainingBytes: number,
+): EncodedResponse {
+  return new EncodedResponse(() => {
+    const writer = new ProtoWriter(blob.length + 128);
+    writeHeader(writer, header);
+    writer.number(2, remainingBytes);
+    writer.announce(3, blob.length);
+    writer.raw(Buffer.from(blob.buffer, blob.byteOffset, blob.length));
+    writer.text(4, storageVersion);
     return writer.finish();
   });
 }

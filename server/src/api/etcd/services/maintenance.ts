@@ -11,6 +11,7 @@ import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import type { Alarms, Stamped, StoreStatus } from '../../../store.ts';
 import type { CustomHandlers } from '../grpc/method-handlers.ts';
+import { encodeSnapshotPart } from '../messages/replies.ts';
 import { headerOf } from '../messages/response-header.ts';
 import { apiVersion, storageVersion } from '../version.ts';
 import type { MemberUrls } from './cluster.ts';
@@ -78,17 +79,16 @@ async function* streamSnapshot(service: Service, caller: Caller) {
   const stream = await service.snapshot(caller, { serializable: false }, 'etcd');
   const checksum = createHash('sha256');
   try {
-    const header = headerOf(service.header(stream.stamp));
+    const header = service.header(stream.stamp);
     let sentBytes = 0;
     for (;;) {
       const blob = await stream.next();
       if (blob === undefined) break;
       checksum.update(blob);
       sentBytes += blob.length;
-      const remainingBytes = BigInt((stream.totalBytes ?? sentBytes) - sentBytes);
-      yield { header, remainingBytes, blob, version: storageVersion };
+      yield encodeSnapshotPart(header, blob, (stream.totalBytes ?? sentBytes) - sentBytes);
     }
-    yield { header, blob: checksum.digest(), version: storageVersion };
+    yield encodeSnapshotPart(header, checksum.digest(), 0);
     service.backupSent();
   } catch (error) {
     // etcd's own text for this error wouldn't say why the backup was canceled.
