@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { builtCheckout } from '../released/built-checkout.ts';
 import type { Libraries } from '../released/version.ts';
 
-async function comparedCheckout(): Promise<string> {
+export async function comparedCheckout(): Promise<string> {
   const checkout = process.env.BENCH_CHECKOUT;
   return checkout === undefined ? builtCheckout() : resolve(checkout);
 }

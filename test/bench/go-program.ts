@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { scratchDirectory } from './processes.ts';
 
@@ -16,7 +16,7 @@ const built = new Map<string, string | undefined>();
 export function goProgram(name: string, whenMissing: string): string | undefined {
   if (built.has(name)) return built.get(name);
   const source = fileURLToPath(new URL(`${name}.go`, import.meta.url));
-  const program = join(scratchDirectory(tmpdir()), name);
+  const program = join(scratchDirectory(tmpdir()), basename(name));
   const env = { ...process.env, GO111MODULE: 'off', GOPATH: goPath };
   const { status } = spawnSync('go', ['build', '-o', program, source], { env });
   if (status !== 0) console.error(`bench: ${whenMissing}`);

@@ -31,6 +31,9 @@ export const usage = `npm run bench -- [options]
                            frozen         a leader or a follower that is frozen
                            idle           members, a client and an agent that have nothing to do
                            command        from the start of a command to its end, beside etcdctl
+                           wide           every feature through every interface, beside etcd or a
+                                          floor; needs Go
+  --groups NAME,...      for wide: only these groups of rows, such as ranges or leases
   --clients N,...        numbers of clients (default: 1,100,500), or of workers for locks
                          (default: 1,100); large and tls use the last one; for fan-out, of
                          connections
@@ -81,6 +84,7 @@ const parts = [
   'frozen',
   'idle',
   'command',
+  'wide',
 ] as const;
 export type Part = (typeof parts)[number];
 
@@ -92,6 +96,7 @@ export interface Options {
   /** Like `slowRuns`, for the parts whose runs take long: hand-over and open-loop load. */
   readonly slowMembers: readonly number[];
   readonly parts: readonly Part[];
+  readonly groups: readonly string[] | undefined;
   readonly quick: boolean;
   readonly clients: readonly number[] | undefined;
   /** The delays for the parts that measure handoffs. */
@@ -122,6 +127,7 @@ export function parseOptions(args: readonly string[]): Options {
     options: {
       members: { type: 'string' },
       only: { type: 'string' },
+      groups: { type: 'string' },
       clients: { type: 'string' },
       'disk-ms': { type: 'string', default: '0' },
       'round-trip-ms': { type: 'string', default: '0' },
@@ -154,6 +160,7 @@ export function parseOptions(args: readonly string[]): Options {
     failoverMembers: sizes.filter((size) => size > 1),
     slowMembers: values.members === undefined ? [3] : sizes,
     parts: parts.filter((part) => only.includes(part)),
+    groups: values.groups?.split(','),
     clients: values.clients?.split(',').map((count) => whole('--clients', count, 1, 10_000)),
     delays: {
       diskMs: whole('--disk-ms', values['disk-ms'], 0, 100),

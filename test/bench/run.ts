@@ -26,6 +26,7 @@ import { cleanUp, isMemoryFileSystem, removeDirectory, scratchDirectory } from '
 import { driverProfile, formatProfiles, profileInto } from './profile.ts';
 import { describe, planScenarios } from './scenarios.ts';
 import { formatTable, summarize } from './table.ts';
+import { benchWide } from './wide/bench.ts';
 
 /** The parts that print a table of their own. */
 const tableParts: Partial<Record<Part, (options: Options) => Promise<string>>> = {
@@ -34,6 +35,7 @@ const tableParts: Partial<Record<Part, (options: Options) => Promise<string>>> =
   frozen: benchFrozen,
   idle: benchIdle,
   command: benchCommand,
+  wide: benchWide,
 };
 
 /** Returns the version of a program. Exits if the program is missing. */

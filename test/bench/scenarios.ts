@@ -78,6 +78,7 @@ function partScenarios(part: Part, clients: Options['clients']): PartScenario[] 
     case 'frozen':
     case 'idle':
     case 'command':
+    case 'wide':
       return [];
   }
 }
