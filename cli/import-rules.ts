@@ -28,7 +28,7 @@ const otherPackages: readonly string[] = [
   'recipes/reboot-coordinator',
   'reboot: policy',
   'reboot: description',
-  'reboot: Node alone',
+  'reboot: Node entry points',
   'io',
   'editing',
 ];

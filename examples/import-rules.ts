@@ -15,7 +15,7 @@ export const modules: readonly ModuleRule[] = [
       'recipes/election',
       'recipes/redis',
       'recipes/reboot-coordinator',
-      'reboot: Node alone',
+      'reboot: Node entry points',
     ],
     libraries: [
       '@nestjs/common',

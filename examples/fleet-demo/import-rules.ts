@@ -15,7 +15,7 @@ export const modules: readonly ModuleRule[] = [
       'recipes/config',
       'recipes/locks',
       'recipes/reboot-coordinator',
-      'reboot: Node alone',
+      'reboot: Node entry points',
     ],
     node: ['*'],
   },

@@ -2,7 +2,7 @@ import { Fleet, FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import {
   FleetLockCounts,
   fleetMetrics,
-} from '../../recipes/reboot-coordinator/src/node/server/metrics.ts';
+} from '../../recipes/reboot-coordinator/src/server/metrics.ts';
 import { code, table } from './markdown.ts';
 
 export function fleetMetricsSection(): string[] {

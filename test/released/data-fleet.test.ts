@@ -6,8 +6,8 @@ import { Agent, type Host, HostRefusedError, Operator } from '@lockstep/reboot-c
 import { patchReport } from '@lockstep/reboot-coordinator/internal/description';
 import { Coordinator } from '../../recipes/reboot-coordinator/src/coordinator/coordinator.ts';
 import { FleetLock } from '../../recipes/reboot-coordinator/src/fleetlock/fleet-lock.ts';
-import { Notifier } from '../../recipes/reboot-coordinator/src/node/webhooks/notifier.ts';
 import { notifiedKinds } from '../../recipes/reboot-coordinator/src/policy/alerts/history-kinds.ts';
+import { Notifier } from '../../recipes/reboot-coordinator/src/webhooks/notifier.ts';
 import { done, inState, rebooted } from './data/stored-fleet.ts';
 import { endLeases, openMember } from './data/stored-member.ts';
 import { rolloutHosts, webhook } from './data/stored-values.ts';

@@ -9,11 +9,11 @@ import { decodeInvitation } from '../../cli/src/cluster/setup/invitation.ts';
 import { pathsBelow } from '../../cli/src/host-files/paths.ts';
 import { decodeToken } from '../../cli/src/reboots/setup/join-token.ts';
 import { pastMembership } from '../../cli/src/setup/membership-record.ts';
+import { apt } from '../../recipes/reboot-coordinator/src/linux/packages/apt.ts';
 import {
   parseServerList,
   serversIn,
-} from '../../recipes/reboot-coordinator/src/node/nginx/server-list.ts';
-import { apt } from '../../recipes/reboot-coordinator/src/node/packages/apt.ts';
+} from '../../recipes/reboot-coordinator/src/nginx/server-list.ts';
 import { bootByGrub, kernels } from '../../recipes/reboot-coordinator/test/support/fake-grub.ts';
 import { FakeRoot } from '../../recipes/reboot-coordinator/test/support/fake-root.ts';
 import { unpack } from './data/archive.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Agent, Operator } from '@lockstep/reboot-coordinator';
-import { WebhookAlerts } from '../../recipes/reboot-coordinator/src/node/webhooks/webhook-alerts.ts';
+import { WebhookAlerts } from '../../recipes/reboot-coordinator/src/webhooks/webhook-alerts.ts';
 import { singleRun } from './data/single-run.ts';
 import { rebooted } from './data/stored-fleet.ts';
 import { compareAnswers, expectedOf, openMember } from './data/stored-member.ts';

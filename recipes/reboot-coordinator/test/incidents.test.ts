@@ -4,10 +4,10 @@ import type { Client } from '@lockstep/client';
 import { connectedAgent, soaked } from '../../../test/support/connected-agent.ts';
 import { AlertRecorder } from '../src/coordinator/alert-recorder.ts';
 import { patchReport } from '../src/description/patch-report.ts';
-import { fleetMetrics } from '../src/node/server/metrics.ts';
 import { statusOf } from '../src/policy/diagnosis/status.ts';
 import { Fleet } from '../src/policy/fleet/fleet.ts';
 import { FleetKeys } from '../src/policy/records/keys.ts';
+import { fleetMetrics } from '../src/server/metrics.ts';
 
 const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Fleet, FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import { cuttableClient } from '../../../test/support/contests/contenders.ts';
-import { FleetLockCounts, fleetMetrics } from '../src/node/server/metrics.ts';
+import { FleetLockCounts, fleetMetrics } from '../src/server/metrics.ts';
 import { FleetView } from '../src/store/fleet-view.ts';
 import { startFleet } from './support/fleet.ts';
 

@@ -13,9 +13,9 @@ import type { Notification } from '@lockstep/reboot-coordinator/node';
 import { MemberWithCli } from '../../../test/support/members/member-with-cli.ts';
 import { setProxyVariables, startProxy } from '../../../test/support/network/proxy.ts';
 import { Coordinator } from '../src/coordinator/coordinator.ts';
-import { Notifier, type NotifierOptions } from '../src/node/webhooks/notifier.ts';
 import { notifiedKinds } from '../src/policy/alerts/history-kinds.ts';
 import { historyKinds } from '../src/policy/records/record-types.ts';
+import { Notifier, type NotifierOptions } from '../src/webhooks/notifier.ts';
 
 /** A webhook receiver that records the requests and responds with the given statuses. */
 class Receiver {

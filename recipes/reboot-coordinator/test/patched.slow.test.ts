@@ -6,7 +6,7 @@ import { CoordinatorMonitor } from '../src/coordinator/coordinator-monitor.ts';
 import { historySentence } from '../src/description/format-history.ts';
 import { hostLines, patchLines, patchReport } from '../src/description/index.ts';
 import { FleetLock } from '../src/fleetlock/fleet-lock.ts';
-import { fleetMetrics } from '../src/node/server/metrics.ts';
+import { fleetMetrics } from '../src/server/metrics.ts';
 import { FleetView } from '../src/store/fleet-view.ts';
 import { type Machine, startFleet, type TestFleet } from './support/fleet.ts';
 import { slowly } from './support/operator-events.ts';

@@ -4,9 +4,9 @@ import type { Client } from '@lockstep/client';
 import { connectedAgent, soaked } from '../../../test/support/connected-agent.ts';
 import { AlertRecorder } from '../src/coordinator/alert-recorder.ts';
 import { hostLines, patchReport } from '../src/description/index.ts';
-import { fleetMetrics } from '../src/node/server/metrics.ts';
 import { Fleet, FleetKeys, statusOf } from '../src/policy/internal.ts';
 import { decide } from '../src/policy/rules/decide-grants.ts';
+import { fleetMetrics } from '../src/server/metrics.ts';
 
 const minuteMs = 60_000;
 const now = Date.UTC(2026, 4, 4, 12);

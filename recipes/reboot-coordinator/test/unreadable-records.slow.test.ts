@@ -12,8 +12,6 @@ import { historyLine, logLine } from '../src/description/format-history.ts';
 import { hostLines } from '../src/description/format-host-details.ts';
 import { patchLines, patchReport } from '../src/description/patch-report.ts';
 import { StatusChanges } from '../src/description/status-changes.ts';
-import { fleetMetrics } from '../src/node/server/metrics.ts';
-import { notificationOf } from '../src/node/webhooks/notification.ts';
 import { conditionsIn } from '../src/policy/alerts/alert-conditions.ts';
 import { noticesIn } from '../src/policy/alerts/notices.ts';
 import { diagnoseGroups, fleetProblems } from '../src/policy/diagnosis/group-and-fleet-problems.ts';
@@ -21,7 +19,9 @@ import { statusOf } from '../src/policy/diagnosis/status.ts';
 import { Fleet } from '../src/policy/fleet/fleet.ts';
 import { decide } from '../src/policy/rules/decide-grants.ts';
 import { expiredSlots } from '../src/policy/steps/slot-deadlines.ts';
+import { fleetMetrics } from '../src/server/metrics.ts';
 import { parseEntry } from '../src/store/reboot-history.ts';
+import { notificationOf } from '../src/webhooks/notification.ts';
 
 const keys = new FleetKeys();
 const done = { isDone: true } as const;

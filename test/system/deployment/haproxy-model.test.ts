@@ -6,7 +6,7 @@ import { connect, createServer as createTcpServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { parseServers } from '../../../recipes/reboot-coordinator/src/node/balancer/stats-page.ts';
+import { parseServers } from '../../../recipes/reboot-coordinator/src/balancer/stats-page.ts';
 import { HaproxyModel } from '../../../recipes/reboot-coordinator/test/support/backends/haproxy-model.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import { noProxies, startHaproxy } from '../support/reverse-proxies.ts';

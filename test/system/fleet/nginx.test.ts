@@ -14,9 +14,9 @@ import {
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { realTime } from '../../../recipes/reboot-coordinator/src/node/balancer/balancer.ts';
-import { HealthPort } from '../../../recipes/reboot-coordinator/src/node/balancer/health-port.ts';
-import { NginxPoller } from '../../../recipes/reboot-coordinator/src/node/nginx/poller.ts';
+import { realTime } from '../../../recipes/reboot-coordinator/src/balancer/balancer.ts';
+import { HealthPort } from '../../../recipes/reboot-coordinator/src/balancer/health-port.ts';
+import { NginxPoller } from '../../../recipes/reboot-coordinator/src/nginx/poller.ts';
 import { freePorts } from '../../support/network/ports.ts';
 import {
   http,

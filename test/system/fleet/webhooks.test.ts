@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { httpPost } from '../../../recipes/reboot-coordinator/src/node/webhooks/webhook-post.ts';
+import { httpPost } from '../../../recipes/reboot-coordinator/src/webhooks/webhook-post.ts';
 import { startLockstep } from '../../support/command.ts';
 import { MemberWithCli } from '../../support/members/member-with-cli.ts';
 import { temporaryDirectory, until } from '../../support/processes/processes.ts';

@@ -1,7 +1,7 @@
 /** GRUB on a simulated host. */
 
-import { changeEnvironment } from '../../src/node/boot/grub-environment.ts';
-import { grubKernel } from '../../src/node/boot/grub-menu.ts';
+import { changeEnvironment } from '../../src/linux/boot/grub-environment.ts';
+import { grubKernel } from '../../src/linux/boot/grub-menu.ts';
 import type { FakeRoot } from './fake-root.ts';
 
 export const kernels = { old: '6.1.0-58-amd64', next: '6.1.0-59-amd64' } as const;

@@ -7,7 +7,7 @@ import type {
   InstallResult,
   PendingUpdates,
 } from '../../../../recipes/reboot-coordinator/src/agent/host.ts';
-import { LinuxHost } from '../../../../recipes/reboot-coordinator/src/node/host/linux-host.ts';
+import { LinuxHost } from '../../../../recipes/reboot-coordinator/src/linux/host/linux-host.ts';
 
 /** Contains a package file for each `name=version`. */
 export const testFiles = '/srv/test/';

@@ -1,8 +1,8 @@
 /** Simulated machines that run the real `Service` behind models of HAProxy. */
 import { pause } from '@lockstep/client';
 import type { Version } from '../../../../../test/support/versions.ts';
-import { BalancedService, type Dependencies } from '../../../src/node/balancer/balanced-service.ts';
-import { parseServers } from '../../../src/node/balancer/stats-page.ts';
+import { BalancedService, type Dependencies } from '../../../src/balancer/balanced-service.ts';
+import { parseServers } from '../../../src/balancer/stats-page.ts';
 import type { Machine, TestFleet } from '../fleet.ts';
 import { HaproxyModel, type ServerLine } from './haproxy-model.ts';
 import type { Topology } from './topologies.ts';

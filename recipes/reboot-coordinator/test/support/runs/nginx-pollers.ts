@@ -1,4 +1,4 @@
-import { NginxConfirmations } from '../../../src/node/balancer/nginx-confirmations.ts';
+import { NginxConfirmations } from '../../../src/balancer/nginx-confirmations.ts';
 import type { Server } from '../updates/server.ts';
 import type { Site } from '../updates/site.ts';
 

@@ -1,0 +1,59 @@
+/** What the sources that look for services with outdated code have in common. */
+import type { Need } from '../../agent/host.ts';
+import { namesText } from '../../system/format-text.ts';
+import { timerJobs } from '../../system/timer-jobs.ts';
+import { isSinceBoot, packageObstacle, packagesChangedAt } from '../packages/package-state.ts';
+import type { Source, SourceContext } from './reboot-source.ts';
+
+/** Upgrading Lockstep has its own restart sequence, and must not reboot the fleet. */
+const ownUnits = ['lockstep.service', 'lockstep-reboot-agent.service', 'lockstep-nginx.service'];
+/**
+ * How long a result other than `no` is cached. An operator may restart the services manually, and
+ * errors may be transient.
+ */
+const cacheMs = 10 * 60_000;
+
+type Scan = Need & { readonly services?: readonly string[] };
+
+/**
+ * Returns a source that requests a reboot while services are running outdated code. The scan
+ * covers every process, so the result is cached until packages change.
+ */
+export function staleServicesSource(
+  name: string,
+  scan: (context: SourceContext) => Promise<Scan>,
+  now: () => number = () => performance.now(),
+): Source {
+  let last: { readonly changedAt: number; readonly until: number; readonly need: Need } | undefined;
+  return {
+    name,
+    async ask(context) {
+      const changedAt = await packagesChangedAt(context.root);
+      // Skip the scan unless packages have changed in this boot. Anything that it reports
+      // without an update would reappear after every reboot.
+      if (!(await isSinceBoot(context.root, changedAt))) return { needed: 'no' };
+      if (last?.changedAt === changedAt && now() < last.until) return last.need;
+      const obstacle = await packageObstacle(context.root);
+      if (obstacle !== undefined) return { needed: 'unknown', why: obstacle.why };
+      const { services, ...found } = await scan(context);
+      // A timer's job needs no reboot, because it ends by itself. Keep scanning until it has.
+      const jobs = services === undefined ? [] : await timerJobs(context);
+      const running = jobs.filter(({ ActiveState }) => ActiveState === 'activating');
+      const lasting = services?.filter((one) => running.every(({ Id }) => Id !== one));
+      const need = lasting === undefined ? found : needFor(lasting);
+      const until = found.needed === 'no' ? Number.POSITIVE_INFINITY : now() + cacheMs;
+      if (!context.signal.aborted) last = { changedAt, until, need };
+      return need;
+    },
+  };
+}
+
+export function needOfServices(stale: readonly string[]): Scan {
+  const services = stale.filter((name) => !ownUnits.includes(name));
+  return services.length === 0 ? { needed: 'no' } : { ...needFor(services), services };
+}
+
+function needFor(names: readonly string[]): Need {
+  if (names.length === 0) return { needed: 'no' };
+  return { needed: 'yes', reason: `services run replaced code: ${namesText(names)}` };
+}
