@@ -64,7 +64,6 @@ export const modules: readonly ModuleRule[] = [
       'reboot: coordinator',
       'reboot: system',
     ],
-    types: ['reboot: Linux'],
     node: ['*'],
   },
   {
@@ -116,7 +115,6 @@ export const modules: readonly ModuleRule[] = [
       'reboot: coordinator',
       'reboot: system',
     ],
-    types: ['reboot: server'],
     node: ['*'],
   },
   {

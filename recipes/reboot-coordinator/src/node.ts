@@ -11,7 +11,6 @@ export {
   type Source,
   type SourceContext,
 } from './linux/reboot-sources/builtin-reboot-sources.ts';
-export type { NotificationCounts } from './server/metrics.ts';
 export { HostError } from './system/machine-id.ts';
-export type { Notification } from './webhooks/notification.ts';
+export type { Notification, NotificationCounts } from './webhooks/notification.ts';
 export { Messenger, type MessengerOptions } from './webhooks/webhook-messenger.ts';

@@ -1,6 +1,5 @@
 import type { Client } from '@lockstep/client';
 import type { ConditionCheck } from '../coordinator/conditions.ts';
-import type { LinuxHostOptions } from '../linux/host/host-options.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import { type Check, parseCheck, parseStoredCheck, runChecks } from './health-checks.ts';
 
@@ -25,7 +24,7 @@ export function parseCondition(text: string): Check {
 export function conditionCheck(
   client: Client,
   env: NodeJS.ProcessEnv,
-  { runsStoreCommands = false }: Pick<LinuxHostOptions, 'runsStoreCommands'> = {},
+  { runsStoreCommands = false }: { readonly runsStoreCommands?: boolean | undefined } = {},
 ): ConditionCheck {
   return async (conditions, signal) => {
     const keyCheck = async (key: string) =>

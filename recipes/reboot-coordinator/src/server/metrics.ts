@@ -11,6 +11,7 @@ import type { Fleet } from '../policy/fleet/fleet.ts';
 import { stateOf } from '../policy/records/host-phases.ts';
 import { policyDefaults } from '../policy/records/policy-settings.ts';
 import { hostStates } from '../policy/records/record-types.ts';
+import type { NotificationCounts } from '../webhooks/notification.ts';
 import type { FleetLockAnswered } from './fleetlock-handler.ts';
 
 /** The values of the metrics. Metrics without a value are omitted. */
@@ -26,17 +27,6 @@ export interface FleetReadings {
   readonly contactAgeMs?: number | undefined;
   readonly answers?: FleetLockCounts | undefined;
   readonly notifications?: NotificationCounts | undefined;
-}
-
-/** Notification counts since this process started. */
-export interface NotificationCounts {
-  readonly sent: number;
-  /** Failed attempts, including those that are retried. */
-  readonly failed: number;
-  /** Messages dropped because the receiver rejected them. */
-  readonly refused: number;
-  /** History entries deleted before they could be sent. */
-  readonly lost: number;
 }
 
 /** Counts FleetLock responses for {@link fleetMetrics}. */

@@ -42,3 +42,14 @@ export function notificationOf(fleet: string, key: string, entry: HistoryEntry):
     reason,
   };
 }
+
+/** Notification counts since this process started. */
+export interface NotificationCounts {
+  readonly sent: number;
+  /** Failed attempts, including those that are retried. */
+  readonly failed: number;
+  /** Messages dropped because the receiver rejected them. */
+  readonly refused: number;
+  /** History entries deleted before they could be sent. */
+  readonly lost: number;
+}

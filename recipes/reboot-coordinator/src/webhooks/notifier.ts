@@ -3,7 +3,7 @@ import { invalid } from '@lockstep/client/internal';
 import { notifiedKinds } from '../policy/alerts/history-kinds.ts';
 import { FleetKeys } from '../policy/records/keys.ts';
 import type { HistoryKind } from '../policy/records/record-types.ts';
-import type { NotificationCounts } from '../server/metrics.ts';
+import type { NotificationCounts } from './notification.ts';
 import { totalCounts, Webhook, webhookDefaults } from './webhook.ts';
 
 export interface NotifierOptions {

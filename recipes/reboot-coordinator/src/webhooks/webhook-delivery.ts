@@ -2,8 +2,7 @@ import { type Client, pause } from '@lockstep/client';
 import { backoffMs } from '@lockstep/client/internal';
 import { durationText } from '../policy/duration-text.ts';
 import type { FleetKeys } from '../policy/records/keys.ts';
-import type { NotificationCounts } from '../server/metrics.ts';
-import type { Notification } from './notification.ts';
+import type { Notification, NotificationCounts } from './notification.ts';
 import { DeliveryRecord } from './webhook-delivery-record.ts';
 import { httpPost, type Post, type PostFailure } from './webhook-post.ts';
 
