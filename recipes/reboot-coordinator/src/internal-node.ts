@@ -28,10 +28,6 @@ export {
 } from './server/reboot-server.ts';
 export { readWebhooks, webhookUrl } from './store/webhook-urls.ts';
 export * from './system/http-request.ts';
-export {
-  applicationMachineId,
-  type ImportedHolder,
-  importedHolder,
-  readMachineId,
-} from './system/machine-id.ts';
+export { type ImportedHolder, importedHolder } from './system/imported-holder.ts';
+export { applicationMachineId, readMachineId } from './system/machine-id.ts';
 export { sendTrialMessage, tryWebhooks } from './webhooks/send-test-message.ts';

@@ -11,6 +11,6 @@ export {
   type Source,
   type SourceContext,
 } from './linux/reboot-sources/builtin-reboot-sources.ts';
-export { HostError } from './system/machine-id.ts';
+export { HostError } from './system/host-error.ts';
 export type { Notification, NotificationCounts } from './webhooks/notification.ts';
 export { Messenger, type MessengerOptions } from './webhooks/webhook-messenger.ts';

@@ -1,6 +1,7 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { replaceFile } from '@lockstep/client/internal/node';
+import { HostError } from './host-error.ts';
 
 /**
  * Returns the beginning of a file, by default 64 KiB; undefined if the file does not exist.
@@ -25,6 +26,22 @@ export async function readSmallFile(
   } finally {
     await file.close();
   }
+}
+
+/**
+ * Reads a small file that the host must have.
+ *
+ * @throws {HostError} with the `remedy` if the file is missing or unreadable.
+ */
+export async function readRequiredFile(path: string, remedy: string): Promise<string> {
+  let text: string | undefined;
+  try {
+    text = await readSmallFile(path);
+  } catch (error) {
+    throw new HostError(`cannot read ${path} (${(error as Error).message}); ${remedy}`);
+  }
+  if (text === undefined) throw new HostError(`${path} does not exist; ${remedy}`);
+  return text;
 }
 
 /**

@@ -6,7 +6,7 @@ import { release } from 'node:os';
 import { test } from 'node:test';
 import { FakeRoot } from '../../../test/support/fake-root.ts';
 import { unknownVersion } from '../../agent/host.ts';
-import { HostError } from '../../system/machine-id.ts';
+import { HostError } from '../../system/host-error.ts';
 import { parseSource } from '../reboot-sources/builtin-reboot-sources.ts';
 import type { LinuxHostOptions } from './host-options.ts';
 import { LinuxHost } from './linux-host.ts';

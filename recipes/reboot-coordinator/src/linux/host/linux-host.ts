@@ -35,9 +35,10 @@ import {
 import { checksApplication } from '../../policy/diagnosis/supervisors.ts';
 import { PolicyError } from '../../policy/policy-error.ts';
 import { isMountUnit } from '../../policy/records/stored-host.ts';
+import { readBootId } from '../../system/boot-id.ts';
 import { oneLine } from '../../system/format-text.ts';
+import { readHardwareIds } from '../../system/hardware-id.ts';
 import { hasPath } from '../../system/host-files.ts';
-import { readBootId, readHardwareIds, readUptimeMs } from '../../system/machine-id.ts';
 import {
   failureOf,
   ranToCompletion,
@@ -51,6 +52,7 @@ import {
   whyBooting,
 } from '../../system/systemd.ts';
 import { timerJobs } from '../../system/timer-jobs.ts';
+import { readUptimeMs } from '../../system/uptime.ts';
 import { watchFiles } from '../../system/watch-files.ts';
 import { GrubTrials } from '../boot/grub-trials.ts';
 import { HostImage } from '../images/host-image.ts';

@@ -7,8 +7,8 @@ import { readFile, stat } from 'node:fs/promises';
 import type { Obstacle } from '../../agent/host.ts';
 import { namesText, oneLine } from '../../system/format-text.ts';
 import { listFolder, textOf } from '../../system/host-files.ts';
-import { readUptimeMs } from '../../system/machine-id.ts';
 import { resolveInRoot } from '../../system/resolve-in-root.ts';
+import { readUptimeMs } from '../../system/uptime.ts';
 import { whyKernelUnfinished } from '../boot/missing-initramfs.ts';
 
 /**

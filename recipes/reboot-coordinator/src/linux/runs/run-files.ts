@@ -21,7 +21,7 @@ import {
   record,
   text,
 } from '../../policy/records/field-validators.ts';
-import { readBootId } from '../../system/machine-id.ts';
+import { readBootId } from '../../system/boot-id.ts';
 import { readSmallFile, writeSmallFile } from '../../system/small-file.ts';
 
 /** Identifies a process even after its ID has been reused. */
