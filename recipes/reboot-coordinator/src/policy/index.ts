@@ -4,7 +4,7 @@
  */
 
 export type { Opening } from './calendar/schedule.ts';
-export type { Standstill } from './diagnosis/stalled-rollout.ts';
+export type { Standstill } from './diagnosis/standstill.ts';
 export type { FleetStatus, GroupStatus, HostStatus, StoppedVersion } from './diagnosis/status.ts';
 export { PolicyError } from './policy-error.ts';
 export type { Labels } from './records/labels.ts';

@@ -1,6 +1,6 @@
 /** Missing bad news is not good news: keeps alerts open while their cause merely can't be seen. */
 import type { FleetStatus } from '../diagnosis/status.ts';
-import { type AlertCondition, stallId, subjectOf } from './alert-conditions.ts';
+import { type AlertCondition, standstillId, subjectOf } from './alert-conditions.ts';
 import type { OpenAlert } from './reconcile-alerts.ts';
 
 /** Returns the conditions, with additions that keep open alerts open but raise no new one. */
@@ -43,12 +43,12 @@ function maskedIds({ hosts, groups, policy: ofFleet }: FleetStatus): string[] {
     ...groups
       .filter(({ waiting, opening }) => waiting > 0 && opening?.isOpen === false)
       .filter(({ policy }) => policy?.conditions?.length || ofFleet.conditions?.length)
-      .map(({ name }) => stallId(name, { block: 'condition' })),
+      .map(({ name }) => standstillId(name, { block: 'condition' })),
   ];
 }
 
 /**
- * An alert learns what it covers at the next check. If its group was paused before that, the stall
+ * An alert learns what it covers at the next check. If its group was paused before that, the standstill
  * is gone, so the alert covers the group's outages instead.
  */
 function withPausedStalls(
@@ -58,10 +58,10 @@ function withPausedStalls(
 ): AlertCondition[] {
   const isNew = (group: string): boolean =>
     open.some(({ subject, covers }) => subject === subjectOf({ group }) && covers.length === 0);
-  const stalled = groups.filter((one) => (one.paused ?? paused) && isNew(one.name));
+  const standing = groups.filter((one) => (one.paused ?? paused) && isNew(one.name));
   return conditions.map((one) => {
     const { group, isDown } = one.alert;
-    const isCause = isDown && stalled.some(({ name }) => name === group);
+    const isCause = isDown && standing.some(({ name }) => name === group);
     return isCause ? { ...one, subjects: [...one.subjects, subjectOf({ group })] } : one;
   });
 }

@@ -97,8 +97,8 @@ function rootOf(
   if (cause === 'fleet') return { kind: subject === 'unreadable' ? subject : kind };
   const isWaitedFor = problems.some((one) => one.of === 'group' && one.kind === 'stands-still');
   const isDown = kind === 'absent' || kind === 'red';
-  const isStall = kind === 'stuck-canary' || (isDown && isWaitedFor);
-  return { kind: isStall ? 'stands-still' : kind, group };
+  const isStandstill = kind === 'stuck-canary' || (isDown && isWaitedFor);
+  return { kind: isStandstill ? 'stands-still' : kind, group };
 }
 
 /** Follows a problem back to its root cause. */
