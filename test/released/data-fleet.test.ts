@@ -260,7 +260,7 @@ for (const release of releasesSince('1.1.0')) {
       const { client } = await openMember(t, release);
       const operator = new Operator(client, { by: 'tester' });
       await operator.resume('fleet');
-      const { unknown, standstills } = patchReport(await operator.status());
+      const { unknown, standstills } = patchReport(await operator.reader.status());
       assert.match(unknown.find(({ id }) => id === 'unsure')?.why ?? '', /the mirror is down/);
       assert.equal(
         standstills.find(({ group }) => group === 'stuck')?.why,

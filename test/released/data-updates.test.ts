@@ -138,7 +138,7 @@ for (const release of releasesSince('1.2.0')) {
 
     test('the report of patches names an older kernel, half-installed packages and a clone', async (t) => {
       const { operator } = await openFleet(t, release);
-      const { outdated = [], unknown, faults } = patchReport(await operator.status());
+      const { outdated = [], unknown, faults } = patchReport(await operator.reader.status());
       assert.deepEqual(
         outdated.map(({ id }) => id),
         ['outdated'],

@@ -1,5 +1,4 @@
-import type { HostStatus } from '@lockstep/reboot-coordinator';
-import type { Labels } from '@lockstep/reboot-coordinator/internal/policy';
+import type { HostStatus, Labels } from '@lockstep/reboot-coordinator/internal/policy';
 import { hasLabels, parseLabels, showLabels } from '@lockstep/reboot-coordinator/internal/policy';
 import { orUsageError } from './usage-errors.ts';
 

@@ -1,10 +1,11 @@
-import type { HostStatus, Operator, Order, Scope } from '@lockstep/reboot-coordinator';
+import type { Operator, Scope } from '@lockstep/reboot-coordinator';
 import {
   durationOption,
   orderText,
   redCheckOf,
   remainingWaits,
 } from '@lockstep/reboot-coordinator/internal/description';
+import type { HostStatus, Order } from '@lockstep/reboot-coordinator/internal/policy';
 import {
   type Answer,
   askYesNo,
@@ -91,7 +92,7 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
         send: async (operator, scope, reason) => {
           if (scope !== 'fleet' && !('group' in scope)) return operator.resume(scope, reason);
           // The status is only needed for warnings, and the user may lack permission to read it.
-          const status = () => operator.status().catch(() => undefined);
+          const status = () => operator.reader.status().catch(() => undefined);
           const before = scope === 'fleet' ? await status() : undefined;
           await operator.resume(scope, reason);
           warnAfterResume(context.io, scope, { before, after: await status() });
@@ -208,7 +209,7 @@ lockstep reboot decommission web-1 --reason 'scaled down'`,
         host,
         { order: 'decommission', reason, done },
         async (operator, id) => {
-          const status = await operator.status().catch(() => undefined);
+          const status = await operator.reader.status().catch(() => undefined);
           await operator.decommission(id, reason);
           if (status?.hosts.some((one) => one.id === id && one.via === 'agent' && one.isAlive)) {
             const remedy =
@@ -228,7 +229,7 @@ const hostsShownMax = 10;
  * version.
  */
 async function warnOfUnpausedHosts({ io }: Context, operator: Operator): Promise<void> {
-  const { hosts } = await operator.status();
+  const { hosts } = await operator.reader.status();
   const names = hosts
     .filter(({ knowsTarget, request }) => {
       const hasReported = (request?.target ?? request?.targetFault) !== undefined;
@@ -271,7 +272,7 @@ async function sendToTarget(
   }
   if (labels !== undefined) {
     const hosts = await withOperator(context, async (operator) => {
-      const status = await operator.status();
+      const status = await operator.reader.status();
       const found = hostsWith(status.hosts, labels);
       for (const { id } of found) await send(operator, { host: id }, reason);
       onLabeled?.(found);
@@ -318,7 +319,7 @@ async function rebootGroupNow(
   const hosts = await withOperator(context, async (operator) => {
     const requested = await operator.nowInGroup(group, reason, time);
     const requestedIds = new Set(requested);
-    const status = await operator.status().catch(() => undefined);
+    const status = await operator.reader.status().catch(() => undefined);
     for (const host of status?.hosts ?? []) {
       if (host.group !== group || host.via !== 'agent' || requestedIds.has(host.id)) continue;
       warn(
@@ -347,7 +348,7 @@ async function rebootHostNow(
     end === undefined ? '' : `; the request expires if no slot is granted within ${end}`;
   const done = `will reboot next in its group; ${rules} and checks still apply${until}`;
   return sendToHost(context, host, { order: 'now', reason, done }, async (operator, id) => {
-    const status = await operator.status().catch(() => undefined);
+    const status = await operator.reader.status().catch(() => undefined);
     const known = status?.hosts.find((one) => one.id === id);
     const { paused, grant } = known ?? {};
     const failingCheck = known && redCheckOf(known);
@@ -355,7 +356,7 @@ async function rebootHostNow(
       await confirmUnhealthy(context, host, failingCheck);
     await operator.now(id, reason, { ignoresWindows, ...time });
     if (paused === undefined) {
-      const after = await operator.status().catch(() => undefined);
+      const after = await operator.reader.status().catch(() => undefined);
       const queued = after?.hosts.find((one) => one.id === id);
       for (const { message } of queued ? remainingWaits(queued) : [])
         warn(context.io, printableText(`${host} may still have to wait because ${message}`));

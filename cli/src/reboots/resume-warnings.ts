@@ -1,6 +1,11 @@
 /** Warns about what a resume lifted or left in place that the operator may not expect. */
-import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator';
+
 import { orderText } from '@lockstep/reboot-coordinator/internal/description';
+import type {
+  FleetStatus,
+  GroupStatus,
+  HostStatus,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import { type Io, printableText, warn } from '../framework/index.ts';
 
 type GroupOrFleet = 'fleet' | { readonly group: string };

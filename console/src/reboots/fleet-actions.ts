@@ -46,7 +46,7 @@ function withStatusRecheck(
 ): Action[] {
   return withRecheck(actions, async (client) => {
     const { Operator } = await operatorModule.load();
-    return actionsIn(await new Operator(client, { by: '' }).status());
+    return actionsIn(await new Operator(client, { by: '' }).reader.status());
   });
 }
 
@@ -230,7 +230,7 @@ function waitText(reason: WaitReason): string {
 
 /** Says what a host waits for now that its reboot has been requested. */
 async function requestOutcome(operator: Operator, host: HostStatus): Promise<string> {
-  const status = await operator.status().catch(() => undefined);
+  const status = await operator.reader.status().catch(() => undefined);
   const [queued, name] = [status?.hosts.find(({ id }) => id === host.id), hostName(host)];
   if (queued === undefined) return `A reboot of ${name} was requested.`;
   const waits = remainingWaits(queued).map(waitText);

@@ -7,12 +7,12 @@ import {
   signText,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type {
-  BlockKind,
   FleetStatus,
   GroupStatus,
   HistoryEntry,
   HostStatus,
   Order,
+  WaitKind,
   WaitReason,
 } from '@lockstep/reboot-coordinator/internal/policy';
 import {
@@ -230,7 +230,7 @@ export function stateTimeText(state: FleetSign, ms: number): string {
 }
 
 /** Completes "waiting for". A reason without a name is routine, or has a badge of its own. */
-const waitNames: Readonly<Record<BlockKind, string | undefined>> = {
+const waitNames: Readonly<Record<WaitKind, string | undefined>> = {
   full: 'the group limit',
   zone_full: 'the zone limit',
   fleet_full: 'the fleet limit',

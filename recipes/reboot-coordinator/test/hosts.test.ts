@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pause } from '@lockstep/client';
-import { Agent, type FleetStatus } from '@lockstep/reboot-coordinator';
+import { Agent } from '@lockstep/reboot-coordinator';
 import { delayText, hostLines } from '@lockstep/reboot-coordinator/internal/description';
+import type { FleetStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import { startFleet, type TestFleet } from './support/fleet.ts';
 
 const hourMs = 3_600_000;

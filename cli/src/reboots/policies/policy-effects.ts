@@ -1,7 +1,8 @@
 /** Previews a policy change against the current fleet before it is written. */
 
 import { nearest } from '@lockstep/client/internal/protocol';
-import type { PolicyOptions, PolicyPreview } from '@lockstep/reboot-coordinator';
+import type { PolicyOptions } from '@lockstep/reboot-coordinator';
+import type { PolicyEffects } from '@lockstep/reboot-coordinator/internal';
 import {
   durationOption,
   hostName,
@@ -21,7 +22,7 @@ const noDelay: PolicyOptions = { holdBackMs: 0 };
  */
 export async function confirmChange(
   io: Io,
-  preview: PolicyPreview<FleetPolicy>,
+  preview: PolicyEffects<FleetPolicy>,
   { yes = false, group }: { readonly yes?: boolean | undefined; readonly group?: string },
 ): Promise<PolicyOptions | undefined> {
   if (yes) return noDelay;
@@ -45,7 +46,7 @@ export async function confirmChange(
 
 /** Returns whether the limit is a count that would leave none of the group's agents up. */
 function exceedsGroup(
-  { policy, status }: PolicyPreview<FleetPolicy>,
+  { policy, status }: PolicyEffects<FleetPolicy>,
   group: string | undefined,
 ): boolean {
   const agents = status.hosts.filter((host) => host.group === group && host.via === 'agent').length;
@@ -56,7 +57,7 @@ function exceedsGroup(
 export function warnIfUnconfirmed(
   io: Io,
   { unconfirmedCount: count }: GroupPolicy,
-  { preview, group }: { readonly preview: PolicyPreview<FleetPolicy>; readonly group: string },
+  { preview, group }: { readonly preview: PolicyEffects<FleetPolicy>; readonly group: string },
 ): void {
   if (count === undefined || !exceedsGroup(preview, group)) return;
   const advice = `lockstep reboot groups set ${printableText(group)} --yes`;
@@ -95,7 +96,7 @@ function limitOption(name: string, limit: Limit | undefined): string {
 }
 
 function effectLines(
-  { raises, isNew, status }: PolicyPreview<object>,
+  { raises, isNew, status }: PolicyEffects<object>,
   group: string | undefined,
 ): string[] {
   const lines = raises.map(
@@ -116,7 +117,7 @@ function effectLines(
 }
 
 /** Lists which waiting hosts would reboot, and when. */
-export function previewLines(preview: PolicyPreview<object>, group?: string): string[] {
+export function previewLines(preview: PolicyEffects<object>, group?: string): string[] {
   const { status, next } = preview;
   const waiting = status.hosts.filter(
     (host) => host.state === 'waiting' && (group === undefined || host.group === group),

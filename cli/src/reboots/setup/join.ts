@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, LockstepError } from '@lockstep/client';
-import type { GroupPolicy, HostStatus, Operator } from '@lockstep/reboot-coordinator';
+import type { GroupPolicy, Operator } from '@lockstep/reboot-coordinator';
 import {
   downText,
   isDown,
@@ -18,6 +18,7 @@ import {
   servedAddress,
   whyNoTrials,
 } from '@lockstep/reboot-coordinator/internal/node';
+import type { HostStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import { FleetKeys, policyDefaults } from '@lockstep/reboot-coordinator/internal/policy';
 import { LinuxHost, switchTrialsOff } from '@lockstep/reboot-coordinator/node';
 import {
@@ -222,7 +223,7 @@ async function checkIdentity(joining: JoinContext, stateDirectory: string): Prom
 }
 
 async function statusOf({ operator, settings }: JoinContext): Promise<HostStatus | undefined> {
-  return (await operator.status()).hosts.find(({ id }) => id === settings.id);
+  return (await operator.reader.status()).hosts.find(({ id }) => id === settings.id);
 }
 
 /** Returns the lease of the agent that counts as running on this host. */

@@ -37,5 +37,5 @@ export async function refuseOtherFleet(
 async function isRegistered({ agentState }: Paths, operator: Operator): Promise<boolean> {
   const { credential } = await StateDirectory.inspect(agentState);
   if (credential === undefined) return false;
-  return (await operator.status()).hosts.some((host) => host.credential === credential);
+  return (await operator.reader.status()).hosts.some((host) => host.credential === credential);
 }

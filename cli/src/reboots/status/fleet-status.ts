@@ -1,4 +1,5 @@
-import type { FleetStatus, GroupStatus, HostStatus, Operator } from '@lockstep/reboot-coordinator';
+import type * as documented from '@lockstep/reboot-coordinator';
+import type { Operator } from '@lockstep/reboot-coordinator';
 import { withCoordinator } from '@lockstep/reboot-coordinator/internal';
 import {
   causeText,
@@ -19,8 +20,18 @@ import {
   utcTime,
   versionText,
 } from '@lockstep/reboot-coordinator/internal/description';
-import type { Labels } from '@lockstep/reboot-coordinator/internal/policy';
-import { showLimit } from '@lockstep/reboot-coordinator/internal/policy';
+import type {
+  FleetStatus,
+  GroupStatus,
+  HostStatus,
+  Labels,
+} from '@lockstep/reboot-coordinator/internal/policy';
+import {
+  documentedGroup,
+  documentedHost,
+  documentedStatus,
+  showLimit,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import {
   type Answer,
   type Context,
@@ -48,7 +59,7 @@ const shownMax = 10;
 export async function readStatus(context: Context, given: StatusFilter): Promise<Answer> {
   const [status, host] = await withOperator(context, async (operator, client) => {
     const id = given.host === undefined ? undefined : await operator.idOf(given.host);
-    const status = await operator.status();
+    const status = await operator.reader.status();
     // Leave the "no coordinator" wait reason out of the JSON output, which scripts read.
     return [
       context.output === 'json' ? status : await withCoordinator(client, status),
@@ -68,7 +79,7 @@ export async function readPatchReport(
   group: string | undefined,
 ): Promise<Answer> {
   const status = await withOperator(context, async (operator, client) =>
-    withCoordinator(client, await operator.status()),
+    withCoordinator(client, await operator.reader.status()),
   );
   const report = patchReport(filterStatus(status, { group, labels: undefined, host: undefined }));
   const lines = patchLines(report, group === undefined ? shownMax : Number.POSITIVE_INFINITY);
@@ -111,7 +122,7 @@ async function watchStatus(
     return last === before ? [] : [{ at, ...value }];
   };
   try {
-    for await (const status of operator.observe({ signal })) {
+    for await (const status of operator.reader.observe({ signal })) {
       if (screen !== undefined) screen.draw(linesOf(context, status, filter));
       else
         await show(context, {
@@ -138,16 +149,15 @@ function linesOf({ io }: Context, status: FleetStatus, filter: StatusFilter): st
 
 interface OneHost {
   readonly at: number;
-  readonly host: HostStatus;
-  readonly group: GroupStatus | undefined;
+  readonly host: documented.HostStatus;
+  readonly group: documented.GroupStatus | undefined;
 }
-type JsonStatus = FleetStatus | OneHost;
 
-function jsonOf(status: FleetStatus, filter: StatusFilter): JsonStatus {
-  if (filter.host === undefined) return filterStatus(status, filter);
+function jsonOf(status: FleetStatus, filter: StatusFilter): documented.FleetStatus | OneHost {
+  if (filter.host === undefined) return documentedStatus(filterStatus(status, filter));
   const host = findHost(status, filter.host);
   const group = status.groups.find(({ name }) => name === host.group);
-  return { at: status.at, host, group };
+  return { at: status.at, host: documentedHost(host), group: group && documentedGroup(group) };
 }
 
 /** Returns the status of the selected group or host only, plus any fleet-wide wait reasons. */

@@ -1,4 +1,4 @@
-import type { FleetStatus } from '@lockstep/reboot-coordinator';
+import type { FleetStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import { type Incident, problemText } from '@lockstep/reboot-coordinator/internal/policy';
 
 /**

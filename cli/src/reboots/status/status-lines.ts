@@ -1,4 +1,3 @@
-import type { FleetStatus, GroupStatus, HostStatus } from '@lockstep/reboot-coordinator';
 import {
   awaitedBlockedVersion,
   blockText,
@@ -23,6 +22,11 @@ import {
   unknownNeedText,
   versionText,
 } from '@lockstep/reboot-coordinator/internal/description';
+import type {
+  FleetStatus,
+  GroupStatus,
+  HostStatus,
+} from '@lockstep/reboot-coordinator/internal/policy';
 import {
   doubtKinds,
   firstOf,

@@ -47,7 +47,7 @@ export async function setAgentRole(
   call: CallOptions = {},
 ): Promise<AgentRole> {
   const operator = new Operator(client, { fleet, by: 'operator' });
-  const { hosts } = await operator.status(call);
+  const { hosts } = await operator.reader.status(call);
   const isRegistered = hosts.some(({ id, name }) => id === given || name === given);
   if (!isRegistered && newGroup === undefined) {
     throw invalid(

@@ -22,10 +22,11 @@ export interface ObserveOptions {
  * Yields the status of a fleet after each change of its records, and at least every `atMostMs`.
  * @throws the error that closed the watch; the signal's reason.
  */
-export async function* observeFleet(
+export async function* observeFleet<Status>(
   store: FleetStore,
   options: ObserveOptions,
-): AsyncGenerator<FleetStatus, never> {
+  convert: (status: FleetStatus) => Status,
+): AsyncGenerator<Status, never> {
   const { client, keys, clock } = store;
   const { atLeastMs = 500, atMostMs = 2_000 } = options;
   const over = new LinkedController(options.signal);
@@ -55,7 +56,7 @@ export async function* observeFleet(
       coordination = await readCoordination(store, { signal }).catch(() => coordination);
       const { warnings, clockFault } = coordination;
       const context = { now: clock.now(), clockFault, memberFault };
-      yield { ...statusOf(feed.fleet, context), warnings };
+      yield convert({ ...statusOf(feed.fleet, context), warnings });
       await pause(client.clock, atLeastMs, signal);
     }
   } finally {

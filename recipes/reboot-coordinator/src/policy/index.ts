@@ -4,26 +4,25 @@
  */
 
 export type { Opening } from './calendar/schedule.ts';
-export type { Standstill } from './diagnosis/standstill.ts';
-export type { FleetStatus, GroupStatus, HostStatus, StoppedVersion } from './diagnosis/status.ts';
+export type { Grant, HostRecord, Order, Stop, Verdict } from './documented/records.ts';
+export type {
+  BlockKind,
+  FleetStatus,
+  GroupStatus,
+  HostStatus,
+  Standstill,
+  StoppedVersion,
+  WaitReason,
+} from './documented/status.ts';
 export { PolicyError } from './policy-error.ts';
 export type { Labels } from './records/labels.ts';
 export type { Calendar, FleetPolicy, GroupPolicy, Limit } from './records/policy-settings.ts';
 export type {
   Failure,
   FailureRecord,
-  Grant,
   HistoryEntry,
   HistoryKind,
-  HostRecord,
   HostState,
-  Order,
   RebootRequest,
   RefusedMachine,
-  Stop,
-  Verdict,
 } from './records/record-types.ts';
-export type {
-  BlockKind,
-  WaitReason,
-} from './rules/wait-reason.ts';

@@ -3,6 +3,7 @@
 export { pauseRemedy } from './blocks/failure-text.ts';
 export { zonesOf } from './calendar/format-time.ts';
 export { storedCalendar } from './calendar/normalize-window.ts';
+export type { Opening } from './calendar/schedule.ts';
 export { Schedule } from './calendar/schedule.ts';
 export type { GroupProblem } from './diagnosis/group-and-fleet-problems.ts';
 export { missingCanaryOf } from './diagnosis/group-and-fleet-problems.ts';
@@ -10,16 +11,28 @@ export { firstOf, type HostProblem, problemText } from './diagnosis/host-problem
 export type { Incident, Symptom } from './diagnosis/incidents.ts';
 export { manualRebootWaits } from './diagnosis/manual-reboot-waits.ts';
 export { doubtKinds } from './diagnosis/problem-kinds.ts';
+export type { FleetStatus, GroupStatus, HostStatus } from './diagnosis/status.ts';
 export { statusOf } from './diagnosis/status.ts';
+export { documentedGroup, documentedHost, documentedStatus } from './documented/convert-status.ts';
 export { Fleet } from './fleet/fleet.ts';
-export * from './index.ts';
+export { PolicyError } from './policy-error.ts';
 export {
   type GroupElsewhere,
   type OtherCoordinator,
   readSlotsElsewhere,
 } from './records/imported-slots.ts';
 export { FleetKeys } from './records/keys.ts';
+export type { Labels } from './records/labels.ts';
 export { hasLabels, parseLabels, showLabels } from './records/labels.ts';
 export { parseLimit, showLimit } from './records/limit.ts';
+export type { Calendar, FleetPolicy, GroupPolicy, Limit } from './records/policy-settings.ts';
 export { policyDefaults, shownPolicy } from './records/policy-settings.ts';
+export type {
+  FailureRecord,
+  HistoryEntry,
+  HistoryKind,
+  HostState,
+  Order,
+} from './records/record-types.ts';
 export { voterFault } from './rules/host-rules.ts';
+export type { WaitKind, WaitReason } from './rules/wait-reason.ts';

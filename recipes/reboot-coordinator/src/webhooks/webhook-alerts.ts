@@ -140,7 +140,7 @@ export class WebhookAlerts {
     if (await this.#isRepeat(entry, signal)) return false;
     if (entry.kind !== 'given back') return isAlert(entry);
     // Only a failed or repeatedly canceled attempt makes the host back off.
-    const { hosts } = await this.#operator.status({ signal });
+    const { hosts } = await this.#operator.reader.status({ signal });
     const { request, since = 0 } = hosts.find(({ id }) => id === entry.host) ?? {};
     return (request?.notBefore ?? 0) > since;
   }
@@ -155,7 +155,7 @@ export class WebhookAlerts {
     if (!isAboutPatching(entry)) return false;
     // The message about a hold is never repeated, although every update interrupts its incident.
     // A reason may end with the number of similar incidents.
-    const { incidents = [] } = await this.#operator.status({ signal });
+    const { incidents = [] } = await this.#operator.reader.status({ signal });
     const why = incidents.find(({ id }) => id === outdatedId(entry.host))?.problems[0].why;
     const reasons = [entry.reason, alert.patchReason ?? alert.reason];
     return why !== undefined && reasons.every((one) => one?.startsWith(why));
@@ -190,7 +190,7 @@ export class WebhookAlerts {
     const now = this.#client.clock.now();
     if (now < this.#checkedAt + alertCheckMs) return;
     this.#checkedAt = now;
-    const status = await this.#operator.status({ signal });
+    const status = await this.#operator.reader.status({ signal });
     const { send, resolve, state } = reconcileAlerts(
       this.#conditionsIn(status),
       this.#state,

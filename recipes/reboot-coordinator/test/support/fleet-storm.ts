@@ -1,5 +1,5 @@
-import type { FleetStatus } from '@lockstep/reboot-coordinator';
 import { hostLines } from '@lockstep/reboot-coordinator/internal/description';
+import type { FleetStatus } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Version } from '../../../../test/support/versions.ts';
 import { absenceEvents } from './absence-events.ts';
 import { clockEvents, setWrongClockOfCoordinator } from './clock-events.ts';

@@ -1,5 +1,6 @@
-import type { FleetStatus, Operator } from '@lockstep/reboot-coordinator';
+import type { Operator } from '@lockstep/reboot-coordinator';
 import { hostLines } from '@lockstep/reboot-coordinator/internal/description';
+import type { FleetStatus } from '@lockstep/reboot-coordinator/internal/policy';
 
 /** A command that the status names, for example `lockstep reboot resume --group web`. */
 const commandPattern =

@@ -134,7 +134,10 @@ export async function* previewAgent(
   // Always request a reboot, to show what it would have to wait for.
   const reason = need.needed === 'yes' ? need.reason : 'dry run';
   const wish = { reason, isLast, ...next };
-  yield slotFinding(await operator.preview({ facts, wish, obstacle, red }), need.needed === 'yes');
+  yield slotFinding(
+    await operator.reader.preview({ facts, wish, obstacle, red }),
+    need.needed === 'yes',
+  );
 }
 
 function* machineFindings(

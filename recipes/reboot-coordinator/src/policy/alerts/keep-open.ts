@@ -12,7 +12,7 @@ export function keepingOpen(
   const vanished = new Set(open.flatMap(({ covers }) => covers));
   for (const { id } of conditions) vanished.delete(id);
   return [
-    ...withPausedStalls(conditions, open, status),
+    ...withPausedStandstills(conditions, open, status),
     ...unsettledSubjects(status).map((subject) => standIn(`unsettled/${subject}`, [subject])),
     ...maskedIds(status).flatMap((id) => (vanished.has(id) ? standIn(id, []) : [])),
   ];
@@ -48,10 +48,10 @@ function maskedIds({ hosts, groups, policy: ofFleet }: FleetStatus): string[] {
 }
 
 /**
- * An alert learns what it covers at the next check. If its group was paused before that, the standstill
- * is gone, so the alert covers the group's outages instead.
+ * An alert learns what it covers at the next check. If its group was paused before that, the
+ * standstill is gone, so the alert covers the group's outages instead.
  */
-function withPausedStalls(
+function withPausedStandstills(
   conditions: readonly AlertCondition[],
   open: readonly OpenAlert[],
   { groups, paused }: FleetStatus,

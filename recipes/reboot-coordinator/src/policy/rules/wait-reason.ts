@@ -3,7 +3,7 @@ import { waitersText } from '../fleet/host-text.ts';
 import { type Order, orderText } from '../records/record-types.ts';
 
 /** The kind of a {@link WaitReason}. Also used as a metric label, so the set must stay small. */
-export type BlockKind =
+export type WaitKind =
   | 'unreadable'
   | 'clock'
   | 'no_coordinator'
@@ -32,7 +32,7 @@ export type BlockKind =
  * rechecked, if known.
  */
 export interface WaitReason {
-  readonly kind: BlockKind;
+  readonly kind: WaitKind;
   readonly message: string;
   readonly until?: number | undefined;
   /** Whether the wait lasts until an operator intervenes. Not set for a pause. */

@@ -296,7 +296,7 @@ class Routine {
     const { checker } = this;
     if (checker.violations.length > 0) return;
     await this.#settle();
-    const status = await checker.fleet.run(this.#operator.status());
+    const status = await checker.fleet.run(this.#operator.reader.status());
     for (const { problems = [] } of [status, ...status.groups, ...status.hosts]) {
       for (const { kind, why } of problems.filter(({ needsPerson }) => needsPerson))
         checker.breaks('quiet', `${kind}: ${why}`);

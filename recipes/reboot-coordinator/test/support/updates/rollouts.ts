@@ -258,7 +258,7 @@ class Rollouts {
 
   /** The operator finds the blocked version's name in `status`. */
   async #resume({ id }: Update): Promise<void> {
-    const { stoppedVersions = [] } = await this.#command((operator) => operator.status());
+    const { stoppedVersions = [] } = await this.#command((operator) => operator.reader.status());
     this.checker.shown.delete(id);
     for (const { version } of stoppedVersions)
       await this.#command((operator) => operator.resume({ version }));
