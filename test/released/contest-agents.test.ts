@@ -51,7 +51,7 @@ await withRelease((released) => {
       const broken = fleet.add('web-1', { group: 'web', verifyWithinMs: 20_000 }, coordinator);
       broken.habits.installed = 'v2';
       broken.habits.comesUp = () => broken.failChecks('no network');
-      await fleet.until(({ stoppedVersions = [] }) => stoppedVersions[0]?.version === 'v2');
+      await fleet.until(({ blockedVersions = [] }) => blockedVersions[0]?.version === 'v2');
       spared.needsReboot = async () => ({ needed: 'yes', reason: 'a new libc', target: 'v2' });
       await fleet.until(() => spared.boots === 3, 5 * minuteMs);
     });

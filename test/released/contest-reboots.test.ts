@@ -141,7 +141,7 @@ await withRelease((released) => {
     await fleet.until(
       ({ hosts }) =>
         hosts.length === hostCount &&
-        hosts.every(({ version, grant }) => version === 'v2' && grant === undefined),
+        hosts.every(({ version, slot }) => version === 'v2' && slot === undefined),
     );
     assert.equal(most, 1, `${most} hosts were out of service at once`);
   });

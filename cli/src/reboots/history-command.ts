@@ -53,8 +53,17 @@ lockstep reboot history --follow --output json`,
 const head = ['time', 'what', 'group', 'host', 'slot', 'version', 'by', 'reason'];
 
 function cells(entry: HistoryEntry): string[] {
-  const { at, kind, group = '', host = '', name = host, grant = '', version = '', by } = entry;
-  const rest = [kind, group, name, grant, version, by, entryReason(entry)];
+  const {
+    at,
+    kind,
+    group = '',
+    host = '',
+    name = host,
+    grant: slotId = '',
+    version = '',
+    by,
+  } = entry;
+  const rest = [kind, group, name, slotId, version, by, entryReason(entry)];
   return [utcTime(at), ...rest.map(printableText)];
 }
 

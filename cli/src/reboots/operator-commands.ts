@@ -1,11 +1,11 @@
 import type { Operator, Scope } from '@lockstep/reboot-coordinator';
 import {
   durationOption,
-  orderText,
-  redCheckOf,
+  failingCheckOf,
+  operatorRequestText,
   remainingWaits,
 } from '@lockstep/reboot-coordinator/internal/description';
-import type { HostStatus, Order } from '@lockstep/reboot-coordinator/internal/policy';
+import type { HostStatus, OperatorRequest } from '@lockstep/reboot-coordinator/internal/policy';
 import {
   type Answer,
   askYesNo,
@@ -57,13 +57,13 @@ lockstep reboot pause --all`,
     parse: (options) => ({ ...options, time: parseForOption(options.for) }),
     run(context, { for: length, time, ...target }) {
       const paused = length === undefined ? 'is paused' : `is paused for ${length}`;
-      const onLonger = (earlier: Order): void =>
+      const onLonger = (earlier: OperatorRequest): void =>
         warn(
           context.io,
-          `an existing, longer pause by ${printableText(orderText(earlier))} remains in effect; to shorten it, resume first`,
+          `an existing, longer pause by ${printableText(operatorRequestText(earlier))} remains in effect; to shorten it, resume first`,
         );
       return sendToTarget(context, target, {
-        order: 'pause',
+        action: 'pause',
         send: async (operator, scope, reason) => {
           await operator.pause(scope, reason, { ...time, onLonger });
           if (target.osVersion !== undefined) await warnOfUnpausedHosts(context, operator);
@@ -88,7 +88,7 @@ lockstep reboot resume --group web
 lockstep reboot resume --all --reason 'the image is fixed'`,
     run: (context, target) =>
       sendToTarget(context, target, {
-        order: 'resume',
+        action: 'resume',
         send: async (operator, scope, reason) => {
           if (scope !== 'fleet' && !('group' in scope)) return operator.resume(scope, reason);
           // The status is only needed for warnings, and the user may lack permission to read it.
@@ -125,10 +125,10 @@ lockstep reboot resume --all --reason 'the image is fixed'`,
 lockstep reboot now web-1 --reason 'a new kernel'
 lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
     parse({ host, group, reason = '', for: length, ignoreWindows = false }) {
-      const order = { reason, length, ignoresWindows: ignoreWindows };
+      const manualReboot = { reason, length, ignoresWindows: ignoreWindows };
       if (host === undefined) {
         if (group === undefined) throw new UsageError('missing host; specify a host or --group');
-        return { group, order };
+        return { group, manualReboot };
       }
       if (group !== undefined) throw new UsageError('a host and --group cannot be used together');
       if (ignoreWindows && reason.trim() === '') {
@@ -136,12 +136,12 @@ lockstep reboot now web-1 --reason 'CVE-2027-1234' --ignore-windows`,
           '--ignore-windows requires --reason, which is recorded in the history',
         );
       }
-      return { host, order, time: parseForOption(length) };
+      return { host, manualReboot, time: parseForOption(length) };
     },
-    run: (context, { host, group, order, time }) =>
+    run: (context, { host, group, manualReboot, time }) =>
       host === undefined
-        ? rebootGroupNow(context, group, order)
-        : rebootHostNow(context, host, order, time),
+        ? rebootGroupNow(context, group, manualReboot)
+        : rebootHostNow(context, host, manualReboot, time),
   }),
   defineCommand({
     usage: 'release <host>',
@@ -160,7 +160,7 @@ lockstep reboot release web-1 --reason 'its board is broken'`,
     },
     run(context, { host, reason }) {
       const done = 'no longer holds a slot';
-      return sendToHost(context, host, { order: 'release', reason, done }, (operator, id) =>
+      return sendToHost(context, host, { action: 'release', reason, done }, (operator, id) =>
         operator.release(id, reason),
       );
     },
@@ -207,7 +207,7 @@ lockstep reboot decommission web-1 --reason 'scaled down'`,
       return sendToHost(
         context,
         host,
-        { order: 'decommission', reason, done },
+        { action: 'decommission', reason, done },
         async (operator, id) => {
           const status = await operator.reader.status().catch(() => undefined);
           await operator.decommission(id, reason);
@@ -246,7 +246,8 @@ async function warnOfUnpausedHosts({ io }: Context, operator: Operator): Promise
 }
 
 interface TargetRequest {
-  readonly order: string;
+  /** The command's name, which the JSON output calls `order`. */
+  readonly action: string;
   readonly send: (operator: Operator, scope: Scope, reason: string) => Promise<void>;
   /** Called after the request with the hosts that match `--label`, in their previous state. */
   readonly onLabeled?: (hosts: readonly HostStatus[]) => void;
@@ -256,7 +257,7 @@ interface TargetRequest {
 async function sendToTarget(
   context: Context,
   options: OptionsOf<typeof targetOptions>,
-  { order, send, onLabeled, done }: TargetRequest,
+  { action, send, onLabeled, done }: TargetRequest,
 ): Promise<Answer> {
   const { all = false, group, host, osVersion: version, label, reason = '' } = options;
   const { hostsWith, labelsOf } = await import('./labels.ts');
@@ -280,7 +281,7 @@ async function sendToTarget(
     });
     const title = hosts.length === 1 ? '1 host' : `each of ${hosts.length} hosts`;
     return {
-      json: { order, hosts, reason },
+      json: { order: action, hosts, reason },
       text: `${title} with ${showLabels(labels)} ${done}\n`,
     };
   }
@@ -293,7 +294,7 @@ async function sendToTarget(
     return scope;
   });
   const title = scope === 'fleet' ? 'the fleet' : printableText(group ?? host ?? version ?? '');
-  const value = { order, ...(scope === 'fleet' ? { all: true } : scope), reason };
+  const value = { order: action, ...(scope === 'fleet' ? { all: true } : scope), reason };
   return { json: value, text: `${title} ${done}\n` };
 }
 
@@ -347,12 +348,12 @@ async function rebootHostNow(
   const until =
     end === undefined ? '' : `; the request expires if no slot is granted within ${end}`;
   const done = `will reboot next in its group; ${rules} and checks still apply${until}`;
-  return sendToHost(context, host, { order: 'now', reason, done }, async (operator, id) => {
+  return sendToHost(context, host, { action: 'now', reason, done }, async (operator, id) => {
     const status = await operator.reader.status().catch(() => undefined);
     const known = status?.hosts.find((one) => one.id === id);
-    const { paused, grant } = known ?? {};
-    const failingCheck = known && redCheckOf(known);
-    if (failingCheck !== undefined && grant === undefined)
+    const { paused, slot } = known ?? {};
+    const failingCheck = known && failingCheckOf(known);
+    if (failingCheck !== undefined && slot === undefined)
       await confirmUnhealthy(context, host, failingCheck);
     await operator.now(id, reason, { ignoresWindows, ...time });
     if (paused === undefined) {
@@ -365,7 +366,7 @@ async function rebootHostNow(
     const advice = `lockstep reboot resume --host ${host}, then request the reboot again`;
     warn(
       context.io,
-      printableText(`${host} is paused by ${orderText(paused)}; first run ${advice}`),
+      printableText(`${host} is paused by ${operatorRequestText(paused)}; first run ${advice}`),
     );
   });
 }
@@ -382,7 +383,8 @@ async function confirmUnhealthy({ io }: Context, host: string, why: string): Pro
 }
 
 interface HostRequest {
-  readonly order: string;
+  /** The command's name, which the JSON output calls `order`. */
+  readonly action: string;
   readonly reason: string;
   readonly done: string;
 }
@@ -390,7 +392,7 @@ interface HostRequest {
 async function sendToHost(
   context: Context,
   host: string,
-  { order, reason, done }: HostRequest,
+  { action, reason, done }: HostRequest,
   send: (operator: Operator, id: string) => Promise<void>,
 ): Promise<Answer> {
   const id = await withOperator(context, async (operator) => {
@@ -398,5 +400,5 @@ async function sendToHost(
     await send(operator, id);
     return id;
   });
-  return { json: { order, host: id, reason }, text: `${printableText(host)} ${done}\n` };
+  return { json: { order: action, host: id, reason }, text: `${printableText(host)} ${done}\n` };
 }

@@ -1,6 +1,6 @@
 /** Warns about what a resume lifted or left in place that the operator may not expect. */
 
-import { orderText } from '@lockstep/reboot-coordinator/internal/description';
+import { operatorRequestText } from '@lockstep/reboot-coordinator/internal/description';
 import type {
   FleetStatus,
   GroupStatus,
@@ -22,19 +22,19 @@ export function warnAfterResume(
   if (after === undefined) return;
   const groups = after.groups.filter(({ name }) => scope === 'fleet' || name === scope.group);
   const wasOpen = ({ name }: GroupStatus): boolean =>
-    before?.groups.some((was) => was.name === name && was.isBreakerOpen) === true;
-  const closed = groups.filter((one) => wasOpen(one) && !one.isBreakerOpen);
+    before?.groups.some((was) => was.name === name && was.isHalted) === true;
+  const closed = groups.filter((one) => wasOpen(one) && !one.isHalted);
   const lines = [
     ...closed.map(
       ({ name }) =>
         `${name} is no longer halted; to keep that group on hold, run: lockstep reboot pause --group ${name}`,
     ),
-    ...groups.flatMap(({ name, blocks }) =>
-      blocks
-        .filter(({ kind }) => kind === 'breaker_open' || kind === 'paused')
+    ...groups.flatMap(({ name, waitReasons }) =>
+      waitReasons
+        .filter(({ kind }) => kind === 'halted' || kind === 'paused')
         .map(({ message }) => `${name} is still on hold: ${message}`),
     ),
-    ...(after.stoppedVersions ?? []).map(
+    ...(after.blockedVersions ?? []).map(
       ({ version }) => `${version} is still blocked; see "lockstep reboot status"`,
     ),
   ];
@@ -46,7 +46,7 @@ export function warnOfOtherPauses(io: Io, hosts: readonly HostStatus[]): void {
   const names = new Map<string, string[]>();
   for (const { id, name = id, paused } of hosts) {
     if (paused === undefined) continue;
-    const pausedBy = orderText(paused);
+    const pausedBy = operatorRequestText(paused);
     const others = names.get(pausedBy) ?? [];
     others.push(name);
     names.set(pausedBy, others);

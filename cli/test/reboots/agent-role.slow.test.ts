@@ -209,7 +209,7 @@ describe('the role for the agent of one host', () => {
       keys.group('web'),
       keys.fleet,
       keys.fleetPause,
-      keys.breaker('web'),
+      keys.halt('web'),
       keys.pace('db'),
       keys.failure('db', '1'),
     ];

@@ -391,7 +391,7 @@ describe('a fleet that is not patched', () => {
   });
 
   test('resume --all names the breakers that it closes, and the pauses that stay', async () => {
-    await member.client.put(new FleetKeys().breaker('app'), '{}');
+    await member.client.put(new FleetKeys().halt('app'), '{}');
     await printed(member, 'pause', '--group', 'web');
     const { stderr } = await reboot('resume', '--all');
     assert.match(stderr, /app is no longer halted.*\n.*web is still on hold: .* is paused/);

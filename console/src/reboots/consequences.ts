@@ -13,7 +13,7 @@ export function consequencesOf(
   const groupsWith = (isChosen: (one: Symptom) => boolean): string[] => [
     ...new Set(others.filter(isChosen).flatMap(({ group }) => group ?? [])),
   ];
-  const halted = groupsWith((one) => one.kind === 'breaker-open');
+  const halted = groupsWith((one) => one.kind === 'halted');
   const stalled = groupsWith(
     (one) => one.of === 'group' && one.kind === 'stands-still' && one.version === undefined,
   ).filter((name) => !halted.includes(name) && (first.of !== 'group' || name !== first.group));

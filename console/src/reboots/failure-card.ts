@@ -86,7 +86,7 @@ function failedHostsOf({ incident: { problems } }: Failure): string[] {
 function awaitsOnlyResume(failure: Failure): boolean {
   const { incident, blockedVersion, broken, isBlockInEffect, fullDisks } = failure;
   return (
-    incident.problems[0].kind === 'breaker-open' &&
+    incident.problems[0].kind === 'halted' &&
     blockedVersion !== undefined &&
     !isBlockInEffect &&
     broken.length + fullDisks.length === 0
@@ -118,14 +118,14 @@ function hostStateTexts(
     case 'refused':
       return ['shares its ID with another machine', refusalTexts(host, now)[0] ?? why];
     default:
-      return [minorTitleOf(kind), kind === 'red' && isReported ? undefined : why];
+      return [minorTitleOf(kind), kind === 'unhealthy' && isReported ? undefined : why];
   }
 }
 
 /** Returns the headline of a failure whose hosts have been repaired or removed. */
 function headline({ incident, reports }: Failure, { status }: FleetViewModel): Headline {
   const [{ kind, group: name, why }] = incident.problems;
-  const group = status.groups.find((one) => kind === 'breaker-open' && one.name === name);
+  const group = status.groups.find((one) => kind === 'halted' && one.name === name);
   return {
     title: group ? `Group ${group.name} is halted` : `Version ${incident.version} is blocked`,
     address: viewAddress('fleet'),
@@ -226,12 +226,12 @@ function fixOf(failure: Failure, { status }: FleetViewModel): string | undefined
   )?.request?.target;
 }
 
-function remedyOf({ kind, cure }: Symptom, host: HostStatus): string {
+function remedyOf({ kind, remedy }: Symptom, host: HostStatus): string {
   // The card's detail already has the commands that resolve a duplicate ID.
   if (kind === 'clone' || kind === 'refused') return '';
-  if (host.grant !== undefined && !host.isAlive && host.via === 'agent')
+  if (host.slot !== undefined && !host.isAlive && host.via === 'agent')
     return "Check the host's console. Remove the host only if it cannot be recovered.";
-  if (cure !== undefined) return sentenceWithCommand(cure);
+  if (remedy !== undefined) return sentenceWithCommand(remedy);
   return kind === 'failed'
     ? 'Fix the update, or resume the host if you have withdrawn it.'
     : 'Repair the host.';
@@ -245,7 +245,7 @@ function sentenceWithCommand(text: string): string {
 
 function impactOf(failure: Failure, status: FleetStatus): string[] {
   const { incident, blockedVersion, waiting, halted } = failure;
-  const isInTitle = incident.problems[0].kind === 'version-stopped';
+  const isInTitle = incident.problems[0].kind === 'version-blocked';
   const [names = [], haltedNames = []] = [waiting, halted].map((all) => byName(all).map(hostName));
   const waiters = waitingText(names);
   const block =

@@ -66,7 +66,7 @@ export interface Failure {
 /** Returns why a host without a slot is down. One in its soak period is only starting. */
 export function outageOf(host: HostStatus): HostProblem | undefined {
   const problem =
-    host.grant === undefined && host.problems?.length ? downProblemOf(host) : undefined;
+    host.slot === undefined && host.problems?.length ? downProblemOf(host) : undefined;
   return problem?.kind === 'starting' ? undefined : problem;
 }
 
@@ -102,7 +102,7 @@ export function failuresOf(
 
 function isFailure(symptom: Symptom): boolean {
   if (symptom.of === 'host') return severeKinds.includes(symptom.kind);
-  return symptom.kind === 'version-stopped' || symptom.kind === 'breaker-open';
+  return symptom.kind === 'version-blocked' || symptom.kind === 'halted';
 }
 
 function failureOf(
@@ -113,9 +113,9 @@ function failureOf(
   nameOf: (id: string) => string,
 ): Failure {
   const { id = '', version, problems } = incident;
-  const block = status.stoppedVersions?.find((one) => one.version === version);
+  const block = status.blockedVersions?.find((one) => one.version === version);
   const haltedGroups = problems.flatMap(({ kind, group }) =>
-    kind === 'breaker-open' && group !== undefined ? group : [],
+    kind === 'halted' && group !== undefined ? group : [],
   );
   const [ofBlock, ofHalts] = [
     block?.failures ?? [],
@@ -147,12 +147,12 @@ function failureOf(
     down: running.filter((host) => outageOf(host) !== undefined),
     atRisk: running.filter((host) => isAtRisk(host, status)),
     waiting: affected.filter((host) => awaitedBlockedVersion(host) === version),
-    isBlockInEffect: problems.some((one) => one.kind === 'version-stopped' && one.needsPerson),
+    isBlockInEffect: problems.some((one) => one.kind === 'version-blocked' && one.needsPerson),
     haltedGroups,
     halted: (haltedGroups.length === 0 ? [] : status.hosts).filter(
       (host) =>
         haltedGroups.includes(host.group) &&
-        host.whyNot?.some(({ kind }) => kind === 'breaker_open') &&
+        host.whyNot?.some(({ kind }) => kind === 'halted') &&
         !host.whyNot.some(({ kind }) => kind === 'version_blocked'),
     ),
     fullDisks: ofBlock.every(({ isLocal }) => isLocal)
@@ -163,22 +163,25 @@ function failureOf(
 }
 
 function isOutage(symptom: Symptom): symptom is Symptom & { readonly of: 'host' } {
-  return symptom.of === 'host' && ['failed', 'overdue', 'absent', 'red'].includes(symptom.kind);
+  return (
+    symptom.of === 'host' && ['failed', 'overdue', 'absent', 'unhealthy'].includes(symptom.kind)
+  );
 }
 
 /** Returns whether an overdue host is back, and only has to keep passing its checks. */
 function isSoaking({ overdueIn, isAlive, problems }: HostStatus): boolean {
-  return overdueIn === 'verifying' && isAlive && !firstOf(problems, 'red');
+  return overdueIn === 'verifying' && isAlive && !firstOf(problems, 'unhealthy');
 }
 
 function haltFailuresOf(fleet: Fleet, name: string): readonly FailureRecord[] {
   const group = fleet.groups.get(name);
-  return group?.breaker?.failures ?? [...(group?.failures.values() ?? [])];
+  return group?.halt?.failures ?? [...(group?.failures.values() ?? [])];
 }
 
 function currentReportOf(host: HostStatus): FailureReport[] {
-  const { id, failure, unfit, problems } = host;
-  const output = firstOf(problems, 'failed')?.why ?? (firstOf(problems, 'red') && unfit);
+  const { id, failure, whyUnhealthy, problems } = host;
+  const output =
+    firstOf(problems, 'failed')?.why ?? (firstOf(problems, 'unhealthy') && whyUnhealthy);
   if (output === undefined) return [];
   return [{ host: id, name: hostName(host), version: failure?.version ?? host.version, output }];
 }

@@ -1,11 +1,11 @@
 /** The `lockstep reboot` operator requests that the console offers. */
 import type { Operator } from '@lockstep/reboot-coordinator';
 import {
+  failingCheckOf,
   hostName,
-  orderText,
-  redCheckOf,
+  operatorRequestText,
   remainingWaits,
-  withoutCure,
+  withoutRemedy,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type {
   FleetStatus,
@@ -56,7 +56,7 @@ export function fleetActions({ paused }: FleetStatus): Action[] {
     label: 'Resume',
     title: 'Resume the whole fleet',
     effects: [
-      `Lifts the pause (by ${orderText(paused)}).`,
+      `Lifts the pause (by ${operatorRequestText(paused)}).`,
       'Halted rollouts, blocked versions, and individually paused groups and hosts are not affected.',
     ],
     key: keys.fleetPause,
@@ -68,7 +68,7 @@ export function fleetActions({ paused }: FleetStatus): Action[] {
 
 export function groupActions(group: GroupStatus): Action[] {
   if (group.policy === undefined) return [];
-  const canResume = group.paused !== undefined || group.isBreakerOpen;
+  const canResume = group.paused !== undefined || group.isHalted;
   return withStatusRecheck([canResume ? resumeGroup(group) : pauseGroup(group)], ({ groups }) =>
     groups.filter(({ name }) => name === group.name).flatMap(groupActions),
   );
@@ -91,7 +91,7 @@ function pauseGroup({ name: group }: GroupStatus): Action {
   };
 }
 
-function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Action {
+function resumeGroup({ name: group, paused, isHalted }: GroupStatus): Action {
   return {
     label: 'Resume',
     title: `Resume group ${group}`,
@@ -101,8 +101,8 @@ function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Actio
             "Restarts the halted rollout and clears the group's failures. Blocked versions stay blocked.",
           ]
         : [
-            `Lifts the pause (by ${orderText(paused)}).`,
-            isBreakerOpen
+            `Lifts the pause (by ${operatorRequestText(paused)}).`,
+            isHalted
               ? 'The rollout stays halted until you resume the group a second time.'
               : 'Hosts can get slots again, subject to the limit and maintenance windows.',
           ],
@@ -114,7 +114,7 @@ function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Actio
     deed: `resumed group ${group}`,
     run: operatorRequest(
       (operator, reason) => operator.resume({ group }, reason),
-      paused !== undefined && isBreakerOpen
+      paused !== undefined && isHalted
         ? `Group ${group} is no longer paused, but its rollout is still halted.`
         : `Group ${group} resumed.`,
     ),
@@ -122,14 +122,14 @@ function resumeGroup({ name: group, paused, isBreakerOpen }: GroupStatus): Actio
 }
 
 export function versionActions(version: string, status: FleetStatus): Action[] {
-  const { paused } = status.stoppedVersions?.find((one) => one.version === version) ?? {};
+  const { paused } = status.blockedVersions?.find((one) => one.version === version) ?? {};
   const resume: Action = {
     label: 'Unblock',
     title: `Unblock version ${version}`,
     effects: [
       ...(paused === undefined
         ? []
-        : [`Lifts the pause on this version (by ${orderText(paused)}).`]),
+        : [`Lifts the pause on this version (by ${operatorRequestText(paused)}).`]),
       'Earlier failures will no longer block this version in any group.',
     ],
     risk: 'If this version caused the failures, more hosts will fail.',
@@ -149,12 +149,12 @@ export function hostActions(shown: HostStatus, model: FleetViewModel): Action[] 
   const waits = model.waitsIfRequested(shown.id);
   const isRequested = model.requestFor(shown.id) !== undefined;
   const actionsOf = (host: HostStatus): Action[] => {
-    const { grant, paused, isQuarantined, isAlive } = host;
+    const { slot, paused, isQuarantined, isAlive } = host;
     const canResume = paused !== undefined || isQuarantined;
     return [
       ...(isAlive ? [] : [remove(host)]),
-      grant === undefined ? rebootNow(host, waits) : release(host),
-      ...(isRequested && grant === undefined && !canResume ? [cancelReboot(host)] : []),
+      slot === undefined ? rebootNow(host, waits) : release(host),
+      ...(isRequested && slot === undefined && !canResume ? [cancelReboot(host)] : []),
       canResume ? resumeHost(host) : pauseHost(host),
     ];
   };
@@ -187,7 +187,7 @@ function resumeHost(host: HostStatus): Action {
     label: 'Resume',
     title: `Resume host ${name}`,
     effects: [
-      ...(paused === undefined ? [] : [`Lifts the pause (by ${orderText(paused)}).`]),
+      ...(paused === undefined ? [] : [`Lifts the pause (by ${operatorRequestText(paused)}).`]),
       `${isQuarantined ? 'Lifts its quarantine so that it' : 'It'} can get a slot again.`,
       'Cancels any pending request to reboot it now.',
     ],
@@ -201,7 +201,7 @@ function resumeHost(host: HostStatus): Action {
 }
 
 function rebootNow(host: HostStatus, waits: readonly WaitReason[]): Action {
-  const [{ id, group, paused }, name, red] = [host, hostName(host), redCheckOf(host)];
+  const [{ id, group, paused }, name, whyUnhealthy] = [host, hostName(host), failingCheckOf(host)];
   return {
     label: 'Reboot now',
     title: `Reboot ${name} now`,
@@ -212,8 +212,8 @@ function rebootNow(host: HostStatus, waits: readonly WaitReason[]): Action {
       ...(paused === undefined ? [] : ['It is paused. Resume it first, then request the reboot.']),
     ],
     risk:
-      red &&
-      `A check is failing (${red}), so it will reboot even if other hosts are down or it is still serving traffic.`,
+      whyUnhealthy &&
+      `A check is failing (${whyUnhealthy}), so it will reboot even if other hosts are down or it is still serving traffic.`,
     key: keys.now(id),
     deed: `requested a reboot of ${name}`,
     run: operatorRequest(
@@ -225,7 +225,7 @@ function rebootNow(host: HostStatus, waits: readonly WaitReason[]): Action {
 
 /** A reason may quote a check's output, which can be long or contain a secret. */
 function waitText(reason: WaitReason): string {
-  return textPreview(maskedText(withoutCure(reason)).text, 200);
+  return textPreview(maskedText(withoutRemedy(reason)).text, 200);
 }
 
 /** Says what a host waits for now that its reboot has been requested. */
@@ -273,7 +273,7 @@ function release(host: HostStatus): Action {
         ? 'A host releases its own slot once it is healthy. Do this only if it cannot.'
         : 'If the host is still down, the group may exceed its limit by one host.',
     needsReason: true,
-    basis: [host.grant?.id, host.bootId],
+    basis: [host.slot?.id, host.bootId],
     key: keys.host(id),
     deed: `released the slot held by ${name}`,
     run: operatorRequest(
@@ -298,7 +298,7 @@ function remove(host: HostStatus): Action {
     ],
     risk: `Do this only if the group can handle its traffic without ${name} while another host reboots.`,
     needsReason: true,
-    basis: [host.grant?.id, host.bootId],
+    basis: [host.slot?.id, host.bootId],
     key: keys.host(id),
     deed: `removed host ${name}`,
     run: operatorRequest(

@@ -97,7 +97,7 @@ test('one bad update is one card, which moves on to the next step and then clear
     'web-2': { state: 'done', version: 'v2' },
   });
   write(keys.versionPause('v2'), blockBy(ofDb1));
-  write(keys.breaker('db'), stopBy(ofDb1));
+  write(keys.halt('db'), stopBy(ofDb1));
   const atRisk = 'At risk: web-2 already runs v2, and may fail too.';
   assert.deepEqual(cardsOf(picture()), [
     [
@@ -121,7 +121,7 @@ test('one bad update is one card, which moves on to the next step and then clear
       'override: Unblock version v2',
     ],
   ]);
-  write(keys.breaker('db'));
+  write(keys.halt('db'));
   assert.deepEqual(cardsOf(picture()), [
     [
       'Version v2 is blocked',
@@ -142,7 +142,7 @@ test('a halt that outlasts the fix asks only for the group to be resumed', () =>
   const fixed = { ...waiting, request: { ...request, target: 'v3' } };
   const { keys, write, writeHost, picture } = fleetWith({ 'db-1': {} });
   write(keys.versionPause('v2'), blockBy(ofDb1));
-  write(keys.breaker('db'), stopBy(ofDb1));
+  write(keys.halt('db'), stopBy(ofDb1));
   assert.equal(
     cardsOf(picture())[0][2],
     'Next: Once a fixed version is published, resume group db.',
@@ -205,7 +205,7 @@ test('unrelated failures get a card each, and the newest comes first', () => {
 test('a halt without a block suggests pausing the version, and states each output once', () => {
   const { keys, write, picture } = fleetWith({ 'db-1': {}, 'db-2': {}, 'db-3': {} });
   const ofDb3 = { ...ofDb1, host: 'db-3', reason: 'timeout' };
-  write(keys.breaker('db'), stopBy(ofDb1, { ...ofDb1, host: 'db-2' }, ofDb3));
+  write(keys.halt('db'), stopBy(ofDb1, { ...ofDb1, host: 'db-2' }, ofDb3));
   assert.deepEqual(cardsOf(picture()), [
     [
       'Group db is halted',

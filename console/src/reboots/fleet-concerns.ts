@@ -1,4 +1,8 @@
-import { hostName, listText, withoutCure } from '@lockstep/reboot-coordinator/internal/description';
+import {
+  hostName,
+  listText,
+  withoutRemedy,
+} from '@lockstep/reboot-coordinator/internal/description';
 import {
   type Incident,
   problemText,
@@ -17,7 +21,7 @@ import { absenceRemedy, minorTitleOf, minorTitles } from './problem-titles.ts';
 /** Returns a card for each incident, and for the pauses that hold reboots back. */
 export function fleetConcerns(model: FleetViewModel): Concern[] {
   const { status, failures } = model;
-  const paused = status.blocks.find(({ kind }) => kind === 'paused');
+  const paused = status.waitReasons.find(({ kind }) => kind === 'paused');
   return [
     ...failures.map((one) => failureCard(one, model)),
     ...otherIncidents(model)
@@ -25,7 +29,7 @@ export function fleetConcerns(model: FleetViewModel): Concern[] {
       .map((one) => incidentConcern(one, model)),
     ...(paused === undefined
       ? pausedGroupConcerns(model)
-      : [fleetCard('The fleet is paused', withoutCure(paused), fleetActions(status))]),
+      : [fleetCard('The fleet is paused', withoutRemedy(paused), fleetActions(status))]),
     ...hostConcerns(model),
   ];
 }

@@ -11,7 +11,7 @@ import type {
   GroupStatus,
   HistoryEntry,
   HostStatus,
-  Order,
+  OperatorRequest,
   WaitKind,
   WaitReason,
 } from '@lockstep/reboot-coordinator/internal/policy';
@@ -78,7 +78,7 @@ export interface FleetViewModel {
   /** Returns the name of a host, even if it has been removed. */
   nameOf(id: string): string;
   /** Returns the operator's pending request to reboot a host. */
-  requestFor(id: string): Order | undefined;
+  requestFor(id: string): OperatorRequest | undefined;
   /** Returns what a host would wait for after such a request. */
   waitsIfRequested(id: string): readonly WaitReason[];
 }
@@ -135,13 +135,13 @@ export function viewModelOf(
     counts,
     hosts,
     nameOf,
-    requestFor: (id) => (hosts.get(id)?.grant ? undefined : fleet.hosts.get(id)?.ordered),
+    requestFor: (id) => (hosts.get(id)?.slot ? undefined : fleet.hosts.get(id)?.manualReboot),
     waitsIfRequested: (id) => manualRebootWaits(fleet, id, { now: status.at, memberFault }),
   };
 }
 
 function riskNotesOf(status: FleetStatus, failures: readonly Failure[]): string[] {
-  return (status.stoppedVersions ?? []).flatMap(({ version }) => {
+  return (status.blockedVersions ?? []).flatMap(({ version }) => {
     if (failures.some(({ blockedVersion }) => blockedVersion === version)) return [];
     const hosts = status.hosts.filter((host) => host.version === version && isAtRisk(host, status));
     if (hosts.length === 0) return [];
@@ -153,7 +153,7 @@ function riskNotesOf(status: FleetStatus, failures: readonly Failure[]): string[
 function rankOf({ status, hosts }: GroupViewModel, fleet: FleetStatus): number {
   if (hosts.some(({ problems }) => firstOf(problems, ...severeKinds))) return 0;
   if (hosts.some((host) => isAtRisk(host, fleet) || outageOf(host)?.needsPerson)) return 1;
-  return status.isBreakerOpen ? 2 : 3;
+  return status.isHalted ? 2 : 3;
 }
 
 /**
@@ -185,8 +185,8 @@ export function isStarting({ problems }: HostStatus): boolean {
 }
 
 /** Returns the update that a host is testing in its canary period. */
-export function canaryUpdateOf({ trying, grant }: HostStatus): string | undefined {
-  return grant === undefined && trying?.forMs ? trying.version : undefined;
+export function canaryUpdateOf({ canaryPeriod, slot }: HostStatus): string | undefined {
+  return slot === undefined && canaryPeriod?.forMs ? canaryPeriod.version : undefined;
 }
 
 const rebooting: ReadonlySet<HostSign> = new Set(['granted', 'draining', 'rebooting', 'verifying']);
@@ -236,7 +236,7 @@ const waitNames: Readonly<Record<WaitKind, string | undefined>> = {
   fleet_full: 'the fleet limit',
   canary: 'the canary',
   paused: 'a pause to end',
-  breaker_open: 'the halt to end',
+  halted: 'the halt to end',
   window_closed: 'a maintenance window',
   version_blocked: 'a paused or blocked version',
   gap: 'the gap between reboots',
@@ -249,7 +249,7 @@ const waitNames: Readonly<Record<WaitKind, string | undefined>> = {
   unreadable: 'a record to be repaired',
   clock: 'a clock to be corrected',
   absent: undefined,
-  red: undefined,
+  unhealthy: undefined,
   later: undefined,
   behind: undefined,
   next: undefined,

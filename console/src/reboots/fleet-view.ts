@@ -3,7 +3,7 @@ import {
   hostName,
   hostSigns,
   signText,
-  withoutCure,
+  withoutRemedy,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type { HostStatus, WaitReason } from '@lockstep/reboot-coordinator/internal/policy';
 import { html, nothing, type TemplateResult } from 'lit-html';
@@ -76,7 +76,7 @@ export function fleetPanel(app: ConsoleState, fleet: FleetBoard): TemplateResult
 }
 
 function isEmpty({ groups, status }: FleetViewModel): boolean {
-  return groups.length === 0 && status.blocks.length === 0;
+  return groups.length === 0 && status.waitReasons.length === 0;
 }
 
 function emptyFleet(): TemplateResult {
@@ -103,7 +103,7 @@ function overview({ status }: FleetViewModel): TemplateResult {
   const doing = (host: HostStatus): string => {
     const [blocked, awaited] = [awaitedBlockedVersion(host), awaitedBy(host)];
     if (shownStateOf(host, status) === 'down')
-      return outageOf(host)?.kind === 'red' ? 'down' : `down, ${signText('absent')}`;
+      return outageOf(host)?.kind === 'unhealthy' ? 'down' : `down, ${signText('absent')}`;
     if (isIdleAtRisk(host)) return `at risk on ${host.version}`;
     if (blocked !== undefined) return `waiting: ${blocked} is blocked`;
     return awaited
@@ -130,22 +130,22 @@ function notices(app: ConsoleState, picture: FleetViewModel): TemplateResult {
     <div class="hold"><p class="notice">${text}</p>${actionButtons(app, actions)}</div>`;
   const fleetNotice = (reason: WaitReason) =>
     notice(
-      html`All reboots are on hold: ${withHostLinks(withoutCure(reason), picture)}`,
+      html`All reboots are on hold: ${withHostLinks(withoutRemedy(reason), picture)}`,
       reason.kind === 'paused' ? fleetActions(status) : [],
     );
   const versionNotice = (reason: WaitReason) => {
-    const text = withHostLinks(app.shownText(failureText(withoutCure(reason))), picture);
+    const text = withHostLinks(app.shownText(failureText(withoutRemedy(reason))), picture);
     const { version } = reason;
     return version === undefined
       ? notice(text, [])
       : html`<div class="hold dormant"><p class="quiet">${text}</p>${actionButtons(app, versionActions(version, status), 'danger')}<p class="quiet">Only if the update wasn't to blame.</p></div>`;
   };
   // Routine waits for a slot aren't worth showing.
-  const waitReasons = status.blocks.filter(
+  const waitReasons = status.waitReasons.filter(
     ({ kind, isLasting }) => kind !== 'fleet_full' || isLasting,
   );
   // A block without a card holds nobody back, so it matters only while a host runs that version.
-  const versionReasons = (status.versionBlocks ?? []).filter(
+  const versionReasons = (status.versionWaitReasons ?? []).filter(
     ({ version }) =>
       version === undefined ||
       (!failures.some((one) => one.blockedVersion === version) &&
@@ -182,7 +182,7 @@ function board(app: ConsoleState, fleet: FleetBoard, picture: FleetViewModel): T
     fleet.reboots.flatMap((reboot) => {
       const host = picture.hosts.get(reboot.host);
       if (only !== undefined && (host === undefined || !isShown(host))) return [];
-      return host?.grant ? reboot : asFinished(reboot);
+      return host?.slot ? reboot : asFinished(reboot);
     });
   const choose = (event: Event) => {
     const cell = event.target instanceof Element ? event.target.closest('[data-host]') : null;

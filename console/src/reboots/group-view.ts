@@ -4,11 +4,11 @@ import {
   type HostSign,
   hostName,
   marksOf,
-  orderText,
+  operatorRequestText,
   runsBlockedVersion,
   runText,
   signText,
-  withoutCure,
+  withoutRemedy,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type {
   GroupStatus,
@@ -80,9 +80,7 @@ export function groupSection(
 /** Links to the card of each failure that halts or stalls the group. */
 function holdLinks({ holds }: GroupViewModel, fleet: FleetBoard): TemplateResult[] {
   return [...new Set(holds.map(({ failure }) => failure))].map((failure) => {
-    const isHalt = holds.some(
-      (one) => one.failure === failure && one.problem.kind === 'breaker-open',
-    );
+    const isHalt = holds.some((one) => one.failure === failure && one.problem.kind === 'halted');
     return html`<span class="tag ${isHalt ? 'bad' : 'warn'}">${causeLink(fleet, failure, isHalt ? 'Halted' : 'Held up')}</span>`;
   });
 }
@@ -97,13 +95,13 @@ function canaryWait({ hosts }: GroupViewModel, { app, picture }: GridContext): u
 }
 
 function groupNotices({ status, holds }: GroupViewModel): string[] {
-  const { blocks, heldBack, standstill } = status;
-  const texts = blocks.filter(needsNotice).map(withoutCure);
+  const { waitReasons, heldBack, standstill } = status;
+  const texts = waitReasons.filter(needsNotice).map(withoutRemedy);
   // Add why the group is stalled, unless that is already stated here or above the groups.
-  if (standstill && !needsNotice(standstill.block)) {
-    const { kind } = standstill.block;
-    if (kind !== 'version_blocked' && !holds.some(({ problem }) => problem.block === kind))
-      texts.push(`${standstill.name} cannot reboot: ${withoutCure(standstill.block)}`);
+  if (standstill && !needsNotice(standstill.waitReason)) {
+    const { kind } = standstill.waitReason;
+    if (kind !== 'version_blocked' && !holds.some(({ problem }) => problem.waitKind === kind))
+      texts.push(`${standstill.name} cannot reboot: ${withoutRemedy(standstill.waitReason)}`);
   }
   return heldBack === undefined ? texts : [...texts, heldBack];
 }
@@ -112,14 +110,14 @@ function needsNotice({ kind }: WaitReason): boolean {
   return kind === 'undeclared_group' || kind === 'clock';
 }
 
-function groupTags({ blocks, paused }: GroupStatus): TemplateResult {
+function groupTags({ waitReasons, paused }: GroupStatus): TemplateResult {
   const tag = (kind: string, text: string, title: string) =>
     html`<span class="tag ${kind}" title=${title}>${text}</span>`;
-  const window = blocks.find(({ kind }) => kind === 'window_closed');
-  const undeclared = blocks.find(({ kind }) => kind === 'undeclared_group');
+  const window = waitReasons.find(({ kind }) => kind === 'window_closed');
+  const undeclared = waitReasons.find(({ kind }) => kind === 'undeclared_group');
   return html`
     ${undeclared === undefined ? nothing : tag('bad', 'not declared', undeclared.message)}
-    ${paused === undefined ? nothing : tag('warn', `paused${paused.until === undefined ? '' : ` until ${formatTime(paused.until)}`} by ${orderText(paused)}`, formatTime(paused.at))}
+    ${paused === undefined ? nothing : tag('warn', `paused${paused.until === undefined ? '' : ` until ${formatTime(paused.until)}`} by ${operatorRequestText(paused)}`, formatTime(paused.at))}
     ${window === undefined ? nothing : tag('warn', window.until === undefined ? 'window never opens' : `window closed until ${formatTime(window.until)}`, window.message)}`;
 }
 
@@ -170,9 +168,9 @@ function cell(host: HostStatus, { tabbed, fleet: { chosen }, picture }: GridCont
 }
 
 /** Returns a problem that the host's state doesn't reveal. */
-function hiddenProblemOf({ grant, problems, unfitCause }: HostStatus): string | undefined {
-  if (grant !== undefined) return undefined;
-  if (firstOf(problems, 'red')) return unfitCause ? 'out of rotation' : 'check failing';
+function hiddenProblemOf({ slot, problems, unhealthyCause }: HostStatus): string | undefined {
+  if (slot !== undefined) return undefined;
+  if (firstOf(problems, 'unhealthy')) return unhealthyCause ? 'out of rotation' : 'check failing';
   if (firstOf(problems, 'outdated')) return 'not patched';
   return firstOf(problems, ...doubtKinds) && 'status unknown';
 }
@@ -181,7 +179,7 @@ function hiddenProblemOf({ grant, problems, unfitCause }: HostStatus): string | 
 function activitiesOf(host: HostStatus, picture: FleetViewModel): [HostSign, string][] {
   const canaryUpdate = canaryUpdateOf(host);
   const all: [HostSign, string | false | undefined][] = [
-    ['draining', host.grant?.isRunning ? 'running a command' : runText(host) && 'for a run'],
+    ['draining', host.slot?.isRunning ? 'running a command' : runText(host) && 'for a run'],
     ['verifying', isStarting(host) && 'starting'],
     ['verifying', canaryUpdate && `canary for ${canaryUpdate}`],
     ['granted', picture.requestFor(host.id) && 'reboot requested'],

@@ -1,17 +1,17 @@
 import { bytesFromText } from '@lockstep/client/internal/protocol';
 import {
-  cureText,
   delayText,
   entryReason,
   hostName,
   isDown,
   marksOf,
-  orderText,
+  operatorRequestText,
+  patchIssueText,
+  remedyText,
   runsBlockedVersion,
   runText,
   signText,
-  unknownNeedText,
-  withoutCure,
+  withoutRemedy,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type {
   HistoryEntry,
@@ -109,7 +109,7 @@ export function hostDetail(
     ${problemSection(app, host, problem)}
     ${blocked === undefined || failure?.blockedVersion === blocked ? nothing : html`<p class="notice">This host runs version ${app.shownText(blocked)}, which is blocked.</p>`}
     ${canaryUpdate === undefined ? nothing : html`<p>It is in its canary period for ${app.shownText(canaryUpdate)}.</p>`}
-    ${request === undefined ? nothing : html`<p>Its reboot was requested by ${app.shownText(orderText(request))}.</p>`}
+    ${request === undefined ? nothing : html`<p>Its reboot was requested by ${app.shownText(operatorRequestText(request))}.</p>`}
     ${host.whyNot === undefined ? nothing : whyNot(app, fleet, host, picture)}
     <div class="actions">${actionButtons(app, hostActions(host, picture))}</div>
     <dl class="pairs">${facts(app, host, isStated)}</dl>
@@ -119,22 +119,22 @@ export function hostDetail(
 
 /** Returns what is wrong with a host or delays it, apart from what a failure card states. */
 function problemOf(host: HostStatus, picture: FleetViewModel): string | undefined {
-  const { id, problems, unfit } = host;
+  const { id, problems, whyUnhealthy } = host;
   const departure = firstOf(problems, 'left');
   const [lead] = picture.failureOfHost.get(id)?.incident.problems ?? [];
   const own = firstOf(problems, ...severeKinds);
   const isInTitle = lead?.of === 'host' && lead.host === id && lead.kind === own?.kind;
   const isStated = isInTitle || (own?.kind === 'failed' && isOnCard(picture.failures, id, own.why));
   const severe = isStated ? undefined : own;
-  const isCheckOnCard = unfit !== undefined && isOnCard(picture.failures, id, unfit);
-  const delay = delayText(host, picture.status.at) ?? firstOf(problems, 'red')?.why;
+  const isCheckOnCard = whyUnhealthy !== undefined && isOnCard(picture.failures, id, whyUnhealthy);
+  const delay = delayText(host, picture.status.at) ?? firstOf(problems, 'unhealthy')?.why;
   return (
     severe?.why ??
     (departure && problemText(departure)) ??
     outageOf(host)?.why ??
     (isCheckOnCard ? undefined : delay) ??
     firstOf(problems, 'starting')?.why ??
-    unknownNeedText(host)
+    patchIssueText(host)
   );
 }
 
@@ -145,8 +145,9 @@ function problemSection(
 ): TemplateResult | typeof nothing {
   if (!text) return nothing;
   // The CLI's remedy for an agent that is gone has a command, which the Remove button replaces.
-  const cure = isDown(host) && host.isAlive && host.via === 'agent' ? cureText(host) : '';
-  const remedy = outageOf(host)?.kind === 'absent' ? absenceRemedy : cure && failureText(cure);
+  const ownRemedy = isDown(host) && host.isAlive && host.via === 'agent' ? remedyText(host) : '';
+  const remedy =
+    outageOf(host)?.kind === 'absent' ? absenceRemedy : ownRemedy && failureText(ownRemedy);
   return html`
     <div class="notice">
       <p><strong>${app.shownText(failureText(text))}</strong></p>
@@ -162,7 +163,7 @@ function failureReason(
   { failures }: FleetViewModel,
 ): TemplateResult | undefined {
   const failure = failures.find(({ blockedVersion, haltedGroups }) =>
-    kind === 'breaker_open'
+    kind === 'halted'
       ? haltedGroups.includes(host.group)
       : version !== undefined && version === blockedVersion,
   );
@@ -180,7 +181,7 @@ function whyNot(
   const item = (reason: WaitReason) => {
     const link = failureReason(reason, host, fleet, picture);
     if (link !== undefined) return html`<li>${link}</li>`;
-    const [{ kind, until }, message] = [reason, withoutCure(reason)];
+    const [{ kind, until }, message] = [reason, withoutRemedy(reason)];
     const sharesLimit = (other: HostStatus): boolean =>
       kind === 'fleet_full' ||
       (kind === 'full' && other.group === host.group) ||
@@ -189,7 +190,7 @@ function whyNot(
       (other) =>
         other !== host &&
         sharesLimit(other) &&
-        (other.grant !== undefined || isDown(other)) &&
+        (other.slot !== undefined || isDown(other)) &&
         !message.split(/[\s,]+/).includes(hostName(other)),
     );
     const links = holders
@@ -219,7 +220,7 @@ function facts(
   host: HostStatus,
   isStated: IsStated,
 ): readonly (TemplateResult | typeof nothing)[] {
-  const { request, grant, failure, paused, loop, position } = host;
+  const { request, slot, failure, paused, loop, position } = host;
   const fact = (name: string, value: string | undefined) =>
     value === undefined || value === ''
       ? nothing
@@ -229,13 +230,13 @@ function facts(
   return [
     fact('Run', run),
     fact('Reboot reason', (run === undefined ? request : request?.run?.deferred)?.reason),
-    fact('Patch status', host.unknownNeed?.why),
+    fact('Patch status', host.patchIssue?.why),
     fact('Requested', moment(request?.at)),
     fact('Position', position === undefined ? undefined : `${countText(position)} in its group`),
-    fact('Grant', grant?.id),
-    fact('Granted', moment(grant?.at)),
-    fact('Start by', moment(grant?.startBy)),
-    fact('Reboot by', run === undefined ? moment(grant?.rebootBy) : undefined),
+    fact('Grant', slot?.id),
+    fact('Granted', moment(slot?.at)),
+    fact('Start by', moment(slot?.startBy)),
+    fact('Reboot by', run === undefined ? moment(slot?.rebootBy) : undefined),
     fact('Overdue while', host.overdueIn),
     fact(
       'Last failure',
@@ -244,11 +245,11 @@ function facts(
         : failure && `${failure.reason} (${formatTime(failure.at)})`,
     ),
     fact(
-      host.unfitCause === undefined ? 'Failing check' : 'Balancer',
-      host.unfit && isStated(host.unfit) ? undefined : host.unfit,
+      host.unhealthyCause === undefined ? 'Failing check' : 'Balancer',
+      host.whyUnhealthy && isStated(host.whyUnhealthy) ? undefined : host.whyUnhealthy,
     ),
     fact('Slot returned', request?.gaveBack),
-    fact('Paused by', paused && orderText(paused)),
+    fact('Paused by', paused && operatorRequestText(paused)),
     fact('Reboots', loop && loop.boots > 0 ? `${loop.boots} for ${loop.cause}` : undefined),
     fact('Version', host.version),
     fact('Target', request?.target),

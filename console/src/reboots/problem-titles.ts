@@ -8,7 +8,7 @@ export const minorTitles: Partial<
   Record<HostProblem['kind'], readonly [one: string, several: string]>
 > = {
   absent: ['is not connected', 'are not connected'],
-  red: ['is down', 'are down'],
+  unhealthy: ['is down', 'are down'],
   'stuck-canary': ['cannot complete its canary period', 'cannot complete their canary period'],
   'cannot-tell': [
     'cannot tell whether it needs a reboot',

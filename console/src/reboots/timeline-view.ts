@@ -66,7 +66,7 @@ function setbackOf(reboot: Reboot, { hosts, status }: FleetViewModel): Setback |
     return { sign: 'failed', text: host && isOut(host) ? 'failed' : 'failed, recovered' };
   }
   if (end.kind !== 'done') return undefined;
-  if (!status.stoppedVersions?.some((one) => one.version === version)) return undefined;
+  if (!status.blockedVersions?.some((one) => one.version === version)) return undefined;
   if (host === undefined || isReplaced) return { sign: 'idle', text: 'now blocked' };
   return isOut(host) ? { sign: 'down', text: 'down' } : { sign: 'at-risk', text: 'at risk' };
 }

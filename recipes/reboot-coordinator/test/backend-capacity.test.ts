@@ -177,7 +177,7 @@ test('a waiting host names an unreachable stats page once, and waits even on req
     (await fleet.host('host-0')).whyNot.flatMap(({ kind, message }) =>
       message === why ? kind : [],
     );
-  assert.deepEqual(await kinds(), ['red']);
+  assert.deepEqual(await kinds(), ['unhealthy']);
   await fleet.run(fleet.operator.now('host-0'));
   assert.deepEqual(await kinds(), ['later']);
 });
@@ -199,11 +199,11 @@ test('the host of the only balancer installs updates, and reboots only on reques
     installer: { pending: async () => ({ packages }), install, isRunning: async () => false },
   });
   await fleet.pass(120_000);
-  assert.equal((await fleet.host('a')).unknownNeed, undefined);
+  assert.equal((await fleet.host('a')).patchIssue, undefined);
   packages = ['linux=v2'];
   await fleet.pass(900_000);
   assert.deepEqual([packages, machine.running], [[], 'v1']);
-  assert.equal((await fleet.host('a')).unknownNeed.why, 'HAProxy runs on it');
+  assert.equal((await fleet.host('a')).patchIssue.why, 'HAProxy runs on it');
   await fleet.run(fleet.operator.now('a'));
   await fleet.until(({ hosts }) => hosts[0].version === 'v2');
 });
@@ -241,5 +241,5 @@ test('a host that returned its slot over an unreachable stats page names that pa
   assert.deepEqual(await mentions(), ['later']);
   host.habits.obstacle = { cause: 'no-balancer', why: `${page}: no response within 5 s` };
   Object.assign(host, { inRotation: async () => ({ isGreen: false, why: `${page}: HTTP 503` }) });
-  assert.deepEqual(await mentions(), ['red']);
+  assert.deepEqual(await mentions(), ['unhealthy']);
 });

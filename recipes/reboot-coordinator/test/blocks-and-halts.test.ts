@@ -12,9 +12,9 @@ import { failWithV2, startTwoGroups } from './support/two-groups.ts';
 const minuteMs = 60_000;
 
 async function stopsOf(fleet: TestFleet): Promise<string[]> {
-  const { groups, stoppedVersions = [] } = await fleet.status();
-  const breakers = groups.filter(({ isBreakerOpen }) => isBreakerOpen).map(({ name }) => name);
-  return [...breakers, ...stoppedVersions.map(({ version }) => version)];
+  const { groups, blockedVersions = [] } = await fleet.status();
+  const breakers = groups.filter(({ isHalted }) => isHalted).map(({ name }) => name);
+  return [...breakers, ...blockedVersions.map(({ version }) => version)];
 }
 
 for (const scope of ['fleet', { group: 'web' }] as const) {
@@ -40,7 +40,7 @@ test('a block outlasts its failures and a timed pause of its version, and keeps 
   db.habits.installed = 'v2';
   await fleet.pass(2 * minuteMs);
   const failures = await fleet.run(fleet.client.range({ prefix: 'reboot/failures/' }));
-  const [stop] = (await fleet.status()).stoppedVersions ?? [];
+  const [stop] = (await fleet.status()).blockedVersions ?? [];
   assert.deepEqual([failures.kvs.length, db.boots, await stopsOf(fleet)], [0, 1, ['web', 'v2']]);
   assert.deepEqual([stop?.failures?.[0]?.reason, stop?.paused], ['no network', undefined]);
 });
@@ -93,8 +93,8 @@ test('an unavailable balancer is waited for, and causes no halt or block', async
   });
   await fleet.inState('web-1', 'verifying');
   await fleet.pass(30_000);
-  const { state, unfit } = await fleet.host('web-1');
-  assert.deepEqual([state, unfit], ['verifying', 'undraining failed: refused']);
+  const { state, whyUnhealthy } = await fleet.host('web-1');
+  assert.deepEqual([state, whyUnhealthy], ['verifying', 'undraining failed: refused']);
   await fleet.inState('web-1', 'failed');
   web.habits.undrains = () => ({ isDone: true });
   await fleet.inState('web-1', 'done');

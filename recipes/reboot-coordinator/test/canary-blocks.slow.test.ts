@@ -45,9 +45,9 @@ async function failV2(fleet: TestFleet, a: Machine): Promise<void> {
 }
 
 async function stopsOf(fleet: TestFleet): Promise<string[]> {
-  const { groups, stoppedVersions = [] } = await fleet.status();
-  const breakers = groups.filter(({ isBreakerOpen }) => isBreakerOpen).map(({ name }) => name);
-  return [...breakers, ...stoppedVersions.map(({ version }) => version)];
+  const { groups, blockedVersions = [] } = await fleet.status();
+  const breakers = groups.filter(({ isHalted }) => isHalted).map(({ name }) => name);
+  return [...breakers, ...blockedVersions.map(({ version }) => version)];
 }
 
 for (const canary of ['web', 'early']) {
@@ -161,9 +161,9 @@ for (const [when, waitMs, isReleased] of [
       if (isReleased) await fleet.run(fleet.operator.release('a', 'it is dead'));
       await fleet.run(fleet.operator.decommission('a', 'replaced'));
       await fleet.pass(minuteMs);
-      const { stoppedVersions = [] } = await fleet.status();
+      const { blockedVersions = [] } = await fleet.status();
       assert.deepEqual(
-        stoppedVersions.map((stopped) => stopped.version),
+        blockedVersions.map((stopped) => stopped.version),
         [version],
       );
     });
@@ -209,7 +209,7 @@ for (const [how, takeOut] of [
     await passV2(fleet, a, b);
     await takeOut(fleet, a);
     await fleet.pass(2 * verifyWithinMs);
-    assert.notEqual((await fleet.host('a')).unfit, undefined);
+    assert.notEqual((await fleet.host('a')).whyUnhealthy, undefined);
     await fleet.run(fleet.operator.decommission('a', 'replaced'));
     assert.deepEqual(await stopsOf(fleet), []);
   });
@@ -335,11 +335,11 @@ test('a canary whose service has died counts as down until that service runs', a
   a.habits.services = ['nginx'];
   await fleet.pass(3 * verifyWithinMs);
   assert.deepEqual(await stopsOf(fleet), ['v2']);
-  assert.match((await fleet.host('a')).unfit, /worker/);
+  assert.match((await fleet.host('a')).whyUnhealthy, /worker/);
   a.habits.services = ['nginx', 'worker'];
   await fleet.pass(2 * minuteMs);
-  const { unfit, trying, services } = await fleet.host('a');
-  assert.deepEqual([unfit, trying, services], [undefined, undefined, undefined]);
+  const { whyUnhealthy, canaryPeriod, services } = await fleet.host('a');
+  assert.deepEqual([whyUnhealthy, canaryPeriod, services], [undefined, undefined, undefined]);
 });
 
 test('an undrain that fails blames the update only if a check fails too', async (t) => {

@@ -24,7 +24,7 @@ async function start(t: TestContext, { installs = true, canary = 'web' } = {}) {
     }
   }
   t.after(() => assert.deepEqual(site.violations, []));
-  const blocked = async () => (await fleet.status()).stoppedVersions.map(({ version }) => version);
+  const blocked = async () => (await fleet.status()).blockedVersions.map(({ version }) => version);
   const has = (server: Server, update: string) => server.updates.includes(update);
   /**
    * Resolves when the first host is back in service with the update, and the second is waiting for
@@ -33,7 +33,7 @@ async function start(t: TestContext, { installs = true, canary = 'web' } = {}) {
   const tested = async (name: string, version: string) => {
     const update = name === 'linux' ? version : `${name}=${version}`;
     first.offer(name, version);
-    await fleet.until(({ hosts }) => has(first, update) && hosts.every(({ grant }) => !grant));
+    await fleet.until(({ hosts }) => has(first, update) && hosts.every(({ slot }) => !slot));
     second.offer(name, version);
   };
   const rolledOut = async (name: string, version: string) => {
@@ -173,7 +173,7 @@ async function failBatch(t: TestContext) {
   const { site, fleet } = started;
   site.release('app', '4', 'breaks the service');
   site.release('libx', '3');
-  await fleet.until(({ stoppedVersions }) => stoppedVersions.length > 0);
+  await fleet.until(({ blockedVersions }) => blockedVersions.length > 0);
   const failed = site.servers.find(({ works }) => !works) as Server;
   return { ...started, failed, other: site.servers.find((one) => one !== failed) as Server };
 }
@@ -185,7 +185,7 @@ test('the failed host releases the packages that it keeps, after a full canary p
   assert.deepEqual(other.packages, []);
   await fleet.pass(5 * minuteMs);
   assert.deepEqual(other.packages, ['libx=3']);
-  const [{ failures }] = (await fleet.status()).stoppedVersions;
+  const [{ failures }] = (await fleet.status()).blockedVersions;
   assert.deepEqual(
     failures.flatMap(({ packages }) => packages),
     ['app=4'],
@@ -198,9 +198,9 @@ test("a block ends when all its packages are released, but an operator's pause s
   await fleet.run(fleet.operator.pause({ version }, 'under review'));
   site.defects.clear();
   await fleet.pass(canaryForMs + 4 * minuteMs);
-  const { versionBlocks } = await fleet.status();
+  const { versionWaitReasons } = await fleet.status();
   assert.deepEqual(await blocked(), []);
-  assert.match(versionBlocks[0].message, /is paused by tester: under review/);
+  assert.match(versionWaitReasons[0].message, /is paused by tester: under review/);
 });
 
 test('an installer that cannot tell what is installed releases nothing', async (t) => {

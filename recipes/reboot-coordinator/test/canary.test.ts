@@ -184,7 +184,7 @@ for (const [what, update] of Object.entries(updates)) {
     await fleet.pass(5 * minuteMs);
     for (const machine of machines) machine.failChecks(undefined);
     await fleet.pass(15 * minuteMs);
-    assert.deepEqual([rebooted(), (await fleet.status()).groups[0]?.isBreakerOpen], [1, true]);
+    assert.deepEqual([rebooted(), (await fleet.status()).groups[0]?.isHalted], [1, true]);
   });
 }
 

@@ -50,7 +50,7 @@ for (const [reason, happen] of Object.entries(reasons)) {
     const { fleet, a } = scene;
     await happen(scene);
     await fleet.pass(2_000);
-    assert.deepEqual([scene.isDrained, (await fleet.host('a')).grant], [false, undefined]);
+    assert.deepEqual([scene.isDrained, (await fleet.host('a')).slot], [false, undefined]);
     await fleet.pass(2 * waitMs);
     assert.equal(a.boots, 1);
   });
@@ -84,9 +84,9 @@ test('a host keeps its slot while its balancer cannot be seen, and that blames n
   a.habits.installed = 'v2';
   await fleet.inState('a', 'verifying');
   await fleet.pass(400_000);
-  const { groups, stoppedVersions, hosts } = await fleet.status();
+  const { groups, blockedVersions, hosts } = await fleet.status();
   assert.deepEqual(
-    [hosts[0].state, hosts[0].unfit, groups[0].isBreakerOpen, stoppedVersions],
+    [hosts[0].state, hosts[0].whyUnhealthy, groups[0].isHalted, blockedVersions],
     ['overdue', 'the page is away', false, []],
   );
   isAway = false;

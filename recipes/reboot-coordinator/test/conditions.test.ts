@@ -30,7 +30,9 @@ test('an unmet condition without a reason does not halt the fleet', async (t) =>
   fleet.unmet = '';
   machine.habits.installed = 'v2';
   await fleet.until(({ groups }) =>
-    groups.some(({ blocks }) => blocks[0]?.message === 'a condition is not met: no reason given'),
+    groups.some(
+      ({ waitReasons }) => waitReasons[0]?.message === 'a condition is not met: no reason given',
+    ),
   );
   fleet.unmet = undefined;
   await fleet.inState('web-1', 'done');
@@ -47,7 +49,7 @@ test('a fleet condition applies to all groups, even for a manual reboot', async 
   await fleet.run(fleet.operator.now('web-1', 'a try', { ignoresWindows: true }));
   await fleet.pass(200_000);
   assert.equal(machine.boots, 1);
-  const [block] = (await fleet.status()).blocks;
+  const [block] = (await fleet.status()).waitReasons;
   assert.equal(block?.message, 'a condition is not met: tcp:gateway:443: refused');
   // Without conditions, the old result does not matter.
   await fleet.run(fleet.operator.setFleet({ conditions: undefined }));

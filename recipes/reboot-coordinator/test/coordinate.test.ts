@@ -51,7 +51,7 @@ test('a coordinator with a wrong clock hands over to a candidate with a right on
   const { warnings, groups } = await fleet.status();
   assert.deepEqual(warnings, ["the clock on k1 is 7200 s ahead of the store's"]);
   assert.match(
-    groups[0]?.blocks[0]?.message ?? '',
+    groups[0]?.waitReasons[0]?.message ?? '',
     /the clock on k1 is .*, and that host is the coordinator/,
   );
   addCandidate(t, fleet, 'k2', 0);

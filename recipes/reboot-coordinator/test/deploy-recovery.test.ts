@@ -95,9 +95,9 @@ for (const [failingMs, blocked] of [
     if (Number.isFinite(failingMs))
       fleet.cluster.clock.after(failingMs, () => first.failChecks(undefined));
     assert.deepEqual(await finish(fix, 12 * minuteMs), ['done']);
-    const { stoppedVersions } = await fleet.status();
+    const { blockedVersions } = await fleet.status();
     assert.deepEqual(
-      stoppedVersions.map(({ version }) => version),
+      blockedVersions.map(({ version }) => version),
       blocked,
     );
   });
@@ -141,7 +141,7 @@ test('a takeover does not blame the update of a canary that was failing before',
   await fleet.pass(minuteMs);
   await breakFirst();
   assert.deepEqual(await finish(deploy(fixes, [machines[0]])), ['done']);
-  assert.deepEqual((await fleet.status()).stoppedVersions, []);
+  assert.deepEqual((await fleet.status()).blockedVersions, []);
 });
 
 test('a host that is out of service gets its hotfix despite an unreachable load balancer', async (t) => {

@@ -18,7 +18,7 @@ test('a percentage counts only the FleetLock hosts that ask for a slot', async (
   for (const id of ids) await fleet.run(lock.steadyState({ id, group: 'web', signal }));
   assert.equal(await grantsFor(ids.slice(0, 4)), 2);
   // These hosts are replaced, two of them while they wait.
-  for (const host of (await fleet.status()).hosts.filter(({ grant }) => grant !== undefined))
+  for (const host of (await fleet.status()).hosts.filter(({ slot }) => slot !== undefined))
     await fleet.run(lock.steadyState({ id: host.id, group: 'web', signal }));
   skipTime(fleet.cluster, 20 * 60_000);
   await fleet.pass(61_000);

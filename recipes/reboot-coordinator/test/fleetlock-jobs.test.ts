@@ -65,7 +65,7 @@ test('a job does not turn a blocked version into a halted rollout', async (t) =>
   first.failChecks(undefined);
   await fleet.inState(first.id, 'done');
   assert.equal(await job(), 200);
-  assert.equal((await fleet.status()).groups[0].isBreakerOpen, false);
+  assert.equal((await fleet.status()).groups[0].isHalted, false);
 });
 
 test('without agents, a FleetLock canary that asks again still finishes its period', async (t) => {

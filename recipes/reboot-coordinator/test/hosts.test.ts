@@ -20,7 +20,7 @@ test('a host keeps its place in the queue and its grant when it repeats its requ
   await ready(fleet, 3);
   first.habits.drains = () => new Promise(() => {});
   first.habits.installed = 'v2';
-  const { grant } = await fleet.inState('web-1', 'draining');
+  const { slot } = await fleet.inState('web-1', 'draining');
   second.habits.installed = 'v2';
   await fleet.inState('web-2', 'waiting');
   third.habits.installed = 'v2';
@@ -33,7 +33,7 @@ test('a host keeps its place in the queue and its grant when it repeats its requ
   first.startAgent();
   await fleet.until(({ hosts }) => hosts.some(({ request }) => request?.target === 'v3'));
   await fleet.pass(60_000);
-  assert.equal((await fleet.host('web-1')).grant?.id, grant?.id);
+  assert.equal((await fleet.host('web-1')).slot?.id, slot?.id);
   assert.equal((await fleet.host('web-2')).position, 1);
   assert.equal((await fleet.host('web-3')).position, 2);
 });
@@ -173,7 +173,7 @@ test('a host returns its slot when it does not go down after the reboot command'
   await fleet.pass(300_000);
   const row = (await fleet.history()).find(({ kind }) => kind === 'given back');
   assert.match(row?.reason ?? '', /did not go down within/);
-  assert.ok(!(await fleet.status()).groups.some(({ isBreakerOpen }) => isBreakerOpen));
+  assert.ok(!(await fleet.status()).groups.some(({ isHalted }) => isHalted));
 });
 
 test('a host is quarantined after repeated reboots for the same cause, and other hosts continue', async (t) => {
@@ -208,7 +208,7 @@ test('a reboot fails but the slot is released when the host boots into its old v
     habits.boots = (installed) => (installed === 'v2' ? 'v1' : installed);
     habits.installed = 'v2';
   }
-  await fleet.until(({ groups }) => groups.some(({ isBreakerOpen }) => isBreakerOpen));
+  await fleet.until(({ groups }) => groups.some(({ isHalted }) => isHalted));
   await fleet.pass(600_000);
   const failures = (await fleet.history()).filter(({ kind }) => kind === 'failed');
   assert.equal(failures.length, 1);
@@ -231,7 +231,7 @@ test('a host keeps its slot until its checks have passed for the soak period', a
   second.habits.installed = 'v2';
   const failed = await fleet.inState('web-1', 'failed');
   assert.match(failed.failure?.reason ?? '', /answers 500/);
-  assert.ok(failed.grant !== undefined, 'a host that does not serve takes a slot');
+  assert.ok(failed.slot !== undefined, 'a host that does not serve takes a slot');
   assert.equal((await fleet.host('web-2')).state, 'waiting');
   let flaps = 0;
   first.habits.checks = () =>
@@ -295,7 +295,7 @@ test('an operator confirms a host that returns on other hardware and without its
     first.machine = async () => ({ hardware: 'new board', uptimeMs: 1_000_000 });
   };
   first.habits.installed = 'v2';
-  const { grant, running } = await fleet.inState('web-1', 'rebooting');
+  const { slot, running } = await fleet.inState('web-1', 'rebooting');
   await fleet.run(fleet.operator.pause({ host: 'web-1' }, 'the board is new'));
   second.habits.installed = 'v2';
   await fleet.until(({ hosts }) => hosts.some(({ refused = [] }) => refused.length === 1));
@@ -307,7 +307,7 @@ test('an operator confirms a host that returns on other hardware and without its
   const { why } = await fleet.run(fleet.operator.confirm('web-1', 'new mainboard'));
   assert.match(why, /secret/);
   const known = await fleet.host('web-1');
-  assert.deepEqual([known.state, known.grant, known.running], ['rebooting', grant, running]);
+  assert.deepEqual([known.state, known.slot, known.running], ['rebooting', slot, running]);
   first.superviseAgent();
   const done = await fleet.inState('web-1', 'done');
   assert.deepEqual([done.credential, done.hardware], ['two', 'new board']);
@@ -316,7 +316,7 @@ test('an operator confirms a host that returns on other hardware and without its
   assert.ok(done.paused !== undefined);
   await fleet.inState('web-2', 'done');
   const row = (await fleet.history()).find(({ kind }) => kind === 'confirmed');
-  assert.deepEqual([row?.by, row?.grant], ['tester', grant?.id]);
+  assert.deepEqual([row?.by, row?.grant], ['tester', slot?.id]);
   assert.match(row?.reason ?? '', /boot ID web-1 boot 2 \(its secret.*\): new mainboard$/);
 });
 
@@ -391,9 +391,9 @@ test('a host returns with another mainboard, while a copy of its earlier disk is
   await ready(fleet, 1);
   first.habits.downMs = 600_000;
   first.habits.installed = 'v2';
-  const { grant } = await fleet.inState('web-1', 'rebooting');
-  assert.ok(grant?.bootId !== undefined);
-  const { id, bootId } = grant;
+  const { slot } = await fleet.inState('web-1', 'rebooting');
+  assert.ok(slot?.bootId !== undefined);
+  const { id, bootId } = slot;
   const clone = fleet.twin('web-1', { group: 'web', credential: 'one' }, 'new board');
   for (const lastReboot of [
     undefined,
@@ -455,7 +455,7 @@ test('an unhealthy host uses up a slot, and reboots only on request', async (t) 
   await ready(fleet, 2);
   first.habits.checks = () => ({ isGreen: false, why: 'nginx is down' });
   await fleet.until(({ groups }) => groups.some(({ taken }) => taken === 1));
-  assert.equal((await fleet.host('web-1')).unfit, 'nginx is down');
+  assert.equal((await fleet.host('web-1')).whyUnhealthy, 'nginx is down');
   second.habits.installed = 'v2';
   const { whyNot = [] } = await fleet.inState('web-2', 'waiting');
   assert.ok(whyNot.some(({ kind }) => kind === 'full'));
@@ -474,7 +474,7 @@ test('an unhealthy host uses up a slot, and reboots only on request', async (t) 
   await fleet.run(fleet.operator.now('web-1'));
   await fleet.inState('web-1', 'done');
   await fleet.inState('web-2', 'done');
-  assert.equal((await fleet.host('web-1')).unfit, undefined);
+  assert.equal((await fleet.host('web-1')).whyUnhealthy, undefined);
 });
 
 test('a host that returns from a crash uses up a slot until its checks have passed for the soak period', async (t) => {
@@ -598,8 +598,8 @@ test('status says why a host is stuck after its reboot, and that its agent is go
   );
   machine.failChecks(undefined);
   machine.startAgent();
-  const { unfit } = await fleet.inState('web-1', 'done');
-  assert.equal(unfit, undefined);
+  const { whyUnhealthy } = await fleet.inState('web-1', 'done');
+  assert.equal(whyUnhealthy, undefined);
 });
 
 test('a custom host that gives no reasons gets its slot back, and the fleet continues', async (t) => {
@@ -617,7 +617,9 @@ test('a custom host that gives no reasons gets its slot back, and the fleet cont
   silent.habits.checks = () => ({ isGreen: true });
   await fleet.inState('web-1', 'done');
   silent.habits.checks = () => ({ isGreen: false }) as never;
-  await fleet.until(({ hosts }) => hosts.some(({ unfit }) => unfit === 'no reason given'));
+  await fleet.until(({ hosts }) =>
+    hosts.some(({ whyUnhealthy }) => whyUnhealthy === 'no reason given'),
+  );
   silent.habits.checks = () => ({ isGreen: true });
   other.habits.installed = 'v2';
   await fleet.inState('web-2', 'done');
@@ -688,7 +690,7 @@ test('a version that is installed between the request and the reboot is no failu
   habits.goesDown = () => {};
   habits.boots = () => 'v3';
   habits.installed = 'v4';
-  await fleet.until(({ groups }) => groups[0]?.isBreakerOpen === true, 600_000);
+  await fleet.until(({ groups }) => groups[0]?.isHalted === true, 600_000);
   const failed = (await fleet.history()).filter(({ kind }) => kind === 'failed');
   assert.deepEqual(
     failed.map(({ reason }) => reason),

@@ -5,6 +5,7 @@ import { connectedAgent, soaked } from '../../../test/support/connected-agent.ts
 import { AlertRecorder } from '../src/coordinator/alert-recorder.ts';
 import { patchReport } from '../src/description/patch-report.ts';
 import { statusOf } from '../src/policy/diagnosis/status.ts';
+import { documentedStatus } from '../src/policy/documented/convert-status.ts';
 import { Fleet } from '../src/policy/fleet/fleet.ts';
 import { FleetKeys } from '../src/policy/records/keys.ts';
 import { fleetMetrics } from '../src/server/metrics.ts';
@@ -50,7 +51,7 @@ const evidence = { ...failure, host: 'h0', group: 'web', packages: ['ssl=2'], is
 const stop = { at: failure.at, reason: '1 failure', failures: [evidence] };
 const order = { by: 'ann', at: now, reason: '' };
 const blocked = { [keys.versionPause('v2')]: { ...order, stop } };
-const halted = { [keys.breaker('web')]: stop };
+const halted = { [keys.halt('web')]: stop };
 const followsWeb = { [keys.group('db')]: { limit: { count: 1 }, canary: 'web' } };
 const canary = { version: 'v2', running: { version: 'v2', since: now - dayMs / 2 } };
 const follower = { ...wants({ target: 'v2' }), group: 'db' };
@@ -265,7 +266,7 @@ async function messagesOf(fleet: Fleet): Promise<string[]> {
 
 for (const [what, fleet, expected, messages] of cases) {
   test(`incidents: ${what}`, async () => {
-    const { incidents = [] } = statusOf(fleet, { now });
+    const { incidents = [] } = documentedStatus(statusOf(fleet, { now }));
     assert.deepEqual(
       incidents
         .map(({ kind, problems }) => `${kind}: ${problems.map((one) => one.kind).join(' ')}`)

@@ -25,7 +25,7 @@ test('a pause with an end is over at that time, and its group continues', async 
   machine.habits.installed = 'v2';
   await fleet.inState('web-1', 'waiting');
   assert.match(
-    (await fleet.status()).groups[0]?.blocks[0]?.message ?? '',
+    (await fleet.status()).groups[0]?.waitReasons[0]?.message ?? '',
     /^group "web" is paused by tester: the sale, until \w+ \S+ \S+ UTC; to continue, run lockstep reboot resume --group web$/,
   );
   await fleet.pass(1.5 * hourMs);
@@ -149,7 +149,7 @@ test('a version that an operator has paused is installed on no host until it is 
   assert.equal(draining.running, 'v1', 'a host that had its slot already does not reboot');
   assert.deepEqual(await kindsOf(fleet, 'web-2'), ['version_blocked']);
   assert.deepEqual(
-    (await fleet.status()).versionBlocks?.map(({ message }) => message),
+    (await fleet.status()).versionWaitReasons?.map(({ message }) => message),
     [
       'version v2 is paused by tester: breaks the network card; to continue, run lockstep reboot resume --os-version v2',
     ],
@@ -170,13 +170,13 @@ test('a version that failed is permitted again without closing the breakers', as
   await ready(fleet, 2);
   bad.habits.boots = () => 'v1';
   bad.habits.installed = 'v2';
-  await fleet.until(({ groups }) => groups[0]?.isBreakerOpen === true);
+  await fleet.until(({ groups }) => groups[0]?.isHalted === true);
   good.habits.installed = 'v2';
   await fleet.inState('b-1', 'waiting');
   assert.deepEqual(await kindsOf(fleet, 'b-1'), ['version_blocked']);
   await fleet.run(fleet.operator.resume({ version: 'v2' }, 'a broken disk was the cause'));
   await fleet.inState('b-1', 'done');
-  assert.equal((await fleet.status()).groups[0]?.isBreakerOpen, true);
+  assert.equal((await fleet.status()).groups[0]?.isHalted, true);
 });
 
 test('one host reboots outside the windows on request, within the limit, and no other host does', async (t) => {

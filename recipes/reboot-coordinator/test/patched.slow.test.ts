@@ -131,9 +131,7 @@ test('a limit above the number of agents counts as 1 until it is confirmed', asy
   const update = async (version: string): Promise<unknown> => {
     await fleet.pass(10_000);
     for (const { habits } of machines) habits.installed = version;
-    await fleet.until(({ hosts }) =>
-      hosts.every((host) => host.version === version && !host.grant),
-    );
+    await fleet.until(({ hosts }) => hosts.every((host) => host.version === version && !host.slot));
     return fleet.monitor.most.get('db');
   };
   await set({ limit: { count: 25 }, gapMs: 0 }, slowly);
@@ -229,14 +227,17 @@ test('the undrain waits until the host is ready, and the status says why', async
   });
   await fleet.inState('web-1', 'verifying');
   await fleet.pass(60_000);
-  assert.deepEqual([undrains, (await fleet.host('web-1')).unfit], [0, 'not ready: answers 503']);
+  assert.deepEqual(
+    [undrains, (await fleet.host('web-1')).whyUnhealthy],
+    [0, 'not ready: answers 503'],
+  );
   assert.match(
     (await fleet.inState('web-1', 'failed')).failure?.reason ?? '',
     /not ready: answers 503/,
   );
   habits.isReady = () => ({ isGreen: true });
-  const { unfit } = await fleet.inState('web-1', 'done');
-  assert.deepEqual([undrains, unfit], [1, undefined]);
+  const { whyUnhealthy } = await fleet.inState('web-1', 'done');
+  assert.deepEqual([undrains, whyUnhealthy], [1, undefined]);
 });
 
 test('a host whose target command fails waits while a version is paused, and an operator is notified', async (t) => {

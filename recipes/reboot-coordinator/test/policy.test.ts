@@ -157,7 +157,7 @@ test('repeated failures halt the rollout of a group until an operator resumes it
         : { isGreen: true };
   }
   for (const { habits } of machines) habits.installed = 'v2';
-  await fleet.until(({ groups }) => groups[0]?.isBreakerOpen === true);
+  await fleet.until(({ groups }) => groups[0]?.isHalted === true);
   await fleet.pass(600_000);
   assert.equal(machines.filter(({ boots }) => boots === 2).length, 2);
   const kinds = (await fleet.history()).map(({ kind }) => kind);
@@ -277,7 +277,7 @@ test('the limits of groups, zones and the fleet apply together', async (t) => {
   let inZone = 0;
   for (const { habits } of fleet.machines.values()) habits.installed = 'v2';
   await fleet.until(({ hosts }) => {
-    const held = hosts.filter(({ grant }) => grant !== undefined);
+    const held = hosts.filter(({ slot }) => slot !== undefined);
     most = Math.max(most, held.length);
     for (const zone of zones) {
       inZone = Math.max(inZone, held.filter((host) => host.zone === zone).length);
@@ -307,9 +307,9 @@ test('a grant must be used before the window closes, and no slot is granted duri
     windows: ['daily 00:10-00:20'],
     blackouts: ['2030-01-01 00:00 .. 2030-01-01 00:15'],
   });
-  const { grant } = await fleet.inState('web-1', 'rebooting', 1_200_000);
-  assert.equal(new Date(grant?.at ?? 0).toISOString().slice(11, 16), '00:15');
-  assert.equal(new Date(grant?.rebootBy ?? 0).toISOString().slice(11, 16), '00:20');
+  const { slot } = await fleet.inState('web-1', 'rebooting', 1_200_000);
+  assert.equal(new Date(slot?.at ?? 0).toISOString().slice(11, 16), '00:15');
+  assert.equal(new Date(slot?.rebootBy ?? 0).toISOString().slice(11, 16), '00:20');
 });
 
 test('a host returns its slot when the window closes before the host is drained', async (t) => {
@@ -410,8 +410,8 @@ test('no slots are granted when a policy is invalid, and the status has the key 
   first.habits.installed = 'v2';
   await fleet.inState('web-1', 'waiting');
   await fleet.pass(60_000);
-  const { blocks } = await fleet.status();
-  assert.match(blocks[0]?.message ?? '', /reboot\/groups\/web cannot be read: .*150/);
+  const { waitReasons } = await fleet.status();
+  assert.match(waitReasons[0]?.message ?? '', /reboot\/groups\/web cannot be read: .*150/);
   assert.equal(first.boots, 1);
 });
 
@@ -430,10 +430,10 @@ test('a halted rollout also applies to hosts that hold a slot but have not reboo
   await fleet.inState('web-2', 'draining');
   first.habits.boots = () => 'v1';
   first.habits.installed = 'v2';
-  await fleet.until(({ groups }) => groups[0]?.isBreakerOpen === true);
+  await fleet.until(({ groups }) => groups[0]?.isHalted === true);
   drained();
   const back = await fleet.inState('web-2', 'waiting');
-  assert.ok(back.whyNot?.some(({ kind }) => kind === 'breaker_open'));
+  assert.ok(back.whyNot?.some(({ kind }) => kind === 'halted'));
   assert.equal(second.boots, 1, 'it rebooted into the version that had just failed');
 });
 
@@ -487,7 +487,7 @@ test('a host that must go last does not wait for others if it is unhealthy and h
   await ready(fleet, 2);
   primary.habits.checks = () =>
     primary.running === 'v2' ? { isGreen: true } : { isGreen: false, why: 'degraded' };
-  await fleet.until(({ hosts }) => hosts.some(({ unfit }) => unfit !== undefined));
+  await fleet.until(({ hosts }) => hosts.some(({ whyUnhealthy }) => whyUnhealthy !== undefined));
   for (const { habits } of machines) habits.installed = 'v2';
   await fleet.inState('db-1', 'waiting');
   await fleet.run(fleet.operator.now('db-1'));

@@ -219,7 +219,7 @@ test('a forgotten shell raises an alert, and stays drained even if its slot is r
   await fleet.inState('web-1', 'overdue');
   const { incidents, groups } = await fleet.status();
   assert.match(incidents[0].problems[0].why, /running a command since/);
-  assert.equal(groups[0].isBreakerOpen, false);
+  assert.equal(groups[0].isHalted, false);
   fleet.monitor.stop();
   await fleet.run(fleet.operator.release('web-1', 'stuck'));
   first.killAgent();

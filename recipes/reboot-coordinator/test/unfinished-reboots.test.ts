@@ -35,8 +35,8 @@ test('a host keeps its slot if a service does not restart after a canceled reboo
     await fleet.operator.pause({ group: 'web' });
     return { isDone: true };
   };
-  const { grant, failure } = await fleet.inState('web-1', 'failed');
-  assert.match(`${grant?.id} ${failure?.reason}`, /^1 .*dead: web.service$/);
+  const { slot, failure } = await fleet.inState('web-1', 'failed');
+  assert.match(`${slot?.id} ${failure?.reason}`, /^1 .*dead: web.service$/);
   habits.services = ['web.service'];
   await fleet.inState('web-1', 'waiting');
   assert.equal(host.boots, 1);

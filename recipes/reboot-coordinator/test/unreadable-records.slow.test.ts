@@ -112,7 +112,7 @@ test('decisions and descriptions survive any damaged record, and no host reboots
       others.filter((id) => !fleet.hosts.has(id)),
       [],
     );
-    const isNamed = status.blocks.some(({ message }) =>
+    const isNamed = status.waitReasons.some(({ message }) =>
       message.startsWith(`${damaged.key} cannot be read`),
     );
     const isWhole = fleet.hosts.size === 3 && fleet.group('web').policy !== undefined;

@@ -87,9 +87,9 @@ test('after a failed installation, a host that works serves again, and its failu
   const { site, fleet, first } = await startSite(t, ownCanary);
   site.release('nginx', '2', 'has a script that fails');
   await site.settle();
-  const { groups, stoppedVersions } = await fleet.status();
+  const { groups, blockedVersions } = await fleet.status();
   assert.deepEqual(
-    [site.acts.length, groups[0]?.taken, stoppedVersions?.map(({ version }) => version)],
+    [site.acts.length, groups[0]?.taken, blockedVersions?.map(({ version }) => version)],
     [1, 0, ['nginx=2']],
   );
   assert.equal(first.isDrained, false);
@@ -111,7 +111,7 @@ test('an installation that takes too long is reported, and continues', async (t)
   await fleet.inState('web-1', 'overdue');
   await fleet.inState('web-1', 'done');
   assert.deepEqual([first.packages, site.acts.length], [['nginx=2'], 1]);
-  assert.equal((await fleet.status()).groups[0]?.isBreakerOpen, false);
+  assert.equal((await fleet.status()).groups[0]?.isHalted, false);
 });
 
 test('an operator request reboots a host with pending updates, and installs nothing', async (t) => {

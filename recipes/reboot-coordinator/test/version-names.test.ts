@@ -46,8 +46,8 @@ test('renaming a version back and forth neither blocks it nor ends its canary pe
   await fleet.inState('web-1', 'done');
   for (const prefix of ['', 'custom-', '', 'kernel-', '']) {
     await restartWith(prefix);
-    const { version, trying, earlier } = await fleet.host('web-1');
-    assert.deepEqual([version, trying?.version], [`${prefix}v2`, `${prefix}v2`]);
+    const { version, canaryPeriod, earlier } = await fleet.host('web-1');
+    assert.deepEqual([version, canaryPeriod?.version], [`${prefix}v2`, `${prefix}v2`]);
     assert.equal(earlier.length, 1);
   }
   assert.deepEqual(await blocked(), []);
@@ -67,8 +67,8 @@ test('a requested reboot that changes only the names is not an update', async (t
   renameAtBoot('');
   await fleet.run(fleet.operator.now('web-1', 'a test'));
   await fleet.pass(5 * minuteMs);
-  const { state, version, trying, earlier } = await fleet.host('web-1');
-  assert.deepEqual([state, version, trying, earlier], ['done', 'v1', undefined, undefined]);
+  const { state, version, canaryPeriod, earlier } = await fleet.host('web-1');
+  assert.deepEqual([state, version, canaryPeriod, earlier], ['done', 'v1', undefined, undefined]);
 });
 
 test('new names do not hide a fallback', async (t) => {

@@ -65,7 +65,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         file: 'recipes/reboot-coordinator/src/coordinator/operator-actions.ts',
         find: 'reason, success: [op.delete(key)] }',
         replace:
-          'reason, success: [op.delete(key), ...[keys.versionPauses, keys.allFailures, keys.breakers].map((prefix) => op.delete({ prefix }))] }',
+          'reason, success: [op.delete(key), ...[keys.versionPauses, keys.allFailures, keys.halts].map((prefix) => op.delete({ prefix }))] }',
       },
     ],
     effect: 'The end of a routine pause also lifts every block and halt.',
@@ -146,7 +146,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
         file: `${policy}/rules/host-rules.ts`,
         find: 'const target = requestOf(host.phase)?.target;',
         replace:
-          'const target = host.ordered ? [...fleet.blockedVersions][0] : requestOf(host.phase)?.target;',
+          'const target = host.manualReboot ? [...fleet.blockedVersions][0] : requestOf(host.phase)?.target;',
       },
     ],
     effect: 'After a failed trial boot, a host ignores requests for a reboot.',

@@ -216,7 +216,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
       };
       await root.put(keys.failure('db', host), JSON.stringify(failure));
     }
-    await root.put(keys.breaker('db'), '{}');
+    await root.put(keys.halt('db'), '{}');
     const page = await openAs(t, 'ada', '');
     for (const [title, action] of [
       ['Group db is halted', 'Resume'],

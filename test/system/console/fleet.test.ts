@@ -65,7 +65,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
     const order = JSON.stringify({ by: 'ann', reason: 'holiday', at: Date.now() });
     await client.put(keys.groupPause('web'), order);
     await group(page, 'web').getByText('paused by ann: holiday').waitFor();
-    await client.put(keys.breaker('web'), '{}');
+    await client.put(keys.halt('web'), '{}');
     await group(page, 'web').getByRole('link', { name: 'Halted', exact: true }).waitFor();
     const soon = new Date(Date.now() + 48 * 3_600_000).toISOString().slice(0, 10);
     const windows = [`${soon} 02:00 .. ${soon} 04:00`];
@@ -143,7 +143,7 @@ describe('the fleet in the console', { skip: noBrowser }, () => {
       keys.versionPause('6.2'),
       JSON.stringify({ by: 'coordinator', at, reason: '1', stop }),
     );
-    await client.put(keys.breaker('web'), JSON.stringify(stop));
+    await client.put(keys.halt('web'), JSON.stringify(stop));
     const history = [
       ['db-1', 'granted', '6.1'],
       ['db-1', 'done', '6.1'],

@@ -168,7 +168,7 @@ describe("a fleet's incidents in the console", { skip: noBrowser }, () => {
   test("a card's next step follows the incident, and nothing is left after it", async (t) => {
     await register(hostOf('web-1', failed), hostOf('web-2', waiting));
     await block('web-1');
-    await put(keys.breaker('web'), stopBy('web-1'));
+    await put(keys.halt('web'), stopBy('web-1'));
     const page = await suite.open(t, 'fleet');
     await shows(cards(page), [/Next Repair web-1 and publish a fixed version/]);
     const fixed = { ...waiting, request: { ...request, target: '6.3' } };
@@ -189,7 +189,7 @@ describe("a fleet's incidents in the console", { skip: noBrowser }, () => {
   test("puts a newly failed host on a phone's first screen, and the older cards a click away", async (t) => {
     for (const name of ['a', 'b', 'c']) {
       await put(keys.group(name), { limit: { count: 1 } });
-      await put(keys.breaker(name), { at, reason: '2 failures' });
+      await put(keys.halt(name), { at, reason: '2 failures' });
       const target = `7.${name}`;
       await register(hostOf(`${name}-1`, { ...waiting, request: { ...request, target } }));
       await block('db-1', target);

@@ -18,17 +18,19 @@ lockstep user grant-role web-1 reboot-agent-web-1`,
   async run(context, given) {
     const { setAgentRole } = await import('@lockstep/reboot-coordinator/internal');
     const made = await withClient(context, (client) => setAgentRole(client, given));
-    return { json: made, text: textLines(made, given.host) };
+    // The documented JSON field is `rights`.
+    const { permissions: rights, ...role } = made;
+    return { json: { ...role, rights }, text: textLines(made, given.host) };
   },
 });
 
 function textLines(made: AgentRole, given: string): string[] {
-  const { role, host, isRegistered, group, oldGroup, rights } = made;
+  const { role, host, isRegistered, group, oldGroup, permissions } = made;
   // Replace colons in the suggested username, because `user add` would read it as NAME:PASSWORD.
   const user = shellWord(given.replaceAll(':', '-'));
   const lines = [
     `Role ${printableText(role)} has the permissions that this host's agent needs in group ${group}:`,
-    ...rights.map(({ permission, key, rangeEnd }) => {
+    ...permissions.map(({ permission, key, rangeEnd }) => {
       const keys = rangeEnd === undefined ? key : `${key}...`;
       return `  ${permission.padEnd(5)}  ${printableText(keys)}`;
     }),

@@ -266,11 +266,11 @@ async function untilUp(
       // Don't wait for the boot to finish, because it may itself be waiting for the script that
       // runs this command.
       const isBooting = !(await system.isReady(neverAborted)).isGreen;
-      const isSlow = soakMs > soakMsMax && host.unfit === undefined;
+      const isSlow = soakMs > soakMsMax && host.whyUnhealthy === undefined;
       // Don't wait for a healthy host to be in rotation, because the load balancer may only be
       // configured after this command.
-      const isOutOfRotation = host.unfitCause !== undefined;
-      if (!isDown(host) || host.grant !== undefined || isBooting || isSlow || isOutOfRotation)
+      const isOutOfRotation = host.unhealthyCause !== undefined;
+      if (!isDown(host) || host.slot !== undefined || isBooting || isSlow || isOutOfRotation)
         return host;
       if (!isAnnounced && context.output === 'simple')
         warn(
@@ -299,10 +299,10 @@ async function answerOf(
 ): Promise<Answer> {
   const { id, name, group } = settings;
   const { serves, drainCommand } = settings.host;
-  const isUp = !isDown(host) && host.grant === undefined;
+  const isUp = !isDown(host) && host.slot === undefined;
   const state = isUp
     ? 'is up'
-    : `is not up yet (${host.grant ? `it is ${host.state}` : downText(host, Date.now())})`;
+    : `is not up yet (${host.slot ? `it is ${host.state}` : downText(host, Date.now())})`;
   const lines = [
     ...written.map((path) => `wrote ${path}`),
     `${name} ${state} in group ${group}${isChanged ? '' : '; nothing was changed'}`,
@@ -327,12 +327,12 @@ async function answerOf(
 
 /** Explains what still has to be configured on the load balancer. */
 function balancerSetupLines(
-  { unknownNeed, unfit }: HostStatus,
+  { patchIssue, whyUnhealthy }: HostStatus,
   { host }: AgentSettings,
   { balancers }: GroupPolicy,
 ): string[] {
-  if (unknownNeed?.cause !== 'no-balancer') return [];
-  const reason = unknownNeed.why === unfit ? [] : [`It cannot reboot yet: ${unknownNeed.why}`];
+  if (patchIssue?.cause !== 'no-balancer') return [];
+  const reason = patchIssue.why === whyUnhealthy ? [] : [`It cannot reboot yet: ${patchIssue.why}`];
   const { port } = agentCheckOf(host) ?? {};
   if (port === undefined) return reason;
   const title = `HAProxy must be able to reach port ${port} on this host, and needs these lines:`;

@@ -8,6 +8,7 @@ import {
   hostName,
   isDown,
   openingText,
+  patchIssueText,
   patchLines,
   patchReport,
   reasonText,
@@ -16,7 +17,6 @@ import {
   StatusChanges,
   stateText,
   unknownGroupText,
-  unknownNeedText,
   utcTime,
   versionText,
 } from '@lockstep/reboot-coordinator/internal/description';
@@ -210,11 +210,11 @@ const refusedHead = ['group', 'refused', 'why'];
  * down or can't tell whether they need a reboot, and refused machines.
  */
 function statusTables(status: FleetStatus): Table[] {
-  const { at, groups, hosts, blocks } = status;
-  const holders = hosts.filter(({ grant }) => grant !== undefined);
+  const { at, groups, hosts, waitReasons } = status;
+  const holders = hosts.filter(({ slot }) => slot !== undefined);
   const waiting = hosts.filter(({ state }) => state === 'waiting');
-  const down = hosts.filter((host) => isDown(host) && host.grant === undefined);
-  const fleet = blocks.map((reason) => reasonText(reason, at));
+  const down = hosts.filter((host) => isDown(host) && host.slot === undefined);
+  const fleet = waitReasons.map((reason) => reasonText(reason, at));
   const tables: readonly (readonly [readonly string[], readonly (readonly string[])[]])[] = [
     [groupHead, groups.map((group) => groupCells(group, fleet, at))],
     [holderHead, holders.map((host) => holderCells(host, at))],
@@ -229,8 +229,8 @@ function statusTables(status: FleetStatus): Table[] {
 }
 
 function groupCells(group: GroupStatus, fleet: readonly string[], at: number): string[] {
-  const { name, policy, taken, slots, hosts, waiting, blocks } = group;
-  const why = [...blocks.map((reason) => reasonText(reason, at)), ...fleet];
+  const { name, policy, taken, slots, hosts, waiting, waitReasons } = group;
+  const why = [...waitReasons.map((reason) => reasonText(reason, at)), ...fleet];
   if (group.heldBack !== undefined) why.push(group.heldBack);
   return [
     name,
@@ -243,20 +243,20 @@ function groupCells(group: GroupStatus, fleet: readonly string[], at: number): s
 }
 
 function holderCells(host: HostStatus, at: number): string[] {
-  const { group, since, grant } = host;
+  const { group, since, slot } = host;
   return [
     group,
     hostName(host),
     stateText(host),
     roundedDuration(at - since),
-    grant?.id ?? '',
+    slot?.id ?? '',
     versionText(host),
     causeText(host),
   ];
 }
 
 function unknownRows(host: HostStatus): string[][] {
-  const text = unknownNeedText(host);
+  const text = patchIssueText(host);
   return text === undefined ? [] : [[host.group, hostName(host), text]];
 }
 

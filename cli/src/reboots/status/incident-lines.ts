@@ -8,16 +8,18 @@ export function incidentLines(
   { version, problems: [first] }: Incident,
   status: FleetStatus,
 ): string[] {
-  const block = version && status.versionBlocks?.find((one) => one.version === version)?.message;
+  const block =
+    version && status.versionWaitReasons?.find((one) => one.version === version)?.message;
   if (first.of !== 'host')
     return [block || (first.group ? `${first.group}: ` : '') + problemText(first)];
   const who = `${first.name} (${first.group})`;
   if (!block) return [`${who}: ${problemText(first)}`];
   // A block quotes the failure that caused it.
-  const { unfit } = status.hosts.find(({ id }) => id === first.host) ?? {};
-  const isQuoted = block.includes(first.why) || (unfit !== undefined && block.includes(unfit));
-  if (isQuoted && first.cure === undefined) return [block];
-  return [block, `${who}: ${isQuoted ? first.cure : problemText(first)}`];
+  const { whyUnhealthy } = status.hosts.find(({ id }) => id === first.host) ?? {};
+  const isQuoted =
+    block.includes(first.why) || (whyUnhealthy !== undefined && block.includes(whyUnhealthy));
+  if (isQuoted && first.remedy === undefined) return [block];
+  return [block, `${who}: ${isQuoted ? first.remedy : problemText(first)}`];
 }
 
 /** Joins the notes about a host, replacing those that the lines above it already contain. */

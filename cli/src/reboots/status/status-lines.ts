@@ -2,7 +2,6 @@ import {
   awaitedBlockedVersion,
   blockText,
   causeText,
-  cureText,
   delayText,
   downText,
   hostName,
@@ -13,13 +12,14 @@ import {
   noChecksText,
   openingText,
   ownReasons,
+  patchIssueText,
   reasonText,
   refusalTexts,
+  remedyText,
   roundedDuration,
   runsBlockedVersion,
   signText,
   stateText,
-  unknownNeedText,
   versionText,
 } from '@lockstep/reboot-coordinator/internal/description';
 import type {
@@ -79,13 +79,13 @@ function fleetLines(status: FleetStatus, { colors, lead }: Page): string[] {
     policy,
     hosts,
     groups,
-    blocks,
-    versionBlocks = [],
+    waitReasons,
+    versionWaitReasons = [],
     warnings = [],
     problems = [],
     at,
   } = status;
-  const holding = hosts.filter(({ grant }) => grant !== undefined).length;
+  const holding = hosts.filter(({ slot }) => slot !== undefined).length;
   const waiting = hosts.filter(({ state }) => state === 'waiting').length;
   const down = hosts.filter(isDown).length;
   const hostsWith = (kind: HostProblem['kind']): number =>
@@ -110,17 +110,17 @@ function fleetLines(status: FleetStatus, { colors, lead }: Page): string[] {
   const undelivered = problems.filter(({ kind }) => kind === 'undelivered').map(problemText);
   // A blocked version that is not part of an incident needs no attention, so it comes last and
   // without color.
-  const isDormant = ({ version }: FleetStatus['blocks'][number]): boolean =>
+  const isDormant = ({ version }: FleetStatus['waitReasons'][number]): boolean =>
     version !== undefined &&
     !status.incidents?.some((one) => one.version === version) &&
     !isLeftByFullDisk(status, version);
-  const inEffect = versionBlocks.filter((block) => !isDormant(block));
+  const inEffect = versionWaitReasons.filter((waitReason) => !isDormant(waitReason));
   const notes = [...undelivered, ...inEffect.map(({ message }) => message), ...warnings];
-  const dormant = versionBlocks.filter(isDormant).map(({ version }) => version);
+  const dormant = versionWaitReasons.filter(isDormant).map(({ version }) => version);
   return [
     ...lines,
     ...lead.map((line) => `  ${colors.red('needs action:')} ${printableText(line)}`),
-    ...waitReasonLines(blocks, hosts, at, { colors, lead }),
+    ...waitReasonLines(waitReasons, hosts, at, { colors, lead }),
     ...notes
       .filter((note) => !lead.includes(note))
       .map((note) => colors.yellow(printableText(`  ${note}`))),
@@ -134,11 +134,11 @@ function fleetLines(status: FleetStatus, { colors, lead }: Page): string[] {
  * Returns whether a host is still stuck where a full disk stopped this blocked update. Such a host
  * requests no slot, but it can only finish the installation once the block is lifted.
  */
-function isLeftByFullDisk({ stoppedVersions, hosts }: FleetStatus, version: string): boolean {
-  const { failures = [] } = stoppedVersions?.find((one) => one.version === version) ?? {};
+function isLeftByFullDisk({ blockedVersions, hosts }: FleetStatus, version: string): boolean {
+  const { failures = [] } = blockedVersions?.find((one) => one.version === version) ?? {};
   const full = failures.filter(({ isLocal }) => isLocal).map(({ host }) => host);
   return hosts.some(
-    ({ id, unknownNeed }) => unknownNeed?.cause === 'half-installed' && full.includes(id),
+    ({ id, patchIssue }) => patchIssue?.cause === 'half-installed' && full.includes(id),
   );
 }
 
@@ -150,14 +150,14 @@ function groupLines(
 ): string[] {
   const { colors, shownMax, lead, policies } = view;
   const { at } = status;
-  const holders = hosts.filter(({ grant }) => grant !== undefined);
+  const holders = hosts.filter(({ slot }) => slot !== undefined);
   const notUp = group.taken > group.slots ? group.taken - holders.length : 0;
   const parts = [
     `${group.taken} of ${group.slots} slots in use${notUp > 0 ? ` (${notUp} by hosts that are not up)` : ''}`,
     pluralize(group.hosts, 'host'),
     // A separate line describes the closed window.
     group.opening?.isOpen === false ? 'closed' : openingText(group, at),
-    ...(group.isBreakerOpen ? [colors.red('halted')] : []),
+    ...(group.isHalted ? [colors.red('halted')] : []),
     ...(firstOf(group.problems, 'stands-still')?.needsPerson
       ? [colors.red('needs attention')]
       : []),
@@ -171,10 +171,10 @@ function groupLines(
     hosts.some(({ via }) => via === 'agent') && missingCanaryOf(group.name, group.policy, policies),
   ];
   for (const hint of hints) if (hint) lines.push(printableText(`  ${problemText(hint)}`));
-  lines.push(...waitReasonLines(group.blocks, hosts, at, view));
+  lines.push(...waitReasonLines(group.waitReasons, hosts, at, view));
   lines.push(...alignColumns(holders.map((host) => holderCells(host, at, lead))));
   const waiting = hosts.filter(({ state }) => state === 'waiting');
-  if (waiting.length > 0 && group.blocks.some(({ kind }) => kind === 'window_closed')) {
+  if (waiting.length > 0 && group.waitReasons.some(({ kind }) => kind === 'window_closed')) {
     const name = printableText(group.name);
     lines.push(`  for an urgent update: lockstep reboot groups open ${name} --reason WHY`);
   }
@@ -185,13 +185,13 @@ function groupLines(
   }
   // List the hosts that are down, except for slot holders and waiting hosts, which already have a
   // line.
-  const isShownAbove = ({ grant, state }: HostStatus) => grant !== undefined || state === 'waiting';
+  const isShownAbove = ({ slot, state }: HostStatus) => slot !== undefined || state === 'waiting';
   const down = hosts.filter((host) => isDown(host) && !isShownAbove(host));
   const shownDown = down.slice(0, shownMax);
   lines.push(
     ...alignColumns(
       shownDown.map((host) => {
-        const notes = [downText(host, at), cureText(host)];
+        const notes = [downText(host, at), remedyText(host)];
         return ['down', hostName(host), withoutRepeats(notes, linesAbout(host, lead))];
       }),
       colors.red,
@@ -258,7 +258,7 @@ function idleLines(
       firstOf(host.problems, 'failed')?.why,
       runsBlockedVersion(host, status) ? 'runs a blocked version' : undefined,
       marks === '' ? undefined : `${marks}: lockstep reboot resume --host ${hostWord(host)}`,
-      isStated ? issue?.why : unknownNeedText(host),
+      isStated ? issue?.why : patchIssueText(host),
       noChecksText(host),
     ];
     return [host.state, hostName(host), versionText(host), withoutRepeats(notes, above)];
@@ -274,7 +274,7 @@ function idleLines(
 }
 
 function waitReasonLines(
-  reasons: FleetStatus['blocks'],
+  reasons: FleetStatus['waitReasons'],
   hosts: readonly HostStatus[],
   at: number,
   { colors, lead }: Pick<Page, 'colors' | 'lead'>,
@@ -295,22 +295,24 @@ function linesAbout(host: HostStatus, lead: readonly string[]): string[] {
 function holderCells(host: HostStatus, at: number, lead: readonly string[]): string[] {
   const since = `for ${roundedDuration(at - host.since)}`;
   const cause = causeText({ ...host, failure: undefined });
-  const notes = [host.failure?.reason, delayText(host, at), cureText(host), noChecksText(host)];
+  const notes = [host.failure?.reason, delayText(host, at), remedyText(host), noChecksText(host)];
   const text = [cause, withoutRepeats(notes, linesAbout(host, lead))].filter(Boolean).join('; ');
   return [stateText(host), hostName(host), since, versionText(host), text];
 }
 
 function waitingCells(status: FleetStatus, host: HostStatus, lead: readonly string[]): string[] {
-  const { at, versionBlocks = [] } = status;
+  const { at, versionWaitReasons = [] } = status;
   const own = ownReasons(status, host);
   const blocked = awaitedBlockedVersion(host);
-  const above = [...lead, ...versionBlocks.map(({ message }) => message)];
+  const above = [...lead, ...versionWaitReasons.map(({ message }) => message)];
   const reasons = own.filter(({ message }) => !above.some((line) => line.includes(message)));
   // Why the host itself is down belongs to its incident.
   const hasIncident = lead.some((line) => line.startsWith(`${hostName(host)} (`));
-  const fresh = reasons.filter(({ kind }) => !hasIncident || (kind !== 'red' && kind !== 'absent'));
+  const fresh = reasons.filter(
+    ({ kind }) => !hasIncident || (kind !== 'unhealthy' && kind !== 'absent'),
+  );
   const notes = fresh.map((reason) => reasonText(reason, at));
-  const unhealthy = firstOf(host.problems, 'red');
+  const unhealthy = firstOf(host.problems, 'unhealthy');
   if (unhealthy !== undefined && !hasIncident) notes.unshift(unhealthy.why);
   if ((host.whyNot ?? []).length > fresh.length) notes.push('see above');
   // Until the block ends, the other reasons make no difference.

@@ -367,10 +367,10 @@ function hardwareOf(
   was: RegisteredHost | undefined,
 ): string | undefined {
   const recorded = was?.hardware;
-  const grant = slotOf(was?.phase);
+  const slot = slotOf(was?.phase);
   if (hardware === undefined || recorded === undefined) return hardware ?? recorded;
   const hasSameDisk =
-    grant !== undefined && lastReboot?.grant === grant.id && lastReboot.bootId === grant.bootId;
+    slot !== undefined && lastReboot?.grant === slot.id && lastReboot.bootId === slot.bootId;
   return hasSameDisk || hardwareAliases.includes(recorded) ? recorded : hardware;
 }
 

@@ -102,12 +102,12 @@ export function hookFactsOf({ id, group, phase }: RegisteredHost): HookFacts {
  * slot with the ID `grant`.
  */
 export async function changeInSlot(
-  grant: string,
+  slotId: string,
   { record, store }: AgentContext,
   make: (now: RegisteredHost, at: number) => Step | undefined,
 ): Promise<void> {
   await record.change((now) =>
-    slotOf(now.phase)?.id === grant ? make(now, store.clock.now()) : undefined,
+    slotOf(now.phase)?.id === slotId ? make(now, store.clock.now()) : undefined,
   );
 }
 
@@ -132,7 +132,7 @@ export async function newBootOf(
     .filter(({ canary }) => canary === own.group)
     .map(({ canaryForMs = policyDefaults.canaryForMs }) => canaryForMs);
   const canaryForMs = times.length === 0 ? undefined : Math.max(...times);
-  return { grant: own.phase.slot.id, bootId, version, canaryForMs };
+  return { slotId: own.phase.slot.id, bootId, version, canaryForMs };
 }
 
 /**

@@ -68,14 +68,14 @@ export class HealthMonitor {
     const { settings, until, store, identity } = context;
     const { checkEveryMs, onEvent } = settings;
     if (holdsSlot(own.phase)) return steadyIntervalMs;
-    const { health, trying, services } = own;
+    const { health, canaryPeriod, services } = own;
     const session = identity.session.leaseId;
     const [checks, isDecisive] = [checksOf(policy, own.id), isRerunRequested(health, session)];
     const found = own.isDrained
       ? stillDrained
       : await this.#checkHealth(own, { checks, services, isDecisive }, context);
     if (until.aborted) return steadyIntervalMs;
-    if ((trying ?? services) !== undefined)
+    if ((canaryPeriod ?? services) !== undefined)
       await recordCanaryCheck(own, own.isDrained ? undefined : found, context);
     const now = store.client.clock.now();
     this.#failedChecks = found === undefined ? 0 : this.#failedChecks + 1;

@@ -70,14 +70,14 @@ test('mounts are stored apart from the services, where 1.8 would fail them', () 
     via: 'agent',
     state: 'verifying',
     since: 1,
-    grant,
+    slot: grant,
     ...units,
   });
   const all = ['ssh.service', 'data.mount'];
   assert.deepEqual([host.services, host.phase.slot.services], [all, all]);
   const stored = encodeHost(host);
   assert.deepEqual(
-    [stored.grant, stored.services, stored.mounts],
+    [stored.slot, stored.services, stored.mounts],
     [grant, units.services, units.mounts],
   );
   assert.equal(encodeHost({ ...host, services: undefined }).mounts, undefined);

@@ -33,7 +33,7 @@ export interface AgentRole {
    * permissions for that group.
    */
   readonly oldGroup?: string | undefined;
-  readonly rights: readonly KeyPermission[];
+  readonly permissions: readonly KeyPermission[];
 }
 
 /**
@@ -63,11 +63,11 @@ export async function setAgentRole(
   // it.
   const groups = [...new Set([group, oldGroup ?? group])];
   const checks = groups.flatMap((name) => policies.get(name)?.checks ?? []);
-  const rights = agentPermissions(new FleetKeys(fleet), { host, groups, checks });
+  const permissions = agentPermissions(new FleetKeys(fleet), { host, groups, checks });
   const role = `${fleet}-agent-${host}`;
-  await setPermissions(new Auth(client), role, rights, call);
+  await setPermissions(new Auth(client), role, permissions, call);
   const moved = oldGroup === undefined || oldGroup === group ? {} : { oldGroup };
-  return { role, host, isRegistered, group, ...moved, rights };
+  return { role, host, isRegistered, group, ...moved, permissions };
 }
 
 /**

@@ -20,7 +20,7 @@ export async function withCoordinator(
   if (!isWaiting || (await isCoordinated(client, fleet, call))) return status;
   return {
     ...status,
-    blocks: [...status.blocks, noCoordinator],
+    waitReasons: [...status.waitReasons, noCoordinator],
     hosts: status.hosts.map((host) => {
       const others = host.whyNot?.filter(({ kind }) => kind !== 'next');
       return others === undefined ? host : { ...host, whyNot: [noCoordinator, ...others] };

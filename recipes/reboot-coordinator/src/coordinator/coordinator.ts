@@ -65,7 +65,7 @@ const trimMsMax = 3_600_000;
 /**
  * Grants slots by watching the fleet's records and writing the grants that {@link decide} returns.
  * Several coordinators can run concurrently, because a grant is written only if no other grant,
- * policy, pause, failure or breaker has been written since the decision's revision.
+ * policy, pause, failure or halt has been written since the decision's revision.
  *
  * It cannot prevent a host from rebooting without a slot. `coordinate` adds an election, which lets
  * the fleet status show whether a coordinator is running.
@@ -182,7 +182,7 @@ export class Coordinator {
     const checkMs = isMemberWaiting(fleet) ? memberCheckMs : checkMsMax;
     const { now } = this.circumstances;
     // Ignore deadlines while the clocks disagree: a wrong clock would make all hosts overdue and
-    // open every breaker.
+    // halt every rollout.
     const due =
       this.#clock.fault === undefined ? expiredSlots(fleet, now) : { now: [], next: undefined };
     if (due.now.length > 0) {
@@ -375,7 +375,7 @@ async function deleteOldFailures(
   const old = [...fleet.groups.values()].flatMap(({ name, failures }) =>
     [...failures]
       .filter(([, { at }]) => at < now - policyDefaults.failureAgeMs)
-      .map(([grant]) => keys.failure(name, grant)),
+      .map(([slotId]) => keys.failure(name, slotId)),
   );
   if (old.length === 0) return;
   await client.txn({ success: old.slice(0, deletedMax).map((key) => op.delete(key)) }, call);

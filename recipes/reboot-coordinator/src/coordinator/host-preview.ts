@@ -3,6 +3,7 @@ import type { Fleet } from '../policy/fleet/fleet.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import type { AliveRecord, RebootRequest } from '../policy/records/record-types.ts';
 import { encodeHost } from '../policy/records/stored-host.ts';
+import { hostJson } from '../policy/records/stored-spellings.ts';
 import type { Circumstances } from '../policy/rules/decision-inputs.ts';
 import { recordCheck, withSoakState } from '../policy/steps/health.ts';
 import { type PatchIssue, setPatchIssue } from '../policy/steps/patch-issues.ts';
@@ -27,7 +28,7 @@ export interface HostPreview {
  */
 export function previewHost(
   fleet: Fleet,
-  { facts, wish, obstacle, red }: HostPreview,
+  { facts, wish, obstacle, red: whyUnhealthy }: HostPreview,
   context: Circumstances,
 ): HostStatus {
   const { id } = facts;
@@ -37,7 +38,9 @@ export function previewHost(
   try {
     const joined = registerHost(host?.decoded, facts, context.now);
     const seen =
-      red === undefined ? joined : recordCheck(joined.host, { cause: 'check', why: red });
+      whyUnhealthy === undefined
+        ? joined
+        : recordCheck(joined.host, { cause: 'check', why: whyUnhealthy });
     const known = setPatchIssue(seen.host, obstacle, context.now) ?? seen;
     const place = host?.revision ?? revision;
     const next = wish && requestReboot(known.host, { ...wish, origin: 'source' }, context.now);
@@ -45,7 +48,7 @@ export function previewHost(
     const session = 'preview';
     const record = encodeHost(withSoakState(queued, { kind: 'healthy', session }));
     const key = fleet.keys.host(id);
-    fleet.apply(key, JSON.stringify(record), next === undefined ? place : revision);
+    fleet.apply(key, hostJson(record), next === undefined ? place : revision);
     const bootId = facts.bootId ?? 'unknown';
     const alive: AliveRecord = { bootId, instance: session, session, knowsNewKernel: true };
     fleet.apply(fleet.keys.alive(id), JSON.stringify(alive), revision);

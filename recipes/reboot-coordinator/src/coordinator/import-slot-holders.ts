@@ -1,6 +1,7 @@
 import { type CallOptions, compare, type KeyValue, type Operation, op } from '@lockstep/client';
 import { invalid } from '@lockstep/client/internal';
 import type { HostRecord } from '../policy/records/record-types.ts';
+import { hostJson } from '../policy/records/stored-spellings.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
 import { checkedGroup, checkedId } from '../store/validate-names.ts';
 
@@ -141,7 +142,7 @@ async function importBatch(
       success.push(store.historyRow({ kind: 'paused', at, by, group, reason: why }));
     }
     for (const [index, { id, name }] of fresh.entries()) {
-      const grant = String(grants + index + 1);
+      const slotId = String(grants + index + 1);
       const record: HostRecord = {
         id,
         group,
@@ -150,10 +151,10 @@ async function importBatch(
         state: 'rebooting',
         since: at,
         request: { at, reason, isAsking: false },
-        grant: { id: grant, at, startBy: at },
+        slot: { id: slotId, at, startBy: at },
       };
-      success.push(op.put(keys.host(id), JSON.stringify(record)));
-      const about = { host: id, name, group, grant, reason };
+      success.push(op.put(keys.host(id), hostJson(record)));
+      const about = { host: id, name, group, grant: slotId, reason };
       success.push(store.historyRow({ kind: 'imported', at, by, ...about }));
     }
     const reply = await client.txn(

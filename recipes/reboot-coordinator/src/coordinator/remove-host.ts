@@ -32,7 +32,7 @@ export async function removeHost(
     if (revision !== undefined && kv.modRevision !== revision) return false;
     // An invalid record prevents all grants, so it must be possible to remove one.
     const record = ifValid(() => readHostOf(host, recordText(kv)));
-    const { name, group, grant } = record ?? {};
+    const { name, group, slot } = record ?? {};
     const guard = await client.get(keys.guard, call);
     const isPaused = (await client.get(keys.hostPause(host), call)) !== undefined;
     const pause = `it stays paused until you run: lockstep reboot resume --host ${host}`;
@@ -54,7 +54,7 @@ export async function removeHost(
         success: [
           ...[keys.host(host), keys.now(host), keys.alive(host)].map((key) => op.delete(key)),
           op.put(keys.guard, guard?.value ?? '0'),
-          ...(grant === undefined || group === undefined
+          ...(slot === undefined || group === undefined
             ? []
             : [op.put(keys.pace(group), pace), op.put(keys.fleetPace, pace)]),
           ...(record && failure ? [store.failureRow(record, failure)] : []),
@@ -65,7 +65,7 @@ export async function removeHost(
             host,
             name,
             group,
-            grant: grant?.id,
+            grant: slot?.id,
             reason,
           }),
         ],

@@ -1,7 +1,7 @@
 import { type CallOptions, type Client, compare, op } from '@lockstep/client';
 import { historyOf } from '@lockstep/client/internal';
 import { FleetKeys } from '../policy/records/keys.ts';
-import type { Order } from '../policy/records/record-types.ts';
+import type { OperatorRequest } from '../policy/records/record-types.ts';
 import { FleetClock } from '../store/fleet-clock.ts';
 import { FleetStore } from '../store/fleet-store.ts';
 
@@ -41,19 +41,19 @@ export class RestoreGuard {
       this.#checkedIdentity = identity;
       return kv.modRevision;
     }
-    const order: Order = { by: 'coordinator', reason, at: clock.now() };
-    const pause = [
-      op.put(keys.fleetPause, JSON.stringify(order)),
+    const pause: OperatorRequest = { by: 'coordinator', reason, at: clock.now() };
+    const pauseOps = [
+      op.put(keys.fleetPause, JSON.stringify(pause)),
       this.#store.historyRow({
         kind: 'stands still',
-        ...order,
+        ...pause,
         reason: `${reason}, then run: lockstep reboot resume --all`,
       }),
     ];
     const { succeeded, header } = await client.txn(
       {
         compare: [compare.modRevision(keys.store, '=', kv?.modRevision ?? 0)],
-        success: [op.put(keys.store, identity), ...(isReplaced ? pause : [])],
+        success: [op.put(keys.store, identity), ...(isReplaced ? pauseOps : [])],
       },
       call,
     );

@@ -15,7 +15,7 @@ export interface FleetSnapshot {
 
 /**
  * Records one pending version block or halted rollout, so that it outlasts its failures, or
- * unblocks one set of packages. Versions come first, because resetting a circuit breaker deletes
+ * unblocks one set of packages. Versions come first, because lifting a halt deletes
  * its group's failures.
  * @returns the revision at which to check again; undefined if nothing is pending.
  */
@@ -26,7 +26,7 @@ export async function writeBlockOrHalt(
 ): Promise<number | undefined> {
   return (
     (await writeVersionBlock(store, seen, call)) ??
-    (await writeBreaker(store, seen, call)) ??
+    (await writeHalt(store, seen, call)) ??
     writeUnblock(store, seen, call)
   );
 }
@@ -38,11 +38,11 @@ export async function writeVersionBlock(
 ): Promise<number | undefined> {
   const { versions, blockedVersions } = fleet;
   const version = [...blockedVersions].find(
-    (one) => versions.stopOf(one, 0) !== versions.recorded.get(one),
+    (one) => versions.blockOf(one, 0) !== versions.recorded.get(one),
   );
   if (version === undefined) return undefined;
   const key = keys.versionPause(version);
-  const hold = encodeBlock(versions.stopOf(version, clock.now()), versions.paused.get(version));
+  const hold = encodeBlock(versions.blockOf(version, clock.now()), versions.paused.get(version));
   // An operator may have paused or resumed the version in the meantime.
   const unchanged = [key, { prefix: keys.allFailures }];
   const reply = await client.txn(
@@ -65,7 +65,7 @@ export function clearFailureOp(
   failure: FailureRecord,
 ): Operation<unknown> {
   const { version: _, ...rest } = failure;
-  return fleet.group(failure.group).countsForBreaker(failure)
+  return fleet.group(failure.group).countsTowardHalt(failure)
     ? op.put(key, JSON.stringify(rest))
     : op.delete(key);
 }
@@ -79,11 +79,11 @@ async function writeUnblock(
   const at = clock.now();
   const unblock = clock.fault === undefined ? nextUnblock(fleet, at) : undefined;
   if (unblock === undefined) return undefined;
-  const { version, packages, host, stop } = unblock;
+  const { version, packages, host, block } = unblock;
   const key = keys.versionPause(version);
   const pause = fleet.versions.paused.get(version);
-  const hold = stop === undefined ? pause : encodeBlock(stop, pause);
-  const cleared = [...(stop === undefined ? fleet.groups.values() : [])].flatMap((group) =>
+  const hold = block === undefined ? pause : encodeBlock(block, pause);
+  const cleared = [...(block === undefined ? fleet.groups.values() : [])].flatMap((group) =>
     [...group.failures]
       .filter(([, failure]) => failure.version === version)
       .map(([id, failure]) => clearFailureOp(fleet, keys.failure(group.name, id), failure)),
@@ -115,26 +115,26 @@ async function writeUnblock(
   return reply.succeeded ? reply.header.revision : revision + 1;
 }
 
-async function writeBreaker(
+async function writeHalt(
   store: FleetStore,
   { fleet, revision }: FleetSnapshot,
   call: CallOptions,
 ): Promise<number | undefined> {
   const { client, keys, clock } = store;
-  const due = [...fleet.groups.values()].find((one) => !one.isBroken && one.isBreakerOpen);
+  const due = [...fleet.groups.values()].find((one) => !one.hasRecordedHalt && one.isHalted);
   if (due === undefined) return undefined;
   const { name: group, failures } = due;
-  const stop = summarizeFailures(failures.values(), clock.now());
+  const halt = summarizeFailures(failures.values(), clock.now());
   const [at, reason] = [
-    stop.at,
-    `${failuresText(fleet, stop)}; ${groupRemedy(fleet, group, stop)}`,
+    halt.at,
+    `${failuresText(fleet, halt)}; ${groupRemedy(fleet, group, halt)}`,
   ];
   const row = store.historyRow({ kind: 'breaker open', at, by: 'coordinator', group, reason });
-  const key = keys.breaker(group);
+  const key = keys.halt(group);
   const reply = await client.txn(
     {
       compare: [compare.missing(key), compare.exists({ prefix: keys.failures(group) })],
-      success: [op.put(key, JSON.stringify(stop)), row],
+      success: [op.put(key, JSON.stringify(halt)), row],
     },
     call,
   );

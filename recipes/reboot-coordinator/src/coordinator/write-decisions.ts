@@ -88,9 +88,9 @@ export class DecisionWriter {
     const { fleet, revision, signal } = seen;
     const { holders } = fleet;
     for (const host of holders) {
-      const verdict = recheckDuringDrain(fleet, host, context);
-      if (verdict === undefined) continue;
-      const make = (own: RegisteredHost): Step => markCanceled(own, verdict);
+      const recheck = recheckDuringDrain(fleet, host, context);
+      if (recheck === undefined) continue;
+      const make = (own: RegisteredHost): Step => markCanceled(own, recheck);
       const outcome = await this.#store.writeAsCoordinator(host, make, { signal });
       return outcome.isWritten ? outcome.revision : revision + 1;
     }
@@ -101,12 +101,12 @@ export class DecisionWriter {
       const round = this.#afterDrain.get(drainIdOf(host));
       if (round === undefined) continue;
       const isLate = context.now >= round.at + rerunTimeoutMs;
-      const verdict = recheckAfterDrain(fleet, host, context, { unmet: round.unmet, isLate });
-      if (verdict === undefined) continue;
+      const recheck = recheckAfterDrain(fleet, host, context, { unmet: round.unmet, isLate });
+      if (recheck === undefined) continue;
       const options = { if: this.#noNewRestrictions(revision), signal };
       const outcome = await this.#store.writeAsCoordinator(
         host,
-        (own) => markRechecked(own, verdict),
+        (own) => markRechecked(own, recheck),
         options,
       );
       return outcome.isWritten ? outcome.revision : revision + 1;
@@ -149,8 +149,8 @@ export class DecisionWriter {
           ...grants.flatMap(({ host, ...times }, index) => {
             const { record } = host;
             const id = String(guard.grants + index + 1);
-            const needsVerdict = record.via === 'agent' || undefined;
-            const slot = { id, at, ...times, needsVerdict, backends: backendNamesOf(host) };
+            const needsRecheck = record.via === 'agent' || undefined;
+            const slot = { id, at, ...times, needsRecheck, backends: backendNamesOf(host) };
             const step = grantSlot(host.decoded, slot);
             return this.#store.operations(step, { by: 'coordinator' });
           }),
@@ -169,12 +169,12 @@ export class DecisionWriter {
   }
 
   /**
-   * Requires that no policy, pause, failure or breaker has been written since the decision.
+   * Requires that no policy, pause, failure or halt has been written since the decision.
    * Deletions are safe, because they only allow more.
    */
   #noNewRestrictions(revision: number): Compare[] {
     const { keys } = this.#store;
-    const prefixes = [keys.groups, keys.pauses, keys.allFailures, keys.breakers];
+    const prefixes = [keys.groups, keys.pauses, keys.allFailures, keys.halts];
     return [...prefixes.map((prefix) => ({ prefix })), keys.fleet].map((range) =>
       compare.modRevision(range, '<', revision + 1),
     );

@@ -1,6 +1,6 @@
 import { localTimeText } from '../policy/calendar/format-time.ts';
 import type { FleetStatus, GroupStatus, HostStatus } from '../policy/diagnosis/status.ts';
-import { orderText } from '../policy/records/record-types.ts';
+import { operatorRequestText } from '../policy/records/record-types.ts';
 import { roundedDuration } from './format-time.ts';
 
 /**
@@ -20,8 +20,8 @@ export function openingText(
   if (opening.isOpen) {
     if (at === undefined) return 'open';
     const { opened } = policy ?? {};
-    const order = opened?.until === at ? ` (opened by ${orderText(opened)})` : '';
-    return `open${duration}, closes at ${localTimeText(at, timeZone)}${order}`;
+    const openedBy = opened?.until === at ? ` (opened by ${operatorRequestText(opened)})` : '';
+    return `open${duration}, closes at ${localTimeText(at, timeZone)}${openedBy}`;
   }
   const what = opening.because === 'blackout' ? 'closed by a blackout' : 'closed';
   return at === undefined

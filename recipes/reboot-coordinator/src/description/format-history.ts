@@ -8,10 +8,10 @@ import { utcTime } from './format-time.ts';
  * `2026-03-01T12:00:00Z  granted  web/web-1  (slot 3, by coordinator): linux-image-6.1`
  */
 export function historyLine(entry: HistoryEntry): string {
-  const { at, kind, group, host, name = host, grant, version, by } = entry;
+  const { at, kind, group, host, name = host, grant: slotId, version, by } = entry;
   const about = [group, name].filter((text) => text !== undefined).join('/');
   const facts = [
-    ...(grant === undefined ? [] : [`slot ${grant}`]),
+    ...(slotId === undefined ? [] : [`slot ${slotId}`]),
     ...(version === undefined ? [] : [`version ${version}`]),
     `by ${by}`,
   ].join(', ');
@@ -23,11 +23,11 @@ export function historyLine(entry: HistoryEntry): string {
  * `2026-03-01T12:00:00.000Z granted web-1 in web, slot 3, by coordinator: linux-image-6.1`
  */
 export function logLine(entry: HistoryEntry): string {
-  const { at, kind, host, name = host, group, grant, version, by } = entry;
+  const { at, kind, host, name = host, group, grant: slotId, version, by } = entry;
   const isOfVersion = name === undefined && group === undefined && version !== undefined;
   const who = isOfVersion ? ` version ${version}` : name === undefined ? '' : ` ${name}`;
   const of = group === undefined ? '' : ` ${name === undefined ? 'group' : 'in'} ${group}`;
-  const slot = grant === undefined ? '' : `, slot ${grant}`;
+  const slot = slotId === undefined ? '' : `, slot ${slotId}`;
   return `${new Date(at).toISOString()} ${kind}${who}${of}${slot}, by ${by}${reasonOf(entry)}`;
 }
 

@@ -5,24 +5,24 @@ import type { HostStatus } from '../policy/diagnosis/status.ts';
 import { hostWord } from '../policy/fleet/host-text.ts';
 import { isRun } from '../policy/records/host-phases.ts';
 import { showLabels } from '../policy/records/labels.ts';
-import { orderText } from '../policy/records/record-types.ts';
+import { operatorRequestText } from '../policy/records/record-types.ts';
 import {
   delayText,
+  failingCheckOf,
   hostName,
   noChecksText,
+  patchIssueText,
   reasonText,
-  redCheckOf,
   refusalTexts,
   runText,
   stateText,
-  unknownNeedText,
   versionText,
 } from './format-host.ts';
 import { roundedDuration } from './format-time.ts';
 
 /** Returns the lines of `lockstep reboot status HOST`, with times in the given time zone. */
 export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): string[] {
-  const { id, group, state, since, request, position, whyNot = [], grant } = host;
+  const { id, group, state, since, request, position, whyNot = [], slot } = host;
   const title = hostName(host) === id ? id : `${hostName(host)} (id ${id})`;
   const place = position === undefined ? '' : `, position ${position} in the queue`;
   const zone = host.zone === undefined ? '' : `, zone ${host.zone}`;
@@ -35,20 +35,20 @@ export function hostLines(host: HostStatus, now: number, timeZone = 'UTC'): stri
   const reboot = isRun(phase) ? request?.run?.deferred : request;
   if (reboot !== undefined) lines.push(`  reboot requested: ${reboot.reason}`);
   if (versionText(host) !== '') lines.push(`  version ${versionText(host)}`);
-  if (grant !== undefined) {
+  if (slot !== undefined) {
     const isUp = state === 'granted' || state === 'draining';
     const by =
-      grant.rebootBy === undefined || !isUp || isRun(phase)
+      slot.rebootBy === undefined || !isUp || isRun(phase)
         ? ''
-        : `, must start rebooting by ${localTimeText(grant.rebootBy, timeZone)}`;
-    lines.push(`  has held slot ${grant.id} for ${roundedDuration(now - grant.at)}${by}`);
+        : `, must start rebooting by ${localTimeText(slot.rebootBy, timeZone)}`;
+    lines.push(`  has held slot ${slot.id} for ${roundedDuration(now - slot.at)}${by}`);
   }
   const noChecks = noChecksText(host);
   if (noChecks !== undefined) lines.push(`  ${noChecks}`);
   if (host.failure !== undefined) lines.push(`  failed: ${host.failure.reason}`);
   lines.push(...refusalTexts(host, now).map((text) => `  ${text}`));
-  const failing = firstOf(hostProblems(decodeView(host), now), 'red');
-  if (failing !== undefined && grant === undefined)
+  const failing = firstOf(hostProblems(decodeView(host), now), 'unhealthy');
+  if (failing !== undefined && slot === undefined)
     lines.push(`  the host counts against its group's limit because ${failing.why}`);
   if (state !== 'waiting') return [...lines, ...nextStepLines(host, now)];
   const reasons = whyNot.map((reason) => `  ${reasonText(reason, now)}`);
@@ -61,7 +61,7 @@ function manualRebootLines(host: HostStatus): string[] {
   const [{ isAlive, whyNot = [] }, id] = [host, hostWord(host)];
   const lines: string[] = [];
   const isAmongDown = whyNot.some(({ kind, isLasting }) => kind.endsWith('full') && isLasting);
-  if (redCheckOf(host) !== undefined && isAlive && isAmongDown) {
+  if (failingCheckOf(host) !== undefined && isAlive && isAmongDown) {
     lines.push(`only if it is not serving traffic: lockstep reboot now ${id}`);
   }
   // Suggest a retry only during a retry delay. A `later` reason without an end time means that the
@@ -76,30 +76,30 @@ function manualRebootLines(host: HostStatus): string[] {
 }
 
 function nextStepLines(host: HostStatus, now: number): string[] {
-  const [{ via, paused, grant }, id] = [host, hostWord(host)];
+  const [{ via, paused, slot }, id] = [host, hostWord(host)];
   const problems = hostProblems(decodeView(host), now);
   const lines: string[] = [];
-  if (grant === undefined) {
+  if (slot === undefined) {
     const problem = firstOf(problems, 'left', 'absent', 'starting');
     if (problem?.kind === 'absent')
       lines.push(
         `${problem.why}, so it is unknown whether the host needs a reboot`,
-        problem.cure ?? '',
+        problem.remedy ?? '',
       );
     else if (problem !== undefined) lines.push(problemText(problem));
     else if (via !== 'agent') lines.push('its FleetLock client has not requested a slot');
-    else lines.push(unknownNeedText(host) ?? 'its agent reports that no reboot is needed');
+    else lines.push(patchIssueText(host) ?? 'its agent reports that no reboot is needed');
   }
   if (paused !== undefined) {
     lines.push(
-      `the host is paused by ${orderText(paused)}; to resume it, run: lockstep reboot resume --host ${id}`,
+      `the host is paused by ${operatorRequestText(paused)}; to resume it, run: lockstep reboot resume --host ${id}`,
     );
   }
   const quarantine = firstOf(problems, 'quarantined');
   if (quarantine !== undefined) lines.push(`it is quarantined: ${problemText(quarantine)}`);
   const delay = delayText(host, now);
   if (delay !== undefined) lines.push(delay);
-  const remedy = firstOf(problems, 'failed', 'overdue')?.cure;
+  const remedy = firstOf(problems, 'failed', 'overdue')?.remedy;
   if (remedy !== undefined) lines.push(`it keeps its slot until it is back in service; ${remedy}`);
   return lines;
 }

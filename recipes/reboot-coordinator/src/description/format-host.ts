@@ -26,10 +26,10 @@ export function hostName({ name, id }: Pick<HostStatus, 'name' | 'id'>): string 
 }
 
 /** Formats a host's state, such as `rebooting` or `overdue (rebooting)`. */
-export function stateText({ state, overdueIn, grant }: HostStatus): string {
-  if (grant?.isRunning === true) return `${state} (running a command)`;
-  if (grant?.isInstalling === true) return `${state} (installing)`;
-  if (grant?.isFallingBack === true) return `${state} (falling back)`;
+export function stateText({ state, overdueIn, slot }: HostStatus): string {
+  if (slot?.isRunning === true) return `${state} (running a command)`;
+  if (slot?.isInstalling === true) return `${state} (installing)`;
+  if (slot?.isFallingBack === true) return `${state} (falling back)`;
   return overdueIn === undefined ? state : `${state} (${overdueIn})`;
 }
 
@@ -46,9 +46,9 @@ export function versionText({ version, request }: HostStatus): string {
 /** Returns true if a host runs a version that was blocked because hosts failed on it. */
 export function runsBlockedVersion(
   host: HostStatus,
-  { stoppedVersions = [] }: FleetStatus,
+  { blockedVersions = [] }: FleetStatus,
 ): boolean {
-  return stoppedVersions.some(({ version }) => version === host.version);
+  return blockedVersions.some(({ version }) => version === host.version);
 }
 
 /** Returns the blocked version that keeps a waiting host from getting a slot, if any. */
@@ -81,14 +81,14 @@ export function causeText(host: HostStatus): string {
 export function delayText(host: HostStatus, now?: number): string | undefined {
   const { phase } = decodeView(host);
   if (!holdsSlot(phase) || phase.kind === 'rebooting') return undefined;
-  const unhealthy = problemOf(host, 'red')?.why;
+  const unhealthy = problemOf(host, 'unhealthy')?.why;
   // Omit a failing check that only repeats the recorded failure, which is shown separately.
-  if ('failure' in phase) return phase.failure.reason === host.unfit ? undefined : unhealthy;
+  if ('failure' in phase) return phase.failure.reason === host.whyUnhealthy ? undefined : unhealthy;
   const absence = problemOf(host, 'absent');
   if (absence !== undefined) return `${absence.why}; start the agent`;
   if (phase.kind === 'drained')
     return "it is drained and waiting for the coordinator's final approval";
-  if (phase.kind === 'canceled') return `its reboot was canceled: ${phase.verdict.whyNot}`;
+  if (phase.kind === 'canceled') return `its reboot was canceled: ${phase.recheck.whyNot}`;
   if (phase.kind === 'granted') return obstacleOf(host)?.why ?? unhealthy;
   if (!('wait' in phase) || phase.wait === undefined) return unhealthy;
   const { what, until } = phase.wait;
@@ -98,7 +98,7 @@ export function delayText(host: HostStatus, now?: number): string | undefined {
 }
 
 /** Returns why the host may be unpatched, apart from a pending reboot request. */
-export function unknownNeedText(host: HostStatus): string | undefined {
+export function patchIssueText(host: HostStatus): string | undefined {
   const { kind, why } = problemOf(host, ...doubtKinds) ?? {};
   if (kind === undefined) return undefined;
   if (kind === 'no-balancer') return `cannot be drained: ${why}`;
@@ -111,8 +111,8 @@ export function unknownNeedText(host: HostStatus): string | undefined {
  * Returns why the host's checks are failing. A manual reboot of such a host proceeds even while
  * others are down.
  */
-export function redCheckOf({ unfit, unfitCause }: HostStatus): string | undefined {
-  return unfitCause === undefined ? unfit : undefined;
+export function failingCheckOf({ whyUnhealthy, unhealthyCause }: HostStatus): string | undefined {
+  return unhealthyCause === undefined ? whyUnhealthy : undefined;
 }
 
 export function noChecksText(host: HostStatus): string | undefined {
@@ -136,19 +136,19 @@ export function refusalTexts(host: HostStatus, now: number): string[] {
 
 /** Returns the problem that makes a host count as down. */
 export function downProblemOf(host: HostStatus): HostProblem | undefined {
-  return host.grant === undefined
-    ? problemOf(host, 'left', 'absent', 'red', 'starting')
+  return host.slot === undefined
+    ? problemOf(host, 'left', 'absent', 'unhealthy', 'starting')
     : problemOf(host, 'failed', 'overdue');
 }
 
 /** Returns the remedy for a host that is down and doesn't recover automatically. */
-export function cureText(host: HostStatus): string {
-  return downProblemOf(host)?.cure ?? '';
+export function remedyText(host: HostStatus): string {
+  return downProblemOf(host)?.remedy ?? '';
 }
 
 export function downText(host: HostStatus, now: number): string {
   const why = downProblemOf(host)?.why;
-  if (host.grant === undefined) return why ?? '';
+  if (host.slot === undefined) return why ?? '';
   const state = `${stateText(host)} for ${roundedDuration(now - host.since)}`;
   return why === undefined ? state : `${state}: ${why}`;
 }
@@ -185,7 +185,7 @@ export function blockText(reason: WaitReason, hosts: readonly HostStatus[], now:
 export function ownReasons(status: FleetStatus, host: HostStatus): readonly WaitReason[] {
   const group = status.groups.find(({ name }) => name === host.group);
   const shared = new Set(
-    [...status.blocks, ...(group?.blocks ?? [])].map(({ message }) => message),
+    [...status.waitReasons, ...(group?.waitReasons ?? [])].map(({ message }) => message),
   );
   return (host.whyNot ?? []).filter(({ message }) => !shared.has(message));
 }

@@ -14,30 +14,30 @@ export {
   type SettingRow,
   settingWords,
 } from '../policy/records/policy-settings.ts';
-export { orderText } from '../policy/records/record-types.ts';
+export { operatorRequestText } from '../policy/records/record-types.ts';
 export { namesPackages } from '../policy/records/update.ts';
-export { withoutCure } from '../policy/rules/wait-reason.ts';
+export { withoutRemedy } from '../policy/rules/wait-reason.ts';
 export { hostsByGroup, openingText, unknownGroupText } from './format-group.ts';
 export { entryReason, historyLine, logLine } from './format-history.ts';
 export {
   awaitedBlockedVersion,
   blockText,
   causeText,
-  cureText,
   delayText,
   downProblemOf,
   downText,
+  failingCheckOf,
   hostName,
   noChecksText,
   ownReasons,
+  patchIssueText,
   reasonText,
-  redCheckOf,
   refusalTexts,
   remainingWaits,
+  remedyText,
   runsBlockedVersion,
   runText,
   stateText,
-  unknownNeedText,
   versionText,
 } from './format-host.ts';
 export { hostLines } from './format-host-details.ts';

@@ -5,8 +5,8 @@ import {
   downText,
   hostName,
   ownReasons,
+  patchIssueText,
   stateText,
-  unknownNeedText,
   versionText,
 } from './format-host.ts';
 
@@ -33,14 +33,14 @@ export class StatusChanges {
 
 function linesBySubject(status: FleetStatus): ReadonlyMap<string, string> {
   const facts = new Map<string, string>();
-  const held = status.blocks.map(({ message }) => message).join('; ');
+  const held = status.waitReasons.map(({ message }) => message).join('; ');
   facts.set(
     'fleet',
     `the fleet: ${held === '' ? 'reboots are allowed' : `reboots are on hold because ${held}`}`,
   );
-  for (const { name, taken, slots, blocks } of status.groups) {
+  for (const { name, taken, slots, waitReasons } of status.groups) {
     // Omit the `full` reason, because the hosts' lines already show that all slots are in use.
-    const why = blocks.filter(({ kind }) => kind !== 'full').map(({ message }) => message);
+    const why = waitReasons.filter(({ kind }) => kind !== 'full').map(({ message }) => message);
     const text = why.length === 0 ? '' : `, reboots are on hold because ${why.join('; ')}`;
     facts.set(`group ${name}`, `${name}: ${taken} of ${slots} slots in use${text}`);
   }
@@ -55,8 +55,8 @@ function hostLine(status: FleetStatus, host: HostStatus): string {
     const why = own.length === 0 ? '' : `: ${own.map(({ message }) => message).join('; ')}`;
     return `${title}: waiting for a slot, ${causeText(host)}${why}`;
   }
-  if (isDown(host) && host.grant === undefined) return `${title}: down, ${downText(host, 0)}`;
-  const texts = [versionText(host), causeText(host), unknownNeedText(host) ?? ''];
+  if (isDown(host) && host.slot === undefined) return `${title}: down, ${downText(host, 0)}`;
+  const texts = [versionText(host), causeText(host), patchIssueText(host) ?? ''];
   const about = texts.filter((text) => text !== '').join(', ');
   return `${title}: ${stateText(host)}${about === '' ? '' : `, ${about}`}`;
 }

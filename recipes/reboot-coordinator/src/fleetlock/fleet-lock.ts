@@ -1,5 +1,6 @@
 import { type Client, compare, LockstepError, op, pause } from '@lockstep/client';
 import { checkedOptions, type OptionRules, optionRule as rule } from '@lockstep/client/internal';
+import { documentedWaitKind } from '../policy/documented/kinds.ts';
 import { Fleet } from '../policy/fleet/fleet.ts';
 import { ignoresWindows } from '../policy/fleet/fleet-host.ts';
 import { PolicyError } from '../policy/policy-error.ts';
@@ -242,7 +243,7 @@ export class FleetLock {
    * back, but it keeps the slot.
    */
   async #answerHolder({ id, group, phase }: RegisteredHost): Promise<FleetLockAnswer> {
-    const notPaused = this.#keys.stops(group, id).map((key) => compare.missing(key));
+    const notPaused = this.#keys.pausesAndHalt(group, id).map((key) => compare.missing(key));
     const { succeeded } = await this.#client.txn({ compare: notPaused });
     if (!succeeded) return pausedWithSlot;
     // Apply the maintenance windows again only once the host is overdue. Zincati waits just a few
@@ -259,9 +260,13 @@ export class FleetLock {
     }
     const now = this.#clock.now();
     const reason = closedWindow({ fleet, group: fleet.group(group), now });
-    const ordered = fleet.hosts.get(id)?.ordered;
-    if (reason === undefined || ignoresWindows({ ordered }, now)) return permitted;
-    return { status: 423, kind: `failed_lock_${reason.kind}`, value: reason.message };
+    const manualReboot = fleet.hosts.get(id)?.manualReboot;
+    if (reason === undefined || ignoresWindows({ manualReboot }, now)) return permitted;
+    return {
+      status: 423,
+      kind: `failed_lock_${documentedWaitKind(reason.kind)}`,
+      value: reason.message,
+    };
   }
 
   #requestStep({ host }: StoredHost, { id, group }: FleetLockCall): Step | undefined {
@@ -283,11 +288,11 @@ export class FleetLock {
     if (host === undefined) return true;
     const at = this.#clock.now();
     const reason = 'the client disconnected before it received the response';
-    const grant = slotOf(host.phase);
+    const slot = slotOf(host.phase);
     const step =
-      grant === undefined
+      slot === undefined
         ? markDisconnected(host)
-        : returnSlot(host, { grant: grant.id, at, reason, notBefore: at, isAsking: false });
+        : returnSlot(host, { slotId: slot.id, at, reason, notBefore: at, isAsking: false });
     if (step === undefined) return true;
     return (await this.#store.write(stored, step, { by: 'fleetlock' })).isWritten;
   }
@@ -300,8 +305,10 @@ export class FleetLock {
     // The grant has expired: the coordinator will release it, and the request keeps waiting.
     if (at > host.phase.slot.startBy) return 'none';
     const step = markRebooting(host, host.phase.slot.id, at);
-    const stops = this.#keys.stops(host.group, host.id).map((key) => compare.missing(key));
-    const outcome = await this.#store.write(stored, step, { by: 'fleetlock', if: stops });
+    const pausesAndHalt = this.#keys
+      .pausesAndHalt(host.group, host.id)
+      .map((key) => compare.missing(key));
+    const outcome = await this.#store.write(stored, step, { by: 'fleetlock', if: pausesAndHalt });
     if (outcome.isWritten) return 'taken';
     // If the host, group or fleet was paused since the grant, the slot is returned when the request
     // ends.
@@ -356,21 +363,21 @@ export class FleetLock {
     const at = this.#clock.now();
     const facts = { id, group, via: 'fleetlock' } as const;
     if (host === undefined) return registerHost(undefined, facts, at);
-    const grant = slotOf(host.phase);
-    if (grant === undefined) {
+    const slot = slotOf(host.phase);
+    if (slot === undefined) {
       // A host without a slot moves to the requested group.
       if (host.group !== group) return registerHost(host, facts, at);
       return withdrawIfWaiting(host, at);
     }
-    if (grant.id !== held) return undefined;
-    if (host.phase.kind !== 'granted') return markDone(host, grant.id, at);
+    if (slot.id !== held) return undefined;
+    if (host.phase.kind !== 'granted') return markDone(host, slot.id, at);
     const reason = 'the host reported steady state';
-    return returnSlot(host, { grant: grant.id, at, reason, notBefore: at, isAsking: false });
+    return returnSlot(host, { slotId: slot.id, at, reason, notBefore: at, isAsking: false });
   }
 
   #noSlot(id: string): FleetLockAnswer {
     const why = this.#whyNot?.(id);
-    const kind = `failed_lock_${why === undefined || why.kind === 'full' ? 'semaphore_full' : why.kind}`;
+    const kind = `failed_lock_${why === undefined || why.kind === 'full' ? 'semaphore_full' : documentedWaitKind(why.kind)}`;
     return { status: 423, kind, value: why?.message ?? 'no slot is free' };
   }
 

@@ -32,7 +32,7 @@ export type {
   HistoryEntry,
   HistoryKind,
   HostState,
-  Order,
+  OperatorRequest,
 } from './records/record-types.ts';
 export { voterFault } from './rules/host-rules.ts';
 export type { WaitKind, WaitReason } from './rules/wait-reason.ts';

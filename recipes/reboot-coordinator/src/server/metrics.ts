@@ -7,6 +7,7 @@ import {
 import { firstOf, type HostProblem } from '../policy/diagnosis/host-problems.ts';
 import { type Incident, incidentsIn } from '../policy/diagnosis/incidents.ts';
 import { doubtKinds } from '../policy/diagnosis/problem-kinds.ts';
+import { documentedProblemKind } from '../policy/documented/kinds.ts';
 import type { Fleet } from '../policy/fleet/fleet.ts';
 import { stateOf } from '../policy/records/host-phases.ts';
 import { policyDefaults } from '../policy/records/policy-settings.ts';
@@ -165,7 +166,7 @@ function addFleetMetrics(
   page.gauge(
     'breaker_open',
     "Whether failures have halted the group's rollout.",
-    perGroup(({ isBreakerOpen }) => Number(isBreakerOpen)),
+    perGroup(({ isHalted }) => Number(isHalted)),
   );
   page.gauge(
     'paused',
@@ -203,8 +204,9 @@ function addUnpatchedMetrics(page: MetricsPage, found: readonly GroupDiagnosis[]
 
 function addIncidents(page: MetricsPage, incidents: readonly Incident[]): void {
   // Start with one zero sample, so that the metric exists even in a healthy fleet.
-  const counts = new Map([['kind="version-stopped"', 0]]);
-  for (const { kind, group } of incidents) {
+  const counts = new Map([[metricLabels({ kind: documentedProblemKind('version-blocked') }), 0]]);
+  for (const { kind: cause, group } of incidents) {
+    const kind = documentedProblemKind(cause);
     const labels = metricLabels(group === undefined ? { kind } : { kind, group });
     counts.set(labels, (counts.get(labels) ?? 0) + 1);
   }

@@ -17,6 +17,7 @@ import type { HistoryEntry, HostRecord } from '../policy/records/record-types.ts
 import { readHostOf } from '../policy/records/record-validators.ts';
 import { decodeHost, encodeHost } from '../policy/records/stored-host.ts';
 import { readGroup } from '../policy/records/stored-policies.ts';
+import { hostJson } from '../policy/records/stored-spellings.ts';
 import { withQueuePlace } from '../policy/steps/reboot-requests.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetClock } from './fleet-clock.ts';
@@ -221,8 +222,8 @@ export class FleetStore {
   ): Operation<unknown>[] {
     const { keys } = this;
     const { host, failure, kind, reason, releases } = step;
-    const grant = slotOf(host.phase) ?? releases;
-    const record = JSON.stringify(encodeHost(host));
+    const slot = slotOf(host.phase) ?? releases;
+    const record = hostJson(encodeHost(host));
     const operations: Operation<unknown>[] = [op.put(keys.host(host.id), record)];
     if (failure !== undefined) operations.push(this.failureRow(host, failure));
     if (releases !== undefined) {
@@ -246,7 +247,7 @@ export class FleetStore {
           host: host.id,
           group: host.group,
           name: host.name,
-          grant: grant?.id,
+          grant: slot?.id,
           // A run says nothing about the version.
           version: isRun(host.phase) && failure === undefined ? undefined : version,
           reason: (reason ?? request?.reason) || undefined,

@@ -11,8 +11,8 @@ export function compareLikeDpkg(a: string, b: string): number {
   const [runsOfA, runsOfB] = [a.split(/(\d+)/), b.split(/(\d+)/)];
   for (let at = 0; at < Math.max(runsOfA.length, runsOfB.length); at++) {
     const [one, other] = [runsOfA[at] ?? '', runsOfB[at] ?? ''];
-    const order = at % 2 === 1 ? Number(one) - Number(other) : compareDpkgText(one, other);
-    if (order !== 0) return order;
+    const manualReboot = at % 2 === 1 ? Number(one) - Number(other) : compareDpkgText(one, other);
+    if (manualReboot !== 0) return manualReboot;
   }
   return 0;
 }
@@ -28,8 +28,8 @@ function compareDpkgText(a: string, b: string): number {
     return character.charCodeAt(0) + (/[a-z]/i.test(character) ? 0 : 256);
   };
   for (let at = 0; at < Math.max(a.length, b.length); at++) {
-    const order = rank(a.charAt(at)) - rank(b.charAt(at));
-    if (order !== 0) return order;
+    const manualReboot = rank(a.charAt(at)) - rank(b.charAt(at));
+    if (manualReboot !== 0) return manualReboot;
   }
   return 0;
 }
@@ -39,8 +39,8 @@ export function compareLikeRpm(a: string, b: string): number {
   const segmentsOf = (text: string): string[] => text.match(/\d+|[a-z]+|[~^]/gi) ?? [];
   const [segmentsOfA, segmentsOfB] = [segmentsOf(a), segmentsOf(b)];
   for (let at = 0; at < Math.max(segmentsOfA.length, segmentsOfB.length); at++) {
-    const order = compareRpmSegments(segmentsOfA[at] ?? '', segmentsOfB[at] ?? '');
-    if (order !== 0) return order;
+    const manualReboot = compareRpmSegments(segmentsOfA[at] ?? '', segmentsOfB[at] ?? '');
+    if (manualReboot !== 0) return manualReboot;
   }
   return 0;
 }

@@ -26,7 +26,7 @@ export interface Notification {
  * @param key the entry's key in the store, which becomes the notification's ID.
  */
 export function notificationOf(fleet: string, key: string, entry: HistoryEntry): Notification {
-  const { kind, by, host, name, group, grant, version, reason, at } = entry;
+  const { kind, by, host, name, group, grant: slotId, version, reason, at } = entry;
   return {
     id: key,
     fleet,
@@ -37,7 +37,7 @@ export function notificationOf(fleet: string, key: string, entry: HistoryEntry):
     host,
     name,
     group,
-    grant,
+    grant: slotId,
     version,
     reason,
   };

@@ -326,7 +326,7 @@ class Storm {
       for (let time = 0; time < 6; time++) await this.#pass(5_000);
       const status = await fleet.status();
       const isThere = status.hosts.every(
-        ({ version: runs, grant }) => runs === version && grant === undefined,
+        ({ version: runs, slot }) => runs === version && slot === undefined,
       );
       if (isThere && status.hosts.length === this.#machines.length) break;
       if (fleet.cluster.now > end) throw new Error(this.#standstill(status, version));

@@ -1,11 +1,13 @@
 import { connectedAgent, soaked } from '../../../../test/support/connected-agent.ts';
 import type { Command } from '../../../../test/support/golden.ts';
 import { statusOf } from '../../src/policy/diagnosis/status.ts';
+import { documentedWaitKind } from '../../src/policy/documented/kinds.ts';
 import { Fleet } from '../../src/policy/fleet/fleet.ts';
 import { type RegisteredHost, slotOf } from '../../src/policy/records/host-phases.ts';
 import { FleetKeys } from '../../src/policy/records/keys.ts';
 import { parseLimit } from '../../src/policy/records/limit.ts';
 import { decodeHost, encodeHost } from '../../src/policy/records/stored-host.ts';
+import { hostJson } from '../../src/policy/records/stored-spellings.ts';
 import { decide, whyNot } from '../../src/policy/rules/decide-grants.ts';
 import { recordHealth } from '../../src/policy/steps/health.ts';
 import {
@@ -131,7 +133,7 @@ export class RebootScript {
     back: (command) =>
       this.#step(command, (now, grant) =>
         slots.markVerifying(now, {
-          grant,
+          slotId: grant,
           at: this.#now,
           bootId: command.option('boot') ?? '2',
           version: 'v2',
@@ -142,7 +144,7 @@ export class RebootScript {
       const isInService = command.option('serves') === 'yes';
       this.#step(command, (now, grant) =>
         slots.markFailed(now, {
-          grant,
+          slotId: grant,
           at: this.#now,
           reason: 'it is broken',
           isInService,
@@ -172,22 +174,22 @@ export class RebootScript {
       for (const id of command.words()) {
         for (const { kind, message, until } of whyNot(this.#fleet, id, this.#circumstances)) {
           this.#print(
-            `${id} ${kind}: ${message}${until === undefined ? '' : `, until ${this.#time(until)}`}`,
+            `${id} ${documentedWaitKind(kind)}: ${message}${until === undefined ? '' : `, until ${this.#time(until)}`}`,
           );
         }
       }
     },
     status: () => {
       const { groups, hosts } = statusOf(this.#fleet, this.#circumstances);
-      for (const { name, taken, slots: all, hosts: count, waiting, isBreakerOpen } of groups) {
+      for (const { name, taken, slots: all, hosts: count, waiting, isHalted } of groups) {
         this.#print(
-          `${name}: ${taken} of ${all} slots, ${count} hosts, ${waiting} waiting${isBreakerOpen ? ', breaker open' : ''}`,
+          `${name}: ${taken} of ${all} slots, ${count} hosts, ${waiting} waiting${isHalted ? ', breaker open' : ''}`,
         );
       }
-      for (const { id, state, position, grant, isQuarantined } of hosts) {
+      for (const { id, state, position, slot, isQuarantined } of hosts) {
         const place = position === undefined ? '' : ` ${position}.`;
         this.#print(
-          `  ${id} ${state}${place}${grant === undefined ? '' : ` grant ${grant.id}`}${isQuarantined ? ' quarantined' : ''}`,
+          `  ${id} ${state}${place}${slot === undefined ? '' : ` grant ${slot.id}`}${isQuarantined ? ' quarantined' : ''}`,
         );
       }
     },
@@ -229,8 +231,8 @@ export class RebootScript {
     const was = this.#fleet.hosts.get(id);
     const step = withQueuePlace(was?.phase, was?.revision ?? 0, taken);
     // Scripts have no soak period.
-    const record = { ...encodeHost(step.host), ...soaked };
-    this.#put(this.#keys.host(id), record);
+    const record = encodeHost(step.host);
+    this.#put(this.#keys.host(id), { ...JSON.parse(hostJson(record)), ...soaked });
     const { failure, releases } = step;
     if (failure !== undefined) {
       const { group } = record;

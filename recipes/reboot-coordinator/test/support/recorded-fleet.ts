@@ -86,7 +86,7 @@ export class RecordedFleet {
     if (what?.kind === 'failure') setOrDelete(this.#failures, key, json);
     if (what?.kind === 'now') setOrDelete(this.#manualReboots, what.host, json);
     if (value === undefined) this.#stops.delete(key);
-    else if (key.startsWith(this.keys.pauses) || key.startsWith(this.keys.breakers))
+    else if (key.startsWith(this.keys.pauses) || key.startsWith(this.keys.halts))
       this.#stops.add(key);
   }
 
@@ -168,7 +168,7 @@ export class RecordedFleet {
     const failures = [...this.#failures.values()].filter(({ version }) => version === target);
     const { bootsMax = 3 } = this.#groups.get(group) ?? {};
     return (
-      this.keys.stops(group, id, target).some((key) => this.#stops.has(key)) ||
+      this.keys.pausesAndHalt(group, id, target).some((key) => this.#stops.has(key)) ||
       (target !== undefined && failures.length >= (this.#policy.breakAfter ?? 3)) ||
       (loop !== undefined && loop.boots >= bootsMax) ||
       notBefore > wallMs

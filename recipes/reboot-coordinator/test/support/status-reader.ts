@@ -19,8 +19,8 @@ export interface Reader {
 /** Returns the sentences of a status about the fleet, its groups and hosts. */
 export function textsOf(status: FleetStatus): readonly string[] {
   return [
-    ...status.blocks.map(({ message }) => message),
-    ...status.groups.flatMap(({ blocks }) => blocks.map(({ message }) => message)),
+    ...status.waitReasons.map(({ message }) => message),
+    ...status.groups.flatMap(({ waitReasons }) => waitReasons.map(({ message }) => message)),
     ...status.hosts.flatMap((host) => hostLines(host, status.at)),
   ];
 }

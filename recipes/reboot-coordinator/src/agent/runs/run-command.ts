@@ -51,7 +51,7 @@ export async function startRun(own: SlotHolder, context: AgentContext): Promise<
 /** Lets the caller start its command, and waits until the command has exited. */
 export async function awaitCommand(own: SlotHolder, context: AgentContext): Promise<void> {
   const { settings, store, until } = context;
-  const grant = own.phase.slot.id;
+  const slotId = own.phase.slot.id;
   let run = await findRun(own.lastRun?.id, context);
   if (run?.stage === 'waiting') await drainAndStart(own, run, context);
   let exitedAt: number;
@@ -66,12 +66,12 @@ export async function awaitCommand(own: SlotHolder, context: AgentContext): Prom
   // A run whose command has started stays listed until the agent sends its outcome.
   if (run === undefined) {
     settings.onEvent('the command was not run; running checks');
-    return changeInSlot(grant, context, (host, at) => markNotRun(host, grant, at));
+    return changeInSlot(slotId, context, (host, at) => markNotRun(host, slotId, at));
   }
   const { error } = run;
   settings.onEvent(`${error ?? 'the command has exited'}; running checks`);
-  await changeInSlot(grant, context, (host, at) =>
-    markExited(host, grant, { error, exitedAt }, at),
+  await changeInSlot(slotId, context, (host, at) =>
+    markExited(host, slotId, { error, exitedAt }, at),
   );
 }
 

@@ -99,7 +99,7 @@ async function earlierSlotHolders(
   const earlier: OtherHost[] = [];
   try {
     for await (const record of store.hosts({ signal: until })) {
-      if (Number(record.grant?.id) < Number(own.phase.slot.id))
+      if (Number(record.slot?.id) < Number(own.phase.slot.id))
         earlier.push({ record, phase: decodePhase(record) });
     }
   } catch (error) {

@@ -66,7 +66,7 @@ export class Cancellation {
     try {
       const now = await context.record.read();
       if (!isAtSameStep(own, now, context)) return 'the slot was released';
-      if (now.phase.kind === 'canceled') return `${notPermitted}: ${now.phase.verdict.whyNot}`;
+      if (now.phase.kind === 'canceled') return `${notPermitted}: ${now.phase.recheck.whyNot}`;
       return await whyRequestCanceled(own, context);
     } catch (error) {
       if (error instanceof HostRefusedError) return error.message;

@@ -8,7 +8,7 @@ import {
   type SlotHolder,
   slotOf,
 } from '../../policy/records/host-phases.ts';
-import type { Order, Verdict } from '../../policy/records/record-types.ts';
+import type { OperatorRequest, Recheck } from '../../policy/records/record-types.ts';
 import { manualReason } from '../../policy/records/stored-host.ts';
 import { expireUnusedSlot } from '../../policy/steps/slot-deadlines.ts';
 import { markDrained, markDraining, withWait } from '../../policy/steps/slot-transitions.ts';
@@ -32,7 +32,7 @@ const recheckMsMax = 2 * 60_000;
 const grantedByOldCoordinator =
   'it was granted by a coordinator of Lockstep 1.0 or earlier, which does not recheck a reboot; upgrade and restart the coordinator that "lockstep reboot status" names';
 
-type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
+type Objection = Pick<Recheck, 'whyNot' | 'suspects'>;
 
 /**
  * Records the running services and the backends that use the host, then enters the `draining`
@@ -40,7 +40,7 @@ type Objection = Pick<Verdict, 'whyNot' | 'suspects'>;
  */
 export async function begin(own: SlotHolder, context: AgentContext): Promise<void> {
   const { store, settings, until } = context;
-  const { id: grant, startBy } = own.phase.slot;
+  const { id: slotId, startBy } = own.phase.slot;
   // Give up a slot that wasn't used in time. The coordinator does this too, but not while its clock
   // is wrong.
   if (store.clock.now() > startBy) {
@@ -48,7 +48,7 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
     return;
   }
   // Don't drain for a recheck that will never come.
-  if (own.phase.slot.needsVerdict !== true)
+  if (own.phase.slot.needsRecheck !== true)
     return giveUp(own, { cause: 'fault', reason: grantedByOldCoordinator }, context);
   if (await workOf(own).postpone(own, context)) return;
   const services = await settings.host.services(until);
@@ -61,19 +61,19 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
     const reason = `cannot determine which services are running: ${services.fault}`;
     return giveUp(own, { cause: 'fault', reason }, context);
   }
-  settings.onEvent(`slot ${grant} granted; draining`);
+  settings.onEvent(`slot ${slotId} granted; draining`);
   // Look for a manual reboot request, because the slot may have been granted before the agent's
   // poll saw it.
   const manual = await manualRebootOf(own.id, context);
   const isBlocked = manual && (await wouldBootBlocked(await syncBlockedUpdates(context), context));
-  const order = isBlocked ? undefined : manual;
+  const manualReboot = isBlocked ? undefined : manual;
   // Include the services from before the previous update: if it broke one, that service must be
   // running again after this update.
   const names = [...new Set([...services.names, ...(own.services ?? [])])];
   await advance(own, context, (host, at) =>
     markDraining(
-      order === undefined ? host : withoutPackages(host, order),
-      grant,
+      manualReboot === undefined ? host : withoutPackages(host, manualReboot),
+      slotId,
       at,
       names,
       report,
@@ -82,14 +82,14 @@ export async function begin(own: SlotHolder, context: AgentContext): Promise<voi
 }
 
 /** Turns a request to install packages into a manual reboot request, which installs nothing. */
-function withoutPackages(host: RegisteredHost, order: Order): RegisteredHost {
+function withoutPackages(host: RegisteredHost, manualReboot: OperatorRequest): RegisteredHost {
   const { phase } = host;
   if (phase.kind !== 'granted' || phase.request.packages === undefined) return host;
   const request = {
     ...phase.request,
     packages: undefined,
     origin: 'operator',
-    reason: manualReason(order),
+    reason: manualReason(manualReboot),
   } as const;
   return { ...host, phase: { ...phase, request } };
 }
@@ -176,7 +176,7 @@ function waitReporter(own: SlotHolder, context: AgentContext): OnWait {
     const shown = wait && {
       what: wait.what,
       until: store.clock.now() + wait.ms,
-      isRed: await hasFailingCheck(own, context),
+      isUnhealthy: await hasFailingCheck(own, context),
     };
     await advance(own, context, (host) => withWait(host, own.phase.slot.id, shown));
   };
@@ -201,26 +201,26 @@ async function recheck(own: SlotHolder, context: AgentContext): Promise<Objectio
   if (own.member !== undefined)
     whyNot ??= await memberFaultOf(store.client, { signal: until }, own.member);
   if (whyNot !== undefined) return { whyNot };
-  const verdict = await requestRecheck(own, context);
-  if (verdict.whyNot === undefined) return {};
-  return { ...verdict, whyNot: `after draining, ${notPermitted}: ${verdict.whyNot}` };
+  const recheck = await requestRecheck(own, context);
+  if (recheck.whyNot === undefined) return {};
+  return { ...recheck, whyNot: `after draining, ${notPermitted}: ${recheck.whyNot}` };
 }
 
 async function requestRecheck(own: SlotHolder, context: AgentContext): Promise<Objection> {
   const { settings, until, store, record } = context;
   const { clock } = store.client;
-  const grant = own.phase.slot.id;
-  const isRed = await hasFailingCheck(own, context);
+  const slotId = own.phase.slot.id;
+  const isUnhealthy = await hasFailingCheck(own, context);
   await syncBlockedUpdates(context);
   const next = await workOf(own).refresh(context);
   if (next.packages?.length === 0) return { whyNot: 'there are no longer any pending updates' };
-  const end = { at: store.clock.now(), isRed, ...next };
-  await advance(own, context, (host) => markDrained(host, grant, end));
+  const end = { at: store.clock.now(), isUnhealthy, ...next };
+  await advance(own, context, (host) => markDrained(host, slotId, end));
   const timeoutAt = clock.now() + recheckMsMax;
   while (clock.now() < timeoutAt && !until.aborted) {
     const { phase } = await record.read();
-    if (slotOf(phase)?.id !== grant) return { whyNot: 'the slot was released' };
-    if (phase.kind === 'rechecked') return phase.verdict;
+    if (slotOf(phase)?.id !== slotId) return { whyNot: 'the slot was released' };
+    if (phase.kind === 'rechecked') return phase.recheck;
     await record.nextChange(Math.min(settings.checkEveryMs, timeoutAt - clock.now()));
   }
   return { whyNot: `no coordinator made a decision within ${durationText(recheckMsMax)}` };

@@ -4,7 +4,7 @@ import { pause } from '@lockstep/client';
 import { durationText } from '../../policy/duration-text.ts';
 import type { SlotHolder } from '../../policy/records/host-phases.ts';
 import { policyDefaults } from '../../policy/records/policy-settings.ts';
-import type { BackendReport, Order, Verdict } from '../../policy/records/record-types.ts';
+import type { BackendReport, OperatorRequest, Recheck } from '../../policy/records/record-types.ts';
 import { requestRerun } from '../../policy/steps/health.ts';
 import { markSuperseded, yieldToRun } from '../../policy/steps/runs.ts';
 import {
@@ -30,7 +30,7 @@ export interface GiveUpReason {
    */
   readonly cause: 'objection' | 'fault' | 'overdue';
   readonly reason: string;
-  readonly suspects?: Verdict['suspects'];
+  readonly suspects?: Recheck['suspects'];
 }
 
 /**
@@ -44,7 +44,7 @@ export async function giveUp(
   const { cause, reason, suspects } = what;
   const { settings, until, identity, retryPause } = context;
   const { slot, request } = own.phase;
-  const grant = slot.id;
+  const slotId = slot.id;
   if (slot.installed !== undefined) {
     // Packages were installed in this slot, so verify them before releasing it. The host will
     // request another slot for the reboot.
@@ -62,18 +62,19 @@ export async function giveUp(
     await settings.host.runs.reply(request.run.id, { kind: 'rejected', why: reason });
   const fault = await undrainAndCheck(own, cause, context);
   if (until.aborted) return;
-  const order = await manualRebootOf(own.id, context);
+  const manualReboot = await manualRebootOf(own.id, context);
   const mayYield = cause === 'objection' && request.run === undefined;
   const [run] = mayYield ? await settings.host.runs.list() : [];
   // Skip the retry delay after a first objection, because whatever ruled out the reboot already
   // keeps the host waiting.
   const skipsPause =
     cause === 'objection' && (request.gaveBack === undefined || fault !== undefined);
-  const pauseMs = skipsPause || (request.run ?? run) !== undefined ? 0 : retryPause.next(order?.at);
+  const pauseMs =
+    skipsPause || (request.run ?? run) !== undefined ? 0 : retryPause.next(manualReboot?.at);
   const isTakenOver = cause === 'objection' && (await isSuperseded(own, context));
   if (fault !== undefined && isTakenOver) {
     await advance(own, context, (host, at) =>
-      markSuperseded(host, grant, `${reason}; then ${fault}`, at),
+      markSuperseded(host, slotId, `${reason}; then ${fault}`, at),
     );
     return;
   }
@@ -81,18 +82,18 @@ export async function giveUp(
     const why = cause === 'overdue' ? reason : `${reason}; then ${fault}`;
     const isInService = fault === undefined;
     await advance(own, context, (host, at) =>
-      markFailed(host, { grant, at, reason: why, blames: 'nothing', isInService }),
+      markFailed(host, { slotId, at, reason: why, blames: 'nothing', isInService }),
     );
     return;
   }
   if (cause === 'fault' && pauseMs > 0) settings.onEvent(`retrying in ${durationText(pauseMs)}`);
-  const at = nowAfter(order, context);
-  const back = { grant, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
+  const at = nowAfter(manualReboot, context);
+  const back = { slotId, at, reason, notBefore: at + pauseMs, isAsking: true, suspects };
   await advance(own, context, (host) => {
     const step =
       run === undefined
         ? returnSlot(host, back)
-        : yieldToRun(host, grant, asSubmitted(run, at), at);
+        : yieldToRun(host, slotId, asSubmitted(run, at), at);
     return cause === 'fault'
       ? step
       : { ...step, ...requestRerun(step.host, identity.session.leaseId) };
@@ -109,18 +110,18 @@ export async function yieldSlot(
   context: AgentContext,
 ): Promise<void> {
   const { slot, request } = own.phase;
-  const grant = slot.id;
+  const slotId = slot.id;
   context.settings.onEvent(`returning the slot: ${reason}`);
   // Back off if the coordinator ignored the host's backend report, because it would grant the slot
   // again immediately.
   const wasIgnored = slot.backends === undefined && request.backends?.session === backends?.session;
-  const order = await manualRebootOf(own.id, context);
-  const pauseMs = wasIgnored ? context.retryPause.next(order?.at) : 0;
-  const at = nowAfter(order, context);
+  const manualReboot = await manualRebootOf(own.id, context);
+  const pauseMs = wasIgnored ? context.retryPause.next(manualReboot?.at) : 0;
+  const at = nowAfter(manualReboot, context);
   await advance(own, context, (host) =>
     pauseMs === 0
-      ? returnUnusedSlot(host, { grant, at, reason }, backends)
-      : returnSlot(host, { grant, at, reason, notBefore: at + pauseMs, isAsking: true }),
+      ? returnUnusedSlot(host, { slotId, at, reason }, backends)
+      : returnSlot(host, { slotId, at, reason, notBefore: at + pauseMs, isAsking: true }),
   );
 }
 
@@ -128,8 +129,8 @@ export async function yieldSlot(
  * Returns the current time, adjusted to be later than the operator's request. A request that looked
  * newer would trigger an immediate retry.
  */
-function nowAfter(order: Order | undefined, { store }: AgentContext): number {
-  return Math.max(store.clock.now(), (order?.at ?? 0) + 1);
+function nowAfter(manualReboot: OperatorRequest | undefined, { store }: AgentContext): number {
+  return Math.max(store.clock.now(), (manualReboot?.at ?? 0) + 1);
 }
 
 /** Undrains and checks the host. Returns the reason it is not back in service, if any. */

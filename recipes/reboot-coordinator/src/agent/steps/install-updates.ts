@@ -35,7 +35,7 @@ export async function pendingUpdates(
 export async function install(own: SlotHolder, context: AgentContext): Promise<void> {
   const { settings, until, store, bootId } = context;
   const { host, onEvent } = settings;
-  const { id: grant, installed: packages = [] } = own.phase.slot;
+  const { id: slotId, installed: packages = [] } = own.phase.slot;
   onEvent(`installing ${packagesText(packages)}`);
   const result = await host.installer?.install({ ...hookFactsOf(own), packages }, until);
   if (until.aborted) return;
@@ -45,24 +45,25 @@ export async function install(own: SlotHolder, context: AgentContext): Promise<v
     const blames = result?.hasBegun === true ? 'update' : 'nothing';
     const isDiskFull = result?.isDiskFull;
     const isPaused = await isUnderRepair(own.id, context);
-    await changeInSlot(grant, context, (now, at) =>
-      markFailed(now, { grant, at, reason, blames, isDiskFull, isPaused, isInService: false }),
+    await changeInSlot(slotId, context, (now, at) =>
+      markFailed(now, { slotId, at, reason, blames, isDiskFull, isPaused, isInService: false }),
     );
     return;
   }
   const left = (await pendingUpdates(context, true)).packages;
-  const order = await store.client.get(store.keys.now(own.id), { signal: until });
-  const needsReboot = order !== undefined || (await host.needsReboot(until)).needed === 'yes';
+  const manualReboot = await store.client.get(store.keys.now(own.id), { signal: until });
+  const needsReboot =
+    manualReboot !== undefined || (await host.needsReboot(until)).needed === 'yes';
   if (until.aborted) return;
   // Don't reboot if the host has already booted in this slot, for example after a power failure. A
   // slot covers only one boot.
   const mayReboot = needsReboot && bootId === own.phase.slot.bootId;
   onEvent(mayReboot ? 'installed; a reboot is needed' : 'installed; running checks');
   const boot = await newBootOf(own, context);
-  await changeInSlot(grant, context, (found, at) => {
+  await changeInSlot(slotId, context, (found, at) => {
     const now = withoutInstalled(found, left);
     return mayReboot && now.phase.kind === 'installing'
-      ? markInstalled(now, grant, at)
+      ? markInstalled(now, slotId, at)
       : markVerifying(now, { ...boot, at });
   });
 }

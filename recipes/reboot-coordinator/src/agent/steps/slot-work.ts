@@ -94,7 +94,7 @@ async function deferToRuns(own: SlotHolder, context: AgentContext): Promise<bool
 async function waitForObstacle(own: SlotHolder, context: AgentContext): Promise<boolean> {
   const obstacle = await obstacleFor(own, context);
   if (context.until.aborted) return true;
-  if (obstacle !== undefined || own.unknownNeed !== undefined)
+  if (obstacle !== undefined || own.patchIssue !== undefined)
     await recordPatchIssue(obstacle, context);
   if (obstacle !== undefined) await context.record.nextChange(context.settings.checkEveryMs);
   return obstacle !== undefined;
@@ -133,8 +133,11 @@ async function startUpdate(
 ): Promise<boolean> {
   const { keys } = context.store;
   const { request, slot } = own.phase;
-  const notPaused = keys.stops(own.group, own.id).map((key) => compare.missing(key));
+  const notPaused = keys.pausesAndHalt(own.group, own.id).map((key) => compare.missing(key));
   if (request.target !== undefined) notPaused.push(await ifVersionAllowed(request.target, context));
-  const order = request.origin === 'operator' ? [compare.exists(keys.now(own.id))] : [];
-  return advance(own, context, (host, at) => mark(host, slot.id, at), [...notPaused, ...order]);
+  const manualReboot = request.origin === 'operator' ? [compare.exists(keys.now(own.id))] : [];
+  return advance(own, context, (host, at) => mark(host, slot.id, at), [
+    ...notPaused,
+    ...manualReboot,
+  ]);
 }

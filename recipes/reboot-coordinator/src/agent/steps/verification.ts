@@ -59,7 +59,7 @@ export class Verification {
   readonly #context: AgentContext;
   /** The host as it was when the verification began. */
   readonly #own: SlotHolder;
-  readonly #grant: string;
+  readonly #slotId: string;
   /** Whether a failure would be that of a run, and not of the update in this slot. */
   readonly #isOfRun: boolean;
   /**
@@ -71,7 +71,7 @@ export class Verification {
   constructor(context: AgentContext, own: SlotHolder) {
     this.#context = context;
     this.#own = own;
-    this.#grant = own.phase.slot.id;
+    this.#slotId = own.phase.slot.id;
     this.#isOfRun = isRun(own.phase) || hasUnverifiedRun(own);
     this.#hasFailed =
       own.phase.kind === 'broken' && !own.phase.failure.isLocal && !hasUnverifiedRun(own);
@@ -79,7 +79,7 @@ export class Verification {
 
   async run(): Promise<void> {
     const { settings, until, bootId, version } = this.#context;
-    const [own, grant] = [this.#own, this.#grant];
+    const [own, slotId] = [this.#own, this.#slotId];
     if (!isPastReboot(own.phase)) {
       const boot = await newBootOf(own, this.#context);
       await this.#change((now, at) => markVerifying(now, { ...boot, at }));
@@ -111,13 +111,13 @@ export class Verification {
     await this.#change((now, at) => {
       // The host isn't known to be patched until its sources have been polled in this boot.
       const host = setPatchIssue(now, unanswered, at)?.host ?? now;
-      return markDone(this.#asHealthy(withVersion(host, running, at)), grant, at);
+      return markDone(this.#asHealthy(withVersion(host, running, at)), slotId, at);
     });
     settings.onEvent('back in service; slot released');
   }
 
   async #finishRun(): Promise<void> {
-    await this.#change((now, at) => markRunDone(this.#asHealthy(now), this.#grant, at));
+    await this.#change((now, at) => markRunDone(this.#asHealthy(now), this.#slotId, at));
     this.#context.settings.onEvent('back in service; slot released');
   }
 
@@ -171,7 +171,7 @@ export class Verification {
     const { settings, retryPause } = this.#context;
     const reason = failureOf(this.#own.phase)?.reason ?? 'it failed';
     await this.#change((now, at) => {
-      const back = { grant: this.#grant, at, reason, isAsking: true };
+      const back = { slotId: this.#slotId, at, reason, isAsking: true };
       return returnSlot(this.#asHealthy(withClockRestarted(now, at)), {
         ...back,
         notBefore: at + retryPause.current,
@@ -234,7 +234,7 @@ export class Verification {
         healthySince === undefined ? settings.checkEveryMs : soakMs - (now - healthySince);
       await pause(clock, Math.min(settings.checkEveryMs, Math.max(1, leftMs)), until);
       if (until.aborted) return false;
-      if (slotOf((await record.read()).phase)?.id !== this.#grant) return false;
+      if (slotOf((await record.read()).phase)?.id !== this.#slotId) return false;
     }
   }
 
@@ -263,31 +263,31 @@ export class Verification {
     const reason = `${why}; falling back to ${this.#own.phase.slot.version}`;
     settings.onEvent(`failed: ${reason}`);
     await this.#change((now, at) =>
-      markFallingBack(now, { grant: this.#grant, at, reason, blames: 'kernel' }),
+      markFallingBack(now, { slotId: this.#slotId, at, reason, blames: 'kernel' }),
     );
     return true;
   }
 
-  async #fail(what: Omit<SlotFailure, 'grant' | 'at'>): Promise<void> {
+  async #fail(what: Omit<SlotFailure, 'slotId' | 'at'>): Promise<void> {
     if (this.#hasFailed && !what.isInService) return;
     const isOfRun = this.#isOfRun && !what.isInService;
     if (isOfRun && (await isSuperseded(this.#own, this.#context))) {
       this.#context.settings.onEvent(`a newer run takes over: ${what.reason}`);
       const { verifyWithinMs } = this.#context.settings;
       return this.#change((now, at) =>
-        markRunSuperseded(now, this.#grant, what.reason, { at, verifyWithinMs }),
+        markRunSuperseded(now, this.#slotId, what.reason, { at, verifyWithinMs }),
       );
     }
     this.#context.settings.onEvent(`failed: ${what.reason}`);
     const isPaused = await isUnderRepair(this.#own.id, this.#context);
     if (isOfRun)
       return this.#change((now, at) =>
-        markRunFailed(now, this.#grant, what.reason, { at, isPaused }),
+        markRunFailed(now, this.#slotId, what.reason, { at, isPaused }),
       );
     await this.#change((now, at) =>
       markFailed(what.isInService ? this.#asHealthy(now) : now, {
         ...what,
-        grant: this.#grant,
+        slotId: this.#slotId,
         at,
         isPaused,
       }),
@@ -304,7 +304,7 @@ export class Verification {
 
   /** Writes nothing if a hotfix has taken over the slot. */
   #change(make: (now: RegisteredHost, at: number) => Step): Promise<void> {
-    return changeInSlot(this.#grant, this.#context, (now, at) =>
+    return changeInSlot(this.#slotId, this.#context, (now, at) =>
       slotOf(now.phase)?.isRunning ? undefined : make(now, at),
     );
   }

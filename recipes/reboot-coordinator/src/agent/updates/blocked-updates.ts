@@ -8,9 +8,9 @@ import {
   blockedPackagesOf,
   decodeVersionPause,
   isOnlyForNewKernel,
+  type PauseAndBlock,
   retestablePackages,
 } from '../../policy/records/blocks-and-halts.ts';
-import type { VersionPauseRecord } from '../../policy/records/record-types.ts';
 import { readVersionPause } from '../../policy/records/record-validators.ts';
 import { namesPackages } from '../../policy/records/update.ts';
 import type { AgentContext } from '../context.ts';
@@ -35,12 +35,12 @@ export async function syncBlockedUpdates(context: AgentContext): Promise<Blocked
   for await (const { what, text } of store.records(store.keys.versionPauses, { signal: until })) {
     if (what.kind !== 'versionPause') continue;
     // Ignoring an unreadable record is safe, because no host gets a slot while one exists.
-    const hold = ifValid(() => readVersionPause(text));
+    const hold = parseVersionPause(text);
     if (what.version !== context.version || !exemptsRunningKernel(hold))
       versions.push(what.version);
-    packages.push(...blockedPackagesOf(hold?.stop));
-    if (namesPackages(what.version)) failedBatches.push(...blockedPackagesOf(hold?.stop));
-    const own = hold?.stop?.failures?.filter(({ host }) => host === settings.id) ?? [];
+    packages.push(...blockedPackagesOf(hold?.block));
+    if (namesPackages(what.version)) failedBatches.push(...blockedPackagesOf(hold?.block));
+    const own = hold?.block?.failures?.filter(({ host }) => host === settings.id) ?? [];
     ownPackages.push(...own.flatMap(retestablePackages));
   }
   settings.host.holdBack({ versions, packages });
@@ -51,9 +51,13 @@ export async function syncBlockedUpdates(context: AgentContext): Promise<Blocked
   return { ...widened, ownPackages, kernel };
 }
 
-function exemptsRunningKernel(hold: VersionPauseRecord | undefined): boolean {
-  const { pause, stop } = hold === undefined ? {} : decodeVersionPause(hold);
-  return pause === undefined && stop !== undefined && isOnlyForNewKernel(stop);
+function parseVersionPause(text: string): PauseAndBlock | undefined {
+  return ifValid(() => decodeVersionPause(readVersionPause(text)));
+}
+
+function exemptsRunningKernel(hold: PauseAndBlock | undefined): boolean {
+  const { pause, block } = hold ?? {};
+  return pause === undefined && block !== undefined && isOnlyForNewKernel(block);
 }
 
 /**
@@ -65,8 +69,7 @@ export async function ifVersionAllowed(target: string, context: AgentContext): P
   const key = keys.versionPause(target);
   const kv =
     target === context.version ? await client.get(key, { signal: context.until }) : undefined;
-  const isExempt =
-    kv !== undefined && exemptsRunningKernel(ifValid(() => readVersionPause(kv.value)));
+  const isExempt = kv !== undefined && exemptsRunningKernel(parseVersionPause(kv.value));
   return isExempt ? compare.modRevision(key, '=', kv.modRevision) : compare.missing(key);
 }
 

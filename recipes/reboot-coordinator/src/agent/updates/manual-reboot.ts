@@ -6,8 +6,8 @@ import {
   type RegisteredHost,
   type SlotHolder,
 } from '../../policy/records/host-phases.ts';
-import type { Order } from '../../policy/records/record-types.ts';
-import { readOrder } from '../../policy/records/record-validators.ts';
+import type { ManualReboot } from '../../policy/records/record-types.ts';
+import { readManualReboot } from '../../policy/records/record-validators.ts';
 import { recordText } from '../../store/fleet-feed.ts';
 import type { StoreAccess } from '../context.ts';
 
@@ -15,17 +15,19 @@ import type { StoreAccess } from '../context.ts';
  * Parses an operator's reboot request. An unreadable one is treated as missing, which is safe
  * because no host gets a slot while it exists.
  */
-export function parseManualReboot(kv: KeyValue | undefined): Order | undefined {
-  return kv && ifValid(() => readOrder(recordText(kv)));
+export function parseManualReboot(kv: KeyValue | undefined): ManualReboot | undefined {
+  return kv && ifValid(() => readManualReboot(recordText(kv)));
 }
 
 /** Returns an operator's request for this specific host, ignoring one for its whole group. */
 export async function manualRebootOf(
   id: string,
   { store, until }: StoreAccess,
-): Promise<Order | undefined> {
-  const order = parseManualReboot(await store.client.get(store.keys.now(id), { signal: until }));
-  return order?.isForGroup === true ? undefined : order;
+): Promise<ManualReboot | undefined> {
+  const manualReboot = parseManualReboot(
+    await store.client.get(store.keys.now(id), { signal: until }),
+  );
+  return manualReboot?.isForGroup === true ? undefined : manualReboot;
 }
 
 /**
@@ -37,8 +39,8 @@ export async function whyRequestCanceled(
   { store, until }: StoreAccess,
 ): Promise<string | undefined> {
   if (phase.request.origin !== 'operator') return undefined;
-  const order = await store.client.get(store.keys.now(id), { signal: until });
-  return order === undefined ? 'the reboot request was canceled' : undefined;
+  const manualReboot = await store.client.get(store.keys.now(id), { signal: until });
+  return manualReboot === undefined ? 'the reboot request was canceled' : undefined;
 }
 
 /**

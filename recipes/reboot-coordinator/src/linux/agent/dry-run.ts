@@ -4,6 +4,7 @@ import { servedAddress } from '../../balancer/served-address.ts';
 import { Operator } from '../../coordinator/operator.ts';
 import { groupSettings } from '../../description/format-policy.ts';
 import type { HostStatus } from '../../policy/diagnosis/status.ts';
+import { documentedHost } from '../../policy/documented/convert-status.ts';
 import { shownPolicy } from '../../policy/records/policy-settings.ts';
 import type { HostFacts } from '../../policy/steps/registration.ts';
 import { runProgram } from '../../system/shell-command.ts';
@@ -119,7 +120,7 @@ export async function* previewAgent(
   const conflicts = await findConflictingUpdaters({ ...context, installs: install !== undefined });
   yield finding('rivals', conflicts, ...(conflicts.length === 0 ? ['none found'] : conflicts));
   const operator = new Operator(client, { by: 'agent' });
-  const red = yield* policyFindings(operator, host, options);
+  const whyUnhealthy = yield* policyFindings(operator, host, options);
   const facts: HostFacts = {
     id,
     group,
@@ -135,7 +136,7 @@ export async function* previewAgent(
   const reason = need.needed === 'yes' ? need.reason : 'dry run';
   const wish = { reason, isLast, ...next };
   yield slotFinding(
-    await operator.reader.preview({ facts, wish, obstacle, red }),
+    await operator.reader.preview({ facts, wish, obstacle, red: whyUnhealthy }),
     need.needed === 'yes',
   );
 }
@@ -256,14 +257,19 @@ function servicesLines(services: Services): string[] {
 }
 
 function slotFinding(status: HostStatus, isNeeded: boolean): Finding {
-  const { whyNot = [], position, grant, state } = status;
-  if (grant !== undefined) {
-    return finding('slot', { grant, state }, `it holds slot ${grant.id} and is ${state}`);
+  const { whyNot = [], position, slot, state } = status;
+  const shown = documentedHost(status);
+  if (slot !== undefined) {
+    return finding(
+      'slot',
+      { grant: shown.grant, state },
+      `it holds slot ${slot.id} and is ${state}`,
+    );
   }
   const when = isNeeded ? 'it ' : 'if it needed a reboot, it ';
   const isNext = whyNot.every(({ kind }) => kind === 'next');
   const lines = isNext
     ? [`${when}would get a slot immediately`]
     : [`${when}would wait:`, ...whyNot.map(({ message }) => message)];
-  return finding('slot', { position, whyNot }, ...lines);
+  return finding('slot', { position, whyNot: shown.whyNot ?? [] }, ...lines);
 }

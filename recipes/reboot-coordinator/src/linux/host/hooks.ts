@@ -79,8 +79,8 @@ export class Hooks {
     if (!signal.aborted) await onWait(undefined);
   }
 
-  #logDryRun(phase: HookPhase, line: string, { grant, reason }: HookFacts): HookResult {
-    this.#log(`dry run, ${phase} not run: ${line} (grant ${grant}, ${oneLine(reason, 200)})`);
+  #logDryRun(phase: HookPhase, line: string, { grant: slotId, reason }: HookFacts): HookResult {
+    this.#log(`dry run, ${phase} not run: ${line} (grant ${slotId}, ${oneLine(reason, 200)})`);
     return done;
   }
 

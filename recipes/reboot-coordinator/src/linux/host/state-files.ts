@@ -62,11 +62,11 @@ export class StateFiles {
     }
   }
 
-  async recordReboot(grant: string): Promise<void> {
+  async recordReboot(slotId: string): Promise<void> {
     const { stateDirectory, log } = this.#options;
     if (stateDirectory === undefined) return;
     try {
-      const text = JSON.stringify({ grant, bootId: await this.#bootId() });
+      const text = JSON.stringify({ grant: slotId, bootId: await this.#bootId() });
       await writeSmallFile(join(stateDirectory, lastRebootFile), `${text}\n`);
     } catch (error) {
       // Just log the failure, because the file is only needed if the motherboard is replaced during

@@ -180,7 +180,10 @@ export class LinuxInstaller implements Installer {
     return isUnfinished ? packages : undefined;
   }
 
-  async #install({ grant, packages = [] }: HookFacts, signal: AbortSignal): Promise<InstallResult> {
+  async #install(
+    { grant: slotId, packages = [] }: HookFacts,
+    signal: AbortSignal,
+  ): Promise<InstallResult> {
     const { system, job, versions, env, restartServices } = this.#options;
     this.#listed = undefined;
     try {
@@ -191,7 +194,7 @@ export class LinuxInstaller implements Installer {
       const program = { words, env: { ...env, ...own }, afterSuccess };
       // Include the packages in the job's name, because slot IDs can repeat after the store is
       // restored.
-      const end = await job.run(`${grant} ${packages}`, program, signal);
+      const end = await job.run(`${slotId} ${packages}`, program, signal);
       if (end === undefined) return { isDone: false, why: 'aborted', hasBegun: true };
       await this.#ownChange.set(await system.changedAt());
       await versions.note(packages, signal);

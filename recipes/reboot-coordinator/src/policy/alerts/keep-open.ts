@@ -26,7 +26,7 @@ export function outdatedId(host: string | undefined): string {
 function unsettledSubjects({ hosts, paused }: FleetStatus): string[] {
   return [
     // A retry that is in progress has not succeeded yet.
-    ...hosts.filter((host) => host.grant && host.request?.gaveBack).map(({ id }) => ({ host: id })),
+    ...hosts.filter((host) => host.slot && host.request?.gaveBack).map(({ id }) => ({ host: id })),
     // The coordinator pauses the fleet after a restore.
     ...(paused?.by === 'coordinator' ? [{}] : []),
   ].map(subjectOf);
@@ -37,13 +37,13 @@ function maskedIds({ hosts, groups, policy: ofFleet }: FleetStatus): string[] {
   return [
     // A host that is busy with another update doesn't say whether it is still outdated.
     ...hosts
-      .filter(({ request, unknownNeed }) => request ?? unknownNeed)
+      .filter(({ request, patchIssue }) => request ?? patchIssue)
       .map(({ id }) => outdatedId(id)),
     // A group's conditions are checked only while its window is open.
     ...groups
       .filter(({ waiting, opening }) => waiting > 0 && opening?.isOpen === false)
       .filter(({ policy }) => policy?.conditions?.length || ofFleet.conditions?.length)
-      .map(({ name }) => standstillId(name, { block: 'condition' })),
+      .map(({ name }) => standstillId(name, { waitKind: 'condition' })),
   ];
 }
 

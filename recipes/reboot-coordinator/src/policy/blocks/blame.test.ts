@@ -16,9 +16,12 @@ const idle = {
 const afterKernel = { ...idle, updatedAt: at - dayMs, kernelChangedAt: at - dayMs };
 const afterLibc = { ...afterKernel, kernelChangedAt: at - 3 * dayMs };
 const longAgo = { ...idle, updatedAt: at - 8 * dayMs };
-const canary = { ...idle, trying: { version: 'v2', isNewKernel: true, forMs: 1 } };
-const redCanary = { ...idle, trying: { ...canary.trying, redSince: at - 1 } };
-const suspect = { ...idle, trying: { ...canary.trying, isSuspect: true } };
+const canary = { ...idle, canaryPeriod: { version: 'v2', isNewKernel: true, forMs: 1 } };
+const unhealthyCanary = {
+  ...idle,
+  canaryPeriod: { ...canary.canaryPeriod, unhealthySince: at - 1 },
+};
+const suspect = { ...idle, canaryPeriod: { ...canary.canaryPeriod, isSuspect: true } };
 const verifying = (slot, origin = 'source') => ({
   ...idle,
   phase: { kind: 'verifying', since: at, request: { origin }, slot: { id: '1', ...slot } },
@@ -49,7 +52,7 @@ const cases = [
   ],
   [
     'a host that was failing before',
-    verifying({ version: 'v1', wasRed: true }),
+    verifying({ version: 'v1', wasUnhealthy: true }),
     failed,
     'nothing',
     true,
@@ -61,7 +64,7 @@ const cases = [
     'new kernel v2',
     false,
   ],
-  ['a failing canary', redCanary, unhealthy, 'new kernel v2', true],
+  ['a failing canary', unhealthyCanary, unhealthy, 'new kernel v2', true],
   ['a failing host after its canary period', afterKernel, unhealthy, 'nothing', true],
   ['a crash after a kernel', afterKernel, started('unexplained'), 'new kernel v2', true],
   ['a crash after a library', afterLibc, started('unexplained'), 'v2', true],
@@ -79,7 +82,7 @@ const cases = [
     true,
   ],
   ['the removal of a frozen canary', canary, removed(false), 'new kernel v2', true],
-  ['the removal of a failing canary', redCanary, removed(true), 'new kernel v2', true],
+  ['the removal of a failing canary', unhealthyCanary, removed(true), 'new kernel v2', true],
   ['the removal of a canary that needed a reboot', suspect, removed(true), 'new kernel v2', true],
   [
     'the release of a lost host',

@@ -64,7 +64,7 @@ export function blame(
   const failure = failureFor(host, event, at);
   // A run doesn't excuse the update if the canary was already failing before it.
   const isExcusedByRun =
-    holdsSlot(host.phase) && isRun(host.phase) && host.trying?.redSince === undefined;
+    holdsSlot(host.phase) && isRun(host.phase) && host.canaryPeriod?.unhealthySince === undefined;
   // While an operator is working on the host, only a rollback or fallback counts against an update.
   const isWorkedOn = isPaused || isExcusedByRun;
   return isWorkedOn && failure?.isFallback !== true ? undefined : failure;
@@ -94,7 +94,7 @@ function failureFor(host: RegisteredHost, event: HostEvent, at: number): Blame {
 /** Blames what the slot changed: a new kernel if one was booted, and the installed packages. */
 function blameSlot(host: RegisteredHost, reason: string, at: number, only?: 'kernel'): Blame {
   const { phase } = host;
-  if (!holdsSlot(phase) || phase.slot.wasRed === true) return undefined;
+  if (!holdsSlot(phase) || phase.slot.wasUnhealthy === true) return undefined;
   const update = slotUpdate(host, phase, only);
   return { id: phase.slot.id, at, reason, ...encodeUpdate(update) };
 }
@@ -120,9 +120,14 @@ function bootedVersion({ phase, version }: RegisteredHost): string | undefined {
   return phase.kind === 'rebooting' ? phase.request.target : undefined;
 }
 
-function blameUnhealthy({ id, trying }: RegisteredHost, reason: string, at: number): Blame {
-  if (trying?.redSince === undefined) return undefined;
-  return { id: `red-${trying.redSince}-${id}`, at, reason, ...encodeUpdate(decodeUpdate(trying)) };
+function blameUnhealthy({ id, canaryPeriod }: RegisteredHost, reason: string, at: number): Blame {
+  if (canaryPeriod?.unhealthySince === undefined) return undefined;
+  return {
+    id: `red-${canaryPeriod.unhealthySince}-${id}`,
+    at,
+    reason,
+    ...encodeUpdate(decodeUpdate(canaryPeriod)),
+  };
 }
 
 function blameRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame {
@@ -141,16 +146,16 @@ function blameRelease(host: RegisteredHost, isAlive: boolean, at: number): Blame
  * the next host would become the canary for the same update.
  */
 function blameRemoval(host: RegisteredHost, isAlive: boolean, at: number): Blame {
-  const { id, name = id, trying, stoppedAt } = host;
-  if (trying === undefined || isSlotBlamed(host)) return undefined;
+  const { id, name = id, canaryPeriod, stoppedAt } = host;
+  if (canaryPeriod === undefined || isSlotBlamed(host)) return undefined;
   const unhealthy = `${name} left the fleet while unhealthy during its canary period`;
-  if (trying.redSince !== undefined) return blameUnhealthy(host, unhealthy, at);
+  if (canaryPeriod.unhealthySince !== undefined) return blameUnhealthy(host, unhealthy, at);
   // An agent that shut down gracefully was not killed by the update.
   const isSilent = !isAlive && stoppedAt === undefined;
-  if (!isSilent && trying.isSuspect !== true) return undefined;
+  if (!isSilent && canaryPeriod.isSuspect !== true) return undefined;
   const what = isSilent ? 'stopped responding' : 'needed a reboot to recover';
   const reason = `${name} ${what} during its canary period and was removed`;
-  return { id: `silent-${at}-${id}`, at, reason, ...encodeUpdate(decodeUpdate(trying)) };
+  return { id: `silent-${at}-${id}`, at, reason, ...encodeUpdate(decodeUpdate(canaryPeriod)) };
 }
 
 /** Returns whether the failure of the host's current slot has already been blamed on an update. */
@@ -201,8 +206,8 @@ function fallbackFrom(update: Update): Partial<Blame> {
 
 /** Returns the update that the host is testing, or for which it has rebooted in the past week. */
 export function recentUpdate(host: RegisteredHost, at: number): Update | undefined {
-  const { version, phase, trying, updatedAt, installed } = host;
-  if (trying !== undefined) return decodeUpdate(trying);
+  const { version, phase, canaryPeriod, updatedAt, installed } = host;
+  if (canaryPeriod !== undefined) return decodeUpdate(canaryPeriod);
   const slot = slotOf(phase);
   if (isPastReboot(phase)) {
     const isNewKernel = version !== slot?.version;

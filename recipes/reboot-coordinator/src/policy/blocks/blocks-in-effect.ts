@@ -21,10 +21,10 @@ export function blocksWaitedForBy(fleet: Fleet, host: FleetHost): string[] {
 }
 
 export function blocksSkippedBy(fleet: Fleet, { record }: FleetHost): string[] {
-  const skipped = record.unknownNeed?.skipped;
+  const skipped = record.patchIssue?.skipped;
   if (skipped === undefined) return [];
   return [...fleet.blockedVersions].filter((version) =>
-    [version, ...blockedPackagesOf(fleet.versions.stopOf(version, 0))].some((one) =>
+    [version, ...blockedPackagesOf(fleet.versions.blockOf(version, 0))].some((one) =>
       skipped.includes(one),
     ),
   );

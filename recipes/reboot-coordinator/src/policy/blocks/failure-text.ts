@@ -3,7 +3,7 @@
 import { nameOf } from '../fleet/fleet-host.ts';
 import type { FleetState } from '../fleet/fleet-state.ts';
 import { failedText, listText } from '../fleet/host-text.ts';
-import { type FailureRecord, quoteVersion, type Stop } from '../records/record-types.ts';
+import { type BlockOrHalt, type FailureRecord, quoteVersion } from '../records/record-types.ts';
 import { namesPackages } from '../records/update.ts';
 
 /**
@@ -13,7 +13,7 @@ import { namesPackages } from '../records/update.ts';
  */
 export function failuresText(
   fleet: FleetState,
-  { reason, failures }: Stop,
+  { reason, failures }: BlockOrHalt,
   about?: string,
 ): string {
   // Records from before 1.2 have only a reason.
@@ -28,8 +28,8 @@ export function failuresText(
  * boot the failed version. That command is still needed for a fixed libc, which doesn't change the
  * version.
  */
-export function blockRemedy(fleet: FleetState, stop: Stop, version: string): string {
-  const { failures = [] } = stop;
+export function blockRemedy(fleet: FleetState, block: BlockOrHalt, version: string): string {
+  const { failures = [] } = block;
   const broken = fleet.holders.filter(
     ({ record, phase }) =>
       phase.kind === 'broken' && failures.some(({ host }) => host === record.id),
@@ -38,12 +38,16 @@ export function blockRemedy(fleet: FleetState, stop: Stop, version: string): str
     broken.length === 0
       ? ''
       : `fix ${listText(broken.map(nameOf))} first, because a failed host keeps its slot; `;
-  return `${repair}${newerVersionHint}; ${retryRemedy(fleet, stop, version)}`;
+  return `${repair}${newerVersionHint}; ${retryRemedy(fleet, block, version)}`;
 }
 
 export const newerVersionHint = 'a newer version will roll out automatically';
 
-export function retryRemedy(fleet: FleetState, { failures = [] }: Stop, version: string): string {
+export function retryRemedy(
+  fleet: FleetState,
+  { failures = [] }: BlockOrHalt,
+  version: string,
+): string {
   const full = new Set(
     failures.flatMap(({ host, isLocal }) => (isLocal ? hostName(fleet, host) : [])),
   );
@@ -61,7 +65,11 @@ export function resumeGroupRemedy(group: string): string {
 }
 
 /** Returns the remedy for a halted rollout. */
-export function groupRemedy(fleet: FleetState, group: string, { failures = [] }: Stop): string {
+export function groupRemedy(
+  fleet: FleetState,
+  group: string,
+  { failures = [] }: BlockOrHalt,
+): string {
   const [pause, resume] = [pauseRemedy(fleet, failures), resumeGroupRemedy(group)];
   return pause === undefined ? resume : `${pause}; ${resume}`;
 }

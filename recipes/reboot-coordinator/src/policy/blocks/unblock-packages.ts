@@ -7,7 +7,7 @@ import { healthyMsOf } from '../canary/canary-passes.ts';
 import type { FleetState } from '../fleet/fleet-state.ts';
 import { retestablePackages } from '../records/blocks-and-halts.ts';
 import { policyDefaults } from '../records/policy-settings.ts';
-import type { FailureRecord, Stop } from '../records/record-types.ts';
+import type { BlockOrHalt, FailureRecord } from '../records/record-types.ts';
 import { namesPackages } from '../records/update.ts';
 
 export interface Unblock {
@@ -16,20 +16,20 @@ export interface Unblock {
   readonly packages: readonly string[];
   readonly host: string;
   /** What remains of the block; undefined if it no longer holds anything back. */
-  readonly stop: Stop | undefined;
+  readonly block: BlockOrHalt | undefined;
 }
 
 /** Returns the next set of packages to unblock, if any. */
 export function nextUnblock(fleet: FleetState, now: number): Unblock | undefined {
-  for (const [version, stop] of fleet.versions.recorded) {
-    for (const failure of stop.failures ?? []) {
+  for (const [version, block] of fleet.versions.recorded) {
+    for (const failure of block.failures ?? []) {
       const packages = retestedPackages(fleet, failure, now);
       if (packages.length === 0) continue;
       const rest = {
         ...failure,
         packages: failure.packages?.filter((one) => !packages.includes(one)),
       };
-      const failures = stop.failures?.map((one) => (one === failure ? rest : one));
+      const failures = block.failures?.map((one) => (one === failure ? rest : one));
       // A block that is named after a kernel still holds that kernel back.
       const isEmpty =
         namesPackages(version) && failures?.every((one) => one.packages?.length === 0);
@@ -37,7 +37,7 @@ export function nextUnblock(fleet: FleetState, now: number): Unblock | undefined
         version,
         packages,
         host: failure.host,
-        stop: isEmpty ? undefined : { ...stop, failures },
+        block: isEmpty ? undefined : { ...block, failures },
       };
     }
   }

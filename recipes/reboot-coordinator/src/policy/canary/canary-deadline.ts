@@ -12,38 +12,46 @@ import { decodeUpdate, passedUpdate } from '../records/update.ts';
 import type { Step } from '../steps/step.ts';
 import { isClockPaused } from './healthy-time.ts';
 
-type CanaryPeriod = NonNullable<HostRecord['trying']>;
+type CanaryPeriod = NonNullable<HostRecord['canaryPeriod']>;
 
 /** How many canary periods a host gets to complete one. */
 const periodsMax = 3;
 
-export function isCanaryStuck({ trying }: Pick<HostRecord, 'trying'>, now: number): boolean {
-  const { at = Infinity, pausedAt = now } = trying?.deadline ?? {};
+export function isCanaryStuck(
+  { canaryPeriod }: Pick<HostRecord, 'canaryPeriod'>,
+  now: number,
+): boolean {
+  const { at = Infinity, pausedAt = now } = canaryPeriod?.deadline ?? {};
   return pausedAt >= at;
 }
 
 /** Returns the step that brings a host's deadline up to date, if it isn't. */
 export function trackDeadline(fleet: FleetState, host: FleetHost, now: number): Step | undefined {
-  const { trying } = host.record;
-  if (trying === undefined) return undefined;
-  const deadline = nextDeadline(fleet, host, trying, now);
+  const { canaryPeriod } = host.record;
+  if (canaryPeriod === undefined) return undefined;
+  const deadline = nextDeadline(fleet, host, canaryPeriod, now);
   const isSame = (['at', 'pausedAt', 'lastFailure'] as const).every(
-    (field) => deadline?.[field] === trying.deadline?.[field],
+    (field) => deadline?.[field] === canaryPeriod.deadline?.[field],
   );
-  return isSame ? undefined : { host: { ...host.decoded, trying: { ...trying, deadline } } };
+  return isSame
+    ? undefined
+    : { host: { ...host.decoded, canaryPeriod: { ...canaryPeriod, deadline } } };
 }
 
 function nextDeadline(
   fleet: FleetState,
   host: FleetHost,
-  trying: CanaryPeriod,
+  canaryPeriod: CanaryPeriod,
   now: number,
 ): CanaryDeadline | undefined {
   const { record, phase, health, alive } = host;
   // The period of a retest after a manual reboot has no length.
-  if (trying.forMs === 0 || hasPassed(fleet, record.group, trying, now)) return undefined;
-  if (trying.deadline === undefined && holdsSlot(phase)) return undefined;
-  const { at, pausedAt, lastFailure } = trying.deadline ?? { at: now + periodsMax * trying.forMs };
+  if (canaryPeriod.forMs === 0 || hasPassed(fleet, record.group, canaryPeriod, now))
+    return undefined;
+  if (canaryPeriod.deadline === undefined && holdsSlot(phase)) return undefined;
+  const { at, pausedAt, lastFailure } = canaryPeriod.deadline ?? {
+    at: now + periodsMax * canaryPeriod.forMs,
+  };
   const pause = host.paused ?? fleet.group(record.group).paused ?? fleet.paused;
   if (pause !== undefined || holdsSlot(phase) || isClockPaused(record))
     return { at, pausedAt: pausedAt ?? now, lastFailure };
@@ -55,14 +63,19 @@ function nextDeadline(
 }
 
 /** Returns whether the update has passed in the group, so that the host is no longer its canary. */
-function hasPassed(fleet: FleetState, group: string, trying: CanaryPeriod, now: number): boolean {
-  const { kind, name, packages = [] } = decodeUpdate(trying);
+function hasPassed(
+  fleet: FleetState,
+  group: string,
+  canaryPeriod: CanaryPeriod,
+  now: number,
+): boolean {
+  const { kind, name, packages = [] } = decodeUpdate(canaryPeriod);
   const passes = fleet
     .survey(now)
     .passesIn(fleet.group(group))
-    .filter(({ healthyMs }) => healthyMs >= trying.forMs);
+    .filter(({ healthyMs }) => healthyMs >= canaryPeriod.forMs);
   if (kind === 'unnamed') {
-    const { requestedAt = Infinity } = trying;
+    const { requestedAt = Infinity } = canaryPeriod;
     return passes.some((one) => passedUpdate(one).kind === kind && one.updatedAt >= requestedAt);
   }
   const passed = new Set(passes.flatMap((one) => one.packages ?? one.version ?? []));

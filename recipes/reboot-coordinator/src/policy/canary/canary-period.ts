@@ -18,7 +18,7 @@ import type { Step } from '../steps/step.ts';
 import { isOlder, withHealthyTimeReset } from './healthy-time.ts';
 
 export interface NewBoot {
-  readonly grant: string;
+  readonly slotId: string;
   readonly at: number;
   readonly bootId: string;
   readonly version: string;
@@ -37,12 +37,12 @@ export function withCanaryPeriod(
   const { version, canaryForMs } = boot;
   const isUpdate =
     version === slot.version ? request.origin === 'source' : !isOlder(host, version, slot.version);
-  if (canaryForMs === undefined || !isUpdate || slot.wasRed === true) return host;
-  const update = updateUnderTest(host.trying && decodeUpdate(host.trying), slot, boot);
-  const { trying } = withUpdateUnderTest(host, update, canaryForMs);
+  if (canaryForMs === undefined || !isUpdate || slot.wasUnhealthy === true) return host;
+  const update = updateUnderTest(host.canaryPeriod && decodeUpdate(host.canaryPeriod), slot, boot);
+  const { canaryPeriod } = withUpdateUnderTest(host, update, canaryForMs);
   return {
     ...host,
-    trying: trying && { ...trying, requestedAt: request.at },
+    canaryPeriod: canaryPeriod && { ...canaryPeriod, requestedAt: request.at },
     services: slot.services,
   };
 }
@@ -69,7 +69,7 @@ function withUpdateUnderTest(
   forMs: number,
 ): RegisteredHost {
   if (update?.name === undefined) return host;
-  return { ...host, trying: { ...encodeUpdate(update), version: update.name, forMs } };
+  return { ...host, canaryPeriod: { ...encodeUpdate(update), version: update.name, forMs } };
 }
 
 /**
@@ -77,13 +77,13 @@ function withUpdateUnderTest(
  * canary.
  */
 export function withUntested(
-  { installed, trying }: RegisteredHost,
+  { installed, canaryPeriod }: RegisteredHost,
   packages: readonly string[],
 ): string[] {
   const nameOf = (one: string): string | undefined => one.split('=')[0];
   const replaced = new Set(packages.map(nameOf));
   const untested = (installed?.packages ?? []).filter(
-    (one) => trying?.packages?.includes(one) && !replaced.has(nameOf(one)),
+    (one) => canaryPeriod?.packages?.includes(one) && !replaced.has(nameOf(one)),
   );
   return [...packages, ...untested].slice(0, packagesMax);
 }
@@ -93,10 +93,13 @@ export function withUntested(
  * blamed only if the host doesn't come back healthy.
  */
 export function withUpdateRetest(host: RegisteredHost, at: number): RegisteredHost {
-  const { trying } = host;
-  if (trying?.redSince !== undefined)
-    return { ...host, trying: { ...trying, redSince: undefined, isSuspect: true } };
-  return trying === undefined ? withUpdateUnderTest(host, recentUpdate(host, at), 0) : host;
+  const { canaryPeriod } = host;
+  if (canaryPeriod?.unhealthySince !== undefined)
+    return {
+      ...host,
+      canaryPeriod: { ...canaryPeriod, unhealthySince: undefined, isSuspect: true },
+    };
+  return canaryPeriod === undefined ? withUpdateUnderTest(host, recentUpdate(host, at), 0) : host;
 }
 
 /**
@@ -105,10 +108,12 @@ export function withUpdateRetest(host: RegisteredHost, at: number): RegisteredHo
  */
 export function withFailingSince(
   host: RegisteredHost,
-  redSince: number | undefined,
+  unhealthySince: number | undefined,
 ): RegisteredHost {
-  const { trying } = host;
-  return trying === undefined ? host : { ...host, trying: { ...trying, redSince } };
+  const { canaryPeriod } = host;
+  return canaryPeriod === undefined
+    ? host
+    : { ...host, canaryPeriod: { ...canaryPeriod, unhealthySince } };
 }
 
 /** The result of the checks of a host without a slot. */
@@ -131,23 +136,25 @@ export interface CanaryCheck {
  */
 export function applyCanaryCheck(host: RegisteredHost, check: CanaryCheck): Step | undefined {
   const { at, session, fault, verifyWithinMs } = check;
-  const { trying, services, health } = host;
-  const redSince = trying?.redSince;
+  const { canaryPeriod, services, health } = host;
+  const unhealthySince = canaryPeriod?.unhealthySince;
   if (fault === undefined) {
-    if (redSince !== undefined) return { host: withFailingSince(host, undefined) };
+    if (unhealthySince !== undefined) return { host: withFailingSince(host, undefined) };
     const isHealthy = health.kind === 'healthy' && health.session === session;
-    const isOver = trying ? at >= healthySinceUpdate(host) + trying.forMs : services !== undefined;
+    const isOver = canaryPeriod
+      ? at >= healthySinceUpdate(host) + canaryPeriod.forMs
+      : services !== undefined;
     if (!isHealthy || !isOver) return undefined;
-    return { host: { ...host, trying: undefined, services: undefined } };
+    return { host: { ...host, canaryPeriod: undefined, services: undefined } };
   }
   // A single failed check doesn't make the host unhealthy.
-  if (health.kind !== 'unhealthy' || trying === undefined) return undefined;
-  if (redSince === undefined) return { host: withFailingSince(host, at) };
-  if (at < redSince + verifyWithinMs) return undefined;
+  if (health.kind !== 'unhealthy' || canaryPeriod === undefined) return undefined;
+  if (unhealthySince === undefined) return { host: withFailingSince(host, at) };
+  if (at < unhealthySince + verifyWithinMs) return undefined;
   const reason = `its checks kept failing during its canary period: ${fault}`;
   const failure = blame(host, { kind: 'unhealthy', reason }, { at });
   return {
-    host: { ...withHealthyTimeReset(host, at), trying: undefined },
+    host: { ...withHealthyTimeReset(host, at), canaryPeriod: undefined },
     kind: 'failed',
     reason,
     failure,

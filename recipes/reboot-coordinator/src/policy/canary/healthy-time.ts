@@ -61,7 +61,7 @@ export function withVersion(
     ? earlier
     : [{ version: was, ms: 0 }, ...earlier].slice(0, earlierVersionsMax);
   const installed = isOlder(host, version, was) ? withoutKernels(host) : host.installed;
-  const cleared = { trying: undefined, kernelInstalledAt: undefined };
+  const cleared = { canaryPeriod: undefined, kernelInstalledAt: undefined };
   return withClockRestarted({ ...host, version, earlier: all, installed, ...cleared }, at);
 }
 

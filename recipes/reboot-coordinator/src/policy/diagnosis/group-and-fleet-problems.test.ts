@@ -59,7 +59,11 @@ const ofHosts: readonly (readonly [string, Host, kinds: string, 'down'?])[] = [
   ['is idle', {}, ''],
   ['waits', waiting, ''],
   ['reboots', { ...holding, ...away, state: 'rebooting' }, 'absent'],
-  ['is not green yet after its reboot', { ...holding, state: 'verifying', unfit: 'x' }, 'red'],
+  [
+    'is not green yet after its reboot',
+    { ...holding, state: 'verifying', unfit: 'x' },
+    'unhealthy',
+  ],
   ['has failed with its slot', { ...holding, state: 'failed', failure }, 'failed!', 'down'],
   ['has failed and serves', { state: 'failed', failure }, 'failed!'],
   ['failed at an earlier reboot', { state: 'done', failure }, ''],
@@ -68,7 +72,7 @@ const ofHosts: readonly (readonly [string, Host, kinds: string, 'down'?])[] = [
   ['has left', left, 'left', 'down'],
   ['has left with a red check', { ...left, ...waiting, unfit: 'x' }, 'left', 'down'],
   ['is about to leave', { leftAt: now }, ''],
-  ['has a red check', { unfit: 'x' }, 'red!', 'down'],
+  ['has a red check', { unfit: 'x' }, 'unhealthy!', 'down'],
   ['has a new agent', starting, 'starting', 'down'],
   ['has an agent of 0.1', { alive: { session: undefined } }, 'old-agent!', 'down'],
   ['has an agent of 1.3', { alive: { knowsNewKernel: undefined } }, 'old-agent!', 'down'],
@@ -117,7 +121,7 @@ const ofGroups: readonly (readonly [string, Fleet, kinds: string])[] = [
     'stands-still!',
   ],
   ['has one host left and one new', fleetOf([left, starting, waiting]), 'stands-still'],
-  ['has an open breaker', fleetOf([{}], { [keys.breaker('web')]: {} }), 'breaker-open!'],
+  ['has an open breaker', fleetOf([{}], { [keys.halt('web')]: {} }), 'halted!'],
   ['is not declared', fleetOf([{ group: 'db' }]), 'undeclared!'],
 ];
 
@@ -130,7 +134,7 @@ for (const [what, fleet, kinds] of ofGroups) {
 test('a fleet reports a problem for a blocked version and for an unreadable record', () => {
   const fallback = { ...failure, host: 'h0', group: 'web', version: 'v2', isFallback: true };
   const fleet = fleetOf([{}], { [keys.failure('web', '1')]: fallback, [keys.host('odd')]: {} });
-  assert.equal(kindsOf(statusOf(fleet, { now }).problems), 'version-stopped stands-still!');
+  assert.equal(kindsOf(statusOf(fleet, { now }).problems), 'version-blocked stands-still!');
 });
 
 test('a block lists its hosts by name, and suggests a newer update before resume', () => {
@@ -140,14 +144,14 @@ test('a block lists its hosts by name, and suggests a newer update before resume
   const installing = { ...waiting, request: { ...request, packages: failed.packages } };
   const fleet = fleetOf([{ name: 'web-1' }, installing], {
     [keys.versionPause('v2')]: hold,
-    [keys.breaker('web')]: stop,
+    [keys.halt('web')]: stop,
   });
-  const { problems = [], versionBlocks, groups, hosts } = statusOf(fleet, { now });
+  const { problems = [], versionWaitReasons, groups, hosts } = statusOf(fleet, { now });
   const text =
     'web-1 has failed (no network); a newer version will roll out automatically; ' +
     'to retry this one, run: lockstep reboot resume --os-version v2';
   assert.deepEqual(problems.map(problemText), [text]);
-  assert.equal(versionBlocks?.[0]?.message, `version v2 is blocked: ${text}`);
+  assert.equal(versionWaitReasons?.[0]?.message, `version v2 is blocked: ${text}`);
   assert.equal(hosts[0]?.whyNot?.[0]?.message, `the update to ssl=2 is blocked: ${text}`);
   assert.match(
     groups[0]?.problems?.[0]?.why ?? '',
@@ -159,7 +163,7 @@ test('the problems of a host read the same a minute later', () => {
   const fleet = fleetOf(ofHosts.map(([, host]) => host));
   const wordsAt = (at: number) =>
     statusOf(fleet, { now: at }).hosts.map(({ problems = [] }) =>
-      problems.map(({ why, cure, since }) => [why, cure, since]),
+      problems.map(({ why, remedy, since }) => [why, remedy, since]),
     );
   assert.deepEqual(wordsAt(now + 2 * minuteMs), wordsAt(now + minuteMs));
 });

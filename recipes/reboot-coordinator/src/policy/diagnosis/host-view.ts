@@ -10,7 +10,7 @@ import {
 } from '../fleet/fleet-host.ts';
 import type { RegisteredHost } from '../records/host-phases.ts';
 import { type GroupPolicy, policyDefaults } from '../records/policy-settings.ts';
-import type { HostRecord, Order } from '../records/record-types.ts';
+import type { HostRecord, OperatorRequest } from '../records/record-types.ts';
 import { decodeHealth, decodePhase } from '../records/stored-host.ts';
 import { checksApplication } from './supervisors.ts';
 
@@ -35,7 +35,7 @@ export interface HostView extends HostRecord {
   readonly knowsTarget?: boolean | undefined;
   /** Set if the agent refreshes its package lists when its group is opened. */
   readonly canRefresh?: true | undefined;
-  readonly paused?: Order | undefined;
+  readonly paused?: OperatorRequest | undefined;
   readonly isQuarantined: boolean;
   /** When the coordinator will remove the host. Set only if the agent was stopped permanently. */
   readonly removalAt?: number | undefined;

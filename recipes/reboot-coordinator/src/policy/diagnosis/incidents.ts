@@ -4,6 +4,7 @@
  */
 
 import { blocksSkippedBy, blocksWaitedForBy } from '../blocks/blocks-in-effect.ts';
+import { documentedProblemKind, documentedWaitKind } from '../documented/kinds.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import { type FleetHost, nameOf } from '../fleet/fleet-host.ts';
 import { requestOf } from '../records/host-phases.ts';
@@ -52,7 +53,9 @@ export function incidentsIn(
   const found = new Map<string, { readonly cause: Cause; problems: [Symptom, ...Symptom[]] }>();
   const add = (cause: Cause | undefined, symptom: Symptom): void => {
     if (cause === undefined) return;
-    const key = cause.join('/');
+    // The key becomes the incident's ID, which webhooks store.
+    const [kind, ...details] = cause;
+    const key = [documentedProblemKind(kind), ...details].join('/');
     if (!found.get(key)?.problems.push(symptom)) found.set(key, { cause, problems: [symptom] });
   };
   for (const problem of ofFleet) {
@@ -90,13 +93,13 @@ function rootOf(
   const [{ kind, group }] = problems;
   if (cause === 'version')
     return {
-      kind: fleet.blockedVersions.has(subject) ? 'version-stopped' : kind,
+      kind: fleet.blockedVersions.has(subject) ? 'version-blocked' : kind,
       version: subject,
     };
-  if (cause === 'breaker-open') return { kind: cause, group: subject };
+  if (cause === 'halted') return { kind: cause, group: subject };
   if (cause === 'fleet') return { kind: subject === 'unreadable' ? subject : kind };
   const isWaitedFor = problems.some((one) => one.of === 'group' && one.kind === 'stands-still');
-  const isDown = kind === 'absent' || kind === 'red';
+  const isDown = kind === 'absent' || kind === 'unhealthy';
   const isStandstill = kind === 'stuck-canary' || (isDown && isWaitedFor);
   return { kind: isStandstill ? 'stands-still' : kind, group };
 }
@@ -115,9 +118,9 @@ class RootCauses {
     this.#fleet = fleet;
     this.#ofFleet = ofFleet;
     const failures = [
-      ...[...fleet.versions.recorded.values()].flatMap((stop) => stop.failures ?? []),
+      ...[...fleet.versions.recorded.values()].flatMap((block) => block.failures ?? []),
       ...[...fleet.groups.values()].flatMap((group) => [
-        ...(group.breaker?.failures ?? []),
+        ...(group.halt?.failures ?? []),
         ...group.failures.values(),
       ]),
     ];
@@ -125,22 +128,26 @@ class RootCauses {
       this.#failures.set(one.host, [...(this.#failures.get(one.host) ?? []), one]);
   }
 
-  ofFleet({ kind, version, blockedBy: downHost, block: waitKind, since }: FleetProblem): Cause {
+  ofFleet({ kind, version, blockedBy: downHost, waitKind, since }: FleetProblem): Cause {
     if (version !== undefined) return ['version', version];
     if (kind === 'undelivered') return [kind, String(since)];
-    return downHost === undefined ? ['fleet', waitKind] : this.#outageCause(downHost);
+    return downHost === undefined
+      ? ['fleet', documentedWaitKind(waitKind)]
+      : this.#outageCause(downHost);
   }
 
   ofGroup(group: string, problem: GroupProblem): Cause {
-    const { kind, block: waitKind, host, version, blockedBy: downHost } = problem;
-    if (waitKind === 'breaker_open') return this.#haltCause(group);
+    const { kind, waitKind, host, version, blockedBy: downHost } = problem;
+    if (waitKind === 'halted') return this.#haltCause(group);
     if (kind === 'undeclared' || waitKind === 'undeclared_group') return ['undeclared', group];
     if (waitKind === 'quarantined') return [waitKind, host];
     if (version !== undefined) return ['version', version];
     if (downHost !== undefined) return this.#outageCause(downHost);
     const isOfFleet =
-      waitKind === 'no_coordinator' || this.#ofFleet.some((one) => one.block === waitKind);
-    return isOfFleet ? ['fleet', waitKind] : [kind, group, waitKind];
+      waitKind === 'no_coordinator' || this.#ofFleet.some((one) => one.waitKind === waitKind);
+    return isOfFleet
+      ? ['fleet', documentedWaitKind(waitKind)]
+      : [kind, group, documentedWaitKind(waitKind)];
   }
 
   /**
@@ -152,11 +159,11 @@ class RootCauses {
     { kind }: HostProblem,
     ofGroup: readonly GroupProblem[],
   ): Cause | undefined {
-    const { id, group, unknownNeed } = host.record;
+    const { id, group, patchIssue } = host.record;
     const { isOutage, mayBeUnpatched } = problemTraits[kind];
     if (isOutage) return this.#outageCause(id);
-    if (kind === 'outdated' && unknownNeed?.skipped?.length) {
-      const paused = unknownNeed.skipped.filter((one) => this.#fleet.pausedVersions.has(one));
+    if (kind === 'outdated' && patchIssue?.skipped?.length) {
+      const paused = patchIssue.skipped.filter((one) => this.#fleet.pausedVersions.has(one));
       const [version] = [...blocksSkippedBy(this.#fleet, host), ...paused];
       return version === undefined ? undefined : ['version', version];
     }
@@ -168,7 +175,7 @@ class RootCauses {
     const [version] = blocksWaitedForBy(this.#fleet, host);
     if (kind === 'gave-back') {
       const failure = this.#failureBeforeRequest(host);
-      if (failure !== undefined && this.#fleet.groups.get(group)?.isBreakerOpen)
+      if (failure !== undefined && this.#fleet.groups.get(group)?.isHalted)
         return this.#haltCause(group);
       if (!this.#isBlocked(failure?.version)) return [kind, id];
       return version === undefined ? undefined : ['version', version];
@@ -193,7 +200,7 @@ class RootCauses {
     const versions = [...failures, ...('failure' in phase ? [phase.failure] : [])];
     const { version } = versions.find((one) => this.#isBlocked(one.version)) ?? {};
     if (version !== undefined) return ['version', version];
-    const isHalted = failures.length > 0 && this.#fleet.groups.get(record.group)?.isBreakerOpen;
+    const isHalted = failures.length > 0 && this.#fleet.groups.get(record.group)?.isHalted;
     return isHalted ? this.#haltCause(record.group) : ['down', id];
   }
 
@@ -208,10 +215,10 @@ class RootCauses {
 
   #haltCause(name: string): Cause {
     const group = this.#fleet.groups.get(name);
-    const failures = group?.breaker?.failures ?? [...(group?.failures.values() ?? [])];
+    const failures = group?.halt?.failures ?? [...(group?.failures.values() ?? [])];
     const [version, ...others] = new Set(failures.map((one) => one.version));
     const isOfVersion = others.length === 0 && this.#isBlocked(version);
-    return isOfVersion ? ['version', version] : ['breaker-open', name];
+    return isOfVersion ? ['version', version] : ['halted', name];
   }
 
   #isBlocked(version: string | undefined): boolean {

@@ -17,8 +17,13 @@ export function manualRebootWaits(fleet: Fleet, id: string, context: Circumstanc
   const decoded = step?.host ?? known.decoded;
   const { phase, health } = decoded;
   if (phase.kind !== 'waiting') return [];
-  const isForRedHost = (health.kind === 'unhealthy' && health.cause === 'check') || undefined;
-  const host = { ...known, decoded, phase, ordered: { by: '', reason: '', at: now, isForRedHost } };
+  const isForUnhealthyHost = (health.kind === 'unhealthy' && health.cause === 'check') || undefined;
+  const host = {
+    ...known,
+    decoded,
+    phase,
+    manualReboot: { by: '', reason: '', at: now, isForUnhealthyHost },
+  };
   const group = fleet.group(host.record.group);
   const ignored = ignoredBy(host);
   return waitReasonsOf(

@@ -34,7 +34,7 @@ export const problemTraits: Readonly<Record<ProblemKind, ProblemTraits>> = {
   'stuck-canary': { rank: 2, alert: 'stands still', isOutage: true, ignoresPause: true },
   absent: { rank: 3, alert: 'cannot tell', isOutage: true },
   'old-agent': { rank: 3, alert: 'cannot tell', isOutage: true },
-  red: { rank: 3, alert: 'cannot tell', isOutage: true },
+  unhealthy: { rank: 3, alert: 'cannot tell', isOutage: true },
   quarantined: { rank: 4, alert: 'quarantined', ignoresPause: true },
   clone: { rank: last, alert: 'id in use twice', isAnnounced: true, ignoresPause: true },
   refused: { rank: last, alert: 'id in use twice', isAnnounced: true, ignoresPause: true },
@@ -49,9 +49,9 @@ export const problemTraits: Readonly<Record<ProblemKind, ProblemTraits>> = {
   'no-checks': { rank: last, alert: undefined },
 
   // Groups and the fleet
-  'breaker-open': { rank: 4, alert: 'breaker open', isAnnounced: true },
+  halted: { rank: 4, alert: 'breaker open', isAnnounced: true },
   undeclared: { rank: 4, alert: 'unknown group' },
-  'version-stopped': { rank: 5, alert: 'version blocked', isAnnounced: true },
+  'version-blocked': { rank: 5, alert: 'version blocked', isAnnounced: true },
   'stands-still': { rank: 6, alert: 'stands still' },
   'unseen-balancer': { rank: last, alert: undefined },
   // A failing webhook can't deliver an alert about itself.

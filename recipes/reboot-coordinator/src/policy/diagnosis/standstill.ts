@@ -11,7 +11,7 @@ export interface Standstill {
   /** The host that has waited longest, and its wait reason. */
   readonly host: string;
   readonly name: string;
-  readonly block: WaitReason;
+  readonly waitReason: WaitReason;
 }
 
 /**
@@ -27,7 +27,7 @@ export function standstillsOf(
   const waits = lastingWaitsIn(group, explain());
   const longest = new Map<WaitReason['kind'], Standstill>();
   for (const wait of waits) {
-    const { kind } = wait.block;
+    const { kind } = wait.waitReason;
     if (wait.since < (longest.get(kind)?.since ?? Infinity)) longest.set(kind, wait);
   }
   const { grantedAt = 0, releasedAt = 0 } = group.pace;
@@ -37,7 +37,7 @@ export function standstillsOf(
       ...first,
       since: Math.max(first.since, grantedAt, releasedAt),
       names: waits
-        .filter((one) => one.block.message === first.block.message)
+        .filter((one) => one.waitReason.message === first.waitReason.message)
         .map(({ name }) => name),
     }));
 }
@@ -54,7 +54,7 @@ function lastingWaitsIn(group: FleetGroup, reasons: WaitExplainer): Standstill[]
     // A host that must reboot last is no sign of progress while it is waiting for the others.
     const isWaitingForOthers = request.isLast && waitReasons.some(({ kind }) => kind === 'behind');
     if (lasting !== undefined)
-      waits.push({ since, host: host.record.id, name: nameOf(host), block: lasting });
+      waits.push({ since, host: host.record.id, name: nameOf(host), waitReason: lasting });
     else if (!isWaitingForOthers) return [];
   }
   return waits;

@@ -71,7 +71,7 @@ function downHostsBehind(
         (host) => host.record.id !== id && availabilityOf(host) === 'lost',
       );
     case 'absent':
-    case 'red':
+    case 'unhealthy':
       return hostsOf([id]);
     default:
       return hostsOf(reason.canary === undefined ? [] : [reason.canary]);

@@ -7,7 +7,12 @@ import {
   soakStateOf,
 } from '../records/host-phases.ts';
 import { policyDefaults } from '../records/policy-settings.ts';
-import type { AliveRecord, HostRecord, Order } from '../records/record-types.ts';
+import type {
+  AliveRecord,
+  HostRecord,
+  ManualReboot,
+  OperatorRequest,
+} from '../records/record-types.ts';
 import type { Availability } from './slot-usage.ts';
 
 /**
@@ -22,8 +27,8 @@ export interface FleetHost {
   readonly phase: Phase;
   readonly health: Health;
   readonly alive: AliveRecord | undefined;
-  readonly paused: Order | undefined;
-  readonly ordered: Order | undefined;
+  readonly paused: OperatorRequest | undefined;
+  readonly manualReboot: ManualReboot | undefined;
 }
 
 type HostHealth = Pick<FleetHost, 'record' | 'phase' | 'health' | 'alive'>;
@@ -86,8 +91,8 @@ export function isRerunRequested(health: Health, session: string | undefined): b
 /**
  * Returns the earliest time for the next grant. An operator's request allows one immediate attempt.
  */
-export function notBeforeOf({ phase, ordered }: FleetHost): number | undefined {
-  return ordered !== undefined && ordered.at >= phase.since
+export function notBeforeOf({ phase, manualReboot }: FleetHost): number | undefined {
+  return manualReboot !== undefined && manualReboot.at >= phase.since
     ? undefined
     : requestOf(phase)?.notBefore;
 }
@@ -96,8 +101,11 @@ export function notBeforeOf({ phase, ordered }: FleetHost): number | undefined {
  * Returns whether the host has an unexpired operator request to reboot outside the maintenance
  * windows.
  */
-export function ignoresWindows({ ordered }: Pick<FleetHost, 'ordered'>, now: number): boolean {
-  return ordered?.ignoresWindows === true && now < (ordered.until ?? Infinity);
+export function ignoresWindows(
+  { manualReboot }: Pick<FleetHost, 'manualReboot'>,
+  now: number,
+): boolean {
+  return manualReboot?.ignoresWindows === true && now < (manualReboot.until ?? Infinity);
 }
 
 export function isQuarantined(

@@ -23,7 +23,7 @@ test('a fleet has the same state for every order in which its records are read',
     });
   const records: [string, string][] = [
     [keys.alive('a'), JSON.stringify(connectedAgent)],
-    [keys.breaker('web'), '{}'],
+    [keys.halt('web'), '{}'],
     [keys.failure('web', 'g1'), JSON.stringify({ host: 'b', group: 'web', at: now, reason: 'x' })],
     [keys.group('db'), '{"limit":{"count":1},"gapMs":60000}'],
     [keys.group('web'), '{"limit":{"count":1}}'],
@@ -46,16 +46,16 @@ test('a fleet has the same state for every order in which its records are read',
     return statusOf(fleet, { now });
   };
   const one = statusIn(records);
-  const named = one.groups.map(({ name, isBreakerOpen, paused, blocks }) => [
+  const named = one.groups.map(({ name, isHalted, paused, waitReasons }) => [
     name,
-    isBreakerOpen,
+    isHalted,
     paused?.by,
-    ...blocks.map(({ kind }) => kind),
+    ...waitReasons.map(({ kind }) => kind),
   ]);
   assert.deepEqual(named, [
     ['db', false, 'ann', 'paused', 'gap'],
     ['nowhere', false, undefined, 'undeclared_group'],
-    ['web', true, undefined, 'breaker_open', 'full'],
+    ['web', true, undefined, 'halted', 'full'],
   ]);
   await fc.assert(
     fc.property(fc.shuffledSubarray(records, { minLength: records.length }), (read) => {

@@ -8,7 +8,7 @@ import type { FleetKey, FleetKeys } from '../records/keys.ts';
 import { type FleetPolicy, policyDefaults } from '../records/policy-settings.ts';
 import type {
   DeliveryFailure,
-  Order,
+  OperatorRequest,
   PaceRecord,
   UnmetCondition,
 } from '../records/record-types.ts';
@@ -16,7 +16,8 @@ import {
   readAlive,
   readFailure,
   readHostOf,
-  readOrder,
+  readManualReboot,
+  readOperatorRequest,
   readPace,
   readPasses,
   readUndelivered,
@@ -39,12 +40,12 @@ export class Fleet {
   readonly keys: FleetKeys;
   policy: FleetPolicy = {};
   schedule: Schedule = Schedule.of({});
-  paused: Order | undefined;
+  paused: OperatorRequest | undefined;
   readonly versions = new BlockedVersions();
   /**
    * Versions that an operator has paused. Hosts that would reboot into these versions get no slot.
    */
-  readonly pausedVersions: Map<string, Order> = this.versions.paused;
+  readonly pausedVersions: Map<string, OperatorRequest> = this.versions.paused;
   /**
    * The expiry time and revision of each temporary pause and manual reboot request, by store key.
    */
@@ -121,7 +122,8 @@ export class Fleet {
     this.pauseEnds.delete(key);
     try {
       this.#apply(what, value, revision);
-      const { until } = isPauseOrRequest(what) && value !== undefined ? readOrder(value) : {};
+      const { until } =
+        isPauseOrRequest(what) && value !== undefined ? readOperatorRequest(value) : {};
       if (until !== undefined) this.pauseEnds.set(key, { until, revision });
     } catch (error) {
       this.unreadable.set(key, error instanceof Error ? error.message : String(error));
@@ -139,7 +141,7 @@ export class Fleet {
       case 'fleet':
         return this.#setPolicy(value === undefined ? {} : readFleet(value));
       case 'fleetPause':
-        this.paused = value === undefined ? undefined : readOrder(value);
+        this.paused = value === undefined ? undefined : readOperatorRequest(value);
         return;
       case 'versionPause':
         this.versions.setHold(
@@ -171,13 +173,15 @@ export class Fleet {
         });
       case 'hostPause':
         return this.#annotate(what.host, {
-          paused: value === undefined ? undefined : readOrder(value),
+          paused: value === undefined ? undefined : readOperatorRequest(value),
         });
       case 'now': {
-        const order = value === undefined ? undefined : readOrder(value);
+        const manualReboot = value === undefined ? undefined : readManualReboot(value);
         // A group-wide request gets no priority: the agent queues for that reboot just as it does
         // for an update.
-        return this.#annotate(what.host, { ordered: order?.isForGroup ? undefined : order });
+        return this.#annotate(what.host, {
+          manualReboot: manualReboot?.isForGroup ? undefined : manualReboot,
+        });
       }
       default:
         return this.#applyToGroup(what, value);
@@ -195,7 +199,7 @@ export class Fleet {
         break;
       }
       case 'groupPause':
-        group.paused = value === undefined ? undefined : readOrder(value);
+        group.paused = value === undefined ? undefined : readOperatorRequest(value);
         break;
       case 'pace':
         group.pace = value === undefined ? {} : readPace(value);
@@ -207,14 +211,14 @@ export class Fleet {
       case 'conditions':
         group.unmet = value === undefined ? undefined : readUnmet(value);
         break;
-      case 'breaker':
-        group.breaker = value === undefined ? undefined : parseHalt(value);
+      case 'halt':
+        group.halt = value === undefined ? undefined : parseHalt(value);
         break;
       case 'failure': {
         const failure = value === undefined ? undefined : readFailure(value);
-        this.versions.replaceFailure(group.failures.get(what.grant), failure);
-        if (failure === undefined) group.failures.delete(what.grant);
-        else group.failures.set(what.grant, failure);
+        this.versions.replaceFailure(group.failures.get(what.slotId), failure);
+        if (failure === undefined) group.failures.delete(what.slotId);
+        else group.failures.set(what.slotId, failure);
         this.#blockVersions();
         // Requeue the affected hosts, because another failure may extend what an existing block
         // covers.
@@ -242,11 +246,11 @@ export class Fleet {
     }
     if (was !== undefined) this.#count(was, -1);
     this.#annotations.delete(id);
-    const { alive, paused, ordered } = annotations;
+    const { alive, paused, manualReboot } = annotations;
     const { record, revision } = now;
     const decoded = decodeHost(record);
     const { phase, health } = decoded;
-    const host = { record, revision, decoded, phase, health, alive, paused, ordered };
+    const host = { record, revision, decoded, phase, health, alive, paused, manualReboot };
     this.#hosts.set(id, host);
     this.#count(host, 1);
   }
@@ -264,8 +268,8 @@ export class Fleet {
   }
 
   #keepAnnotations(id: string, annotations: Annotations): void {
-    const { alive, paused, ordered } = annotations;
-    if (alive ?? paused ?? ordered) this.#annotations.set(id, { alive, paused, ordered });
+    const { alive, paused, manualReboot } = annotations;
+    if (alive ?? paused ?? manualReboot) this.#annotations.set(id, { alive, paused, manualReboot });
     else this.#annotations.delete(id);
   }
 
@@ -387,12 +391,12 @@ export class Fleet {
   #blockVersions(): void {
     const { breakAfter = policyDefaults.versionBreakAfter } = this.policy;
     const canaries = this.#canaryThresholds();
-    const next = this.versions.stopped({ breakAfter, canaries });
+    const next = this.versions.blocked({ breakAfter, canaries });
     for (const group of this.groups.values()) {
       const failures = canaries.get(group.name);
       if (failures === undefined) group.canaryRole = { kind: 'none' };
       else if (failures > 1) group.canaryRole = { kind: 'tolerant' };
-      else group.canaryRole = { kind: 'strict', stoppedVersions: next };
+      else group.canaryRole = { kind: 'strict', blockedVersions: next };
     }
     const changed = new Set([...next].filter((version) => !this.blockedVersions.has(version)));
     for (const version of this.blockedVersions) if (!next.has(version)) changed.add(version);
@@ -431,17 +435,17 @@ interface CountedHost {
   readonly waiting: QueueEntry | undefined;
 }
 
-type Annotations = Pick<FleetHost, 'alive' | 'paused' | 'ordered'>;
+type Annotations = Pick<FleetHost, 'alive' | 'paused' | 'manualReboot'>;
 
-const noAnnotations = { alive: undefined, paused: undefined, ordered: undefined };
+const noAnnotations = { alive: undefined, paused: undefined, manualReboot: undefined };
 
-function queueEntryOf({ record, revision, ordered }: FleetHost, request: Request): QueueEntry {
+function queueEntryOf({ record, revision, manualReboot }: FleetHost, request: Request): QueueEntry {
   return {
     host: record.id,
     // A host with suspects goes first, because only an immediate retry shows whether its drain is
     // what makes a check fail.
     place: request.suspects?.length ? 0 : (request.place ?? revision),
-    isOrdered: ordered !== undefined,
+    isManual: manualReboot !== undefined,
     isLast: request.isLast === true,
   };
 }

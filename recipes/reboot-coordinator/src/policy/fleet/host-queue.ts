@@ -5,7 +5,7 @@
 export interface QueueEntry {
   readonly host: string;
   readonly place: number;
-  readonly isOrdered: boolean;
+  readonly isManual: boolean;
   readonly isLast: boolean;
 }
 
@@ -48,7 +48,7 @@ export class HostQueue {
 }
 
 export function compareEntries(a: QueueEntry, b: QueueEntry): number {
-  if (a.isOrdered !== b.isOrdered) return a.isOrdered ? -1 : 1;
+  if (a.isManual !== b.isManual) return a.isManual ? -1 : 1;
   if (a.isLast !== b.isLast) return a.isLast ? 1 : -1;
   if (a.place !== b.place) return a.place - b.place;
   return a.host < b.host ? -1 : a.host > b.host ? 1 : 0;

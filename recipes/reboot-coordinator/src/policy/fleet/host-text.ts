@@ -65,7 +65,7 @@ function whyDown(host: FleetHost): readonly [one: string, several: string] {
 
 export const oldAgentTexts = {
   why: 'its agent runs Lockstep 1.3 or earlier, so the host gets no slot and counts as down',
-  cure: 'upgrade Lockstep on that host, then run there: systemctl restart lockstep-reboot-agent',
+  remedy: 'upgrade Lockstep on that host, then run there: systemctl restart lockstep-reboot-agent',
 } as const;
 
 /**
@@ -74,12 +74,12 @@ export const oldAgentTexts = {
  */
 export function quarantineTexts(host: Pick<HostRecord, 'id' | 'name' | 'loop'>): {
   readonly why: string;
-  readonly cure: string;
+  readonly remedy: string;
 } {
   const { boots = 0, cause = '' } = host.loop ?? {};
   return {
     why: `${boots} ${boots === 1 ? 'reboot' : 'reboots'} for ${cause} did not help`,
-    cure: `investigate, then run: lockstep reboot resume --host ${hostWord(host)}`,
+    remedy: `investigate, then run: lockstep reboot resume --host ${hostWord(host)}`,
   };
 }
 

@@ -37,9 +37,9 @@ export class SlotUsage {
   /** The lost hosts whose agents were stopped permanently, and which will therefore be removed. */
   readonly #leaving = new Set<string>();
 
-  add({ id, name = id, via, leftAt, grant }: HostRecord, use: Availability, by: 1 | -1): void {
+  add({ id, name = id, via, leftAt, slot }: HostRecord, use: Availability, by: 1 | -1): void {
     if (by === -1) this.#leaving.delete(id);
-    else if (use === 'lost' && leftAt !== undefined && grant === undefined) this.#leaving.add(id);
+    else if (use === 'lost' && leftAt !== undefined && slot === undefined) this.#leaving.add(id);
     this.hosts += by;
     if (via === 'agent') this.agents += by;
     if (by === 1) this.#names[use].set(id, name);

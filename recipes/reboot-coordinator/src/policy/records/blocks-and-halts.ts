@@ -1,13 +1,18 @@
 /**
- * Failures halt a group's rollout or block a version, and a `Stop` represents either. It takes
- * effect as soon as the failures are stored, and the coordinator then records it so that it
+ * Failures halt a group's rollout or block a version, and a `BlockOrHalt` represents either. It
+ * takes effect as soon as the failures are stored, and the coordinator then records it so that it
  * outlasts them. A blocked version is stored as an indefinite pause.
  */
 
 import { ifValid } from '../policy-error.ts';
 import { kernelsAmong } from './package-lists.ts';
-import type { FailureRecord, Order, Stop, VersionPauseRecord } from './record-types.ts';
-import { readStop } from './record-validators.ts';
+import type {
+  BlockOrHalt,
+  FailureRecord,
+  OperatorRequest,
+  VersionPauseRecord,
+} from './record-types.ts';
+import { readBlockOrHalt } from './record-validators.ts';
 import { decodeUpdate } from './update.ts';
 
 const storedFailuresMax = 10;
@@ -23,7 +28,7 @@ export function reachThreshold(failures: Iterable<FailureRecord>, breakAfter: nu
   return false;
 }
 
-export function summarizeFailures(all: Iterable<FailureRecord>, at: number): Stop {
+export function summarizeFailures(all: Iterable<FailureRecord>, at: number): BlockOrHalt {
   const failures = [...all].sort((a, b) => a.at - b.at);
   const named = failures.slice(0, namedMax).map(({ host, reason }) => `${host}: ${reason}`);
   const count = failures.length === 1 ? '1 failure' : `${failures.length} failures`;
@@ -31,8 +36,8 @@ export function summarizeFailures(all: Iterable<FailureRecord>, at: number): Sto
   return { at, reason: `${count} (${named.join('; ')})`, failures: evidence };
 }
 
-export function blockedPackagesOf(stop: Stop | undefined): string[] {
-  return stop?.failures?.flatMap(({ packages = [] }) => packages) ?? [];
+export function blockedPackagesOf(block: BlockOrHalt | undefined): string[] {
+  return block?.failures?.flatMap(({ packages = [] }) => packages) ?? [];
 }
 
 /**
@@ -48,7 +53,7 @@ export function retestablePackages({ packages = [], isFallback }: FailureRecord)
  * Returns whether a version block only keeps hosts from switching to that kernel, and exempts those
  * that already run it.
  */
-export function isOnlyForNewKernel({ failures = [] }: Stop): boolean {
+export function isOnlyForNewKernel({ failures = [] }: BlockOrHalt): boolean {
   return failures.length > 0 && failures.every((one) => decodeUpdate(one).kind === 'kernel');
 }
 
@@ -56,8 +61,8 @@ export function isOnlyForNewKernel({ failures = [] }: Stop): boolean {
  * Adds any later failures that extend what a block covers. Returns the same object if there are
  * none.
  */
-export function widenBlock(stop: Stop, later: Iterable<FailureRecord>): Stop {
-  let result = stop;
+export function widenBlock(block: BlockOrHalt, later: Iterable<FailureRecord>): BlockOrHalt {
+  let result = block;
   for (const failure of later) {
     const { failures } = result;
     // Skip a failure that is already listed, because some of its packages may have been unblocked
@@ -77,27 +82,30 @@ export function widenBlock(stop: Stop, later: Iterable<FailureRecord>): Stop {
  * Parses the record of a halted rollout. The key's existence halts it, even if the value is
  * invalid.
  */
-export function parseHalt(text: string): Stop {
-  return ifValid(() => readStop(text)) ?? { at: 0, reason: 'unknown failures' };
+export function parseHalt(text: string): BlockOrHalt {
+  return ifValid(() => readBlockOrHalt(text)) ?? { at: 0, reason: 'unknown failures' };
 }
 
 /** What keeps hosts from rebooting into a version. */
 export interface PauseAndBlock {
-  readonly pause: Order | undefined;
-  readonly stop: Stop | undefined;
+  readonly pause: OperatorRequest | undefined;
+  readonly block: BlockOrHalt | undefined;
 }
 
-export function decodeVersionPause({ stop: stored, ...order }: VersionPauseRecord): PauseAndBlock {
-  if (stored === undefined) return { pause: order, stop: undefined };
-  const { pause, ...stop } = stored;
-  return { pause, stop };
+export function decodeVersionPause({ stop: stored, ...own }: VersionPauseRecord): PauseAndBlock {
+  if (stored === undefined) return { pause: own, block: undefined };
+  const { pause, ...block } = stored;
+  return { pause, block };
 }
 
 /**
  * Returns the stored form of a blocked version. A temporary pause is dropped: it adds nothing,
  * because the same command lifts both.
  */
-export function encodeBlock(stop: Stop, given: Order | undefined): VersionPauseRecord {
+export function encodeBlock(
+  block: BlockOrHalt,
+  given: OperatorRequest | undefined,
+): VersionPauseRecord {
   const pause = given?.until === undefined ? given : undefined;
-  return { by: 'coordinator', reason: stop.reason, at: stop.at, stop: { ...stop, pause } };
+  return { by: 'coordinator', reason: block.reason, at: block.at, stop: { ...block, pause } };
 }

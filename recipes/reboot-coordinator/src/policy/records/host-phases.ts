@@ -4,11 +4,11 @@
  */
 import type {
   Failure,
-  Grant,
   HostRecord,
   HostState,
   RebootRequest,
-  Verdict,
+  Recheck,
+  SlotRecord,
 } from './record-types.ts';
 
 /**
@@ -21,13 +21,13 @@ export interface Request extends Omit<RebootRequest, 'isOfSource'> {
   readonly origin: Origin;
 }
 
-/** The fields of a `Grant` that aren't specific to one phase. */
+/** The fields of a `SlotRecord` that aren't specific to one phase. */
 export type Slot = Omit<
-  Grant,
-  'mounts' | 'wait' | 'drained' | 'verdict' | 'isInstalling' | 'isFallingBack'
+  SlotRecord,
+  'mounts' | 'wait' | 'drained' | 'recheck' | 'isInstalling' | 'isFallingBack'
 >;
 
-export type Drain = NonNullable<Grant['drained']>;
+export type Drain = NonNullable<SlotRecord['drained']>;
 
 /** The phases of a host without a slot. */
 type SlotlessPhase =
@@ -41,18 +41,18 @@ export type OverdueStep = 'draining' | 'installing' | 'rebooting' | 'verifying';
 /** The phases of a host with a slot, in their order. */
 export type SlotStep =
   | { readonly kind: 'granted' }
-  | { readonly kind: 'draining'; readonly wait: Grant['wait'] }
+  | { readonly kind: 'draining'; readonly wait: SlotRecord['wait'] }
   /** The host may no longer reboot, so its drain must stop waiting. */
-  | { readonly kind: 'canceled'; readonly verdict: Verdict }
+  | { readonly kind: 'canceled'; readonly recheck: Recheck }
   /** The host is waiting for the coordinator's recheck. */
   | { readonly kind: 'drained'; readonly drain: Drain }
-  | { readonly kind: 'rechecked'; readonly drain: Drain; readonly verdict: Verdict }
+  | { readonly kind: 'rechecked'; readonly drain: Drain; readonly recheck: Recheck }
   | { readonly kind: 'installing' }
   /**
    * The installation requires a reboot. The host drains again, then goes through `drained` and
    * `rechecked` again.
    */
-  | { readonly kind: 'installed'; readonly wait: Grant['wait'] }
+  | { readonly kind: 'installed'; readonly wait: SlotRecord['wait'] }
   | { readonly kind: 'rebooting' }
   | { readonly kind: 'verifying' }
   | { readonly kind: 'overdue'; readonly step: OverdueStep; readonly failure: Failure }
@@ -83,7 +83,7 @@ export type SoakState =
 
 /** Why a host isn't serving. Only the cause `check` can be blamed on an update. */
 export interface HealthFailure {
-  readonly cause: 'check' | NonNullable<HostRecord['unfitCause']>;
+  readonly cause: 'check' | NonNullable<HostRecord['unhealthyCause']>;
   readonly why: string;
 }
 
@@ -99,8 +99,9 @@ export type Health =
       readonly soak: SoakState;
     });
 
-export type PhaseField = 'state' | 'since' | 'request' | 'grant' | 'overdueIn' | 'failure';
-export type HealthField = 'unfit' | 'unfitSince' | 'unfitCause' | 'provenIn' | 'askedIn';
+export type PhaseField = 'state' | 'since' | 'request' | 'slot' | 'overdueIn' | 'failure';
+export type HealthField =
+  'whyUnhealthy' | 'unhealthySince' | 'unhealthyCause' | 'healthyIn' | 'askedIn';
 
 export interface RegisteredHost extends Omit<HostRecord, PhaseField | HealthField | 'mounts'> {
   readonly phase: Phase;
@@ -113,7 +114,7 @@ export type SlotHolder = RegisteredHost & { readonly phase: SlotPhase };
  * Returns the phase for a drain: `draining` for the slot's first one, or `installed` for the one
  * after an installation.
  */
-export function drainPhaseOf({ installed }: Slot, wait?: Grant['wait']): SlotStep {
+export function drainPhaseOf({ installed }: Slot, wait?: SlotRecord['wait']): SlotStep {
   return { kind: installed === undefined ? 'draining' : 'installed', wait };
 }
 

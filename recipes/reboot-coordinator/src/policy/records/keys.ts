@@ -1,14 +1,14 @@
 export type FleetKey =
   | { readonly kind: 'fleet' | 'guard' }
   | {
-      readonly kind: 'group' | 'groupPause' | 'pace' | 'passes' | 'breaker' | 'conditions';
+      readonly kind: 'group' | 'groupPause' | 'pace' | 'passes' | 'halt' | 'conditions';
       readonly group: string;
     }
   | { readonly kind: 'host' | 'alive' | 'hostPause' | 'now'; readonly host: string }
   | { readonly kind: 'fleetPause' | 'fleetPace' | 'fleetConditions' }
   | { readonly kind: 'undelivered'; readonly webhook: string }
   | { readonly kind: 'versionPause'; readonly version: string }
-  | { readonly kind: 'failure'; readonly group: string; readonly grant: string };
+  | { readonly kind: 'failure'; readonly group: string; readonly slotId: string };
 
 /**
  * The keys of a fleet's records. Names and IDs are URL-encoded: a FleetLock ID may contain any
@@ -130,12 +130,12 @@ export class FleetKeys {
   conditions(group: string): string {
     return `${this.root}conditions/groups/${encodePart(group)}`;
   }
-  get breakers(): string {
+  get halts(): string {
     return `${this.root}breakers/`;
   }
   /** Exists while the group's rollout is halted. */
-  breaker(group: string): string {
-    return this.breakers + encodePart(group);
+  halt(group: string): string {
+    return this.halts + encodePart(group);
   }
   get allFailures(): string {
     return `${this.root}failures/`;
@@ -143,15 +143,15 @@ export class FleetKeys {
   failures(group: string): string {
     return `${this.allFailures}${encodePart(group)}/`;
   }
-  failure(group: string, grant: string): string {
-    return this.failures(group) + encodePart(grant);
+  failure(group: string, slotId: string): string {
+    return this.failures(group) + encodePart(slotId);
   }
 
   /** Returns the keys that must not exist when a host begins to reboot into `version`. */
-  stops(group: string, host: string, version?: string): readonly string[] {
-    const stops = [this.fleetPause, this.groupPause(group), this.hostPause(host)];
-    if (version !== undefined) stops.push(this.versionPause(version));
-    return [...stops, this.breaker(group)];
+  pausesAndHalt(group: string, host: string, version?: string): readonly string[] {
+    const pausesAndHalt = [this.fleetPause, this.groupPause(group), this.hostPause(host)];
+    if (version !== undefined) pausesAndHalt.push(this.versionPause(version));
+    return [...pausesAndHalt, this.halt(group)];
   }
 
   /**
@@ -170,7 +170,7 @@ export class FleetKeys {
       return first === 'fleet' || first === 'guard' ? { kind: first } : undefined;
     }
     if (third === undefined) return readTwoPartKey(first, second);
-    if (first === 'failures') return { kind: 'failure', group: second, grant: third };
+    if (first === 'failures') return { kind: 'failure', group: second, slotId: third };
     if (first === 'pauses' && second === 'groups') return { kind: 'groupPause', group: third };
     if (first === 'pauses' && second === 'hosts') return { kind: 'hostPause', host: third };
     if (first === 'pauses' && second === 'versions')
@@ -187,7 +187,7 @@ function readTwoPartKey(first: string, second: string): FleetKey | undefined {
     case 'groups':
       return { kind: 'group', group: second };
     case 'breakers':
-      return { kind: 'breaker', group: second };
+      return { kind: 'halt', group: second };
     case 'undelivered':
       return { kind: first, webhook: second };
     case 'hosts':

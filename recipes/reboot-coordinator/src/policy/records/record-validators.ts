@@ -1,6 +1,6 @@
 /**
- * Validates a fleet's records. The compiler requires a validator for every field of each record
- * type.
+ * Validates a fleet's records in their stored spellings. The compiler requires a validator for
+ * every field of each record type.
  */
 
 import { isObject } from '@lockstep/client/internal/base';
@@ -24,29 +24,35 @@ import {
   time,
 } from './field-validators.ts';
 import type { Labels } from './labels.ts';
-import type { LastRun, RunRequest } from './record-types.ts';
+import type { RunRequest } from './record-types.ts';
 import {
   type AliveRecord,
+  type BlockOrHalt,
   type CanaryPass,
   type DeliveryFailure,
   type Failure,
   type FailureRecord,
-  type Grant,
   type HistoryEntry,
   type HostRecord,
   hostStates,
-  type Order,
+  type ManualReboot,
+  type OperatorRequest,
   type PaceRecord,
   type PassesRecord,
   type PatchIssueCause,
   type RebootRequest,
+  type Recheck,
   type RefusedMachine,
   type SharedBackend,
-  type Stop,
   type UnmetCondition,
-  type Verdict,
   type VersionPauseRecord,
 } from './record-types.ts';
+import {
+  hostFromStored,
+  manualRebootFromStored,
+  type StoredHost,
+  type StoredManualReboot,
+} from './stored-spellings.ts';
 
 const labels: Field<Labels> = (value): value is Labels =>
   isObject(value) && Object.values(value).every(text);
@@ -75,7 +81,7 @@ const runRequest: FieldsOf<RunRequest> = {
   failure: optional(record({ ...failure, version: optional(anyText) })),
 };
 
-const lastRun: FieldsOf<LastRun> = {
+const lastRun: FieldsOf<NonNullable<StoredHost['lastRun']>> = {
   id: text,
   grant: text,
   error: optional(anyText),
@@ -103,13 +109,13 @@ const rebootRequest: FieldsOf<RebootRequest> = {
   suspects: optional(texts),
 };
 
-const verdict: FieldsOf<Verdict> = {
+const recheck: FieldsOf<Recheck> = {
   at: time,
   whyNot: optional(text),
   suspects: optional(texts),
 };
 
-const grant: FieldsOf<Grant> = {
+const slot: FieldsOf<NonNullable<StoredHost['grant']>> = {
   id: text,
   at: time,
   startBy: time,
@@ -119,7 +125,7 @@ const grant: FieldsOf<Grant> = {
   wasRed: optional(flag),
   needsVerdict: optional(flag),
   drained: optional(record({ at: time, isRed: flag })),
-  verdict: optional(record(verdict)),
+  verdict: optional(record(recheck)),
   services: optional(texts),
   mounts: optional(texts),
   backends: optional(texts),
@@ -139,7 +145,7 @@ const refusedMachine: FieldsOf<RefusedMachine> = {
   clone: optional(record({ name: text, seenAt: time })),
 };
 
-const host: FieldsOf<HostRecord> = {
+const host: FieldsOf<StoredHost> = {
   id: text,
   group: text,
   zone: optional(text),
@@ -155,7 +161,7 @@ const host: FieldsOf<HostRecord> = {
   hardware: optional(text),
   member: optional(text),
   request: optional(record(rebootRequest)),
-  grant: optional(record(grant)),
+  grant: optional(record(slot)),
   overdueIn: optional(openEnum()),
   isDrained: optional(flag),
   refusedAt: optional(time),
@@ -207,11 +213,11 @@ const host: FieldsOf<HostRecord> = {
   loop: optional(record({ cause: anyText, boots: count })),
   repeats: optional(record({ since: time, boots: count })),
 };
-export const readHost: Reader<HostRecord> = reader('host record', host);
+const readStoredHost: Reader<StoredHost> = reader('host record', host);
 
 /** Parses a host's record. @throws PolicyError if it is invalid or has another host's ID. */
 export function readHostOf(id: string, json: string): HostRecord {
-  const found = readHost(json);
+  const found = hostFromStored(readStoredHost(json));
   if (found.id === id) return found;
   throw new PolicyError(`the host record has a different ID: ${JSON.stringify(found.id)}`);
 }
@@ -231,7 +237,8 @@ const alive: FieldsOf<AliveRecord> = {
 };
 export const readAlive: Reader<AliveRecord> = reader('agent session record', alive);
 
-export const order: FieldsOf<Order> = {
+/** Pauses and reboot requests have the same stored format. */
+export const operatorRequest: FieldsOf<StoredManualReboot> = {
   by: text,
   reason: anyText,
   at: time,
@@ -240,7 +247,11 @@ export const order: FieldsOf<Order> = {
   isForRedHost: optional(flag),
   isForGroup: optional(flag),
 };
-export const readOrder: Reader<Order> = reader('order', order);
+export const readOperatorRequest: Reader<OperatorRequest> = reader('order', operatorRequest);
+
+export function readManualReboot(json: string): ManualReboot {
+  return manualRebootFromStored(readOperatorRequest(json));
+}
 
 const failureRecord: FieldsOf<FailureRecord> = {
   ...failure,
@@ -253,16 +264,16 @@ const failureRecord: FieldsOf<FailureRecord> = {
 };
 export const readFailure: Reader<FailureRecord> = reader('failure', failureRecord);
 
-const stop: FieldsOf<Stop> = {
+const blockOrHalt: FieldsOf<BlockOrHalt> = {
   at: time,
   reason: text,
   failures: optional(listOf(record(failureRecord))),
 };
-export const readStop: Reader<Stop> = reader('stop', stop);
+export const readBlockOrHalt: Reader<BlockOrHalt> = reader('stop', blockOrHalt);
 
 const versionPause: FieldsOf<VersionPauseRecord> = {
-  ...order,
-  stop: optional(record({ ...stop, pause: optional(record(order)) })),
+  ...operatorRequest,
+  stop: optional(record({ ...blockOrHalt, pause: optional(record(operatorRequest)) })),
 };
 export const readVersionPause: Reader<VersionPauseRecord> = reader('order', versionPause);
 

@@ -2,7 +2,7 @@
  * Converts between a host and its stored record, whose format all released versions share.
  * Decisions see only a `Phase` and a `Health`, not the record's optional fields. Installations and
  * fallbacks are stored as `draining` and `failed`, because 1.8 rejects an unknown state and would
- * then grant no slots in the whole fleet.
+ * then slotRecord no slots in the whole fleet.
  */
 import {
   drainPhaseOf,
@@ -24,12 +24,12 @@ import {
 } from './host-phases.ts';
 import {
   type Failure,
-  type Grant,
   type HostRecord,
-  type Order,
-  orderText,
+  type OperatorRequest,
+  operatorRequestText,
   type RebootRequest,
   reasonOrDefault,
+  type SlotRecord,
 } from './record-types.ts';
 
 type StoredPhase = Pick<HostRecord, PhaseField>;
@@ -40,8 +40,8 @@ type StoredHealth = Pick<HostRecord, HealthField>;
  * remove them.
  */
 export function decodeHost(record: HostRecord): RegisteredHost {
-  const { state, since, request, grant, overdueIn, failure, ...others } = record;
-  const { unfit, unfitSince, unfitCause, provenIn, askedIn, ...rest } = others;
+  const { state, since, request, slot, overdueIn, failure, ...others } = record;
+  const { whyUnhealthy, unhealthySince, unhealthyCause, healthyIn, askedIn, ...rest } = others;
   return { ...joinUnits(rest), phase: decodePhase(record), health: decodeHealth(record) };
 }
 
@@ -53,7 +53,7 @@ export function isMountUnit(name: string): boolean {
   return name.endsWith('.mount');
 }
 
-type Units = Pick<Grant, 'services' | 'mounts'>;
+type Units = Pick<SlotRecord, 'services' | 'mounts'>;
 
 /** Decisions treat mounts like services, but 1.8 would fail a mount that is stored among them. */
 function splitUnits<Holder extends Pick<Units, 'services'>>(holder: Holder): Holder & Units {
@@ -71,26 +71,27 @@ function joinUnits<Holder extends Units>(holder: Holder): Omit<Holder, 'mounts'>
 }
 
 /**
- * Derives the phase from the stored fields. If they are inconsistent, `grant` wins, because every
+ * Derives the phase from the stored fields. If they are inconsistent, `slot` wins, because every
  * version counts slots by it.
  */
 export function decodePhase(record: StoredPhase): Phase {
-  const { state, since, grant, failure } = record;
-  if (grant !== undefined) {
-    const { wait, drained, verdict, isInstalling, isFallingBack, ...stored } = joinUnits(grant);
+  const { state, since, slot: slotRecord, failure } = record;
+  if (slotRecord !== undefined) {
+    const { wait, drained, recheck, isInstalling, isFallingBack, ...stored } =
+      joinUnits(slotRecord);
     const request = decodeRequest(record);
     // Releases up to 1.8 stored an empty package list for a run.
     const { installed, ...withoutPackages } = stored;
     const slot = request.origin === 'run' ? withoutPackages : stored;
-    return { ...decodeStep(record, grant), since, request, slot };
+    return { ...decodeStep(record, slotRecord), since, request, slot };
   }
   if (state === 'waiting') return { kind: state, since, request: decodeRequest(record) };
   if (state === 'failed') return { kind: state, since, failure: decodeFailure(record) };
   return { kind: state === 'done' ? state : 'idle', since, lastFailure: failure };
 }
 
-function decodeStep(record: StoredPhase, grant: Grant): SlotStep {
-  const { wait, drained: drain, verdict, isInstalling, isFallingBack } = grant;
+function decodeStep(record: StoredPhase, slot: SlotRecord): SlotStep {
+  const { wait, drained: drain, recheck, isInstalling, isFallingBack } = slot;
   const { state } = record;
   switch (state) {
     case 'granted':
@@ -99,10 +100,10 @@ function decodeStep(record: StoredPhase, grant: Grant): SlotStep {
     case 'draining':
       if (isInstalling === true) return { kind: 'installing' };
       if (drain === undefined)
-        return verdict ? { kind: 'canceled', verdict } : drainPhaseOf(grant, wait);
-      return verdict ? { kind: 'rechecked', drain, verdict } : { kind: 'drained', drain };
+        return recheck ? { kind: 'canceled', recheck } : drainPhaseOf(slot, wait);
+      return recheck ? { kind: 'rechecked', drain, recheck } : { kind: 'drained', drain };
     case 'overdue':
-      return { kind: state, step: decodeOverdue(record, grant), failure: decodeFailure(record) };
+      return { kind: state, step: decodeOverdue(record, slot), failure: decodeFailure(record) };
     case 'failed':
       return {
         kind: isFallingBack === true ? 'fallingBack' : 'broken',
@@ -113,7 +114,7 @@ function decodeStep(record: StoredPhase, grant: Grant): SlotStep {
   }
 }
 
-function decodeOverdue({ overdueIn }: StoredPhase, { installed }: Grant): OverdueStep {
+function decodeOverdue({ overdueIn }: StoredPhase, { installed }: SlotRecord): OverdueStep {
   if (overdueIn === 'draining') return installed === undefined ? overdueIn : 'installing';
   return overdueIn === 'verifying' ? overdueIn : 'rebooting';
 }
@@ -128,23 +129,23 @@ function encodePhase(phase: Phase): StoredPhase {
     state: stateOf(phase),
     since: phase.since,
     request: request && encodeRequest(request),
-    grant: holdsSlot(phase) ? splitUnits(encodeGrant(phase)) : undefined,
+    slot: holdsSlot(phase) ? splitUnits(encodeSlot(phase)) : undefined,
     overdueIn: phase.kind === 'overdue' ? stateOf({ kind: phase.step }) : undefined,
     failure: failureOf(phase),
   };
 }
 
-function encodeGrant(phase: SlotPhase): Grant {
+function encodeSlot(phase: SlotPhase): SlotRecord {
   switch (phase.kind) {
     case 'draining':
     case 'installed':
       return { ...phase.slot, wait: phase.wait };
     case 'canceled':
-      return { ...phase.slot, verdict: phase.verdict };
+      return { ...phase.slot, recheck: phase.recheck };
     case 'drained':
       return { ...phase.slot, drained: phase.drain };
     case 'rechecked':
-      return { ...phase.slot, drained: phase.drain, verdict: phase.verdict };
+      return { ...phase.slot, drained: phase.drain, recheck: phase.recheck };
     case 'installing':
       return { ...phase.slot, isInstalling: true };
     case 'fallingBack':
@@ -157,8 +158,8 @@ function encodeGrant(phase: SlotPhase): Grant {
 /** The prefix of a manual reboot's reason, which is the only record of a request's origin. */
 const manualPrefix = 'ordered by ';
 
-export function manualReason(order: Order): string {
-  return manualPrefix + orderText(order);
+export function manualReason(manualReboot: OperatorRequest): string {
+  return manualPrefix + operatorRequestText(manualReboot);
 }
 
 /**
@@ -186,19 +187,19 @@ export function encodeRequest({ origin, ...request }: Request): RebootRequest {
 }
 
 export function decodeHealth(record: StoredHealth): Health {
-  const { unfit: why, unfitSince: since, unfitCause } = record;
+  const { whyUnhealthy: why, unhealthySince: since, unhealthyCause } = record;
   const soak = decodeSoakState(record);
   return why === undefined
     ? soak
-    : { kind: 'unhealthy', cause: unfitCause ?? 'check', why, since, soak };
+    : { kind: 'unhealthy', cause: unhealthyCause ?? 'check', why, since, soak };
 }
 
 /**
- * Derives the soak state. A record from 1.0 may have both fields, in which case `provenIn` is the
+ * Derives the soak state. A record from 1.0 may have both fields, in which case `healthyIn` is the
  * newer one.
  */
-function decodeSoakState({ provenIn, askedIn }: StoredHealth): SoakState {
-  if (provenIn !== undefined) return { kind: 'healthy', session: provenIn };
+function decodeSoakState({ healthyIn, askedIn }: StoredHealth): SoakState {
+  if (healthyIn !== undefined) return { kind: 'healthy', session: healthyIn };
   return askedIn === undefined ? { kind: 'unproven' } : { kind: 'asked', session: askedIn };
 }
 
@@ -206,10 +207,10 @@ function encodeHealth(health: Health): StoredHealth {
   const soak = soakStateOf(health);
   const unhealthy = health.kind === 'unhealthy' ? health : undefined;
   return {
-    unfit: unhealthy?.why,
-    unfitSince: unhealthy?.since,
-    unfitCause: unhealthy?.cause === 'check' ? undefined : unhealthy?.cause,
-    provenIn: soak.kind === 'healthy' ? soak.session : undefined,
+    whyUnhealthy: unhealthy?.why,
+    unhealthySince: unhealthy?.since,
+    unhealthyCause: unhealthy?.cause === 'check' ? undefined : unhealthy?.cause,
+    healthyIn: soak.kind === 'healthy' ? soak.session : undefined,
     askedIn: soak.kind === 'asked' ? soak.session : undefined,
   };
 }

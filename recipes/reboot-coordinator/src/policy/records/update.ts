@@ -34,7 +34,7 @@ export function namesPackages(name: string): boolean {
   return name.includes('=');
 }
 
-/** How an update is stored in a failure record and in `HostRecord.trying`. */
+/** How an update is stored in a failure record and in `HostRecord.canaryPeriod`. */
 type StoredUpdate = Pick<FailureRecord, 'version' | 'packages' | 'isNewKernel'>;
 
 export function decodeUpdate({ version: name, packages, isNewKernel }: StoredUpdate): Update {

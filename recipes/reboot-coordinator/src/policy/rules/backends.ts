@@ -85,7 +85,7 @@ function reportOf({ phase, alive }: FleetHost): BackendReport | undefined {
   return report?.session === alive?.session ? report : undefined;
 }
 
-/** Returns the value for `Grant.backends`. */
+/** Returns the value for `SlotRecord.backends`. */
 export function backendNamesOf(host: FleetHost): string[] | undefined {
   return reportOf(host)?.shared.map(({ name }) => name);
 }

@@ -185,11 +185,11 @@ function firstEligible(
     if (ofZone.length > 0) continue;
     for (const one of queue) {
       // Only manual reboots can bypass a closed window, and they are all at the front of the queue.
-      if (isClosed && !one.isOrdered) break;
+      if (isClosed && !one.isManual) break;
       const host = group.hosts.get(one.host);
       if (host === undefined || (isClosed && !ignoresWindows(host, context.now))) continue;
       if (!hasFreeSlot(fleet, host)) {
-        if (one.isOrdered) continue;
+        if (one.isManual) continue;
         // The remaining hosts are also up, so there is no free slot for them either.
         break;
       }
@@ -225,7 +225,7 @@ function hasWaitingRun({ groups }: Fleet): boolean {
 
 function compareQueued(a: Queued, b: Queued): number {
   const of = ({ group }: Queued): number => group.policy?.priority ?? 0;
-  if (a.one.isOrdered !== b.one.isOrdered) return a.one.isOrdered ? -1 : 1;
+  if (a.one.isManual !== b.one.isManual) return a.one.isManual ? -1 : 1;
   return of(b) - of(a) || compareEntries(a.one, b.one);
 }
 

@@ -79,12 +79,12 @@ export function wrongClock({
     : undefined;
 }
 
-export function openBreaker({ fleet, group, now }: GroupContext): WaitReason | undefined {
-  if (group.policy === undefined || !group.isBreakerOpen) return undefined;
-  const stop = group.breaker ?? summarizeFailures(group.failures.values(), now);
-  const remedy = groupRemedy(fleet, group.name, stop);
-  const message = `the rollout in ${group.title} is halted: ${failuresText(fleet, stop)}; ${remedy}`;
-  return { ...lastingReason('breaker_open', message), cure: resumeGroupRemedy(group.name) };
+export function haltedRollout({ fleet, group, now }: GroupContext): WaitReason | undefined {
+  if (group.policy === undefined || !group.isHalted) return undefined;
+  const halt = group.halt ?? summarizeFailures(group.failures.values(), now);
+  const remedy = groupRemedy(fleet, group.name, halt);
+  const message = `the rollout in ${group.title} is halted: ${failuresText(fleet, halt)}; ${remedy}`;
+  return { ...lastingReason('halted', message), remedy: resumeGroupRemedy(group.name) };
 }
 
 export function gap({ group, now }: GroupContext): WaitReason | undefined {

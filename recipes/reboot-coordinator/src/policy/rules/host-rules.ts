@@ -37,8 +37,8 @@ export function paused(context: HostOnlyContext): WaitReason | undefined {
 
 export function quarantined({ host: { record }, group }: HostOnlyContext): WaitReason | undefined {
   if (!isQuarantined(record, group.policy?.bootsMax)) return undefined;
-  const { why, cure } = quarantineTexts(record);
-  return withRemedy(lastingReason('quarantined', `it is quarantined: ${why}`), cure);
+  const { why, remedy } = quarantineTexts(record);
+  return withRemedy(lastingReason('quarantined', `it is quarantined: ${why}`), remedy);
 }
 
 export function blockedTarget(context: HostOnlyContext): WaitReason[] | undefined {
@@ -48,7 +48,7 @@ export function blockedTarget(context: HostOnlyContext): WaitReason[] | undefine
   const isExempt =
     target === host.record.version &&
     !fleet.pausedVersions.has(target) &&
-    isOnlyForNewKernel(fleet.versions.stopOf(target, 0));
+    isOnlyForNewKernel(fleet.versions.blockOf(target, 0));
   return isExempt ? undefined : versionWaitReasons(fleet, target, timeZoneOf(context));
 }
 
@@ -57,8 +57,8 @@ export function blockedPackages({ fleet, host }: HostOnlyContext): WaitReason | 
   const { packages } = requestOf(host.phase) ?? {};
   if (packages === undefined) return undefined;
   for (const version of fleet.blockedVersions) {
-    const stop = fleet.versions.stopOf(version, 0);
-    const blockedSet = new Set(blockedPackagesOf(stop));
+    const block = fleet.versions.blockOf(version, 0);
+    const blockedSet = new Set(blockedPackagesOf(block));
     const held = packages.filter((one) => blockedSet.has(one));
     if (held.length === 0) continue;
     return blockedReason(fleet, version, `the update to ${packagesText(held)}`);
@@ -85,13 +85,13 @@ export function versionWaitReasons(
 }
 
 function blockedReason(fleet: FleetState, version: string, what: string): WaitReason {
-  const stop = fleet.versions.stopOf(version, 0);
-  const reason = failuresText(fleet, stop, version);
+  const block = fleet.versions.blockOf(version, 0);
+  const reason = failuresText(fleet, block, version);
   const waitReason = lastingReason(
     'version_blocked',
     `${what} is blocked: ${reason}; ${newerVersionHint}`,
   );
-  return withRemedy({ ...waitReason, version }, retryRemedy(fleet, stop, version));
+  return withRemedy({ ...waitReason, version }, retryRemedy(fleet, block, version));
 }
 
 /** Holds back a host that might reboot into a paused or blocked version. */
@@ -111,7 +111,7 @@ export function disconnected({ host, group }: HostOnlyContext): WaitReason | und
   if (via !== 'agent')
     return { kind: 'absent', message: 'its FleetLock client is not currently requesting a slot' };
   if (hasOldAgent(host))
-    return lastingReason('absent', `${oldAgentTexts.why}; ${oldAgentTexts.cure}`);
+    return lastingReason('absent', `${oldAgentTexts.why}; ${oldAgentTexts.remedy}`);
   const removalAt = removalTimeOf(host, group.policy);
   if (removalAt !== undefined) {
     // Put the removal time only in the message. With `until` set, the host would be queued at that
@@ -140,13 +140,13 @@ export function soakingText(policy: GroupPolicy | undefined): string {
  * working on it.
  */
 export function unhealthy({
-  host: { health, ordered, record },
+  host: { health, manualReboot, record },
 }: HostOnlyContext): WaitReason | undefined {
-  if (health.kind !== 'unhealthy' || ordered !== undefined) return undefined;
+  if (health.kind !== 'unhealthy' || manualReboot !== undefined) return undefined;
   if (health.cause === 'returning') return { kind: 'later', message: health.why };
-  if (health.cause === 'balancer') return lastingReason('red', health.why);
+  if (health.cause === 'balancer') return lastingReason('unhealthy', health.why);
   const remedy = `fix the host, or if a reboot would fix it, run: lockstep reboot now ${hostWord(record)}`;
-  return withRemedy(lastingReason('red', `a check is failing (${health.why})`), remedy);
+  return withRemedy(lastingReason('unhealthy', `a check is failing (${health.why})`), remedy);
 }
 
 /**
@@ -222,7 +222,7 @@ export function voterFault(voters: number): string | undefined {
  */
 export function lastOfGroup({ group, host, now }: HostContext): WaitReason | undefined {
   const request = requestOf(host.phase);
-  if (request?.isLast !== true || host.ordered !== undefined) return undefined;
+  if (request?.isLast !== true || host.manualReboot !== undefined) return undefined;
   const behind = (other: FleetHost, does: string): WaitReason => ({
     kind: 'behind',
     message: `it must reboot last, and ${nameOf(other)} ${does}`,

@@ -53,7 +53,7 @@ export function budgetsOf(fleet: FleetState, { group, zone }: HostRecord): SlotB
  * hosts that are down only for a hotfix, or if an operator requested its reboot while it was
  * unhealthy.
  */
-export function ignoredBy({ record, phase, health, ordered }: FleetHost): IgnoredHosts {
+export function ignoredBy({ record, phase, health, manualReboot }: FleetHost): IgnoredHosts {
   const run = requestOf(phase)?.run;
   if (run !== undefined)
     return {
@@ -62,8 +62,10 @@ export function ignoredBy({ record, phase, health, ordered }: FleetHost): Ignore
       // Only hosts that are out of rotation can get a slot beyond the limit while a hotfix drains.
       all: run.hotfix === 'out-of-rotation' || (run.hotfix !== undefined && holdsSlot(phase)),
     };
-  const isUnhealthy = holdsSlot(phase) ? phase.slot.wasRed === true : health.kind === 'unhealthy';
-  return { ids: [record.id], allDown: isUnhealthy && ordered?.isForRedHost === true };
+  const isUnhealthy = holdsSlot(phase)
+    ? phase.slot.wasUnhealthy === true
+    : health.kind === 'unhealthy';
+  return { ids: [record.id], allDown: isUnhealthy && manualReboot?.isForUnhealthyHost === true };
 }
 
 export function fullGroup({ fleet, group, ignored }: GroupContext): WaitReason | undefined {
@@ -143,7 +145,7 @@ export function raisedGroupLimit({ group, now }: GroupContext): WaitReason | und
   const { title, policy, name, holders, usage } = group;
   return raisedLimitReason(title, policy?.past, {
     now,
-    cure: `lockstep reboot groups set ${name} --yes`,
+    remedy: `lockstep reboot groups set ${name} --yes`,
     holders: () => holders.values(),
     // A group without a previous limit was undeclared, so it had no slots.
     wasFull: (past) => past.limit === undefined || usage.isFull(past.limit, past.writeOff ?? 0),
@@ -156,7 +158,7 @@ export function raisedZoneLimit(context: ZoneContext): WaitReason | undefined {
   if (usage === undefined || fullZone(context) !== undefined) return undefined;
   return raisedLimitReason(`zone ${JSON.stringify(zone)}`, fleet.policy.past, {
     now,
-    cure: raisedFleetRemedy,
+    remedy: raisedFleetRemedy,
     holders: () => fleet.holders.filter(({ record }) => record.zone === zone),
     wasFull: ({ zoneLimit }) => usage.isFull(zoneLimit, 0),
   });
@@ -165,7 +167,7 @@ export function raisedZoneLimit(context: ZoneContext): WaitReason | undefined {
 export function raisedFleetLimit({ fleet, now }: FleetContext): WaitReason | undefined {
   return raisedLimitReason('the fleet', fleet.policy.past, {
     now,
-    cure: raisedFleetRemedy,
+    remedy: raisedFleetRemedy,
     holders: () => fleet.holders,
     wasFull: (past) => fleet.usage.isFull(past.limit, past.writeOff ?? 0),
   });
@@ -176,7 +178,7 @@ const raisedFleetRemedy = 'lockstep reboot fleet set --yes';
 interface RaisedScope {
   readonly now: number;
   /** The command that ends the wait. */
-  readonly cure: string;
+  readonly remedy: string;
   readonly holders: () => Iterable<FleetHost>;
   /** Returns whether the previous limits would leave no slot free. */
   readonly wasFull: (past: PastLimits) => boolean;
@@ -188,12 +190,12 @@ interface RaisedScope {
 function raisedLimitReason(
   what: string,
   past: PastLimits | undefined,
-  { now, cure, holders, wasFull }: RaisedScope,
+  { now, remedy, holders, wasFull }: RaisedScope,
 ): WaitReason | undefined {
   if (past === undefined || now >= past.until || !wasFull(past)) return undefined;
   for (const host of holders()) {
     if (Number(slotOf(host.phase)?.id) <= past.grants) continue;
-    const message = `${past.by} just raised the limit for ${what}, and ${nameOf(host)} went first; to let the others start immediately, run: ${cure}`;
+    const message = `${past.by} just raised the limit for ${what}, and ${nameOf(host)} went first; to let the others start immediately, run: ${remedy}`;
     return { kind: 'full', message, until: past.until };
   }
   return undefined;

@@ -4,7 +4,7 @@ import type { Fleet } from '../fleet/fleet.ts';
 import { type FleetHost, isRerunRequested } from '../fleet/fleet-host.ts';
 import type { IgnoredHosts } from '../fleet/slot-usage.ts';
 import { holdsSlot } from '../records/host-phases.ts';
-import type { Verdict } from '../records/record-types.ts';
+import type { Recheck } from '../records/record-types.ts';
 import type { Circumstances } from './decision-inputs.ts';
 import { budgetAtRisk, budgetsOf, ignoredBy, pendingRerunsText } from './limit-rules.ts';
 import { waitReasonsOf } from './rules.ts';
@@ -41,7 +41,7 @@ export function recheckAfterDrain(
   host: FleetHost,
   context: Circumstances,
   { unmet, isLate }: RecheckInput,
-): Verdict | undefined {
+): Recheck | undefined {
   const { record } = host;
   const unhealthy = newlyUnhealthy(fleet, host);
   const amongDown = unhealthy.filter((one) => isGroupDown(fleet, one));
@@ -77,11 +77,11 @@ export function recheckDuringDrain(
   fleet: Fleet,
   host: FleetHost,
   context: Circumstances,
-): Verdict | undefined {
+): Recheck | undefined {
   const { phase } = host;
   if (!('wait' in phase) || phase.wait === undefined) return undefined;
   const own = ignoredBy(host);
-  const ignored = phase.wait.isRed === true ? { ...own, allDown: true } : own;
+  const ignored = phase.wait.isUnhealthy === true ? { ...own, allDown: true } : own;
   const reasons = reasonsAgainst(fleet, host, context, ignored);
   return reasons.length === 0 ? undefined : { at: context.now, whyNot: joinReasons(reasons) };
 }
@@ -97,7 +97,7 @@ function reasonsAgainst(
   const known = { ...context, memberFault: undefined };
   const waitReasons = waitReasonsOf(
     { ...known, fleet, group, host, ignored, canaryResults: new Map() },
-    'verdict',
+    'recheck',
   );
   return waitReasons.map(({ message }) => message);
 }
@@ -117,7 +117,7 @@ function previousSuspects({ phase }: FleetHost): readonly string[] {
  * too.
  */
 export function newlyUnhealthy(fleet: Fleet, { phase }: FleetHost): FleetHost[] {
-  if (phase.kind !== 'drained' || !phase.drain.isRed) return [];
+  if (phase.kind !== 'drained' || !phase.drain.isUnhealthy) return [];
   const grantedAt = phase.slot.at;
   return fleet.usage
     .entries('lost')

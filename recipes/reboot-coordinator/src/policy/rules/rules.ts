@@ -23,9 +23,9 @@ import { isWindowReason, type WaitReason } from './wait-reason.ts';
 
 /**
  * When a rule applies: before granting a slot (`grant`), or in the recheck during and after the
- * drain (`verdict`).
+ * drain (`recheck`).
  */
-export type Stage = 'grant' | 'verdict';
+export type Stage = 'grant' | 'recheck';
 
 interface Rule<Case> {
   readonly stages: readonly Stage[];
@@ -34,7 +34,7 @@ interface Rule<Case> {
 }
 
 const grant: readonly Stage[] = ['grant'];
-const both: readonly Stage[] = ['grant', 'verdict'];
+const both: readonly Stage[] = ['grant', 'recheck'];
 
 /**
  * The rules, grouped by their inputs. Wait reasons are listed in this order, and scripts rely on
@@ -64,7 +64,7 @@ const rules: {
     { stages: both, find: group.paused },
     { stages: both, find: group.closedWindow },
     { stages: both, find: group.wrongClock },
-    { stages: both, find: group.openBreaker },
+    { stages: both, find: group.haltedRollout },
     { stages: grant, find: group.gap },
     { stages: both, find: limits.fullGroup },
     { stages: grant, find: limits.raisedGroupLimit },

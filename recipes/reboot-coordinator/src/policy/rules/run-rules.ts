@@ -63,14 +63,14 @@ export function runObjection(
 function needsFix(host: RegisteredHost, since: number): boolean {
   const { phase, lastRun } = host;
   if (lastRun?.failedAt === undefined) return false;
-  const holdsSlot = isRun(phase) && slotOf(phase)?.id === lastRun.grant;
+  const holdsSlot = isRun(phase) && slotOf(phase)?.id === lastRun.slotId;
   if (holdsSlot && phase.kind === 'broken') return true;
   return hasFailedRun(host) && (holdsSlot || since <= lastRun.failedAt);
 }
 
 function hasRun(host: RegisteredHost): boolean {
   const { phase, lastRun } = host;
-  return hasUnverifiedRun(host) || (isRun(phase) && slotOf(phase)?.id !== lastRun?.grant);
+  return hasUnverifiedRun(host) || (isRun(phase) && slotOf(phase)?.id !== lastRun?.slotId);
 }
 
 /**

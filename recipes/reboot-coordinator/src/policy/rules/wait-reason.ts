@@ -1,6 +1,6 @@
 import { localTimeText } from '../calendar/format-time.ts';
 import { waitersText } from '../fleet/host-text.ts';
-import { type Order, orderText } from '../records/record-types.ts';
+import { type OperatorRequest, operatorRequestText } from '../records/record-types.ts';
 
 /** The kind of a {@link WaitReason}. Also used as a metric label, so the set must stay small. */
 export type WaitKind =
@@ -10,7 +10,7 @@ export type WaitKind =
   | 'undeclared_group'
   | 'paused'
   | 'window_closed'
-  | 'breaker_open'
+  | 'halted'
   | 'gap'
   | 'full'
   | 'zone_full'
@@ -22,7 +22,7 @@ export type WaitKind =
   | 'canary'
   | 'condition'
   | 'absent'
-  | 'red'
+  | 'unhealthy'
   | 'later'
   | 'behind'
   | 'next';
@@ -42,20 +42,20 @@ export interface WaitReason {
   /** The ID of the canary that is down, if that is the reason. */
   readonly canary?: string | undefined;
   /** The end of `message`, if that is a command for which the console has a button. */
-  readonly cure?: string | undefined;
+  readonly remedy?: string | undefined;
 }
 
 export function lastingReason(kind: WaitReason['kind'], message: string): WaitReason {
   return { kind, message, isLasting: true };
 }
 
-export function withRemedy(reason: WaitReason, cure: string): WaitReason {
-  return { ...reason, message: `${reason.message}; ${cure}`, cure };
+export function withRemedy(reason: WaitReason, remedy: string): WaitReason {
+  return { ...reason, message: `${reason.message}; ${remedy}`, remedy };
 }
 
 /** Returns the message without the command that {@link withRemedy} appended. */
-export function withoutCure({ message, cure }: WaitReason): string {
-  return cure === undefined ? message : message.slice(0, -`; ${cure}`.length);
+export function withoutRemedy({ message, remedy }: WaitReason): string {
+  return remedy === undefined ? message : message.slice(0, -`; ${remedy}`.length);
 }
 
 /**
@@ -85,13 +85,13 @@ export function isWindowReason({ kind }: WaitReason): boolean {
  */
 export function pausedReason(
   what: string,
-  order: Order,
+  pause: OperatorRequest,
   scope: string,
   timeZone: string,
 ): WaitReason {
-  const { until } = order;
+  const { until } = pause;
   const end = until === undefined ? '' : `, until ${localTimeText(until, timeZone)}`;
-  const message = `${what} is paused by ${orderText(order)}${end}`;
+  const message = `${what} is paused by ${operatorRequestText(pause)}${end}`;
   return withRemedy(
     { kind: 'paused', message },
     `to continue, run lockstep reboot resume ${scope}`,

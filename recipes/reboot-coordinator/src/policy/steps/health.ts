@@ -73,7 +73,8 @@ export function recordUpdateCheck(
   at: number,
 ): Step {
   if (isRun(host.phase)) return recordCheck(host, found);
-  const failingSince = found?.cause === 'check' ? (host.trying?.redSince ?? at) : undefined;
+  const failingSince =
+    found?.cause === 'check' ? (host.canaryPeriod?.unhealthySince ?? at) : undefined;
   return recordCheck(withFailingSince(host, failingSince), found);
 }
 

@@ -163,7 +163,7 @@ export function recordAgentStop(
   at: number,
   isLeaving: boolean,
 ): Step | undefined {
-  const isTesting = (host.trying ?? host.retesting) !== undefined;
+  const isTesting = (host.canaryPeriod ?? host.retesting) !== undefined;
   if (holdsSlot(host.phase) || (!isLeaving && !isTesting)) return undefined;
   const stoppedAt = isTesting ? at : undefined;
   const paused = host.health.kind === 'healthy' ? withClockPaused(host, at) : host;

@@ -83,11 +83,11 @@ export function requestRun(host: RegisteredHost, wanted: WantedRun): Step | unde
  */
 export function yieldToRun(
   host: RegisteredHost,
-  grant: string,
+  slotId: string,
   run: SubmittedRun,
   at: number,
 ): Step {
-  const { slot, request } = requireSlot(host, grant);
+  const { slot, request } = requireSlot(host, slotId);
   const waiting = { ...host, phase: { kind: 'waiting', since: at, request } } as const;
   const queued = requestRun(waiting, { ...run, session: unconfirmedSession, backends: undefined });
   const reason = `${run.label} runs first`;
@@ -110,15 +110,15 @@ export function canRunInOwnSlot({ phase }: RegisteredHost): boolean {
 /** Clears a run to start its command. Must be written before the command starts. */
 export function markRunning(
   host: RegisteredHost,
-  grant: string,
+  slotId: string,
   { id, label, since }: SubmittedRun,
   at: number,
 ): Step {
   const was = canRunInOwnSlot(host)
-    ? requireSlot(host, grant)
-    : nextPhase(requireApproval(host, grant, at), { kind: 'draining', wait: undefined }, at);
+    ? requireSlot(host, slotId)
+    : nextPhase(requireApproval(host, slotId, at), { kind: 'draining', wait: undefined }, at);
   const phase = { ...was, slot: { ...was.slot, isRunning: true } };
-  const lastRun = { id, grant, ...earlierFailureOf(host, since) };
+  const lastRun = { id, slotId, ...earlierFailureOf(host, since) };
   return { host: { ...host, phase, lastRun }, kind: 'running', reason: runReasonPrefix + label };
 }
 
@@ -139,11 +139,11 @@ function earlierFailureOf(
 
 export function markExited(
   host: RegisteredHost,
-  grant: string,
+  slotId: string,
   { error, exitedAt }: Pick<LastRun, 'error' | 'exitedAt'>,
   at: number,
 ): Step {
-  const running = requireSlot(host, grant);
+  const running = requireSlot(host, slotId);
   const was = { ...running, slot: { ...running.slot, isRunning: undefined } };
   const phase = canRunInOwnSlot(host) ? was : nextPhase(was, { kind: 'verifying' }, at);
   const exited = withRunResult(host, { exitedAt });
@@ -155,22 +155,22 @@ export function markExited(
  * Ends a run that was withdrawn or rejected after {@link markRunning}. The host is verified as
  * usual, and the run doesn't count as failed, but its history must not look like a deploy.
  */
-export function markNotRun(host: RegisteredHost, grant: string, at: number): Step {
+export function markNotRun(host: RegisteredHost, slotId: string, at: number): Step {
   const reason = 'the command was not run';
-  const was = requireSlot(host, grant);
+  const was = requireSlot(host, slotId);
   // A failed host keeps the request for which it got its slot.
   const request = canRunInOwnSlot(host)
     ? was.request
     : { ...was.request, reason: `${was.request.reason}; ${reason}` };
   return {
-    ...markExited({ ...host, phase: { ...was, request } }, grant, { exitedAt: at }, at),
+    ...markExited({ ...host, phase: { ...was, request } }, slotId, { exitedAt: at }, at),
     reason,
   };
 }
 
 /** Returns whether a command has run in the host's current slot, and has yet to be verified. */
 export function hasUnverifiedRun({ phase, lastRun }: RegisteredHost): boolean {
-  return holdsSlot(phase) && lastRun?.grant === phase.slot.id && lastRun.isHealthy === undefined;
+  return holdsSlot(phase) && lastRun?.slotId === phase.slot.id && lastRun.isHealthy === undefined;
 }
 
 export function hasFailedRun({ lastRun }: RegisteredHost): boolean {
@@ -187,7 +187,7 @@ function withRunFailure(
 
 export function withRunResult(
   host: RegisteredHost,
-  result: Omit<LastRun, 'id' | 'grant'>,
+  result: Omit<LastRun, 'id' | 'slotId'>,
 ): RegisteredHost {
   const { lastRun } = host;
   return lastRun && hasUnverifiedRun(host) ? { ...host, lastRun: { ...lastRun, ...result } } : host;
@@ -196,12 +196,12 @@ export function withRunResult(
 /** The host keeps its slot. If it had already failed a reboot, that failure stays on record. */
 export function markRunFailed(
   host: RegisteredHost,
-  grant: string,
+  slotId: string,
   why: string,
   context: EventContext,
 ): Step {
   const { at } = context;
-  const was = requireSlot(host, grant);
+  const was = requireSlot(host, slotId);
   const reason = `it is unhealthy after a run: ${why}`;
   const phase = isRun(was) ? nextPhase(was, { kind: 'broken', failure: { at, reason } }, at) : was;
   const next = withRunFailure(host, { isHealthy: false }, at);
@@ -213,8 +213,8 @@ export function markRunFailed(
     },
     context,
   );
-  const trying = failure === undefined ? host.trying : undefined;
-  return { host: { ...next, phase, trying }, kind: 'failed', reason, failure };
+  const canaryPeriod = failure === undefined ? host.canaryPeriod : undefined;
+  return { host: { ...next, phase, canaryPeriod }, kind: 'failed', reason, failure };
 }
 
 /**
@@ -224,7 +224,7 @@ export function markRunFailed(
  */
 export function markRunSuperseded(
   host: RegisteredHost,
-  grant: string,
+  slotId: string,
   why: string,
   { at, verifyWithinMs }: { readonly at: number; readonly verifyWithinMs: number },
 ): Step {
@@ -232,7 +232,7 @@ export function markRunSuperseded(
   const next = withRunFailure(host, { isHealthy: false }, at);
   // A host that has failed a reboot keeps that failure on record.
   if (!isRun(host.phase)) return { host: next, kind: 'verifying', reason };
-  const was = requireSlot(host, grant);
+  const was = requireSlot(host, slotId);
   const hasFailed = was.kind === 'broken' && was.failure.isSuperseded !== true;
   const isSuperseded = (!hasFailed && at - was.since < verifyWithinMs) || undefined;
   // The phase keeps its start time, which is when the first of these runs exited.
@@ -244,12 +244,12 @@ export function markRunSuperseded(
 /** Opens the slot of a host that isn't back in service to the run that is waiting for it. */
 export function markSuperseded(
   host: RegisteredHost,
-  grant: string,
+  slotId: string,
   reason: string,
   at: number,
 ): Step {
   const failure = { at, reason, isSuperseded: true };
-  const phase = nextPhase(requireSlot(host, grant), { kind: 'broken', failure }, at);
+  const phase = nextPhase(requireSlot(host, slotId), { kind: 'broken', failure }, at);
   return { host: { ...host, phase }, kind: 'verifying', reason };
 }
 
@@ -266,13 +266,13 @@ export function isBeingTakenOver(host: RegisteredHost, now: number): boolean {
 }
 
 /** Releases the slot of a run whose host is back in service. */
-export function markRunDone(host: RegisteredHost, grant: string, at: number): Step {
-  const was = requireSlot(host, grant);
+export function markRunDone(host: RegisteredHost, slotId: string, at: number): Step {
+  const was = requireSlot(host, slotId);
   const before = withoutRun(was);
   // After a reboot inside the command, the next poll finds out whether another one is needed.
   const isKept = before.kind !== 'idle' && host.bootId === was.slot.bootId;
   const phase = isKept ? before : ({ kind: 'done', since: at, lastFailure: undefined } as const);
-  const error = host.lastRun?.grant === grant ? host.lastRun.error : undefined;
+  const error = host.lastRun?.slotId === slotId ? host.lastRun.error : undefined;
   const reason = error === undefined ? was.request.reason : `${was.request.reason}; ${error}`;
   // The failure also concerns the runs that have arrived since the command exited.
   const lastRun =

@@ -70,7 +70,7 @@ function expiryStepOf(fleet: Fleet, host: FleetHost, now: number): Step {
 /** Gives back the slot of a host that didn't start draining in time. */
 export function expireUnusedSlot(host: RegisteredHost, now: number): Step {
   return returnSlot(host, {
-    grant: slotOf(host.phase)?.id ?? '',
+    slotId: slotOf(host.phase)?.id ?? '',
     at: now,
     reason: 'it did not start draining in time',
     notBefore: now + policyDefaults.retryAfterMs,

@@ -31,7 +31,7 @@ import {
 } from '../records/host-phases.ts';
 import { kernelsAmong, packagesText } from '../records/package-lists.ts';
 import { policyDefaults } from '../records/policy-settings.ts';
-import type { BackendReport, Grant, Verdict } from '../records/record-types.ts';
+import type { BackendReport, Recheck, SlotRecord } from '../records/record-types.ts';
 import { withoutRerunRequest, withSoakState } from './health.ts';
 import { hasNewPackages, repeatsAfter } from './reboot-requests.ts';
 import type { Step } from './step.ts';
@@ -41,13 +41,18 @@ type Kind = Phase['kind'];
 /** The phases in which a drain runs. An agent that was restarted repeats the drain. */
 const drainPhases: readonly Kind[] = ['draining', 'installed', 'canceled', 'drained', 'rechecked'];
 
-export function grantSlot(host: RegisteredHost, grant: Slot): Step {
+export function grantSlot(host: RegisteredHost, given: Slot): Step {
   const { phase, bootId, version } = host;
   if (phase.kind !== 'waiting') throw wrongPhase(host, ['waiting']);
-  const slot = { ...grant, bootId, version, wasRed: host.health.kind === 'unhealthy' || undefined };
+  const slot = {
+    ...given,
+    bootId,
+    version,
+    wasUnhealthy: host.health.kind === 'unhealthy' || undefined,
+  };
   const next = {
     kind: 'granted',
-    since: grant.at,
+    since: given.at,
     request: phase.request,
     slot: isRun(phase) ? asRunSlot(slot) : slot,
   } as const;
@@ -58,28 +63,28 @@ export function grantSlot(host: RegisteredHost, grant: Slot): Step {
 }
 
 /**
- * `wasRed` keeps a failure in this slot from counting against an update. The expired `rebootBy`
- * makes an agent that doesn't know runs return the slot instead of rebooting.
+ * `wasUnhealthy` keeps a failure in this slot from counting against an update. The expired
+ * `rebootBy` makes an agent that doesn't know runs return the slot instead of rebooting.
  */
 function asRunSlot(slot: Slot): Slot {
-  return { ...slot, rebootBy: 0, wasRed: true };
+  return { ...slot, rebootBy: 0, wasUnhealthy: true };
 }
 
 export interface ReturnedSlot {
-  readonly grant: string;
+  readonly slotId: string;
   readonly at: number;
   readonly reason: string;
   /** The host gets no slot before this time, so that other hosts go first. */
   readonly notBefore: number;
   readonly isAsking: boolean;
-  readonly suspects?: Verdict['suspects'];
+  readonly suspects?: Recheck['suspects'];
 }
 
 /**
  * Gives back the slot of a host that has not gone down, and moves the host to the end of the queue.
  */
 export function returnSlot(host: RegisteredHost, back: ReturnedSlot): Step {
-  const { slot, request: was } = requireSlot(host, back.grant, [
+  const { slot, request: was } = requireSlot(host, back.slotId, [
     'granted',
     ...drainPhases,
     'rebooting',
@@ -95,23 +100,23 @@ export function returnSlot(host: RegisteredHost, back: ReturnedSlot): Step {
 /** Gives back an unused slot because a backend needs the host. This is not a failed attempt. */
 export function returnUnusedSlot(
   host: RegisteredHost,
-  { grant, at, reason }: Pick<ReturnedSlot, 'grant' | 'at' | 'reason'>,
+  { slotId, at, reason }: Pick<ReturnedSlot, 'slotId' | 'at' | 'reason'>,
   backends: BackendReport | undefined,
 ): Step {
-  const { slot, request } = requireSlot(host, grant, ['granted']);
+  const { slot, request } = requireSlot(host, slotId, ['granted']);
   const phase = { kind: 'waiting', since: at, request: { ...request, backends } } as const;
   return { host: { ...host, phase }, kind: 'given back', reason, releases: slot };
 }
 
-/** Starts the drain, and records the host's {@link Grant.services} and {@link Grant.backends}. */
+/** Starts the drain, and records the host's services and backends in its slot. */
 export function markDraining(
   host: RegisteredHost,
-  grant: string,
+  slotId: string,
   at: number,
   services: readonly string[] = [],
   backends?: BackendReport,
 ): Step {
-  const phase = requireSlot(host, grant, ['granted']);
+  const phase = requireSlot(host, slotId, ['granted']);
   if (at > phase.slot.startBy) throw new PolicyError('the deadline to start draining has passed');
   const used = backends?.shared.flatMap(({ name, isUsed }) => (isUsed ? name : [])) ?? [];
   const slot = {
@@ -130,8 +135,8 @@ export function markDraining(
 }
 
 /** Records what the drain is waiting for. */
-export function withWait(host: RegisteredHost, grant: string, wait: Grant['wait']): Step {
-  const phase = requireSlot(host, grant, drainPhases);
+export function withWait(host: RegisteredHost, slotId: string, wait: SlotRecord['wait']): Step {
+  const phase = requireSlot(host, slotId, drainPhases);
   return { host: { ...host, phase: nextPhase(phase, drainPhaseOf(phase.slot, wait)) } };
 }
 
@@ -141,7 +146,7 @@ export function withWait(host: RegisteredHost, grant: string, wait: Grant['wait'
  */
 export function markDrained(
   host: RegisteredHost,
-  grant: string,
+  slotId: string,
   {
     target,
     targetFault,
@@ -149,7 +154,7 @@ export function markDrained(
     ...drain
   }: Drain & Pick<Request, 'target' | 'targetFault' | 'packages'>,
 ): Step {
-  const phase = requireSlot(host, grant, drainPhases);
+  const phase = requireSlot(host, slotId, drainPhases);
   const request = {
     ...phase.request,
     target: target ?? phase.request.target,
@@ -160,28 +165,28 @@ export function markDrained(
   return { host: { ...host, phase: nextPhase({ ...phase, request }, { kind: 'drained', drain }) } };
 }
 
-export function markRechecked(host: RegisteredHost, verdict: Verdict): Step {
+export function markRechecked(host: RegisteredHost, recheck: Recheck): Step {
   const { phase } = host;
   if (phase.kind !== 'drained') throw new PolicyError(`${host.id} has not requested a verdict`);
-  return { host: { ...host, phase: { ...phase, kind: 'rechecked', verdict } } };
+  return { host: { ...host, phase: { ...phase, kind: 'rechecked', recheck } } };
 }
 
-export function markCanceled(host: RegisteredHost, verdict: Verdict): Step {
+export function markCanceled(host: RegisteredHost, recheck: Recheck): Step {
   const phase = requireSlot(host, requireAnySlot(host).slot.id, ['draining', 'installed']);
-  return { host: { ...host, phase: nextPhase(phase, { kind: 'canceled', verdict }) } };
+  return { host: { ...host, phase: nextPhase(phase, { kind: 'canceled', recheck }) } };
 }
 
 /**
  * @throws PolicyError if the host may no longer start an installation or a reboot, which can't be
  * undone.
  */
-export function requireApproval(host: RegisteredHost, grant: string, at: number): SlotPhase {
-  const phase = requireSlot(host, grant, ['granted', ...drainPhases]);
+export function requireApproval(host: RegisteredHost, slotId: string, at: number): SlotPhase {
+  const phase = requireSlot(host, slotId, ['granted', ...drainPhases]);
   if (phase.kind === 'canceled') throw new PolicyError('the reboot was canceled');
   const by = phase.kind === 'granted' ? phase.slot.startBy : phase.slot.rebootBy;
   if (by !== undefined && at > by && !isRun(phase))
     throw new PolicyError('the deadline to start the reboot has passed');
-  if (phase.kind === 'rechecked' && at > phase.verdict.at + policyDefaults.decisionAgeMs) {
+  if (phase.kind === 'rechecked' && at > phase.recheck.at + policyDefaults.decisionAgeMs) {
     throw new PolicyError('the reboot approval has expired');
   }
   return phase;
@@ -190,8 +195,8 @@ export function requireApproval(host: RegisteredHost, grant: string, at: number)
 /**
  * Moves the packages from the request to the slot. Must be written before the installation begins.
  */
-export function markInstalling(host: RegisteredHost, grant: string, at: number): Step {
-  const phase = requireApproval(host, grant, at);
+export function markInstalling(host: RegisteredHost, slotId: string, at: number): Step {
+  const phase = requireApproval(host, slotId, at);
   const { packages, ...request } = phase.request;
   const next = nextPhase(
     { ...phase, request, slot: { ...phase.slot, installed: packages } },
@@ -235,8 +240,8 @@ export function recordRollback(
 }
 
 /** Sends the host back to draining because its installation requires a reboot. */
-export function markInstalled(host: RegisteredHost, grant: string, at: number): Step {
-  const phase = requireSlot(host, grant, ['installing']);
+export function markInstalled(host: RegisteredHost, slotId: string, at: number): Step {
+  const phase = requireSlot(host, slotId, ['installing']);
   return { host: { ...host, phase: nextPhase(phase, drainPhaseOf(phase.slot), at) } };
 }
 
@@ -246,9 +251,9 @@ function withAttempt(host: RegisteredHost): RegisteredHost {
 }
 
 /** Marks the host as rebooting. Must be written before the host goes down. */
-export function markRebooting(host: RegisteredHost, grant: string, at: number): Step {
-  const phase = requireApproval(host, grant, at);
-  const excused = phase.kind === 'rechecked' ? phase.verdict.suspects : undefined;
+export function markRebooting(host: RegisteredHost, slotId: string, at: number): Step {
+  const phase = requireApproval(host, slotId, at);
+  const excused = phase.kind === 'rechecked' ? phase.recheck.suspects : undefined;
   const reason =
     excused && `ignored because it only failed while the host was drained: ${excused.join('; ')}`;
   const next = nextPhase(phase, { kind: 'rebooting' }, at);
@@ -257,8 +262,8 @@ export function markRebooting(host: RegisteredHost, grant: string, at: number): 
 
 /** Begins the checks after a reboot, or after an installation without one. */
 export function markVerifying(host: RegisteredHost, boot: NewBoot): Step {
-  const { grant, at, bootId, version } = boot;
-  const was = requireSlot(host, grant, [
+  const { slotId, at, bootId, version } = boot;
+  const was = requireSlot(host, slotId, [
     'granted',
     ...drainPhases,
     'installing',
@@ -290,8 +295,8 @@ export function markVerifying(host: RegisteredHost, boot: NewBoot): Step {
 }
 
 /** Marks the host as back in service and releases its slot. */
-export function markDone(host: RegisteredHost, grant: string, at: number): Step {
-  const was = requireSlot(host, grant);
+export function markDone(host: RegisteredHost, slotId: string, at: number): Step {
+  const was = requireSlot(host, slotId);
   const phase = { kind: 'done', since: at, lastFailure: failureOf(was) } as const;
   const { slot, request } = was;
   const isUpdated = request.origin === 'source' && was.kind !== 'fallingBack';
@@ -319,7 +324,7 @@ export function markDone(host: RegisteredHost, grant: string, at: number): Step 
 }
 
 export interface SlotFailure extends EventContext {
-  readonly grant: string;
+  readonly slotId: string;
   readonly reason: string;
   /**
    * Whether the host is in service despite the failure, for example after a rollback. Otherwise it
@@ -327,7 +332,7 @@ export interface SlotFailure extends EventContext {
    */
   readonly isInService: boolean;
   /**
-   * `update`: the failure counts toward the group's circuit breaker, and against the version or
+   * `update`: the failure counts toward halting the group's rollout, and against the version or
    * packages. `kernel`: a kernel failed its trial boot, which blocks it. `nothing`: the update
    * wasn't involved.
    */
@@ -340,7 +345,7 @@ export interface SlotFailure extends EventContext {
 }
 
 export function markFailed(host: RegisteredHost, what: SlotFailure): Step {
-  const was = requireSlot(host, what.grant);
+  const was = requireSlot(host, what.slotId);
   const { at, reason, isInService } = what;
   const counted = countedFailure(host, what);
   const isLocal = counted?.isLocal;
@@ -350,7 +355,7 @@ export function markFailed(host: RegisteredHost, what: SlotFailure): Step {
     : { at, reason, version: counted?.version };
   // End the canary period once the update is blamed, so that it isn't blamed again after an
   // operator unblocks it.
-  const trying = counted === undefined || isLocal ? host.trying : undefined;
+  const canaryPeriod = counted === undefined || isLocal ? host.canaryPeriod : undefined;
   const phase: Phase = isInService
     ? { kind: 'failed', since: at, failure }
     : nextPhase(was, { kind: 'broken', failure }, at);
@@ -358,7 +363,7 @@ export function markFailed(host: RegisteredHost, what: SlotFailure): Step {
     host: {
       ...(isInService ? withClockRestarted(host, at) : withHealthyTimeReset(host, at)),
       phase,
-      trying,
+      canaryPeriod,
     },
     kind: 'failed',
     reason,
@@ -373,7 +378,7 @@ export function markFallingBack(
   what: Omit<SlotFailure, 'isInService'>,
 ): Step {
   const step = markFailed(host, { ...what, isInService: false });
-  const was = requireSlot(step.host, what.grant);
+  const was = requireSlot(step.host, what.slotId);
   const failure = { at: what.at, reason: what.reason, version: step.failure?.version };
   const phase = nextPhase(was, { kind: 'fallingBack', failure });
   return { ...step, host: { ...step.host, phase } };
@@ -399,7 +404,7 @@ export function markOverdue(
 
 function countedFailure(
   host: RegisteredHost,
-  { reason, blames, isDiskFull, ...context }: Omit<SlotFailure, 'grant' | 'isInService'>,
+  { reason, blames, isDiskFull, ...context }: Omit<SlotFailure, 'slotId' | 'isInService'>,
 ): Step['failure'] {
   if (blames === 'nothing' && isDiskFull !== true) return undefined;
   const kind = blames === 'kernel' ? 'trial-failed' : 'slot-failed';
@@ -426,8 +431,8 @@ export function releaseSlot(host: RegisteredHost, release: ForcedRelease): Step 
   const isDrained = host.via === 'agent' || undefined;
   // End the canary period if this slot's update has been blamed. Otherwise, removing the host would
   // also blame the update that it was testing before.
-  const trying = failure !== undefined || isSlotBlamed(host) ? undefined : host.trying;
-  const idle = withSoakState({ ...host, phase, isDrained, trying }, { kind: 'unproven' });
+  const canaryPeriod = failure !== undefined || isSlotBlamed(host) ? undefined : host.canaryPeriod;
+  const idle = withSoakState({ ...host, phase, isDrained, canaryPeriod }, { kind: 'unproven' });
   return {
     host: idle,
     kind: 'released',
@@ -455,12 +460,12 @@ function requireAnySlot({ id, phase }: RegisteredHost): SlotPhase {
 /** @param kinds by default all phases with a slot. */
 export function requireSlot(
   host: RegisteredHost,
-  grant: string,
+  slotId: string,
   kinds?: readonly Kind[],
 ): SlotPhase {
   const phase = requireAnySlot(host);
-  if (phase.slot.id !== grant) {
-    throw new PolicyError(`${host.id} holds slot ${phase.slot.id}, not ${grant}`);
+  if (phase.slot.id !== slotId) {
+    throw new PolicyError(`${host.id} holds slot ${phase.slot.id}, not ${slotId}`);
   }
   if (kinds?.includes(phase.kind) === false) throw wrongPhase(host, kinds);
   return phase;

@@ -26,6 +26,6 @@ export function withCurrentName(
     ...(slot && { slot: renamed(slot) }),
     ...(request && isOld(request.target) && { request: { ...request, target: version } }),
   };
-  const [running, trying] = [renamed(host.running), renamed(host.trying)];
-  return { ...renamed(host), phase, running, trying };
+  const [running, canaryPeriod] = [renamed(host.running), renamed(host.canaryPeriod)];
+  return { ...renamed(host), phase, running, canaryPeriod };
 }

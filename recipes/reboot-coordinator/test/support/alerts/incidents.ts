@@ -258,7 +258,7 @@ class Day {
 
   async #liftBlocks(): Promise<void> {
     const { fleet } = this.checker;
-    for (const { version } of (await fleet.status()).stoppedVersions)
+    for (const { version } of (await fleet.status()).blockedVersions)
       await fleet.run(fleet.operator.resume({ version }));
   }
 

@@ -72,7 +72,7 @@ class Deploys {
       site.servers.every(({ machine, serves }) => serves && machine.running === 'v2'),
     );
     await site.fleet.until(
-      ({ hosts, incidents }) => incidents.length === 0 && hosts.every(({ grant }) => !grant),
+      ({ hosts, incidents }) => incidents.length === 0 && hosts.every(({ slot }) => !slot),
     );
     for (const { kind, reason } of await site.fleet.history())
       if (['version blocked', 'breaker open', 'quarantined'].includes(kind))
@@ -195,7 +195,7 @@ class Deploys {
   async #replaceHost(): Promise<void> {
     const { fleet, servers } = this.#site;
     const old = this.#chance.pick([servers.find((one) => one.group === 'lb'), ...this.#web]);
-    await fleet.until(({ hosts }) => hosts.every(({ grant }) => !grant), 30 * minuteMs);
+    await fleet.until(({ hosts }) => hosts.every(({ slot }) => !slot), 30 * minuteMs);
     const { member } = old.setUp.options;
     this.#count(`a replaced ${member ? 'store member' : `${old.group} host`}`);
     old.machine.shutDown(0);

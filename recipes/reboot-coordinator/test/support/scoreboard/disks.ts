@@ -69,7 +69,7 @@ export const disks: Record<string, Scenario> = {
     }
     await scene.pass(9 * minute);
     for (const server of web) server.freeDiskSpace();
-    const [block] = (await scene.fleet.status()).stoppedVersions;
+    const [block] = (await scene.fleet.status()).blockedVersions;
     if (block !== undefined) await scene.resume({ version: block.version });
     await scene.pass(18 * minute);
     assert.ok(web.every(({ machine }) => machine.running === 'v2'));

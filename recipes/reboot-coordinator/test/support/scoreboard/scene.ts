@@ -85,7 +85,7 @@ export class Scene {
   }
 
   async liftBlocks(): Promise<void> {
-    for (const { version } of (await this.fleet.status()).stoppedVersions)
+    for (const { version } of (await this.fleet.status()).blockedVersions)
       await this.resume({ version });
   }
 
@@ -183,12 +183,12 @@ export class Scene {
   /** Returns the scene's row of the scoreboard. */
   async score(): Promise<[alerts: string, resolved: number, outcome: string]> {
     const alerts = this.heard.filter(({ kind }) => kind !== 'resolved');
-    const { stoppedVersions } = await this.fleet.status();
+    const { blockedVersions } = await this.fleet.status();
     const versions = [...this.fleet.machines.values()].map(({ id, running }) => {
       const packages = this.site.servers.find((one) => one.id === id)?.updates.slice(1) ?? [];
       return packages.toSorted().join('+') || running;
     });
-    const blocked = stoppedVersions.map(({ version }) => `; ${version} blocked`);
+    const blocked = blockedVersions.map(({ version }) => `; ${version} blocked`);
     return [
       counted(alerts.map(({ kind, ageMs }) => `${kind}${ageText(ageMs)}`)),
       this.heard.length - alerts.length,

@@ -250,7 +250,7 @@ class Rollouts {
     await this.checker.watch(rolloutMs, () => server.serves);
     // The command refuses a host that has not joined yet, or still holds a slot.
     await this.checker.fleet.until(({ hosts }) =>
-      hosts.some(({ id, grant }) => id === server.id && grant === undefined),
+      hosts.some(({ id, slot }) => id === server.id && slot === undefined),
     );
     await this.#command((operator) => operator.now(server.id));
     if (this.#setUp.hasTrials) await this.checker.expectReboot(server, rolloutMs);
@@ -258,9 +258,9 @@ class Rollouts {
 
   /** The operator finds the blocked version's name in `status`. */
   async #resume({ id }: Update): Promise<void> {
-    const { stoppedVersions = [] } = await this.#command((operator) => operator.reader.status());
+    const { blockedVersions = [] } = await this.#command((operator) => operator.reader.status());
     this.checker.shown.delete(id);
-    for (const { version } of stoppedVersions)
+    for (const { version } of blockedVersions)
       await this.#command((operator) => operator.resume({ version }));
   }
 

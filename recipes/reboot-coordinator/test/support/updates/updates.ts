@@ -48,7 +48,7 @@ class Story {
     const last = `v${++this.#version}`;
     site.release('linux', last);
     await site.fleet.until(
-      ({ hosts }) => hosts.every((one) => one.version === last && !one.grant),
+      ({ hosts }) => hosts.every((one) => one.version === last && !one.slot),
       3_600_000,
     );
     for (const { id, loader, isDrained } of site.servers)
@@ -145,9 +145,9 @@ class Story {
       if (!offered.has('nginx')) installed.delete('nginx');
     }
     await fleet.pass(60_000);
-    const { hosts, stoppedVersions = [] } = await fleet.status();
+    const { hosts, blockedVersions = [] } = await fleet.status();
     // A power failure during a trial boot blocks even a good kernel.
-    for (const { version } of stoppedVersions.filter((one) => !defects.has(one.version)))
+    for (const { version } of blockedVersions.filter((one) => !defects.has(one.version)))
       await fleet.run(fleet.operator.resume({ version }));
     for (const { id } of hosts.filter(({ isQuarantined }) => isQuarantined))
       await fleet.run(fleet.operator.resume({ host: id }));
