@@ -457,7 +457,7 @@ export class ConsoleState {
         await Promise.all([this.currentUser.refresh(), this.cluster.refresh()]);
         if (this.cluster.status !== undefined) trackClusterId(this.cluster.status.header.clusterId);
         this.#openHomeFolder();
-        this.keys.feed.checkRights();
+        this.keys.feed.checkPermissions();
         this.#followFleetAndLocks();
         this.#followWithoutIndex().catch(() => {}); // The next poll tries again.
         this.changed();

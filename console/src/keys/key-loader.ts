@@ -96,7 +96,7 @@ export class KeyLoader {
   }
 
   /** Reads the keys again if the user's permissions have changed. */
-  checkRights(): void {
+  checkPermissions(): void {
     const ranges = this.#options.user.rangesIn(this.scope);
     if (this.isLive && JSON.stringify(ranges) !== JSON.stringify(this.#ranges))
       this.#follow(this.scope);

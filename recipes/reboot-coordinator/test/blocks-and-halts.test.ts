@@ -11,10 +11,10 @@ import { failWithV2, startTwoGroups } from './support/two-groups.ts';
 
 const minuteMs = 60_000;
 
-async function stopsOf(fleet: TestFleet): Promise<string[]> {
+async function blocksAndHaltsOf(fleet: TestFleet): Promise<string[]> {
   const { groups, blockedVersions = [] } = await fleet.status();
-  const breakers = groups.filter(({ isHalted }) => isHalted).map(({ name }) => name);
-  return [...breakers, ...blockedVersions.map(({ version }) => version)];
+  const halted = groups.filter(({ isHalted }) => isHalted).map(({ name }) => name);
+  return [...halted, ...blockedVersions.map(({ version }) => version)];
 }
 
 for (const scope of ['fleet', { group: 'web' }] as const) {
@@ -23,11 +23,11 @@ for (const scope of ['fleet', { group: 'web' }] as const) {
     await failWithV2(fleet, web);
     await fleet.run(fleet.operator.pause(scope, 'a reload'));
     await fleet.run(fleet.operator.resume(scope));
-    assert.deepEqual(await stopsOf(fleet), ['web', 'v2']);
+    assert.deepEqual(await blocksAndHaltsOf(fleet), ['web', 'v2']);
     await fleet.run(fleet.operator.resume(scope));
-    assert.deepEqual(await stopsOf(fleet), ['v2']);
+    assert.deepEqual(await blocksAndHaltsOf(fleet), ['v2']);
     await fleet.run(fleet.operator.resume({ version: 'v2' }));
-    assert.deepEqual(await stopsOf(fleet), []);
+    assert.deepEqual(await blocksAndHaltsOf(fleet), []);
   });
 }
 
@@ -41,7 +41,10 @@ test('a block outlasts its failures and a timed pause of its version, and keeps 
   await fleet.pass(2 * minuteMs);
   const failures = await fleet.run(fleet.client.range({ prefix: 'reboot/failures/' }));
   const [stop] = (await fleet.status()).blockedVersions ?? [];
-  assert.deepEqual([failures.kvs.length, db.boots, await stopsOf(fleet)], [0, 1, ['web', 'v2']]);
+  assert.deepEqual(
+    [failures.kvs.length, db.boots, await blocksAndHaltsOf(fleet)],
+    [0, 1, ['web', 'v2']],
+  );
   assert.deepEqual([stop?.failures?.[0]?.reason, stop?.paused], ['no network', undefined]);
 });
 
@@ -50,7 +53,7 @@ test('a host that does not return from an unknown version blames none', async (t
   web.habits.returns = false;
   web.need({ needed: 'yes', reason: 'an update' });
   await fleet.inState('web-1', 'overdue');
-  assert.deepEqual(await stopsOf(fleet), ['web']);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), ['web']);
 });
 
 test('each crash after an update counts, but not the reboot of a paused host', async (t) => {
@@ -59,7 +62,7 @@ test('each crash after an update counts, but not the reboot of a paused host', a
   const crash = async (): Promise<string[]> => {
     db.crash();
     await fleet.pass(minuteMs);
-    return stopsOf(fleet);
+    return blocksAndHaltsOf(fleet);
   };
   await crash();
   db.habits.installed = 'v2';
@@ -80,7 +83,7 @@ test("below the fleet's threshold, a failure does not halt a group that is its o
   );
   await fleet.pass(10_000);
   await failWithV2(fleet, first);
-  assert.deepEqual(await stopsOf(fleet), []);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), []);
   second.habits.installed = 'v3';
   await fleet.inState(second.id, 'done');
 });
@@ -98,7 +101,7 @@ test('an unavailable balancer is waited for, and causes no halt or block', async
   await fleet.inState('web-1', 'failed');
   web.habits.undrains = () => ({ isDone: true });
   await fleet.inState('web-1', 'done');
-  assert.deepEqual(await stopsOf(fleet), []);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), []);
 });
 
 test('the failure of a host that was unhealthy before its reboot causes no halt or block', async (t) => {
@@ -109,7 +112,7 @@ test('the failure of a host that was unhealthy before its reboot causes no halt 
   await fleet.inState('web-1', 'waiting');
   await fleet.run(fleet.operator.now('web-1'));
   await fleet.inState('web-1', 'failed');
-  assert.deepEqual(await stopsOf(fleet), []);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), []);
 });
 
 test('a soak period longer than the other deadlines fails no host, even if a check fails during it', async (t) => {

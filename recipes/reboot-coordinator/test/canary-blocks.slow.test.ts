@@ -44,10 +44,10 @@ async function failV2(fleet: TestFleet, a: Machine): Promise<void> {
   await fleet.pass(5_000);
 }
 
-async function stopsOf(fleet: TestFleet): Promise<string[]> {
+async function blocksAndHaltsOf(fleet: TestFleet): Promise<string[]> {
   const { groups, blockedVersions = [] } = await fleet.status();
-  const breakers = groups.filter(({ isHalted }) => isHalted).map(({ name }) => name);
-  return [...breakers, ...blockedVersions.map(({ version }) => version)];
+  const halted = groups.filter(({ isHalted }) => isHalted).map(({ name }) => name);
+  return [...halted, ...blockedVersions.map(({ version }) => version)];
 }
 
 for (const canary of ['web', 'early']) {
@@ -57,14 +57,14 @@ for (const canary of ['web', 'early']) {
       test('a failure blocks the update without halting the group, and only resuming that update unblocks it', async (t) => {
         const { fleet, a, b } = await start(t, canary);
         await failV2(fleet, a);
-        assert.deepEqual(await stopsOf(fleet), ['v2']);
+        assert.deepEqual(await blocksAndHaltsOf(fleet), ['v2']);
         b.habits.installed = 'v2';
         await fleet.run(fleet.operator.decommission('a', 'replaced'));
         await fleet.pass(2 * minuteMs);
         assert.equal(b.running, 'v1');
         await fleet.run(fleet.operator.resume({ version: 'v2' }));
         await fleet.pass(5_000);
-        assert.deepEqual(await stopsOf(fleet), []);
+        assert.deepEqual(await blocksAndHaltsOf(fleet), []);
       });
 
       test('a canary that stays unhealthy blocks the update, once', async (t) => {
@@ -72,13 +72,13 @@ for (const canary of ['web', 'early']) {
         await passV2(fleet, a, b);
         a.failChecks('slow');
         await fleet.pass(verifyWithinMs - 10_000);
-        assert.deepEqual(await stopsOf(fleet), []);
+        assert.deepEqual(await blocksAndHaltsOf(fleet), []);
         await fleet.pass(minuteMs);
         await fleet.run(fleet.operator.resume({ group: canary }));
-        assert.deepEqual(await stopsOf(fleet), ['v2']);
+        assert.deepEqual(await blocksAndHaltsOf(fleet), ['v2']);
         await fleet.run(fleet.operator.resume({ version: 'v2' }));
         await fleet.pass(2 * verifyWithinMs);
-        assert.deepEqual(await stopsOf(fleet), []);
+        assert.deepEqual(await blocksAndHaltsOf(fleet), []);
       });
 
       test('a canary that leaves while unhealthy blocks the update', async (t) => {
@@ -91,7 +91,7 @@ for (const canary of ['web', 'early']) {
         assert.equal((await fleet.status()).hosts.length, 2, 'the host may only be rebooting');
         await fleet.pass(3 * minuteMs);
         assert.deepEqual(
-          [(await fleet.status()).hosts.length, await stopsOf(fleet), b.running],
+          [(await fleet.status()).hosts.length, await blocksAndHaltsOf(fleet), b.running],
           [1, ['v2'], 'v1'],
         );
       });
@@ -104,14 +104,17 @@ for (const canary of ['web', 'early']) {
         await fleet.inState('a', 'verifying');
         await fleet.inState('a', 'done');
         await fleet.pass(minuteMs);
-        assert.deepEqual([a.running, b.running, await stopsOf(fleet)], ['v1', 'v1', ['v2']]);
+        assert.deepEqual(
+          [a.running, b.running, await blocksAndHaltsOf(fleet)],
+          ['v1', 'v1', ['v2']],
+        );
         b.habits.installed = 'v1';
         await fleet.run(fleet.operator.resume({ version: 'v2' }));
         a.habits.installed = 'v2';
         await fleet.run(fleet.operator.now('a'));
         await fleet.inState('a', 'verifying');
         await fleet.inState('a', 'done');
-        assert.deepEqual([a.running, await stopsOf(fleet)], ['v2', []]);
+        assert.deepEqual([a.running, await blocksAndHaltsOf(fleet)], ['v2', []]);
       });
     },
   );
@@ -126,19 +129,19 @@ const neverBoot = async (fleet, a, b) => {
   await fleet.inState('a', 'rebooting');
   b.habits.installed = 'v2';
 };
-for (const [how, die, order] of [
+for (const [how, die, action] of [
   ['freezes in its canary time', freeze, 'decommission'],
   ['is not back from its reboot', neverBoot, 'decommission'],
   ['is not back from its reboot', neverBoot, 'release'],
 ]) {
-  test(`${order} of a canary that ${how} blocks the update`, async (t) => {
+  test(`${action} of a canary that ${how} blocks the update`, async (t) => {
     const { fleet, a, b } = await start(t, 'web', { limit: { count: 2 } });
     await die(fleet, a, b);
     await fleet.pass(2 * minuteMs);
-    assert.deepEqual(await stopsOf(fleet), []);
-    await fleet.run(fleet.operator[order]('a', 'it is dead'));
+    assert.deepEqual(await blocksAndHaltsOf(fleet), []);
+    await fleet.run(fleet.operator[action]('a', 'it is dead'));
     await fleet.pass(2 * minuteMs);
-    assert.deepEqual([await stopsOf(fleet), b.running], [['v2'], 'v1']);
+    assert.deepEqual([await blocksAndHaltsOf(fleet), b.running], [['v2'], 'v1']);
   });
 }
 
@@ -175,7 +178,7 @@ test('a healthy canary that leaves gracefully blames no update', async (t) => {
   await passV2(fleet, a, b);
   a.stopAgent();
   await fleet.until(({ hosts }) => hosts.length === 1);
-  assert.deepEqual(await stopsOf(fleet), []);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), []);
 });
 
 test('a brief check failure restarts the canary period, and one after that period blames nothing', async (t) => {
@@ -186,12 +189,12 @@ test('a brief check failure restarts the canary period, and one after that perio
   await fleet.pass(minuteMs);
   a.failChecks(undefined);
   await fleet.pass(4 * minuteMs);
-  assert.deepEqual([b.running, await stopsOf(fleet)], ['v1', []]);
+  assert.deepEqual([b.running, await blocksAndHaltsOf(fleet)], ['v1', []]);
   await fleet.inState('b', 'done');
   a.failChecks('a broken disk');
   await fleet.pass(2 * verifyWithinMs);
   await fleet.run(fleet.operator.decommission('a', 'replaced'));
-  assert.deepEqual(await stopsOf(fleet), []);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), []);
 });
 
 for (const [how, takeOut] of [
@@ -211,7 +214,7 @@ for (const [how, takeOut] of [
     await fleet.pass(2 * verifyWithinMs);
     assert.notEqual((await fleet.host('a')).whyUnhealthy, undefined);
     await fleet.run(fleet.operator.decommission('a', 'replaced'));
-    assert.deepEqual(await stopsOf(fleet), []);
+    assert.deepEqual(await blocksAndHaltsOf(fleet), []);
   });
 }
 
@@ -223,20 +226,20 @@ test('after a block, the group takes a newer update automatically', async (t) =>
   a.failChecks(undefined);
   for (const machine of [a, b]) machine.habits.installed = 'v3';
   await fleet.until(({ hosts }) => hosts.every(({ version }) => version === 'v3'), 20 * minuteMs);
-  assert.deepEqual(await stopsOf(fleet), ['v2']);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), ['v2']);
 });
 
 test('a threshold that a user has set stays', async (t) => {
   const { fleet, a } = await start(t, 'web', { breakAfter: 2 });
   await failV2(fleet, a);
-  assert.deepEqual(await stopsOf(fleet), []);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), []);
 });
 
 test('the rollout is also halted if a host does not know its next version', async (t) => {
   const { fleet, a } = await start(t, 'web');
   fleet.add('blind', { group: 'web', ...times });
   await failV2(fleet, a);
-  assert.deepEqual(await stopsOf(fleet), ['web', 'v2']);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), ['web', 'v2']);
 });
 
 test('a manual reboot held up by a block hides no update, and the host learns what is blocked', async (t) => {
@@ -296,7 +299,7 @@ for (const [what, happen] of [
     await fleet.pass(minuteMs);
     happen(a, state);
     await fleet.pass(2 * canaryForMs);
-    assert.deepEqual([await stopsOf(fleet), ofB.pending], [['libc=2'], ['libc=2']]);
+    assert.deepEqual([await blocksAndHaltsOf(fleet), ofB.pending], [['libc=2'], ['libc=2']]);
   });
 }
 
@@ -307,7 +310,7 @@ test('a manual rollback blocks the kernel even in a group that is not a canary',
   b.habits.installed = 'v1';
   b.crash();
   await fleet.pass(minuteMs);
-  assert.deepEqual(await stopsOf(fleet), ['v2']);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), ['v2']);
 });
 
 test('a host that does not return from a manual reboot halts its group, but blocks no kernel', async (t) => {
@@ -315,7 +318,7 @@ test('a host that does not return from a manual reboot halts its group, but bloc
   a.habits.returns = false;
   await fleet.run(fleet.operator.now('a'));
   await fleet.inState('a', 'overdue');
-  assert.deepEqual(await stopsOf(fleet), ['web']);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), ['web']);
 });
 
 test('a package that is downgraded before the checks have passed is blocked', async (t) => {
@@ -325,7 +328,7 @@ test('a package that is downgraded before the checks have passed is blocked', as
   state.pending = ['libc=2'];
   const ofB = offer(b, ['libc=2']);
   await fleet.pass(canaryForMs + 2 * minuteMs);
-  assert.deepEqual([await stopsOf(fleet), ofB.pending], [['libc=2'], ['libc=2']]);
+  assert.deepEqual([await blocksAndHaltsOf(fleet), ofB.pending], [['libc=2'], ['libc=2']]);
 });
 
 test('a canary whose service has died counts as down until that service runs', async (t) => {
@@ -334,7 +337,7 @@ test('a canary whose service has died counts as down until that service runs', a
   await passV2(fleet, a, b);
   a.habits.services = ['nginx'];
   await fleet.pass(3 * verifyWithinMs);
-  assert.deepEqual(await stopsOf(fleet), ['v2']);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), ['v2']);
   assert.match((await fleet.host('a')).whyUnhealthy, /worker/);
   a.habits.services = ['nginx', 'worker'];
   await fleet.pass(2 * minuteMs);
@@ -343,24 +346,25 @@ test('a canary whose service has died counts as down until that service runs', a
 });
 
 test('an undrain that fails blames the update only if a check fails too', async (t) => {
-  for (const isRed of [false, true]) {
+  for (const isUnhealthy of [false, true]) {
     const { fleet, a } = await start(t, 'web');
     const isBroken = () => a.running === 'v2';
     Object.assign(a.habits, {
       installed: 'v2',
       isReady: () => ({ isGreen: true }),
       undrains: () => (isBroken() ? { isDone: false, why: 'no start' } : { isDone: true }),
-      checks: () => (isBroken() && isRed ? { isGreen: false, why: 'dead' } : { isGreen: true }),
+      checks: () =>
+        isBroken() && isUnhealthy ? { isGreen: false, why: 'dead' } : { isGreen: true },
     });
     await fleet.inState('a', 'failed');
     await fleet.pass(5_000);
-    assert.deepEqual(await stopsOf(fleet), isRed ? ['v2'] : []);
+    assert.deepEqual(await blocksAndHaltsOf(fleet), isUnhealthy ? ['v2'] : []);
   }
 });
 
 for (const [how, goDown] of [
   ['dies', (machine) => machine.killAgent()],
-  ['turns red', (machine) => machine.failChecks('a broken disk')],
+  ['becomes unhealthy', (machine) => machine.failChecks('a broken disk')],
 ]) {
   test(`a written-off host that ${how} after its canary period holds up no later update`, async (t) => {
     const { fleet, a, b } = await start(t, 'web', { writeOff: 1 });
@@ -434,7 +438,7 @@ test('a host whose agent shut down gracefully blames no update, unless it freeze
     c.killAgent();
     await fleet.pass(2 * minuteMs);
     await fleet.run(fleet.operator.decommission('c', 'scaled in'));
-    assert.deepEqual(await stopsOf(fleet), freezes ? ['v2'] : []);
+    assert.deepEqual(await blocksAndHaltsOf(fleet), freezes ? ['v2'] : []);
   }
 });
 
@@ -445,7 +449,7 @@ test('removing a canary that a libc update has frozen blocks that update', async
   a.killAgent();
   await fleet.pass(2 * minuteMs);
   await fleet.run(fleet.operator.decommission('a', 'it is dead'));
-  assert.deepEqual(await stopsOf(fleet), ['v1']);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), ['v1']);
 });
 
 test('removing a frozen canary blocks a kernel that another canary also runs', async (t) => {
@@ -456,7 +460,7 @@ test('removing a frozen canary blocks a kernel that another canary also runs', a
   a.killAgent();
   await fleet.pass(2 * minuteMs);
   await fleet.run(fleet.operator.decommission('a', 'it is dead'));
-  assert.deepEqual(await stopsOf(fleet), ['v2']);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), ['v2']);
 });
 
 /** Lets the installer of a machine report these packages once. */
@@ -473,7 +477,7 @@ test('a downgraded package that is on hold is blocked, even while the host may n
   Object.assign(a, { obstacle: async () => ({ cause: 'booting', why: 'a job hangs' }) });
   takeBack(a, { downgraded: ['libc=2'] });
   await fleet.pass(2 * minuteMs);
-  assert.deepEqual(await stopsOf(fleet), ['libc=2']);
+  assert.deepEqual(await blocksAndHaltsOf(fleet), ['libc=2']);
 });
 
 test('a package that the canary no longer has goes to one more host alone', async (t) => {
@@ -485,7 +489,7 @@ test('a package that the canary no longer has goes to one more host alone', asyn
   takeBack(a, { removed: ['nginx=2'] });
   await fleet.pass(canaryForMs);
   assert.deepEqual(
-    [others.flatMap(({ pending }) => pending), await stopsOf(fleet)],
+    [others.flatMap(({ pending }) => pending), await blocksAndHaltsOf(fleet)],
     [['nginx=2'], []],
   );
 });
@@ -499,7 +503,7 @@ test('a package that an installation skips counts as neither tested nor downgrad
   };
   const { hosts } = await fleet.until(({ hosts }) => hosts[0].installed !== undefined);
   await fleet.pass(2 * minuteMs);
-  assert.deepEqual([hosts[0].installed.packages, await stopsOf(fleet)], [['libc=2'], []]);
+  assert.deepEqual([hosts[0].installed.packages, await blocksAndHaltsOf(fleet)], [['libc=2'], []]);
 });
 
 test('a service that an update has killed must run after the next reboot too', async (t) => {
@@ -526,6 +530,6 @@ for (const canary of ['web', undefined]) {
     a.failChecks(undefined);
     await fleet.pass(2 * canaryForMs);
     const stop = canary ? 'curl=2+1more' : 'libc=2';
-    assert.deepEqual([await stopsOf(fleet), state.pending], [[stop], ['libc=2']]);
+    assert.deepEqual([await blocksAndHaltsOf(fleet), state.pending], [[stop], ['libc=2']]);
   });
 }

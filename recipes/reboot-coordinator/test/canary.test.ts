@@ -189,7 +189,7 @@ for (const [what, update] of Object.entries(updates)) {
 }
 
 const rollbacks: Record<string, (fleet: TestFleet, machine: Machine) => Promise<void>> = {
-  'by an order, because it was red': async (fleet, machine) => {
+  'on request, because it was unhealthy': async (fleet, machine) => {
     machine.failChecks('it leaks memory');
     await fleet.pass(minuteMs);
     await fleet.run(fleet.operator.now(machine.id));

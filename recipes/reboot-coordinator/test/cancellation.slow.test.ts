@@ -5,7 +5,7 @@ import { pause } from '@lockstep/client';
 import { startFleet } from './support/fleet.ts';
 
 const waitMs = 600_000;
-const red = { isGreen: false, why: 'a host is missing' } as const;
+const failing = { isGreen: false, why: 'a host is missing' } as const;
 
 /** The drain of `a` waits for a download. */
 async function startDrain(t, prepare = (_scene) => {}) {
@@ -36,11 +36,11 @@ const reasons = {
   'a pause of the fleet': ({ fleet }) => fleet.run(fleet.operator.pause('fleet')),
   'a pause of the group': ({ fleet }) => fleet.run(fleet.operator.pause({ group: 'web' })),
   'a pause of the host': ({ fleet }) => fleet.run(fleet.operator.pause({ host: 'a' })),
-  'the end of the order': ({ fleet }) => fleet.run(fleet.operator.resume({ host: 'a' })),
+  'the end of the request': ({ fleet }) => fleet.run(fleet.operator.resume({ host: 'a' })),
   'a blackout': ({ fleet }) => fleet.group('web', { blackouts: ['daily 00:00-24:00'] }),
   'the failure of a neighbor': async ({ fleet, b }) => {
     b.failChecks('too much load');
-    await fleet.until(({ hosts }) => hosts.some(({ unfit }) => unfit !== undefined));
+    await fleet.until(({ hosts }) => hosts.some(({ whyUnhealthy }) => whyUnhealthy !== undefined));
   },
 };
 
@@ -67,7 +67,7 @@ test('a drain that is not canceled runs to completion, and stays in effect when 
 test('a group-wide check that fails because of the drain does not cancel every drain', async (t) => {
   const { fleet, a } = await startDrain(t, (scene) => {
     for (const { habits } of [scene.a, scene.b])
-      habits.checks = () => (scene.isDrained ? red : { isGreen: true });
+      habits.checks = () => (scene.isDrained ? failing : { isGreen: true });
   });
   await fleet.until(() => a.boots === 2, 4 * waitMs);
   assert.equal(a.boots, 2);

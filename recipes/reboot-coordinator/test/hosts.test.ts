@@ -236,9 +236,12 @@ test('a host keeps its slot until its checks have passed for the soak period', a
   let flaps = 0;
   first.habits.checks = () =>
     flaps++ < 20 && flaps % 5 === 0 ? { isGreen: false, why: 'flapping' } : { isGreen: true };
-  const green = fleet.cluster.now;
+  const healthyAt = fleet.cluster.now;
   await fleet.inState('web-1', 'done');
-  assert.ok(fleet.cluster.now - green >= 60_000, 'it was let go before it was green for a minute');
+  assert.ok(
+    fleet.cluster.now - healthyAt >= 60_000,
+    'it was let go before it was healthy for a minute',
+  );
   await fleet.inState('web-2', 'done');
 });
 

@@ -43,14 +43,14 @@ const skips = (...skipped: string[]) => ({
 });
 const failure = { at: now - minuteMs, reason: 'no network', version: 'v2' };
 const failed = { state: 'failed', failure, request, grant: { id: '1', at: now, startBy: now } };
-const red = (since: number) => ({ unfit: 'HTTP 500', unfitSince: since });
+const unhealthy = (since: number) => ({ unfit: 'HTTP 500', unfitSince: since });
 const inMaint = (ms: number) => ({ unfit: 'MAINT', unfitCause: 'balancer', unfitSince: now - ms });
 const away = { alive: null };
 
 const evidence = { ...failure, host: 'h0', group: 'web', packages: ['ssl=2'], isNewKernel: true };
 const stop = { at: failure.at, reason: '1 failure', failures: [evidence] };
-const order = { by: 'ann', at: now, reason: '' };
-const blocked = { [keys.versionPause('v2')]: { ...order, stop } };
+const pause = { by: 'ann', at: now, reason: '' };
+const blocked = { [keys.versionPause('v2')]: { ...pause, stop } };
 const halted = { [keys.halt('web')]: stop };
 const followsWeb = { [keys.group('db')]: { limit: { count: 1 }, canary: 'web' } };
 const canary = { version: 'v2', running: { version: 'v2', since: now - dayMs / 2 } };
@@ -142,7 +142,7 @@ const cases: readonly (readonly [string, Fleet, incidents: string[], messages: s
   ],
   [
     'a stuck canary that is down at the moment',
-    fleetOf([{ ...red(now), trying: { version: 'v2', forMs: 1, deadline: { at: now } } }]),
+    fleetOf([{ ...unhealthy(now), trying: { version: 'v2', forMs: 1, deadline: { at: now } } }]),
     ['stands-still: stuck-canary red'],
     ['stands still'],
   ],
@@ -155,7 +155,7 @@ const cases: readonly (readonly [string, Fleet, incidents: string[], messages: s
   ['a host that has not noticed the resume yet', fleetOf([skips('v2')]), [], []],
   [
     'hosts that skip a paused version',
-    fleetOf([skips('v2'), skips('v2')], { [keys.versionPause('v2')]: order }),
+    fleetOf([skips('v2'), skips('v2')], { [keys.versionPause('v2')]: pause }),
     ['outdated: outdated outdated'],
     [],
   ],
@@ -167,13 +167,13 @@ const cases: readonly (readonly [string, Fleet, incidents: string[], messages: s
   ],
   [
     'a canary that is still failing its checks, and a host behind it',
-    fleetOf([red(failure.at - minuteMs), wants({ target: 'v3' })], blocked),
+    fleetOf([unhealthy(failure.at - minuteMs), wants({ target: 'v3' })], blocked),
     ['version-stopped: red version-stopped stands-still'],
     ['version blocked'],
   ],
   [
     'a repaired canary that fails again later',
-    fleetOf([red(now), wants({ target: 'v3' })], blocked),
+    fleetOf([unhealthy(now), wants({ target: 'v3' })], blocked),
     ['stands-still: red stands-still'],
     ['version blocked', 'stands still'],
   ],
@@ -199,13 +199,13 @@ const cases: readonly (readonly [string, Fleet, incidents: string[], messages: s
   ],
   [
     'a paused host that is switched off',
-    fleetOf([away], { [keys.hostPause('h0')]: order }),
+    fleetOf([away], { [keys.hostPause('h0')]: pause }),
     [],
     [],
   ],
   [
     'a paused host that holds up its group',
-    fleetOf([away, wants({})], { [keys.hostPause('h0')]: order }),
+    fleetOf([away, wants({})], { [keys.hostPause('h0')]: pause }),
     ['stands-still: stands-still'],
     ['stands still'],
   ],

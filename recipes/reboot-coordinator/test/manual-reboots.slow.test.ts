@@ -199,26 +199,26 @@ test('one host reboots outside the windows on request, within the limit, and no 
     ['v1', 'v2', 'v1'],
   );
   assert.deepEqual(await kindsOf(fleet, 'web-3'), ['window_closed']);
-  const ordered = (await fleet.history()).find(
+  const entry = (await fleet.history()).find(
     ({ kind, host }) => kind === 'ordered' && host === 'web-2',
   );
-  assert.equal(ordered?.reason, 'outside the maintenance windows: an exploit');
+  assert.equal(entry?.reason, 'outside the maintenance windows: an exploit');
 });
 
 test('a request to reboot outside the windows expires after an hour', async (t) => {
   const fleet = await startFleet(t);
   await fleet.group('web', { limit: { count: 1 }, windows: ['2049-01-01 00:00-01:00'] });
-  const [down, ordered] = fleet.addGroup('web', 2, slow);
-  assert.ok(down && ordered);
+  const [down, requested] = fleet.addGroup('web', 2, slow);
+  assert.ok(down && requested);
   await ready(fleet, 2);
   down.killAgent();
   await fleet.until(({ hosts }) => hosts.some(({ isAlive }) => !isAlive));
-  ordered.habits.installed = 'v2';
+  requested.habits.installed = 'v2';
   await fleet.run(fleet.operator.now('web-2', 'an exploit', { ignoresWindows: true }));
   await fleet.pass(1.1 * hourMs);
   down.startAgent();
   await fleet.pass(hourMs);
-  assert.deepEqual([ordered.running, await kindsOf(fleet, 'web-2')], ['v1', ['window_closed']]);
+  assert.deepEqual([requested.running, await kindsOf(fleet, 'web-2')], ['v1', ['window_closed']]);
   const [end] = (await fleet.history()).filter(({ kind }) => kind === 'resumed');
   assert.deepEqual(
     [end?.host, end?.by, end?.reason],

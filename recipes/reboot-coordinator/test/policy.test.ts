@@ -142,7 +142,7 @@ test('an operator opens a group outside of its windows for some time', async (t)
   const [group] = (await fleet.status()).groups;
   assert.match(openingText(group ?? {}, fleet.cluster.now), /^open .*\(opened by tester: CVE\)$/);
   await fleet.pass(800_000);
-  assert.equal(machines.filter(({ boots }) => boots === 2).length, 2, 'the order has ended');
+  assert.equal(machines.filter(({ boots }) => boots === 2).length, 2, 'the request has ended');
 });
 
 test('repeated failures halt the rollout of a group until an operator resumes it', async (t) => {

@@ -5,7 +5,7 @@ import { skipTime } from '../../../test/support/time/skip-time.ts';
 import { nearEndOfDrain, reasonsOf, startDatabases } from './support/databases.ts';
 import type { Machine, TestFleet } from './support/fleet.ts';
 
-const red = { isGreen: false, why: 'a database is missing' } as const;
+const failing = { isGreen: false, why: 'a database is missing' } as const;
 
 const troubles: Record<string, [RegExp, (fleet: TestFleet, other: Machine) => unknown]> = {
   'the service of a neighbor dies': [
@@ -137,7 +137,7 @@ test('a neighbor that is unhealthy because of the drain must still be alive', as
   const { fleet, machines, drained } = await startDatabases(t);
   const [first, second] = machines;
   for (const { habits } of machines)
-    habits.checks = () => (drained.size === 0 ? { isGreen: true } : red);
+    habits.checks = () => (drained.size === 0 ? { isGreen: true } : failing);
   await nearEndOfDrain(fleet, first);
   await fleet.until(({ hosts }) => hosts.some(({ request }) => request?.suspects !== undefined));
   await nearEndOfDrain(fleet, first);
@@ -160,7 +160,8 @@ test('a cluster-wide check lets no host reboot while one database is dead, excep
   const { fleet, machines } = await startDatabases(t);
   await fleet.run(fleet.operator.pause('fleet', 'not yet'));
   await fleet.run(fleet.operator.now('db-1', 'while all is well'));
-  for (const { habits } of machines) Object.assign(habits, { installed: 'v2', checks: () => red });
+  for (const { habits } of machines)
+    Object.assign(habits, { installed: 'v2', checks: () => failing });
   await fleet.run(fleet.operator.resume('fleet'));
   await fleet.pass(600_000);
   assert.deepEqual(await reasonsOf(fleet, 'granted'), []);
@@ -182,9 +183,9 @@ test('a cluster-wide check lets no host reboot while one database is dead, excep
 
 test('checks and conditions that fail because of the drain delay each host once, even for a manual reboot', async (t) => {
   const { fleet, machines, drained } = await startDatabases(t, { conditions: ['key:whole'] });
-  fleet.checkConditions = () => (drained.size === 0 ? undefined : red.why);
+  fleet.checkConditions = () => (drained.size === 0 ? undefined : failing.why);
   for (const { habits } of machines)
-    habits.checks = () => (drained.size === 0 ? { isGreen: true } : red);
+    habits.checks = () => (drained.size === 0 ? { isGreen: true } : failing);
   await fleet.run(fleet.operator.nowInGroup('db', 'a test'));
   await fleet.until(({ hosts }) => hosts.every(({ state }) => state === 'done'));
   await fleet.pass(300_000);
@@ -199,7 +200,7 @@ test('a neighbor that fails whenever it gets the load of a drained host always c
   const { fleet, machines, drained } = await startDatabases(t);
   const [first, second] = machines;
   for (const { habits } of [first, second])
-    habits.checks = () => (drained.size === 0 ? { isGreen: true } : red);
+    habits.checks = () => (drained.size === 0 ? { isGreen: true } : failing);
   await fleet.run(fleet.operator.now('db-1', 'a test'));
   await fleet.pass(600_000);
   assert.deepEqual([first.boots, (await reasonsOf(fleet, 'given back')).length], [1, 3]);
@@ -274,7 +275,7 @@ test('a backup that starts during two drains, hours apart, cancels both reboots'
 test('a host whose drain may have broken a condition tries again before the others, and the history says why it went', async (t) => {
   const { fleet, machines, drained } = await startDatabases(t, { conditions: ['key:whole'] });
   await fleet.group('db', { gapMs: 400_000 });
-  fleet.checkConditions = () => (drained.size === 0 ? undefined : red.why);
+  fleet.checkConditions = () => (drained.size === 0 ? undefined : failing.why);
   await nearEndOfDrain(fleet, machines[0]);
   for (const { habits } of machines) habits.installed = 'v2';
   await fleet.inState('db-1', 'done');

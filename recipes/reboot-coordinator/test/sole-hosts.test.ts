@@ -16,7 +16,7 @@ const own = (name, more) => ({
   canaryForMs: 30 * minuteMs,
   ...more,
 });
-const order = { by: 'ann', reason: 'a sale', at: now };
+const request = { by: 'ann', reason: 'a sale', at: now };
 
 const waiting = (update, minutes = 0) => ({
   state: 'waiting',
@@ -71,7 +71,7 @@ for (const [what, fleet, expected] of [
   ],
   [
     "goes ahead at an operator's request if no other group has the update",
-    { db: waiting(kernel), records: { [keys.now('db-1')]: order } },
+    { db: waiting(kernel), records: { [keys.now('db-1')]: request } },
     goes,
   ],
   [
@@ -101,7 +101,11 @@ for (const [what, fleet, expected] of [
   ],
   [
     'names a pause in the other group',
-    { db: waiting(kernel, 90), web: waiting(kernel), records: { [keys.groupPause('web')]: order } },
+    {
+      db: waiting(kernel, 90),
+      web: waiting(kernel),
+      records: { [keys.groupPause('web')]: request },
+    },
     /tests v2 first, but group "web" is paused by ann/,
   ],
   [

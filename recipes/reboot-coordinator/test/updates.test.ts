@@ -161,17 +161,17 @@ for (const how of ['is rolled back', 'crashes']) {
   });
 }
 
-for (const order of ['release', 'pause'] as const) {
-  test(`a kernel that hangs is blocked, even after a ${order} of its host`, async (t) => {
+for (const action of ['release', 'pause'] as const) {
+  test(`a kernel that hangs is blocked, even after a ${action} of its host`, async (t) => {
     const { site, fleet, first } = await startSite(t);
     site.defects.set('v2', 'hangs');
     first.offered.set('linux', 'v2');
     await fleet.until(() => !first.machine.isUp);
-    if (order === 'release') await fleet.run(fleet.operator.release('web-1', 'it hangs'));
+    if (action === 'release') await fleet.run(fleet.operator.release('web-1', 'it hangs'));
     else await fleet.run(fleet.operator.pause({ host: 'web-1' }, 'it hangs'));
     await site.settle();
-    const stops = await site.told('version blocked');
-    assert.deepEqual([site.booted.get('v2')?.length, stops.length], [1, 1]);
+    const blocks = await site.told('version blocked');
+    assert.deepEqual([site.booted.get('v2')?.length, blocks.length], [1, 1]);
   });
 }
 

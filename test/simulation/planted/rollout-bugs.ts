@@ -22,7 +22,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
   {
     name: 'undrain-before-ready',
     edits: [
-      { file: `${agent}/steps/undrain.ts`, find: 'if (found.isGreen) break;', replace: 'break;' },
+      { file: `${agent}/steps/undrain.ts`, find: 'if (found.isHealthy) break;', replace: 'break;' },
     ],
     effect: 'A host returns to its load balancer while its service is still starting.',
     world: 'application',

@@ -201,7 +201,7 @@ describe('the nginx poller', {
     const port = new HealthPort({
       ...{ port: healthPort, delayMs: 3_600_000, time: realTime, onProbed: () => {} },
       isDrained: () => isDrained,
-      checkService: async () => ({ isGreen: true }),
+      checkService: async () => ({ isHealthy: true }),
     });
     const ended = new AbortController();
     t.after(() => ended.abort());
@@ -214,7 +214,7 @@ describe('the nginx poller', {
 
     const poller = new Program([...words, list], { variables: env });
     t.after(() => poller.kill('SIGKILL'));
-    await until('the host is up', async () => (await port.rotation()).isGreen);
+    await until('the host is up', async () => (await port.rotation()).isHealthy);
     isDrained = true;
     await until('the drain is confirmed', () => port.whyNotDrained() === undefined);
     assert.equal((await http(nginx.address, '/')).status, 502);

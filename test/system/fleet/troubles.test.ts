@@ -13,13 +13,13 @@ import { cardBodyLines } from '../../support/card-text.ts';
 
 const file = new URL('troubles.txt', import.meta.url);
 const minuteMs = 60_000;
-const red = { isGreen: false, why: 'tcp:127.0.0.1:5432 refuses' } as const;
+const failing = { isGreen: false, why: 'tcp:127.0.0.1:5432 refuses' } as const;
 
 const update = (machines) => {
   for (const { habits } of machines) habits.installed = '6.1.0-32';
 };
 const failOnUpdate = (machine) => {
-  machine.habits.checks = () => (machine.running === '6.1.0-32' ? red : { isGreen: true });
+  machine.habits.checks = () => (machine.running === '6.1.0-32' ? failing : { isGreen: true });
 };
 
 /** Each gets the machines of db-1, db-2 and db-3. */
@@ -43,7 +43,7 @@ const troubles = {
     update(all);
   },
   'a check fails without an update': (_, [first, ...others]) => {
-    first.failChecks(red.why);
+    first.failChecks(failing.why);
     update(others);
   },
   'a host is gone': (_, [first, ...others]) => {

@@ -23,9 +23,9 @@ test('a Prometheus restart does not make a condition pass', {
     const check = parseCondition(`alerts:http://${prometheus.address}?only=${names}`);
     const result = await until(`only=${names} gives ${expected}`, async () => {
       const found = await runCheck(check, { env: {}, timeoutMs: 60_000, signal: t.signal });
-      return (found.isGreen || expected.test(found.why)) && found;
+      return (found.isHealthy || expected.test(found.why)) && found;
     });
-    assert.equal(result.isGreen, false, `only=${names} was green before ${expected}`);
+    assert.equal(result.isHealthy, false, `only=${names} passed before ${expected}`);
   };
   await becomes('Quiet', /has just started/);
   await becomes('Missing', /leaves no alerting rule/);

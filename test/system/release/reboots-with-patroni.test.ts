@@ -77,9 +77,9 @@ test('databases reboot with one switchover, the primary last, and lose no row', 
   // A replica that gets no data is down.
   await onPrimary('alter role replicator nologin');
   await onPrimary('select pg_terminate_backend(pid) from pg_stat_replication');
-  const isRed = async () =>
+  const isUnhealthy = async () =>
     /does not stream to this host/.test((await reboot('status', primary.name)).stdout);
-  await until('the replica is red', isRed, { describe });
+  await until('the replica is red', isUnhealthy, { describe });
   const spanMs = (failedAt.at(-1) ?? 0) - (failedAt[0] ?? 0);
   t.diagnostic(
     `${written.length} rows were written; ${failedAt.length} writes failed within ${spanMs} ms`,

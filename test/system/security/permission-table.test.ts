@@ -9,7 +9,7 @@ import { startGateways } from '../../support/gateways/gateways.ts';
 import { startCluster } from '../../support/processes/real-cluster.ts';
 
 /** A method, its params, and what the user "app" lacks for it. */
-type Row = readonly [method: string, params: object, lacking?: string];
+type Row = readonly [method: string, params: object, missing?: string];
 
 const right = (text: string): string => `permission to ${text}`;
 const root = 'the root role';
@@ -42,10 +42,10 @@ const nested = (txn: object): object => ({ success: [{ txn }] });
 const condition = { compare: [{ key: 'secret/k', target: 'version', operator: '>', operand: 0 }] };
 
 const rows: readonly Row[] = [
-  ...operations.flatMap(([type, params, lacking]): Row[] => {
+  ...operations.flatMap(([type, params, missing]): Row[] => {
     const [taken, other] = [{ success: [{ [type]: params }] }, { failure: [{ [type]: params }] }];
     const levels = [taken, other, nested(taken), nested(nested(other))];
-    return [[`kv.${type}`, params, lacking], ...levels.map((txn): Row => ['kv.txn', txn, lacking])];
+    return [[`kv.${type}`, params, missing], ...levels.map((txn): Row => ['kv.txn', txn, missing])];
   }),
   ['kv.txn', condition, right('read "secret/k"')],
   ['kv.txn', nested(condition), right('read "secret/k"')],
@@ -123,8 +123,8 @@ async function checkTable(t: TestContext, address = ''): Promise<void> {
   // A gateway does not know yet that authentication is enabled.
   await expect('kv.txn', nested(condition), undefined, noUser);
   const { clientId } = await send(address, 'client.register', {}, 'app');
-  for (const [at, [method, params, lacking]] of rows.entries()) {
-    const message = lacking && `etcdserver: permission denied; the user lacks ${lacking}`;
+  for (const [at, [method, params, missing]] of rows.entries()) {
+    const message = missing && `etcdserver: permission denied; the user lacks ${missing}`;
     await expect(method, params, undefined, noUser);
     await expect(method, params, 'app', message);
     const once = { clientId, sequence: at + 1, ackedBelow: at + 1 };

@@ -148,7 +148,7 @@ async function checkService(
   const context = { env: {}, timeoutMs: serviceMsMax, signal: neverAborted };
   for (const end = Date.now() + serviceMsMax; ; await sleep(pollMs)) {
     const result = await runCheck(check, context);
-    if (result.isGreen) break;
+    if (result.isHealthy) break;
     if (Date.now() >= end)
       throw new Error(
         `${result.why}\n  start the service or fix the --serves URL; nothing was changed`,

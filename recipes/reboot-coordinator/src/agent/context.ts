@@ -10,7 +10,8 @@ import {
 import { type GroupPolicy, policyDefaults } from '../policy/records/policy-settings.ts';
 import type { Step } from '../policy/steps/step.ts';
 import type { FleetStore } from '../store/fleet-store.ts';
-import type { Abilities, HookFacts, Rotation } from './host.ts';
+import type { RotationOutcome } from './check-outcome.ts';
+import type { Abilities, HookFacts } from './host.ts';
 import type { Identity } from './host-id-claim.ts';
 import type { AgentSettings } from './options.ts';
 import type { OwnRecord } from './own-host-record.ts';
@@ -80,12 +81,12 @@ export interface HealthCheckOptions {
 export async function checkHealth(
   { checks, services = [], isDecisive }: HealthCheckOptions,
   { settings: { host }, until }: AgentContext,
-): Promise<(HealthFailure & Pick<Rotation, 'isHeld'>) | undefined> {
+): Promise<(HealthFailure & Pick<RotationOutcome, 'isHeld'>) | undefined> {
   const ofChecks = await host.check(checks, until);
-  const checked = ofChecks.isGreen ? await host.checkServices(services, until) : ofChecks;
-  if (!checked.isGreen) return { cause: 'check', why: checked.why };
+  const checked = ofChecks.isHealthy ? await host.checkServices(services, until) : ofChecks;
+  if (!checked.isHealthy) return { cause: 'check', why: checked.why };
   const rotation = await host.inRotation(until, isDecisive);
-  if (rotation.isGreen) return undefined;
+  if (rotation.isHealthy) return undefined;
   const { isReturning, isHeld, why } = rotation;
   return { cause: isReturning === true ? 'returning' : 'balancer', why, isHeld };
 }

@@ -128,7 +128,7 @@ export class HealthMonitor {
       healthFailureOf(health)?.cause !== 'check'
     ) {
       const rotation = await context.settings.host.inRotation(context.until, true);
-      if (!rotation.isGreen && rotation.isHeld)
+      if (!rotation.isHealthy && rotation.isHeld)
         found = { cause: 'balancer', why: rotation.why, isHeld: true };
     }
     this.#isFailing = found?.cause === 'check';

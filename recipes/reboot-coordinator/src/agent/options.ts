@@ -6,7 +6,8 @@ import {
 } from '@lockstep/client/internal';
 import type { Labels } from '../policy/records/labels.ts';
 import { checkedGroup, checkedId } from '../store/validate-names.ts';
-import { CompleteHost, type Host } from './host.ts';
+import { CompleteHost } from './complete-host.ts';
+import type { Host } from './host.ts';
 
 export interface AgentOptions {
   /** The interface to the host that this agent reboots. */
@@ -58,7 +59,7 @@ export interface AgentOptions {
   readonly onEvent?: ((sentence: string) => void) | undefined;
 }
 
-export interface AgentSettings extends AgentOptions {
+export interface AgentSettings extends Omit<AgentOptions, 'host'> {
   readonly host: CompleteHost;
   readonly pollMs: number;
   readonly checkEveryMs: number;

@@ -55,6 +55,6 @@ export class StoreOutage {
     const hasRunCommand = lastReboot?.bootId === (await host.bootId());
     const waitMs = Math.max(policyDefaults.decisionAgeMs, hasRunCommand ? leaveWithinMs : 0);
     if (this.#clock.now() <= since + waitMs || (await host.isGoingDown())) return false;
-    return (await host.isReady(signal)).isGreen;
+    return (await host.isReady(signal)).isHealthy;
   }
 }

@@ -127,8 +127,8 @@ describe('a host with a stats page', () => {
     [{ status: 'MAINT(via)' }, 'left out', 'web/a in MAINT'],
     [{ status: 'DRAIN (agent)' }, 'left out', 'web/a in DRAIN'],
     [{ status: 'NOLB' }, 'left out', 'web/a in NOLB'],
-    [{ status: 'DOWN', check: 'L7TOUT' }, 'red', 'web/a DOWN (L7TOUT)'],
-    [{ status: 'DOWN 1/2' }, 'red', 'web/a DOWN (L7OK)'],
+    [{ status: 'DOWN', check: 'L7TOUT' }, 'failing', 'web/a DOWN (L7TOUT)'],
+    [{ status: 'DOWN 1/2' }, 'failing', 'web/a DOWN (L7OK)'],
   ];
   for (const [row, expected, text] of rows) {
     test(`is ${expected} with the row ${JSON.stringify(row)}`, async () => {
@@ -136,7 +136,7 @@ describe('a host with a stats page', () => {
       world.row = row;
       const { why } = await service.rotation(signal, true);
       assert.equal(why, text && `HAProxy at 10.0.0.1:8404 shows ${text}`);
-      assert.equal((await service.check(context)).isGreen, expected !== 'red');
+      assert.equal((await service.check(context)).isHealthy, expected !== 'failing');
       const { isHeld = false } = await service.rotation(signal, true);
       assert.equal(isHeld, / in (MAINT|DRAIN)$/.test(text));
     });
@@ -156,7 +156,7 @@ describe('a host with a stats page', () => {
       Object.assign(world, change);
       assert.match((await service.rotation(signal, true)).why, why);
       assert.match((await service.obstacle(signal)).why, why);
-      assert.equal((await service.check(context)).isGreen, true);
+      assert.equal((await service.check(context)).isHealthy, true);
     });
   }
 
@@ -175,13 +175,13 @@ describe('a host with a stats page', () => {
   test('is found by its name if no row has its address', async () => {
     const { world, service } = hostWithPage();
     world.row = { name: 'WEB-1.example.com', address: { host: '192.0.2.7', port: 80 } };
-    assert.equal((await service.rotation(signal, true)).isGreen, true);
+    assert.equal((await service.rotation(signal, true)).isHealthy, true);
   });
 
   test('is not found by the loopback address of another machine', async () => {
     const { world, service } = hostWithPage();
     world.row = { address: { host: '127.0.0.1', port: 8080 } };
-    assert.equal((await service.rotation(signal, true)).isGreen, false);
+    assert.equal((await service.rotation(signal, true)).isHealthy, false);
   });
 
   test('needs each of its backends to serve, and to health-check the agent', async () => {
@@ -209,8 +209,8 @@ describe('a host with a stats page', () => {
         ['UP', [true, false]],
       ]) {
         world.row = { status };
-        const { isGreen, isHeld = false } = await service.rotation(signal, true);
-        assert.deepEqual([isGreen, isHeld], expected, status);
+        const { isHealthy, isHeld = false } = await service.rotation(signal, true);
+        assert.deepEqual([isHealthy, isHeld], expected, status);
       }
       assert.equal(await service.obstacle(signal), undefined);
       assert.deepEqual(await service.drain(signal, onWait), done);
@@ -254,7 +254,7 @@ describe('a host with a stats page', () => {
       const admin = { ...row(), backend: 'admin', ...change };
       world.otherRows = [admin, { ...row(), name: 'b', address: undefined }];
       assert.deepEqual(await service.backends([], signal), [backend('web', 1)]);
-      assert.deepEqual(await service.rotation(signal, true), { isGreen: true });
+      assert.deepEqual(await service.rotation(signal, true), { isHealthy: true });
       assert.equal(await service.obstacle(signal), undefined);
       assert.deepEqual([await service.drain(signal, onWait), world.time.ms], [done, 0]);
     });
@@ -378,7 +378,7 @@ describe('a host with a stats page', () => {
 describe('a host with a health port', () => {
   /** The balancer health-checks every 30 seconds. */
   function start() {
-    const health = { isGreen: true };
+    const health = { isHealthy: true };
     const healthPort = { port: 8081, delayMs: 150_000, checkService: async () => health };
     const { world, service } = hostWith({ agentCheck: undefined, healthPort });
     const answers = [];
@@ -395,7 +395,7 @@ describe('a host with a health port', () => {
     await pass(30 + 149);
     assert.equal((await service.rotation(signal, true)).isReturning, true);
     await pass(1);
-    assert.equal((await service.rotation(signal, true)).isGreen, true);
+    assert.equal((await service.rotation(signal, true)).isHealthy, true);
   });
 
   test('is drained only when they have had the delay to act on the first 503', async () => {
@@ -406,7 +406,7 @@ describe('a host with a health port', () => {
     await service.undrain(signal);
     await pass(30 + 149);
     assert.deepEqual(
-      [(await service.rotation(signal, true)).isGreen, answers.at(-1)],
+      [(await service.rotation(signal, true)).isHealthy, answers.at(-1)],
       [false, 200],
     );
   });
@@ -414,12 +414,12 @@ describe('a host with a health port', () => {
   test('answers 503 while its service fails, and needs the delay again afterwards', async () => {
     const { service, health, answers, pass } = start();
     await pass(180);
-    health.isGreen = false;
+    health.isHealthy = false;
     await pass(30);
-    health.isGreen = true;
+    health.isHealthy = true;
     await pass(30);
     assert.deepEqual(answers.slice(-3), [200, 503, 200]);
-    assert.equal((await service.rotation(signal, true)).isGreen, false);
+    assert.equal((await service.rotation(signal, true)).isHealthy, false);
   });
 
   test('is not up, and does not reboot, if it gets no health checks', async () => {

@@ -1,16 +1,8 @@
 /** A host's load-balanced service, which is either serving, draining or drained. */
 import { networkInterfaces } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
-import type {
-  Abilities,
-  Backend,
-  Backends,
-  CheckResult,
-  HookResult,
-  Obstacle,
-  OnWait,
-  Rotation,
-} from '../agent/host.ts';
+import type { CheckOutcome, RotationOutcome } from '../agent/check-outcome.ts';
+import type { Abilities, Backend, Backends, HookResult, Obstacle, OnWait } from '../agent/host.ts';
 import { type CheckContext, runCheck } from '../checks/health-checks.ts';
 import { awaitRequests, type RequestWatch, whyInUse } from './await-open-requests.ts';
 import { type Balancer, type OpenRequest, type PollClock, realTime } from './balancer.ts';
@@ -67,7 +59,7 @@ const realDependencies: Dependencies = {
   connections: connectionsTo,
   containerConnections,
   accepts: async (host, port) =>
-    (await runCheck({ kind: 'tcp', text: host, host, port }, tcpCheckContext)).isGreen,
+    (await runCheck({ kind: 'tcp', text: host, host, port }, tcpCheckContext)).isHealthy,
   addresses: () =>
     Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
 };
@@ -176,14 +168,14 @@ export class BalancedService {
     return all.filter((one) => one !== undefined);
   }
 
-  async rotation(signal: AbortSignal, isDecisive: boolean): Promise<Rotation> {
+  async rotation(signal: AbortSignal, isDecisive: boolean): Promise<RotationOutcome> {
     const all = await Promise.all(this.#balancers.map((one) => one.rotation(signal, isDecisive)));
-    const failure = all.find(({ isGreen }) => !isGreen);
+    const failure = all.find(({ isHealthy }) => !isHealthy);
     if (failure === undefined && this.isServing) await this.#reachability?.forget();
-    return failure ?? { isGreen: true };
+    return failure ?? { isHealthy: true };
   }
 
-  check(context: CheckContext): Promise<CheckResult> {
+  check(context: CheckContext): Promise<CheckOutcome> {
     const checks = this.#balancers.map((one) => one.check?.(context, !this.isServing));
     return firstFailure([...checks, this.#reachability?.check()]);
   }
@@ -342,7 +334,7 @@ export class BalancedService {
 }
 
 async function firstFailure(
-  checks: readonly (Promise<CheckResult> | undefined)[],
-): Promise<CheckResult> {
-  return (await Promise.all(checks)).find((one) => one?.isGreen === false) ?? { isGreen: true };
+  checks: readonly (Promise<CheckOutcome> | undefined)[],
+): Promise<CheckOutcome> {
+  return (await Promise.all(checks)).find((one) => one?.isHealthy === false) ?? { isHealthy: true };
 }

@@ -3,14 +3,15 @@
  * to react, and `inferred-haproxy.ts` infers it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { CheckResult, OnWait, Rotation } from '../agent/host.ts';
+import type { CheckOutcome, RotationOutcome } from '../agent/check-outcome.ts';
+import type { OnWait } from '../agent/host.ts';
 import type { CheckContext } from '../checks/health-checks.ts';
 
 export interface Balancer {
   /** Returns whether the balancer sends requests to a host that is not drained. */
-  rotation(signal: AbortSignal, isDecisive: boolean): Promise<Rotation>;
+  rotation(signal: AbortSignal, isDecisive: boolean): Promise<RotationOutcome>;
   /** Fails if the balancer cannot use the service, which may be the fault of an update. */
-  check?(context: CheckContext, isDrained: boolean): Promise<CheckResult>;
+  check?(context: CheckContext, isDrained: boolean): Promise<CheckOutcome>;
   /** Returns why the load balancer wouldn't notice a drain. */
   whyUndrainable(signal: AbortSignal): Promise<string | undefined>;
   /**

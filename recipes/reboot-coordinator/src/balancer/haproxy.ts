@@ -1,6 +1,7 @@
 /** Tracks HAProxy's state through its stats pages. */
 import { formatAddress } from '@lockstep/client/internal';
-import type { Backend, Backends, CheckResult, OnWait, Rotation } from '../agent/host.ts';
+import type { CheckOutcome, RotationOutcome } from '../agent/check-outcome.ts';
+import type { Backend, Backends, OnWait } from '../agent/host.ts';
 import type { CheckContext } from '../checks/health-checks.ts';
 import { maskPassword } from '../policy/records/policy-settings.ts';
 import { namesText } from '../system/format-text.ts';
@@ -92,9 +93,9 @@ export class Haproxy implements Balancer {
     this.#options = options;
   }
 
-  async rotation(signal: AbortSignal, isDecisive: boolean): Promise<Rotation> {
+  async rotation(signal: AbortSignal, isDecisive: boolean): Promise<RotationOutcome> {
     const view = await (isDecisive ? this.#read(signal) : this.#readCached(signal));
-    if (view.kind !== 'seen') return { isGreen: false, why: view.why };
+    if (view.kind !== 'seen') return { isHealthy: false, why: view.why };
     const shared = view.rows.filter((row) => row.shared.length > 0);
     const rows = withoutStandbys(shared.length > 0 ? shared : view.rows);
     const result = failIfAny(rows.filter((row) => stateOfRow(row) !== 'serving'));
@@ -109,7 +110,7 @@ export class Haproxy implements Balancer {
    * Fails if HAProxy shows this host as DOWN. Passes if the stats page is unreachable, which says
    * nothing about an update, or if the host is drained, which may work by failing the health check.
    */
-  async check({ signal }: CheckContext, isDrained: boolean): Promise<CheckResult> {
+  async check({ signal }: CheckContext, isDrained: boolean): Promise<CheckOutcome> {
     const view = isDrained ? undefined : await this.#readCached(signal);
     const rows = view?.kind === 'seen' ? view.rows : [];
     return failIfAny(rows.filter((row) => stateOfRow(row) === 'down'));
@@ -186,7 +187,7 @@ export class Haproxy implements Balancer {
    * {@link rotation} keeps the host from counting as up.
    */
   async awaitReturn(signal: AbortSignal): Promise<undefined> {
-    const isBack = async (): Promise<boolean> => (await this.rotation(signal, true)).isGreen;
+    const isBack = async (): Promise<boolean> => (await this.rotation(signal, true)).isHealthy;
     await pollUntil(isBack, { time: this.#options.time, withinMs: returnsWithinMs, signal });
     return undefined;
   }
@@ -337,11 +338,11 @@ function adviceFor({ rows, from }: PageResult & { kind: 'read' }, own: HostIdent
     : 'add "stats show-legends" to the HAProxy configuration';
 }
 
-function failIfAny(bad: readonly OwnRow[]): CheckResult {
+function failIfAny(bad: readonly OwnRow[]): CheckOutcome {
   const [first] = bad;
-  if (first === undefined) return { isGreen: true };
+  if (first === undefined) return { isHealthy: true };
   const texts = bad.filter(({ at }) => at === first.at).map(rowText);
-  return { isGreen: false, why: `HAProxy at ${first.at} shows ${namesText(texts)}` };
+  return { isHealthy: false, why: `HAProxy at ${first.at} shows ${namesText(texts)}` };
 }
 
 /**

@@ -13,7 +13,7 @@ function polledBy(callers) {
   const port = new HealthPort({
     ...{ port: 8081, delayMs: 150_000, time, onProbed: () => {} },
     isDrained: () => host.isDrained,
-    checkService: async () => ({ isGreen: true }),
+    checkService: async () => ({ isHealthy: true }),
   });
   time.onPause = async () => {
     for (const [from, report] of Object.entries(callers)) {
@@ -34,7 +34,7 @@ test('a host is up and drained as soon as the slowest nginx confirms it', async 
   const slow = (answer, ms) => (ms < 40_000 ? 'up' : nginx(answer));
   const { port, time, drain } = polledBy({ a: nginx, b: slow });
   await time.pause(1_000);
-  assert.deepEqual(await port.rotation(), { isGreen: true });
+  assert.deepEqual(await port.rotation(), { isHealthy: true });
   assert.equal(await drain(), 40_000);
 });
 
@@ -65,7 +65,7 @@ test('a silent poller prevents drains for a day, but the host stays up', async (
   await time.pause(1_000);
   delete callers.b;
   await time.pause(3_600_000);
-  assert.deepEqual(await port.rotation(), { isGreen: true });
+  assert.deepEqual(await port.rotation(), { isHealthy: true });
   assert.match(await port.whyUndrainable(), /nginx at b have stopped/);
   assert.match(await drain(), /nginx at b have stopped/);
   await time.pause(23 * 3_600_000);
@@ -77,6 +77,6 @@ test('a host that nginx keeps down eventually needs an operator', async () => {
   for (const isReturning of [true, true, false]) {
     await time.pause(60_000);
     const why = 'nginx at a has this host marked down';
-    assert.deepEqual(await port.rotation(), { isGreen: false, why, isReturning });
+    assert.deepEqual(await port.rotation(), { isHealthy: false, why, isReturning });
   }
 });

@@ -4,7 +4,8 @@
  */
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
-import type { CheckResult, OnWait, Rotation } from '../agent/host.ts';
+import type { CheckOutcome, RotationOutcome } from '../agent/check-outcome.ts';
+import type { OnWait } from '../agent/host.ts';
 import { durationText } from '../policy/duration-text.ts';
 import { type Balancer, type PollClock, pollUntil } from './balancer.ts';
 import { NginxConfirmations, type Poll } from './nginx-confirmations.ts';
@@ -24,7 +25,7 @@ export interface HealthPortOptions {
   readonly delayMs: number;
   readonly isDrained: () => boolean;
   /** Checks the service. Must not need the store. */
-  readonly checkService: () => Promise<CheckResult>;
+  readonly checkService: () => Promise<CheckOutcome>;
   /**
    * Called when health checks start arriving, or nginx becomes able or unable to drain the host.
    */
@@ -69,7 +70,7 @@ export class HealthPort implements Balancer {
   /** When the last health check arrived that reported nothing. */
   #plainCheckAt = Number.NEGATIVE_INFINITY;
   #answer: LastAnswer | undefined;
-  #check: { readonly result: Promise<CheckResult>; usableUntil: number } | undefined;
+  #check: { readonly result: Promise<CheckOutcome>; usableUntil: number } | undefined;
 
   constructor(options: HealthPortOptions) {
     this.#options = options;
@@ -108,7 +109,7 @@ export class HealthPort implements Balancer {
     poll?: Poll,
   ): Promise<{ readonly status: LastAnswer['status']; readonly text: HealthAnswer }> {
     const { isDrained, time, onProbed } = this.#options;
-    const isHealthy = !isDrained() && (await this.#cachedCheck()).isGreen;
+    const isHealthy = !isDrained() && (await this.#cachedCheck()).isHealthy;
     // Call `isDrained` again, because the drain may have begun during the check.
     const text = isDrained() ? 'drained' : isHealthy ? 'serving' : 'the service fails';
     const status = text === 'serving' ? 200 : 503;
@@ -121,7 +122,7 @@ export class HealthPort implements Balancer {
     return { status, text };
   }
 
-  #cachedCheck(): Promise<CheckResult> {
+  #cachedCheck(): Promise<CheckOutcome> {
     const { time, checkService } = this.#options;
     if (this.#check !== undefined && time.now() < this.#check.usableUntil)
       return this.#check.result;
@@ -149,18 +150,18 @@ export class HealthPort implements Balancer {
     return this.#nginx.isPolled && this.#options.time.now() > this.#plainCheckAt + this.#silenceMs;
   }
 
-  async rotation(): Promise<Rotation> {
+  async rotation(): Promise<RotationOutcome> {
     const { time, delayMs } = this.#options;
     const ofNginx = this.#nginx.rotation();
-    if (!ofNginx.isGreen || this.#hasOnlyNginx()) return ofNginx;
-    if (this.#isSettledOn(200)) return { isGreen: true };
+    if (!ofNginx.isHealthy || this.#hasOnlyNginx()) return ofNginx;
+    if (this.#isSettledOn(200)) return { isHealthy: true };
     const whyNoProbes = await this.whyUndrainable();
     if (whyNoProbes !== undefined) {
       const isReturning = time.now() < this.#startedAt + this.#silenceMs;
-      return { isGreen: false, why: whyNoProbes, isReturning };
+      return { isHealthy: false, why: whyNoProbes, isReturning };
     }
     const why = `waiting ${durationText(delayMs)} for the load balancers to resume sending traffic (--balancer-delay)`;
-    return { isGreen: false, why, isReturning: true };
+    return { isHealthy: false, why, isReturning: true };
   }
 
   async whyUndrainable(): Promise<string | undefined> {

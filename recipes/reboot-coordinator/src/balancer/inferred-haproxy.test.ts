@@ -45,25 +45,25 @@ test('a drain waits for the slowest balancer', async () => {
 test('a host that gets no health checks is not drained, and needs no balancer to undrain', async () => {
   const { guesses } = hostWith({});
   assert.match(await guesses.whyUndrainable(), /no agent checks received on port 2382/);
-  assert.deepEqual(await guesses.rotation(), { isGreen: true });
+  assert.deepEqual(await guesses.rotation(), { isHealthy: true });
   assert.match(await guesses.awaitDrain(signal, onWait), /no agent checks received on port 2382/);
   assert.equal(await guesses.awaitReturn(signal), undefined);
 });
 
 test('a host that no longer gets health checks is out of rotation', async () => {
   const { world, guesses } = hostWith({ a: 0 });
-  assert.deepEqual(await guesses.rotation(), { isGreen: true });
+  assert.deepEqual(await guesses.rotation(), { isHealthy: true });
   world.hearsAt = {};
   assert.match((await guesses.rotation()).why, /no longer uses this server/);
 });
 
 test('a host stays out of rotation after a restart, once its balancers have had time to check it', async () => {
   const { world, guesses } = hostWith({}, { notes: ['asked-on-2382'] });
-  assert.equal((await guesses.rotation()).isGreen, true);
+  assert.equal((await guesses.rotation()).isHealthy, true);
   world.time.ms = 30_000;
-  assert.equal((await guesses.rotation()).isGreen, false);
+  assert.equal((await guesses.rotation()).isHealthy, false);
   world.hearsAt = { a: 0 };
-  assert.equal((await guesses.rotation()).isGreen, true);
+  assert.equal((await guesses.rotation()).isHealthy, true);
 });
 
 test('after its reboot, a host is undrained only when a balancer has heard it', async () => {

@@ -4,7 +4,8 @@
  * it: `haproxy.ts` has the real state.
  */
 import { formatAddress } from '@lockstep/client/internal';
-import type { CheckResult, OnWait, Rotation } from '../agent/host.ts';
+import type { CheckOutcome, RotationOutcome } from '../agent/check-outcome.ts';
+import type { OnWait } from '../agent/host.ts';
 import { type CheckContext, parseCheck, runChecks } from '../checks/health-checks.ts';
 import { durationText } from '../policy/duration-text.ts';
 import { type Balancer, type PollClock, pollUntil } from './balancer.ts';
@@ -69,16 +70,18 @@ export class InferredHaproxy implements Balancer {
   }
 
   /** Fails if the agent checks have stopped, as they do after `disable agent` in HAProxy. */
-  async rotation(): Promise<Rotation> {
+  async rotation(): Promise<RotationOutcome> {
     const why = await this.whyUndrainable();
-    return why !== undefined && this.#hasHadBalancer ? { isGreen: false, why } : { isGreen: true };
+    return why !== undefined && this.#hasHadBalancer
+      ? { isHealthy: false, why }
+      : { isHealthy: true };
   }
 
   /**
    * Checks that the service accepts connections at the addresses that load balancers use, and not
    * only on loopback.
    */
-  check(context: CheckContext): Promise<CheckResult> {
+  check(context: CheckContext): Promise<CheckOutcome> {
     const { check, port } = this.#options;
     // Skip loopback addresses, because such a probe may use an address family that the service does
     // not.

@@ -1,5 +1,5 @@
 /** Tracks what each nginx that polls the health port has applied for this host. */
-import type { Rotation } from '../agent/host.ts';
+import type { RotationOutcome } from '../agent/check-outcome.ts';
 import type { PollClock } from './balancer.ts';
 import type { HealthAnswer, NginxReport } from './nginx-report.ts';
 
@@ -79,14 +79,14 @@ export class NginxConfirmations {
     return this.#within(silenceMs).length > 0;
   }
 
-  rotation(): Rotation {
+  rotation(): RotationOutcome {
     const out = this.#within(silenceMs).find(
       ({ applied, answer }) => applied !== 'up' || answer === 'drained',
     );
-    if (out === undefined) return { isGreen: true };
+    if (out === undefined) return { isHealthy: true };
     const why = this.#faultOf(out) ?? `nginx at ${out.from} has this host marked down`;
-    if (out.applied === 'disabled') return { isGreen: false, why, isHeld: true };
-    return { isGreen: false, why, isReturning: this.#time.now() < out.firstAt + silenceMs };
+    if (out.applied === 'disabled') return { isHealthy: false, why, isHeld: true };
+    return { isHealthy: false, why, isReturning: this.#time.now() < out.firstAt + silenceMs };
   }
 
   whyUndrainable(): string | undefined {

@@ -14,7 +14,7 @@ const onWait = async () => {};
 function serviceWith(notes: Set<string>, options) {
   return new BalancedService({
     served: { host: '127.0.0.1', port: 8080 },
-    healthPort: { port: 8081, delayMs: 1_000, checkService: async () => ({ isGreen: true }) },
+    healthPort: { port: 8081, delayMs: 1_000, checkService: async () => ({ isHealthy: true }) },
     ...{ drainMs: 1_000, log: () => {}, onChange: () => {} },
     notes: {
       has: (name) => notes.has(name),
@@ -63,12 +63,12 @@ for (const reboots of [true, false]) {
       assert.deepEqual(await host.service.drain(signal, onWait), { isDone: true });
       host.listening = after;
       if (reboots) host.service = host.boot(true);
-      assert.equal((await host.service.check(context)).isGreen, passes);
+      assert.equal((await host.service.check(context)).isHealthy, passes);
       await host.service.undrain(signal);
       await host.pass(3);
       assert.equal(await host.probe(), passes ? 200 : 503);
-      assert.equal((await host.service.rotation(signal, true)).isGreen, passes);
-      assert.equal((await host.service.check(context)).isGreen, passes);
+      assert.equal((await host.service.rotation(signal, true)).isHealthy, passes);
+      assert.equal((await host.service.check(context)).isHealthy, passes);
     });
   }
 }
@@ -78,7 +78,7 @@ test('a host may come back with another address', async () => {
   await host.pass(3);
   await host.service.drain(signal, onWait);
   Object.assign(host, { address: '10.0.1.9', listening: ['10.0.1.9'], service: host.boot(true) });
-  assert.equal((await host.service.check(context)).isGreen, true);
+  assert.equal((await host.service.check(context)).isHealthy, true);
 });
 
 test('the service may move once the host is back in rotation', async () => {
@@ -90,7 +90,10 @@ test('the service may move once the host is back in rotation', async () => {
   await host.service.rotation(signal, true);
   host.listening = ['127.0.0.1'];
   await host.pass(3);
-  assert.deepEqual([await host.probe(), (await host.service.check(context)).isGreen], [200, true]);
+  assert.deepEqual(
+    [await host.probe(), (await host.service.check(context)).isHealthy],
+    [200, true],
+  );
 });
 
 test(
@@ -98,7 +101,7 @@ test(
   onLinux('127.0.0.2'),
   async (t) => {
     const [port, healthPort] = await freePorts(2);
-    const checkService = async () => ({ isGreen: true });
+    const checkService = async () => ({ isHealthy: true });
     const service = serviceWith(new Set(), {
       served: { host: '127.0.0.1', port },
       healthPort: { port: healthPort, delayMs: 1, checkService },
@@ -109,7 +112,7 @@ test(
     await fetch(`http://127.0.0.2:${healthPort}/`);
     const canceled = new AbortController();
     await service.drain(canceled.signal, async () => canceled.abort());
-    assert.equal((await service.check(context)).isGreen, true);
+    assert.equal((await service.check(context)).isHealthy, true);
     await once(application.close(), 'close');
     assert.match(
       (await service.check(context)).why,

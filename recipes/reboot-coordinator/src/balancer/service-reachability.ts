@@ -4,7 +4,7 @@
  * service listening only there.
  */
 import { formatAddress } from '@lockstep/client/internal';
-import type { CheckResult } from '../agent/host.ts';
+import type { CheckOutcome } from '../agent/check-outcome.ts';
 import type { PersistentFlags } from './inferred-haproxy.ts';
 
 export interface ReachabilityOptions {
@@ -50,14 +50,14 @@ export class Reachability {
     for (const host of this.#required()) await this.#setRequired(host, false);
   }
 
-  async check(): Promise<CheckResult> {
+  async check(): Promise<CheckOutcome> {
     const { accepts, port } = this.#options;
     for (const host of this.#required()) {
       if (await accepts(host, port)) continue;
       const why = `the service no longer accepts connections at ${formatAddress({ host, port })}, where the load balancer reaches this host`;
-      return { isGreen: false, why };
+      return { isHealthy: false, why };
     }
-    return { isGreen: true };
+    return { isHealthy: true };
   }
 
   #required(): string[] {

@@ -1,4 +1,5 @@
 import type { Client } from '@lockstep/client';
+import { documentedResult } from '../agent/check-outcome.ts';
 import type { ConditionCheck } from '../coordinator/conditions.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import { type Check, parseCheck, parseStoredCheck, runChecks } from './health-checks.ts';
@@ -28,14 +29,16 @@ export function conditionCheck(
 ): ConditionCheck {
   return async (conditions, signal) => {
     const keyCheck = async (key: string) =>
-      (await client.get(key, { signal })) === undefined
-        ? ({ isGreen: false, why: 'the key does not exist' } as const)
-        : ({ isGreen: true } as const);
+      documentedResult(
+        (await client.get(key, { signal })) === undefined
+          ? { isHealthy: false, why: 'the key does not exist' }
+          : { isHealthy: true },
+      );
     try {
       const checks = conditions.map((text) => parseStoredCheck(text, runsStoreCommands));
       for (const text of conditions) parseCondition(text);
       const result = await runChecks(checks, { env, timeoutMs, signal, keyCheck });
-      return result.isGreen ? undefined : result.why;
+      return result.isHealthy ? undefined : result.why;
     } catch (error) {
       if (error instanceof PolicyError) return error.message;
       throw error;

@@ -6,11 +6,11 @@ import { type TestContext, test } from 'node:test';
 import { serveOnBlockedPort } from '../../../../test/support/network/blocked-port.ts';
 import { setProxyVariables, startProxy } from '../../../../test/support/network/proxy.ts';
 import { FakeRoot } from '../../test/support/fake-root.ts';
-import type { CheckResult } from '../agent/host.ts';
+import type { CheckOutcome } from '../agent/check-outcome.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import { checkForms, type KeyCheck, parseCheck, runChecks } from './health-checks.ts';
 
-const green = { isGreen: true };
+const passing = { isHealthy: true };
 
 interface Settings {
   readonly env?: NodeJS.ProcessEnv;
@@ -19,14 +19,14 @@ interface Settings {
   readonly keyCheck?: KeyCheck;
 }
 
-function check(texts: readonly string[], settings: Settings = {}): Promise<CheckResult> {
+function check(texts: readonly string[], settings: Settings = {}): Promise<CheckOutcome> {
   const defaults = { env: process.env, timeoutMs: 60_000, signal: new AbortController().signal };
   return runChecks(texts.map(parseCheck), { ...defaults, ...settings });
 }
 
-async function whyRed(result: Promise<CheckResult>): Promise<string> {
+async function whyFailing(result: Promise<CheckOutcome>): Promise<string> {
   const found = await result;
-  assert.equal(found.isGreen, false);
+  assert.equal(found.isHealthy, false);
   return 'why' in found ? found.why : '';
 }
 
@@ -63,46 +63,46 @@ test('a unit check passes when systemctl reports the unit as active', async (t) 
   const root = new FakeRoot(t);
   const { env } = root;
   root.program('systemctl', 'echo active');
-  assert.deepEqual(await check(['unit:nginx.service'], { env }), green);
+  assert.deepEqual(await check(['unit:nginx.service'], { env }), passing);
   assert.deepEqual(root.callsOf('systemctl'), ['is-active nginx.service']);
   root.program('systemctl', 'echo activating; exit 3');
-  assert.equal(await whyRed(check(['unit:nginx'], { env })), 'unit:nginx: is activating');
+  assert.equal(await whyFailing(check(['unit:nginx'], { env })), 'unit:nginx: is activating');
   root.program('systemctl', 'echo "Failed to connect to bus" >&2; exit 1');
-  assert.match(await whyRed(check(['unit:nginx'], { env })), /exit code 1: Failed to connect/);
+  assert.match(await whyFailing(check(['unit:nginx'], { env })), /exit code 1: Failed to connect/);
 });
 
 test('a unit check fails when the host has no systemctl', async (t) => {
   const env = new FakeRoot(t).bareEnv;
-  const why = await whyRed(check(['unit:nginx'], { env }));
+  const why = await whyFailing(check(['unit:nginx'], { env }));
   assert.equal(why, 'unit:nginx: cannot tell: program "systemctl" not found');
 });
 
 test('an HTTP check passes only for status 2xx, and does not follow redirects', async (t) => {
   const base = await statusServer(t);
-  assert.deepEqual(await check([`${base}/200`, `${base}/204`]), green);
+  assert.deepEqual(await check([`${base}/200`, `${base}/204`]), passing);
   for (const status of [301, 404, 503]) {
-    const why = await whyRed(check([`${base}/${status}`]));
+    const why = await whyFailing(check([`${base}/${status}`]));
     assert.equal(why, `${base}/${status}: answers ${status}`);
   }
 });
 
 test('an HTTP check fails when the server does not respond', async (t) => {
   const base = await statusServer(t);
-  const why = await whyRed(check([`${base}/never`], { timeoutMs: 50 }));
+  const why = await whyFailing(check([`${base}/never`], { timeoutMs: 50 }));
   assert.equal(why, `${base}/never: no answer within 50 ms`);
   const gone = `http://127.0.0.1:${await closedPort()}/`;
-  assert.match(await whyRed(check([gone])), /ECONNREFUSED/);
+  assert.match(await whyFailing(check([gone])), /ECONNREFUSED/);
 });
 
 test('an HTTP check connects to a port that browsers refuse', async (t) => {
-  assert.deepEqual(await check([await serveOnBlockedPort(t)]), green);
+  assert.deepEqual(await check([await serveOnBlockedPort(t)]), passing);
 });
 
 test('an HTTP check does not take the answer of a proxy', async (t) => {
   const proxy = await startProxy(t, Number(new URL(await statusServer(t)).port));
   setProxyVariables(t, { HTTP_PROXY: proxy.url });
   // The client would use a proxy for this spelling of 127.0.0.1.
-  await whyRed(check([`http://[::ffff:127.0.0.1]:${await closedPort()}/200`]));
+  await whyFailing(check([`http://[::ffff:127.0.0.1]:${await closedPort()}/200`]));
   assert.deepEqual(proxy.targets, []);
 });
 
@@ -114,26 +114,26 @@ test('an HTTP check passes without the end of the body, and fails without a stat
     return `http://127.0.0.1:${await portOf(t, server)}/`;
   };
   const endless = 'HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nup';
-  assert.deepEqual(await check([await answering(endless)]), green);
+  assert.deepEqual(await check([await answering(endless)]), passing);
   const upgrade = 'HTTP/1.1 101 Switching\r\nconnection: upgrade\r\nupgrade: other\r\n\r\n';
-  assert.match(await whyRed(check([await answering(upgrade)])), /without a response/);
+  assert.match(await whyFailing(check([await answering(upgrade)])), /without a response/);
 });
 
 test('a TCP check passes when the port accepts a connection', async (t) => {
   const server = createServer((socket) => socket.resume());
   const port = await portOf(t, server);
-  assert.deepEqual(await check([`tcp:127.0.0.1:${port}`]), green);
-  assert.match(await whyRed(check([`tcp:127.0.0.1:${await closedPort()}`])), /ECONNREFUSED/);
+  assert.deepEqual(await check([`tcp:127.0.0.1:${port}`]), passing);
+  assert.match(await whyFailing(check([`tcp:127.0.0.1:${await closedPort()}`])), /ECONNREFUSED/);
 });
 
 test('a command check passes when the command exits with 0', async () => {
-  assert.deepEqual(await check(['command:test -d /']), green);
-  const why = await whyRed(check(['command:echo full >&2; exit 4']));
+  assert.deepEqual(await check(['command:test -d /']), passing);
+  const why = await whyFailing(check(['command:echo full >&2; exit 4']));
   assert.equal(why, 'command:echo full >&2; exit 4: exit code 4: full');
 });
 
 test('a command check fails when the command hangs', async () => {
-  const why = await whyRed(check(['command:sleep 60'], { timeoutMs: 50 }));
+  const why = await whyFailing(check(['command:sleep 60'], { timeoutMs: 50 }));
   assert.equal(why, 'command:sleep 60: cannot tell: timeout after 50 ms');
 });
 
@@ -143,10 +143,10 @@ test('a key check calls the keyCheck function', async () => {
     asked.push(key);
     return key === 'apps/{id}' ? { isGreen: true } : { isGreen: false, why: 'not there' };
   };
-  assert.deepEqual(await check(['key:apps/{id}'], { keyCheck }), green);
-  assert.equal(await whyRed(check(['key:x'], { keyCheck })), 'key:x: not there');
+  assert.deepEqual(await check(['key:apps/{id}'], { keyCheck }), passing);
+  assert.equal(await whyFailing(check(['key:x'], { keyCheck })), 'key:x: not there');
   assert.deepEqual(asked, ['apps/{id}', 'x']);
-  assert.match(await whyRed(check(['key:x'])), /has no store/);
+  assert.match(await whyFailing(check(['key:x'])), /has no store/);
 });
 
 test('a key check fails when keyCheck rejects or does not settle', async () => {
@@ -157,12 +157,12 @@ test('a key check fails when keyCheck rejects or does not settle', async () => {
     });
     return new Promise(() => {});
   };
-  const why = await whyRed(check(['key:x'], { keyCheck: silent, timeoutMs: 20 }));
+  const why = await whyFailing(check(['key:x'], { keyCheck: silent, timeoutMs: 20 }));
   assert.equal(why, 'key:x: no answer within 20 ms');
   assert.ok(hasAborted);
   const broken: KeyCheck = () => Promise.reject(new Error('no connection'));
   assert.equal(
-    await whyRed(check(['key:x'], { keyCheck: broken })),
+    await whyFailing(check(['key:x'], { keyCheck: broken })),
     'key:x: cannot tell: no connection',
   );
 });
@@ -172,7 +172,9 @@ test('checks run concurrently, and the result lists the failing checks', async (
   const pipe = root.pipe('meet');
   // Each command waits for the other, so both exit only if they run concurrently.
   const pair = [`command:echo x > ${pipe}`, `command:cat ${pipe}`];
-  const why = await whyRed(check([...pair, 'command:exit 5', 'command:exit 6', 'command:true']));
+  const why = await whyFailing(
+    check([...pair, 'command:exit 5', 'command:exit 6', 'command:true']),
+  );
   assert.equal(why, 'command:exit 5: exit code 5; command:exit 6: exit code 6');
 });
 
@@ -186,12 +188,12 @@ test('checks of every kind stop immediately when the signal aborts', async (t) =
     return new Promise(() => {});
   };
   const texts = [`${base}/never`, 'command:sleep 60', 'key:x', `tcp:127.0.0.1:${port}`];
-  const why = await whyRed(check(texts, { signal: controller.signal, keyCheck }));
+  const why = await whyFailing(check(texts, { signal: controller.signal, keyCheck }));
   assert.equal(why.match(/aborted/g)?.length, 4, why);
 });
 
 test('runChecks passes when there are no checks', async () => {
-  assert.deepEqual(await check([]), green);
+  assert.deepEqual(await check([]), passing);
 });
 
 test('a TCP check accepts host names, IP addresses and IPv6', () => {

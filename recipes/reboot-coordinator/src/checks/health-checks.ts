@@ -1,6 +1,8 @@
 import { connect } from 'node:net';
 import type { Client } from '@lockstep/client';
 import { type Address, parseAddress } from '@lockstep/client/internal';
+import type { CheckOutcome } from '../agent/check-outcome.ts';
+import { documentedResult, outcomeOf } from '../agent/check-outcome.ts';
 import type { CheckResult } from '../agent/host.ts';
 import { durationText } from '../policy/duration-text.ts';
 import { PolicyError } from '../policy/policy-error.ts';
@@ -59,10 +61,10 @@ export interface CheckContext {
   readonly keyCheck?: KeyCheck | undefined;
 }
 
-const passed: CheckResult = { isGreen: true };
-const failed = (why: string): CheckResult => ({ isGreen: false, why });
+const passed: CheckOutcome = { isHealthy: true };
+const failed = (why: string): CheckOutcome => ({ isHealthy: false, why });
 /** The result of an inconclusive check, which counts as failing. */
-const cannotTell = (why: string): CheckResult => failed(`cannot tell: ${why}`);
+const cannotTell = (why: string): CheckOutcome => failed(`cannot tell: ${why}`);
 
 /**
  * The time from SIGTERM to SIGKILL for a check. It is shorter than for drain commands, because a
@@ -111,24 +113,24 @@ export function parseCheck(text: string): Check {
 export async function runChecks(
   checks: readonly Check[],
   context: CheckContext,
-): Promise<CheckResult> {
+): Promise<CheckOutcome> {
   const results = await Promise.all(checks.map((check) => runCheck(check, context)));
-  const whys = results.flatMap((result) => (result.isGreen ? [] : [result.why]));
+  const whys = results.flatMap((result) => (result.isHealthy ? [] : [result.why]));
   return whys.length === 0 ? passed : failed(whys.join('; '));
 }
 
 /** Runs one check. Never rejects; a timeout counts as a failure. */
-export async function runCheck(check: Check, context: CheckContext): Promise<CheckResult> {
+export async function runCheck(check: Check, context: CheckContext): Promise<CheckOutcome> {
   const name = oneLine(check.text, 200);
   try {
     const result = await resultOf(check, context);
-    return result.isGreen ? passed : failed(`${name}: ${result.why}`);
+    return result.isHealthy ? passed : failed(`${name}: ${result.why}`);
   } catch (error) {
     return failed(`${name}: ${oneLine(reasonOf(error), 300)}`);
   }
 }
 
-function resultOf(check: Check, context: CheckContext): Promise<CheckResult> {
+function resultOf(check: Check, context: CheckContext): Promise<CheckOutcome> {
   switch (check.kind) {
     case 'unit':
       return unitCheck(check.unit, context);
@@ -147,13 +149,15 @@ function resultOf(check: Check, context: CheckContext): Promise<CheckResult> {
       const { keyCheck } = context;
       if (keyCheck === undefined)
         return Promise.resolve(cannotTell('this agent has no store connection for key: checks'));
-      return withTimeout(context, (signal) => keyCheck(check.key, signal).catch(queryFailed));
+      return withTimeout(context, (signal) =>
+        keyCheck(check.key, signal).then(outcomeOf, queryFailed),
+      );
     }
   }
 }
 
 /** Returns the result of a check whose server couldn't be queried. */
-function queryFailed(error: unknown): CheckResult {
+function queryFailed(error: unknown): CheckOutcome {
   return cannotTell(oneLine(reasonOf(error), 300));
 }
 
@@ -170,7 +174,7 @@ export function parseStoredCheck(text: string, runsCommands: boolean): Check {
   );
 }
 
-async function unitCheck(unit: string, context: CheckContext): Promise<CheckResult> {
+async function unitCheck(unit: string, context: CheckContext): Promise<CheckOutcome> {
   const words = ['systemctl', 'is-active', unit];
   const end = await runProgram(words, { ...context, graceMs: commandGraceMs });
   if (end.code === 0) return passed;
@@ -185,7 +189,7 @@ async function unitCheck(unit: string, context: CheckContext): Promise<CheckResu
   });
 }
 
-async function commandCheck(line: string, context: CheckContext): Promise<CheckResult> {
+async function commandCheck(line: string, context: CheckContext): Promise<CheckOutcome> {
   const end = await runShell(line, { ...context, graceMs: commandGraceMs });
   if (end.code === 0) return passed;
   return ranToCompletion(end) ? failed(failureOf(end)) : cannotTell(failureOf(end));
@@ -195,7 +199,7 @@ async function commandCheck(line: string, context: CheckContext): Promise<CheckR
  * Passes if the URL responds with a 2xx status. Bypasses any proxy, which might reach a different
  * server than this host does.
  */
-async function httpCheck(url: string, signal: AbortSignal): Promise<CheckResult> {
+async function httpCheck(url: string, signal: AbortSignal): Promise<CheckOutcome> {
   const response = await httpRequest(new URL(url), { signal });
   response.destroy();
   // A redirect counts as a failure, because it doesn't prove that its target works.
@@ -205,7 +209,7 @@ async function httpCheck(url: string, signal: AbortSignal): Promise<CheckResult>
 function tcpCheck(
   { host, port }: { readonly host: string; readonly port: number },
   signal: AbortSignal,
-): Promise<CheckResult> {
+): Promise<CheckOutcome> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port });
     const abort = (): void => {
@@ -227,12 +231,12 @@ function tcpCheck(
 /** Fails the check at the timeout, even if it ignores its abort signal. */
 async function withTimeout(
   { timeoutMs, signal }: CheckContext,
-  work: (signal: AbortSignal) => Promise<CheckResult>,
-): Promise<CheckResult> {
+  work: (signal: AbortSignal) => Promise<CheckOutcome>,
+): Promise<CheckOutcome> {
   if (signal.aborted) return failed('aborted');
   const ending = new AbortController();
-  let finish: (result: CheckResult) => void = () => {};
-  const over = new Promise<CheckResult>((resolve) => {
+  let finish: (result: CheckOutcome) => void = () => {};
+  const over = new Promise<CheckOutcome>((resolve) => {
     finish = resolve;
   });
   const end = (why: string): void => {
@@ -279,6 +283,6 @@ function checkedAddress(text: string, value: string): Address {
 export function storeKeyCheck(client: Client, id: string): KeyCheck {
   return async (key, signal) => {
     const kv = await client.get(key.replaceAll('{id}', id), { signal });
-    return kv === undefined ? { isGreen: false, why: 'the key does not exist' } : { isGreen: true };
+    return documentedResult(kv === undefined ? failed('the key does not exist') : passed);
   };
 }

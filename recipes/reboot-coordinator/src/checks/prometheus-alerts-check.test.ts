@@ -29,7 +29,7 @@ async function startAlerts(
 async function result(text: string): Promise<string> {
   const { signal } = new AbortController();
   const found = await runChecks([parseCheck(text)], { env: {}, timeoutMs: 60_000, signal });
-  return found.isGreen ? 'green' : found.why.slice(text.length + 2);
+  return found.isHealthy ? 'passing' : found.why.slice(text.length + 2);
 }
 
 const alert = (alertname: string, state = 'firing') => ({ labels: { alertname }, state });
@@ -48,9 +48,9 @@ test('an alerts check passes while no relevant alert is firing', async (t) => {
   const url = `${await startAlerts(t, some, { 'api/v1/rules': rules })}/prometheus/`;
   assert.equal(await result(url), 'firing: DiskFull, Watchdog');
   assert.equal(await result(`${url}?ignore=Watchdog|Disk`), 'firing: DiskFull');
-  assert.equal(await result(`${url}?ignore=Watchdog|Disk.*`), 'green');
+  assert.equal(await result(`${url}?ignore=Watchdog|Disk.*`), 'passing');
   assert.equal(await result(`${url}?only=Slow|Watch.*`), 'firing: Watchdog');
-  assert.equal(await result(`${url}?only=Slow`), 'green', 'a pending alert does not fire yet');
+  assert.equal(await result(`${url}?only=Slow`), 'passing', 'a pending alert does not fire yet');
   assert.equal(await result(await startAlerts(t, listed())), 'answers 404');
 });
 
@@ -148,7 +148,7 @@ async function resultOfRules(
 
 test('an alerts check cannot tell if no alerting rule counts', async (t) => {
   const rules = [rule('Ceph'), rule('Watchdog')];
-  assert.equal(await resultOfRules(t, rules, '?only=Ceph'), 'green');
+  assert.equal(await resultOfRules(t, rules, '?only=Ceph'), 'passing');
   for (const query of ['?only=ceph', '?only=Ceph,Watchdog', '?ignore=.*']) {
     assert.match(await resultOfRules(t, rules, query), /^cannot tell: .* no alerting rule/, query);
   }
@@ -168,7 +168,7 @@ test('an alerts check cannot tell if a rule that counts has no result', async (t
   ] as const) {
     const rules = [rule('Ceph', fields), rule('Disk')];
     assert.match(await resultOfRules(t, rules, '', {}), expected);
-    assert.equal(await resultOfRules(t, rules, '?ignore=Ceph', {}), 'green');
+    assert.equal(await resultOfRules(t, rules, '?ignore=Ceph', {}), 'passing');
   }
 });
 
@@ -181,19 +181,19 @@ test('an alerts check cannot tell after a restart, until the alerts could fire a
   const vmalert = { metrics: `up 1\nprocess_start_time_seconds ${startedAt / 1_000}\n` };
   for (const [what, one, others, expected] of [
     ['too few samples', quiet(100), runtimeInfo(1), young],
-    ['enough samples', quiet(200), runtimeInfo(1), /^green$/],
+    ['enough samples', quiet(200), runtimeInfo(1), /^passing$/],
     ['pending since the start', pending(50, 500), runtimeInfo(1), held],
     ['pending after two scrapes', pending(170, 500), runtimeInfo(1), held],
     ['restored, and about to fire', pending(-5_000, 200), runtimeInfo(1), held],
-    ['restored, and has never fired', pending(-5_000, 9_000, day), runtimeInfo(1), /^green$/],
-    ['pending since much later', pending(day - 60, day), runtimeInfo(1), /^green$/],
+    ['restored, and has never fired', pending(-5_000, 9_000, day), runtimeInfo(1), /^passing$/],
+    ['pending since much later', pending(day - 60, day), runtimeInfo(1), /^passing$/],
     ['a long replay of the log', quiet(950), runtimeInfo(900), young],
     ['pending since a long replay', pending(950, 1_400), runtimeInfo(900), held],
-    ['a later reload', pending(day - 60, day), runtimeInfo(day - 70), /^green$/],
+    ['a later reload', pending(day - 60, day), runtimeInfo(day - 70), /^passing$/],
     ['Thanos', pending(50, 500), runtimeInfo(), held],
     ['vmalert, with an earlier time', pending(-30, 500), vmalert, held],
-    ['vmalert, much later', pending(day - 60, day), vmalert, /^green$/],
-    ['Mimir has no start time', pending(50, 500), {}, /^green$/],
+    ['vmalert, much later', pending(day - 60, day), vmalert, /^passing$/],
+    ['Mimir has no start time', pending(50, 500), {}, /^passing$/],
   ] as const) {
     assert.match(await resultOfRules(t, [one], '', others), expected, what);
   }
@@ -218,7 +218,7 @@ test('an alerts check does without a start time that is missing, but not with a 
     const resultFor = (answer: string | number) =>
       resultOfRules(t, [rule('Ceph')], '', { [route]: answer });
     for (const answer of [302, 400, 403, 404, 501, '<html>']) {
-      assert.equal(await resultFor(answer), 'green', `${route}: ${answer}`);
+      assert.equal(await resultFor(answer), 'passing', `${route}: ${answer}`);
     }
     for (const status of [429, 500, 503]) {
       assert.equal(await resultFor(status), `cannot tell: /prometheus/${route} answers ${status}`);

@@ -1,4 +1,4 @@
-import type { CheckResult } from '../agent/host.ts';
+import type { CheckOutcome } from '../agent/check-outcome.ts';
 import { PolicyError } from '../policy/policy-error.ts';
 import { namesText } from '../system/format-text.ts';
 import { httpRequest, isSuccess, textOf } from '../system/http-request.ts';
@@ -30,9 +30,9 @@ export interface AlertFilter {
  */
 const warmUpMs = 120_000;
 
-const passed: CheckResult = { isGreen: true };
-const failed = (why: string): CheckResult => ({ isGreen: false, why });
-const cannotTell = (why: string): CheckResult => failed(`cannot tell: ${why}`);
+const passed: CheckOutcome = { isHealthy: true };
+const failed = (why: string): CheckOutcome => ({ isHealthy: false, why });
+const cannotTell = (why: string): CheckOutcome => failed(`cannot tell: ${why}`);
 
 /** Parses `http://prometheus:9090?ignore=Watchdog|Info.*`. @throws PolicyError */
 export function parseAlertFilter(text: string, url: URL): AlertFilter {
@@ -84,11 +84,11 @@ function patternIfValid(source: string): RegExp[] {
 export async function alertsCheck(
   { url, only, ignore }: AlertFilter,
   signal: AbortSignal,
-): Promise<CheckResult> {
+): Promise<CheckOutcome> {
   const matches = (name: string): boolean =>
     only?.test(name) !== false && ignore?.test(name) !== true;
   const listed = await checkFiringAlerts(url, matches, signal);
-  if (!listed.isGreen) return listed;
+  if (!listed.isHealthy) return listed;
   const all = await readRules(url, signal);
   if (all.length === 0) {
     return cannotTell('the server has no alerting rule; use the server that evaluates your rules');
@@ -105,7 +105,7 @@ async function checkFiringAlerts(
   url: string,
   matches: (name: string) => boolean,
   signal: AbortSignal,
-): Promise<CheckResult> {
+): Promise<CheckOutcome> {
   const response = await httpRequest(new URL(url), { signal });
   if (!isSuccess(response)) {
     response.destroy();
@@ -126,7 +126,7 @@ async function checkFiringAlerts(
   return warnings?.length ? cannotTell(warningsMessage) : passed;
 }
 
-function checkRules(rules: readonly Rule[], start: ServerStart | undefined): CheckResult {
+function checkRules(rules: readonly Rule[], start: ServerStart | undefined): CheckOutcome {
   const named = (test: (rule: Rule) => boolean): string | undefined => {
     const names = rules.filter(test).map(({ name }) => name);
     return names.length === 0 ? undefined : listOf(names);

@@ -47,16 +47,18 @@ test('only fixed, local file systems that are mounted at boot are recorded', asy
 
 test('a missing mount fails the check, unless it is no longer meant to be mounted', async (t) => {
   const check = (data) => checkMounts(['data.mount'], hostWith(t, { data }));
-  assert.deepEqual(await check(nofail), { isGreen: true });
-  assert.deepEqual(await check({ ActiveState: 'inactive' }), { isGreen: true });
+  assert.deepEqual(await check(nofail), { isHealthy: true });
+  assert.deepEqual(await check({ ActiveState: 'inactive' }), { isHealthy: true });
   const missing = {
     ...nofail,
     ActiveState: 'inactive',
     ConditionResult: 'no',
     ConditionTimestampMonotonic: 0,
   };
-  assert.deepEqual(await check({ ...missing, LoadState: 'masked' }), { isGreen: true });
-  assert.deepEqual(await check({ ...missing, ConditionTimestampMonotonic: 9 }), { isGreen: true });
+  assert.deepEqual(await check({ ...missing, LoadState: 'masked' }), { isHealthy: true });
+  assert.deepEqual(await check({ ...missing, ConditionTimestampMonotonic: 9 }), {
+    isHealthy: true,
+  });
   const { why } = await check(missing);
   assert.match(why, /^file systems are no longer mounted: \/data \(inactive\); mount them/);
 });

@@ -2,7 +2,8 @@
  * The built-in check of local file systems: those that were mounted before an update must be mounted
  * after it. It asks systemd and never touches a mount point, which could hang or trigger a mount.
  */
-import type { CheckResult, Services } from '../agent/host.ts';
+import type { CheckOutcome } from '../agent/check-outcome.ts';
+import type { Services } from '../agent/host.ts';
 import { isMountUnit } from '../policy/records/stored-host.ts';
 import { namesText } from '../system/format-text.ts';
 import { querySystemd, type SystemContext, showUnits, type Unit } from '../system/systemd.ts';
@@ -35,19 +36,19 @@ export async function activeMounts(context: SystemContext): Promise<Services> {
 export async function checkMounts(
   names: readonly string[],
   context: SystemContext,
-): Promise<CheckResult> {
+): Promise<CheckOutcome> {
   const units = await showUnits(names, properties, context);
   if ('fault' in units)
-    return { isGreen: false, why: `cannot determine what is mounted: ${units.fault}` };
+    return { isHealthy: false, why: `cannot determine what is mounted: ${units.fault}` };
   // An operator may have removed a mount from /etc/fstab, masked it, or made it `noauto`.
   const missing = units.value.filter(
     (one) => mountsAtBoot(one) && !isMounted(one) && !isSkipped(one),
   );
-  if (missing.length === 0) return { isGreen: true };
+  if (missing.length === 0) return { isHealthy: true };
   const paths = namesText(missing.map(({ Where, ActiveState }) => `${Where} (${ActiveState})`));
   const advice =
     'mount them, or make any that are not needed noauto and run "systemctl daemon-reload"';
-  return { isGreen: false, why: `file systems are no longer mounted: ${paths}; ${advice}` };
+  return { isHealthy: false, why: `file systems are no longer mounted: ${paths}; ${advice}` };
 }
 
 /**

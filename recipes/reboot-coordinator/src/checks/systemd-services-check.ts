@@ -2,7 +2,8 @@
  * The built-in check on systemd hosts: services that were running before an update must be running
  * after it.
  */
-import type { CheckResult, Services } from '../agent/host.ts';
+import type { CheckOutcome } from '../agent/check-outcome.ts';
+import type { Services } from '../agent/host.ts';
 import { supervisorUnits } from '../policy/diagnosis/supervisors.ts';
 import { namesText } from '../system/format-text.ts';
 import { isPlannedRestart, restartProperties, settleMs } from '../system/planned-restarts.ts';
@@ -51,11 +52,11 @@ export async function enabledSupervisor(context: SystemContext): Promise<string 
 export async function checkServices(
   names: readonly string[],
   context: SystemContext,
-): Promise<CheckResult> {
+): Promise<CheckOutcome> {
   const units = await showUnits(names, properties, context);
   if ('fault' in units || units.value.length === 0) {
     const fault = 'fault' in units ? units.fault : 'systemctl show printed nothing';
-    return { isGreen: false, why: `cannot determine whether the services are running: ${fault}` };
+    return { isHealthy: false, why: `cannot determine whether the services are running: ${fault}` };
   }
   const faults: string[] = [];
   // An update may have removed a service, and an operator may have disabled it.
@@ -63,10 +64,10 @@ export async function checkServices(
     const fault = faultOf(unit);
     if (fault !== undefined && !(await isPlannedRestart(unit, context))) faults.push(fault);
   }
-  if (faults.length === 0) return { isGreen: true };
+  if (faults.length === 0) return { isHealthy: true };
   const advice = 'start them, or disable or mask any that are not needed';
   return {
-    isGreen: false,
+    isHealthy: false,
     why: `services that ran before are no longer running: ${namesText(faults)}; ${advice}`,
   };
 }

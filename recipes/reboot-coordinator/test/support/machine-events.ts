@@ -40,8 +40,8 @@ export function machineEvents(scene: StormScene): StormEvents {
     'red checks': () => {
       const { machine } = scene;
       machine.failChecks('it answers 500');
-      const redMs = 10_000 + chance.below(300_000);
-      cluster.clock.after(redMs, () => machine.failChecks(undefined));
+      const failingMs = 10_000 + chance.below(300_000);
+      cluster.clock.after(failingMs, () => machine.failChecks(undefined));
     },
     'a repaired host': () => repair(scene.machine),
     'a hanging drain': () => {

@@ -44,16 +44,16 @@ export async function followStatus(
     // This only shortens the delay after a change that lets more hosts go down.
     if (yes !== undefined) continue;
     if (verbs !== undefined && !verbs.includes(verb)) continue;
-    const order = orderOf(operator, { verb, scope, name, isLost });
-    if (order === undefined) continue;
+    const action = actionOf(operator, { verb, scope, name, isLost });
+    if (action === undefined) continue;
     run.push(command);
     // An earlier command may have removed the host.
-    await order.catch(() => {});
+    await action.catch(() => {});
   }
   return run;
 }
 
-function orderOf(
+function actionOf(
   operator: Operator,
   {
     verb,

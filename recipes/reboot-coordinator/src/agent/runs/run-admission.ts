@@ -141,7 +141,7 @@ async function hotfixOf(
   if (own.isDrained === true || found?.isHeld === true) return 'out-of-rotation';
   if (found?.cause !== 'check') return undefined;
   // Other checks may fail because of other hosts, while this one is still serving.
-  if ((await context.settings.host.isReady(context.until)).isGreen) return 'unhealthy';
+  if ((await context.settings.host.isReady(context.until)).isHealthy) return 'unhealthy';
   return mayFailOpen(own, fleet, context) ? 'unhealthy' : 'out-of-rotation';
 }
 

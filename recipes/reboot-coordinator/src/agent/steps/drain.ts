@@ -191,7 +191,7 @@ function waitReporter(own: SlotHolder, context: AgentContext): OnWait {
 async function hasFailingCheck(own: SlotHolder, context: AgentContext): Promise<boolean> {
   const { settings, until } = context;
   const policy = await syncPolicy(own, context);
-  return !(await settings.host.check(checksOf(policy, own.id), until)).isGreen;
+  return !(await settings.host.check(checksOf(policy, own.id), until)).isHealthy;
 }
 
 /** Checks that the reboot is still allowed, because the drain may have taken a long time. */

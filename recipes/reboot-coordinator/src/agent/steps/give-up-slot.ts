@@ -144,7 +144,7 @@ async function undrainAndCheck(
   if (!undrained.isDone) return `undraining failed: ${undrained.why}`;
   if (cause !== 'objection') {
     const checked = await settings.host.check([], until);
-    if (!checked.isGreen) return `a check failed: ${checked.why}`;
+    if (!checked.isHealthy) return `a check failed: ${checked.why}`;
   }
   // Check that the services survive the soak period. The undrain may have started one that the
   // update broke, which the next drain wouldn't record as running.
@@ -153,5 +153,5 @@ async function undrainAndCheck(
   const policy = await store.readPolicy(own.group, { signal: until });
   await pause(store.client.clock, policy?.soakMs ?? policyDefaults.soakMs, until);
   const checked = await settings.host.checkServices(services, until);
-  return checked.isGreen ? undefined : checked.why;
+  return checked.isHealthy ? undefined : checked.why;
 }

@@ -42,7 +42,7 @@ export async function undrainWhenReady(
   for (;;) {
     const found = await host.isReady(until);
     if (until.aborted) return { isDone: false, cause: 'notReady', why: 'aborted' };
-    if (found.isGreen) break;
+    if (found.isHealthy) break;
     const why = `not ready: ${found.why}`;
     if (clock.now() >= startedAt + (await failingMsMax(own, context)))
       return { isDone: false, cause: 'notReady', why };

@@ -43,11 +43,11 @@ export async function syncBlockedUpdates(context: AgentContext): Promise<Blocked
     const own = hold?.block?.failures?.filter(({ host }) => host === settings.id) ?? [];
     ownPackages.push(...own.flatMap(retestablePackages));
   }
-  settings.host.holdBack({ versions, packages });
+  settings.host.skipUpdates({ versions, packages });
   const kernel = await findBlockedKernel(failedBatches, context);
   if (kernel === undefined) return { versions, packages, ownPackages, kernel };
   const widened = { versions: [...versions, kernel.version], packages };
-  settings.host.holdBack(widened);
+  settings.host.skipUpdates(widened);
   return { ...widened, ownPackages, kernel };
 }
 

@@ -35,7 +35,7 @@ export class GrubTrials implements TrialBoot {
   }
 
   /** Excludes these kernels from trial boots. */
-  holdBack(versions: readonly string[]): void {
+  skipUpdates(versions: readonly string[]): void {
     this.#blocked = versions;
   }
 

@@ -1,5 +1,6 @@
 import { LinkedController, systemClock } from '@lockstep/client/internal';
-import type { CheckResult, HookFacts, HookResult, OnWait } from '../../agent/host.ts';
+import type { CheckOutcome } from '../../agent/check-outcome.ts';
+import type { HookFacts, HookResult, OnWait } from '../../agent/host.ts';
 import type { BalancedService } from '../../balancer/balanced-service.ts';
 import { whyInhibited } from '../../system/inhibitor-locks.ts';
 import { hasSystemd, isStopping, type SystemContext } from '../../system/systemd.ts';
@@ -18,7 +19,7 @@ interface DrainDependencies {
   readonly hooks: Hooks;
   readonly files: StateFiles;
   system(signal: AbortSignal): SystemContext;
-  checkReady(signal: AbortSignal): Promise<CheckResult>;
+  checkReady(signal: AbortSignal): Promise<CheckOutcome>;
   disabledService(signal: AbortSignal): Promise<string | undefined>;
   log(line: string): void;
 }
@@ -65,7 +66,7 @@ export class HostDrain {
     const system = this.#parts.system(signal);
     if ((await hasSystemd(system)) && (await isStopping(system))) return;
     const mayServe =
-      this.#canceled?.aborted === true && (await this.#parts.checkReady(signal)).isGreen;
+      this.#canceled?.aborted === true && (await this.#parts.checkReady(signal)).isHealthy;
     if (!mayServe || !(await this.#service.undrain(signal)).isDone)
       return this.#parts.log(
         'this host is still drained; HAProxy will not send it traffic until the agent is running again',
@@ -135,8 +136,8 @@ export class HostDrain {
   /** Notes what works before an installation, so that the undrain can require it afterwards. */
   async #prepareInstallation(signal: AbortSignal): Promise<void> {
     this.#service.prepareInstallation();
-    const { isGreen } = await this.#parts.checkReady(signal);
-    await this.#parts.files.set(readyFile, isGreen);
+    const { isHealthy } = await this.#parts.checkReady(signal);
+    await this.#parts.files.set(readyFile, isHealthy);
   }
 
   /**

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { type CheckOutcome, documentedResult } from '../../agent/check-outcome.ts';
 import type {
   Abilities,
   Backend,
@@ -190,7 +191,7 @@ export class LinuxHost implements Host {
       !(serves !== undefined && Number.isInteger(port) && port > 0 && port < 2 ** 16)
     )
       throw new PolicyError('healthPort requires serves and must be a port from 1 to 65535');
-    const checkService = (): Promise<CheckResult> =>
+    const checkService = (): Promise<CheckOutcome> =>
       runChecks(this.#checks.slice(0, 1), this.#checkContext(never));
     const delayMs = this.#times.balancerDelayMs;
     return new BalancedService({
@@ -252,8 +253,8 @@ export class LinuxHost implements Host {
     return this.#options.dryRun === true ? [] : this.#service.otherBalancers(groups, signal);
   }
 
-  inRotation(signal: AbortSignal = never, isDecisive = true): Promise<Rotation> {
-    return this.#service.rotation(signal, isDecisive);
+  async inRotation(signal: AbortSignal = never, isDecisive = true): Promise<Rotation> {
+    return documentedResult(await this.#service.rotation(signal, isDecisive));
   }
 
   /** @throws {HostError} if the boot ID cannot be read. */
@@ -294,8 +295,8 @@ export class LinuxHost implements Host {
 
   holdBack({ versions, packages }: BlockedUpdates): void {
     this.#blockedVersions = versions;
-    this.trialBoot?.holdBack(versions);
-    this.#installer?.holdBack(packages);
+    this.trialBoot?.skipUpdates(versions);
+    this.#installer?.skipUpdates(packages);
   }
 
   async needsReboot(signal: AbortSignal): Promise<Need> {
@@ -392,8 +393,10 @@ export class LinuxHost implements Host {
     ];
     // A missing mount comes first, because it is the likely cause of a failed service.
     const ofMounts = mounts.length > 0 ? await checkMounts(mounts, system) : undefined;
-    if (ofMounts?.isGreen === false) return ofMounts;
-    return services.length > 0 ? checkServices(services, system) : { isGreen: true };
+    if (ofMounts?.isHealthy === false) return documentedResult(ofMounts);
+    return documentedResult(
+      services.length > 0 ? await checkServices(services, system) : { isHealthy: true },
+    );
   }
 
   nextVersion(signal: AbortSignal): Promise<NextVersion> {
@@ -429,16 +432,16 @@ export class LinuxHost implements Host {
 
   async isReady(signal: AbortSignal): Promise<CheckResult> {
     const why = await this.#whyBooting(signal);
-    if (why !== undefined) return { isGreen: false, why };
-    if (await this.#drain.mayHaveStoppedService()) return { isGreen: true };
-    return this.#runWithBalancers(this.#readyChecks, signal);
+    if (why !== undefined) return documentedResult({ isHealthy: false, why });
+    if (await this.#drain.mayHaveStoppedService()) return documentedResult({ isHealthy: true });
+    return documentedResult(await this.#runWithBalancers(this.#readyChecks, signal));
   }
 
   /** Runs the checks, and if they pass, asks whether the balancers can use the service. */
-  async #runWithBalancers(checks: readonly Check[], signal: AbortSignal): Promise<CheckResult> {
+  async #runWithBalancers(checks: readonly Check[], signal: AbortSignal): Promise<CheckOutcome> {
     const context = this.#checkContext(signal);
     const result = await runChecks(checks, context);
-    return result.isGreen ? this.#service.check(context) : result;
+    return result.isHealthy ? this.#service.check(context) : result;
   }
 
   async undrain(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {
@@ -464,9 +467,9 @@ export class LinuxHost implements Host {
       }
     });
     const result = await this.#runWithBalancers([...this.#checks, ...more], signal);
-    if (faults.length === 0) return result;
-    const why = [...faults, ...(result.isGreen ? [] : [result.why])].join('; ');
-    return { isGreen: false, why };
+    if (faults.length === 0) return documentedResult(result);
+    const why = [...faults, ...(result.isHealthy ? [] : [result.why])].join('; ');
+    return documentedResult({ isHealthy: false, why });
   }
 
   async reboot(facts: HookFacts, signal: AbortSignal): Promise<HookResult> {

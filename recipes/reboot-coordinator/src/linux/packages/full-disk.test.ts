@@ -123,12 +123,12 @@ test('once there is space, even a restarted agent finishes what a full disk left
 for (const order of ['before', 'after']) {
   test(`a blocked installation is finished if space is freed ${order} the block is lifted`, async (t) => {
     const { installer, packages, freeSpace } = await afterFullDisk(t);
-    installer.holdBack(packages);
+    installer.skipUpdates(packages);
     assert.match(
       (await installer.obstacle()).why,
       /free up space there first: .* installing linux;/,
     );
-    const steps = [freeSpace, () => installer.holdBack([])];
+    const steps = [freeSpace, () => installer.skipUpdates([])];
     const [first, second] = order === 'before' ? steps : steps.toReversed();
     first();
     assert.match(

@@ -89,7 +89,7 @@ export class LinuxInstaller implements Installer {
   }
 
   /** Leaves out these packages, each as `name=version`, if the system can. */
-  holdBack(packages: readonly string[]): void {
+  skipUpdates(packages: readonly string[]): void {
     this.#blocked = packages;
   }
 

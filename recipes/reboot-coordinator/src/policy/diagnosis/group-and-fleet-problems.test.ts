@@ -60,7 +60,7 @@ const ofHosts: readonly (readonly [string, Host, kinds: string, 'down'?])[] = [
   ['waits', waiting, ''],
   ['reboots', { ...holding, ...away, state: 'rebooting' }, 'absent'],
   [
-    'is not green yet after its reboot',
+    'is not healthy yet after its reboot',
     { ...holding, state: 'verifying', unfit: 'x' },
     'unhealthy',
   ],
@@ -70,9 +70,9 @@ const ofHosts: readonly (readonly [string, Host, kinds: string, 'down'?])[] = [
   ['is overdue', { ...holding, ...away, state: 'overdue', failure }, 'overdue! absent', 'down'],
   ['has lost its agent', away, 'absent!', 'down'],
   ['has left', left, 'left', 'down'],
-  ['has left with a red check', { ...left, ...waiting, unfit: 'x' }, 'left', 'down'],
+  ['has left with a failing check', { ...left, ...waiting, unfit: 'x' }, 'left', 'down'],
   ['is about to leave', { leftAt: now }, ''],
-  ['has a red check', { unfit: 'x' }, 'unhealthy!', 'down'],
+  ['has a failing check', { unfit: 'x' }, 'unhealthy!', 'down'],
   ['has a new agent', starting, 'starting', 'down'],
   ['has an agent of 0.1', { alive: { session: undefined } }, 'old-agent!', 'down'],
   ['has an agent of 1.3', { alive: { knowsNewKernel: undefined } }, 'old-agent!', 'down'],
@@ -121,7 +121,7 @@ const ofGroups: readonly (readonly [string, Fleet, kinds: string])[] = [
     'stands-still!',
   ],
   ['has one host left and one new', fleetOf([left, starting, waiting]), 'stands-still'],
-  ['has an open breaker', fleetOf([{}], { [keys.halt('web')]: {} }), 'halted!'],
+  ['is halted', fleetOf([{}], { [keys.halt('web')]: {} }), 'halted!'],
   ['is not declared', fleetOf([{ group: 'db' }]), 'undeclared!'],
 ];
 

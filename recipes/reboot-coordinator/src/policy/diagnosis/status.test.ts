@@ -19,9 +19,9 @@ test('statusOf returns the position of each host in the queue, and the same reas
     state: fc.constantFrom('waiting', ...hostStates),
     notBefore: fc.constantFrom(undefined, now - 1, now + 1),
     isAlive: fc.boolean(),
-    isOrdered: fc.boolean(),
+    isManual: fc.boolean(),
   });
-  const order = JSON.stringify({ by: 'ann', reason: '', at: now });
+  const operatorRequest = JSON.stringify({ by: 'ann', reason: '', at: now });
   await fc.assert(
     fc.property(fc.array(host, { maxLength: 12 }), fc.boolean(), (hosts, isPaused) => {
       const keys = new FleetKeys();
@@ -29,15 +29,15 @@ test('statusOf returns the position of each host in the queue, and the same reas
       fleet.apply(keys.group('web'), '{"limit":{"count":1}}', 1);
       fleet.apply(keys.group('db'), '{"limit":{"count":9},"windows":["Sun 02:00-04:00"]}', 2);
       fleet.apply(keys.fleet, '{"zoneLimit":{"count":2}}', 3);
-      if (isPaused) fleet.apply(keys.fleetPause, order, 4);
-      for (const [at, { group, zone, state, notBefore, isAlive, isOrdered }] of hosts.entries()) {
+      if (isPaused) fleet.apply(keys.fleetPause, operatorRequest, 4);
+      for (const [at, { group, zone, state, notBefore, isAlive, isManual }] of hosts.entries()) {
         const id = `h${at}`;
         const request = { at: now, reason: 'kernel', isAsking: true, notBefore };
         const record = { id, group, zone, via: 'agent', state, since: now, request };
         const grant = state === 'granted' ? { id: 'g', at: now, startBy: now } : undefined;
         fleet.apply(keys.host(id), JSON.stringify({ ...record, ...soaked, grant }), 10 + at);
         if (isAlive) fleet.apply(keys.alive(id), JSON.stringify(connectedAgent), 10 + at);
-        if (isOrdered) fleet.apply(keys.now(id), order, 10 + at);
+        if (isManual) fleet.apply(keys.now(id), operatorRequest, 10 + at);
       }
       const status = statusOf(fleet, { now });
       assert.equal(status.hosts.length, hosts.length);

@@ -11,7 +11,7 @@ import {
 import { PolicyError } from '../policy-error.ts';
 import { holdsSlot, type RegisteredHost, slotOf } from '../records/host-phases.ts';
 import type { Labels } from '../records/labels.ts';
-import type { HostRecord, RefusedMachine } from '../records/record-types.ts';
+import type { RefusedMachine } from '../records/record-types.ts';
 import type { Step } from './step.ts';
 import { withCurrentName } from './version-names.ts';
 
@@ -19,7 +19,7 @@ import { withCurrentName } from './version-names.ts';
 export interface HostFacts {
   readonly id: string;
   readonly group: string;
-  readonly via: HostRecord['via'];
+  readonly via: 'agent' | 'fleetlock';
   readonly zone?: string | undefined;
   readonly name?: string | undefined;
   readonly labels?: Labels | undefined;

@@ -105,7 +105,7 @@ class BadDays {
     const ms = this.#chance.oneIn(8) ? 25 * minuteMs : 10_000 + this.#chance.below(5 * minuteMs);
     this.#calmAt = Math.max(this.#calmAt, cluster.now + ms);
     const atEnd = (end: () => unknown): unknown => cluster.clock.after(ms, end);
-    const events = { ...this.#faults(service, ms, atEnd), ...this.#orders(tier, atEnd) };
+    const events = { ...this.#faults(service, ms, atEnd), ...this.#operatorActions(tier, atEnd) };
     const [name, run] = this.#chance.pick(Object.entries(events));
     monitor.reach(name);
     void run();
@@ -140,7 +140,7 @@ class BadDays {
     };
   }
 
-  #orders(tier: Tier, atEnd: (end: () => unknown) => unknown): StormEvents {
+  #operatorActions(tier: Tier, atEnd: (end: () => unknown) => unknown): StormEvents {
     const { cluster } = this.#fleet;
     const operator = this.#operator;
     const { name: group, limit } = tier.setup;

@@ -123,7 +123,7 @@ class Story {
     const outdated = () => members.filter(({ machine }) => machine?.running !== version);
     const records = () => [...fleet.monitor.recorded.hosts.values()];
     const end = fleet.cluster.now + rolloutMsMax;
-    this.checker.ordered.clear();
+    this.checker.requested.clear();
     while (outdated().length > 0 || records().some(({ grant }) => grant !== undefined)) {
       if (fleet.cluster.now > end)
         return this.checker.breaks('finishes', brief(await fleet.status()));
@@ -131,8 +131,8 @@ class Story {
       const reason = records().find(({ request }) => request?.gaveBack)?.request?.gaveBack;
       if (reason !== undefined && isCalm) return this.checker.breaks('ordinary', reason);
       const isOnlyLeft = only !== undefined && outdated().length === 1 && outdated()[0] === only;
-      if (isOnlyLeft && !this.checker.ordered.has(only)) {
-        this.checker.ordered.add(only);
+      if (isOnlyLeft && !this.checker.requested.has(only)) {
+        this.checker.requested.add(only);
         await fleet.run(fleet.operator.now(only.name));
       }
     }

@@ -15,7 +15,7 @@ const noticedWithinMs = 15_000;
 export class Checker {
   readonly violations: string[] = [];
   /** The hosts that an operator has told to reboot. */
-  readonly ordered = new Set<SiteHost>();
+  readonly requested = new Set<SiteHost>();
   readonly #site: Site;
   /** The servers that were serving when their host began to drain. */
   readonly #left = new Map<SiteHost, readonly Line[]>();
@@ -72,7 +72,8 @@ export class Checker {
 
   #checkBalancers(host: SiteHost): void {
     const { balancers } = this.#site;
-    if (!balancers.has(host) || host.isBroken || this.ordered.has(host) || this.#isExcused) return;
+    if (!balancers.has(host) || host.isBroken || this.requested.has(host) || this.#isExcused)
+      return;
     const stays = (other: SiteHost): boolean => other.machine?.isUp !== false && !other.isBroken;
     if (![...balancers.keys()].some(stays)) this.breaks('balancer', `${host.name} reboots`);
   }

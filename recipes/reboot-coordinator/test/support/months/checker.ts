@@ -130,7 +130,7 @@ export class Checker implements Witness {
   }
 
   /** An operator has resumed a group that was not paused. */
-  breakerReset(group: string): void {
+  haltLifted(group: string): void {
     this.#stops.delete(group);
     this.#failures = this.#failures.filter(({ server }) => server.group !== group);
   }

@@ -126,7 +126,7 @@ class Months {
     'a rollback': () => this.#rollBack(),
     'a rollback, and a resume of all groups': async () => {
       await this.#rollBack();
-      await this.#resetBreakers();
+      await this.#liftHalts();
     },
     'a routine pause': async () => {
       const scope = this.#chance.oneIn(3) ? 'fleet' : { group: this.#chance.pick(groups) };
@@ -153,10 +153,10 @@ class Months {
     await this.#settle();
   }
 
-  async #resetBreakers(): Promise<void> {
+  async #liftHalts(): Promise<void> {
     for (const group of groups) {
       await this.#fleet.run(this.#operator.resume({ group }));
-      this.#checker.breakerReset(group);
+      this.#checker.haltLifted(group);
     }
   }
 
@@ -209,7 +209,7 @@ class Months {
         await this.#rollBack();
         this.#release();
         await this.#settle();
-        await this.#resetBreakers();
+        await this.#liftHalts();
       }
       await this.#skip(26 * hourMs);
       if (

@@ -189,9 +189,10 @@ class Rollouts {
       one.updates.includes(update.id) || !one.machine.habits.returns;
     const first = checker.servers.find(isHit);
     if (first === undefined) return;
-    const isRed = first.isReachable && !first.works;
-    if (isRed && this.#isWholeFleet && this.#chance.oneIn(2)) await this.#hotfix(first, update);
-    else if (isRed) await this.#oneOf(this.#reactions, first, update);
+    const isUnhealthy = first.isReachable && !first.works;
+    if (isUnhealthy && this.#isWholeFleet && this.#chance.oneIn(2))
+      await this.#hotfix(first, update);
+    else if (isUnhealthy) await this.#oneOf(this.#reactions, first, update);
     // By now the host has failed, has stayed unhealthy, or is overdue.
     await checker.watch(first.isReachable ? 2 * this.#verifyWithinMs : this.#overdueMs);
     for (const server of checker.servers.filter(isHit)) {
@@ -238,14 +239,14 @@ class Rollouts {
       await this.#command((operator) => operator.pause('fleet', 'a moment'));
       await this.#command((operator) => operator.resume('fleet'));
     },
-    'an order': () => this.#order(),
+    'an order': () => this.#requestReboot(),
     'a resume of the group, and an order': async () => {
       await this.#command((operator) => operator.resume({ group }));
-      await this.#order();
+      await this.#requestReboot();
     },
   };
 
-  async #order(): Promise<void> {
+  async #requestReboot(): Promise<void> {
     const server = this.#chance.pick(this.checker.servers);
     await this.checker.watch(rolloutMs, () => server.serves);
     // The command refuses a host that has not joined yet, or still holds a slot.
