@@ -1,6 +1,7 @@
 /** Simulated machines that run the real `Service` behind models of HAProxy. */
 import { pause } from '@lockstep/client';
 import type { Version } from '../../../../../test/support/versions.ts';
+import { documentedResult } from '../../../src/agent/check-outcome.ts';
 import { BalancedService, type Dependencies } from '../../../src/balancer/balanced-service.ts';
 import { parseServers } from '../../../src/balancer/stats-page.ts';
 import type { Machine, TestFleet } from '../fleet.ts';
@@ -109,12 +110,13 @@ export class Site {
       backends: (pages, signal) => service.backends(pages, signal),
       whyOnlyBalancer: (groups, signal) => service.whyOnlyBalancer(groups, signal),
       otherBalancers: (groups, signal) => service.otherBalancers(groups, signal),
-      inRotation: (signal, isDecisive) => service.rotation(signal, isDecisive),
+      inRotation: async (signal, isDecisive) =>
+        documentedResult(await service.rotation(signal, isDecisive)),
       obstacle: (signal) => service.obstacle(signal),
       check: async (_, signal) =>
         serves && host.isBroken
           ? { isGreen: false, why: 'connection refused' }
-          : service.check({ env: {}, timeoutMs: 1_000, signal }),
+          : documentedResult(await service.check({ env: {}, timeoutMs: 1_000, signal })),
       drain: async (_facts, _signal, onWait, canceled) => {
         if (!serves) return { isDone: true };
         if (!isDrained) this.onDrain(host);

@@ -2,6 +2,7 @@ import type { TestContext } from 'node:test';
 import { type GroupPolicy, Operator } from '@lockstep/reboot-coordinator';
 import type { Notification } from '@lockstep/reboot-coordinator/node';
 import { skipTime } from '../../../../../test/support/time/skip-time.ts';
+import { FleetReader } from '../../../src/coordinator/fleet-reader.ts';
 import { FleetClock } from '../../../src/store/fleet-clock.ts';
 import { type Machine, startFleet, type TestFleet } from '../fleet.ts';
 import { Server } from '../updates/server.ts';
@@ -27,15 +28,15 @@ interface Message extends Notification {
 
 export async function startScene(t: TestContext, seed: number): Promise<Scene> {
   // An operator reads the store's clock only once, so a webhook's sender would miss skipped time.
-  const { status } = Operator.prototype;
+  const { status } = FleetReader.prototype;
   const isKnown = Object.getOwnPropertyDescriptor(FleetClock.prototype, 'isKnown');
-  Operator.prototype.status = function (options) {
+  FleetReader.prototype.status = function (options) {
     Object.defineProperty(FleetClock.prototype, 'isKnown', { get: () => false });
     const result = status.call(this, options);
     Object.defineProperty(FleetClock.prototype, 'isKnown', isKnown);
     return result;
   };
-  t.after(() => Object.assign(Operator.prototype, { status }));
+  t.after(() => Object.assign(FleetReader.prototype, { status }));
   const scene = new Scene(await startFleet(t, { seed, hostsCoordinate: true, heartbeatMs: 5_000 }));
   await scene.act((operator) => operator.setFleet({ notifyOn: 'incidents' }));
   await scene.act((operator) => operator.setWebhooks(['https://chat.example/hook']));
