@@ -2,7 +2,7 @@ import { type Client, KeyHistory, type KeyValue } from '@lockstep/client';
 import { follow, pause, readVisibleShape } from '@lockstep/client/internal';
 import { shapeName } from '@lockstep/client/internal/protocol';
 import {
-  cureOfDoubt,
+  remedyForDoubt,
   deniedAmong,
   describedBy,
   foldersAbove,
@@ -55,7 +55,7 @@ export class ValueTypes {
     const folder = folders.at(-1) ?? '';
     if (!folders.every((one) => this.#typeMetadata.has(one))) return this.#watchFolders(folders);
     const kind = this.#kindsIn(folder, folders).get(key.slice(folder.length));
-    if (kind === undefined && cureOfDoubt(folder, [...this.#deniedKeys]) !== undefined)
+    if (kind === undefined && remedyForDoubt(folder, [...this.#deniedKeys]) !== undefined)
       return undefined;
     return typeOf(valueIn(text, kind));
   }

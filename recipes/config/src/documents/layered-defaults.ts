@@ -37,7 +37,7 @@ export interface AgedLayer extends Layer {
  * Explains why a folder's types may be hidden from the user, and which permission would fix that. A
  * root-level document is ignored, because it is rare and hidden from almost everyone.
  */
-export function cureOfDoubt(folder: string, hidden: readonly string[]): string | undefined {
+export function remedyForDoubt(folder: string, hidden: readonly string[]): string | undefined {
   const keys = hidden.filter(
     (one) => one !== shapeName && folder.startsWith(one.slice(0, -shapeName.length)),
   );
@@ -63,7 +63,7 @@ export function doubtOfTypes(
   hidden: readonly string[],
   matters: (name: string) => boolean = () => true,
 ): string | undefined {
-  const remedy = cureOfDoubt(folder, hidden);
+  const remedy = remedyForDoubt(folder, hidden);
   if (remedy === undefined) return undefined;
   const kinds = kindsIn(wholeShape(values, outer));
   const untyped = [...values].filter(

@@ -189,10 +189,10 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
         file?.other && valid.accepts(file.other.saved)
           ? incompleteFolder(client, cache, folders, file.other)
           : undefined;
-      const lacking = cache.revision > 0 ? incomplete() : undefined;
-      if (lacking !== undefined)
+      const partialFolder = cache.revision > 0 ? incomplete() : undefined;
+      if (partialFolder !== undefined)
         throw invalid(
-          `"${lacking}" lacks keys that ${file?.path} saved for the store at ${file?.other?.address}; if that store has moved, import your settings, and otherwise delete the file`,
+          `"${partialFolder}" lacks keys that ${file?.path} saved for the store at ${file?.other?.address}; if that store has moved, import your settings, and otherwise delete the file`,
         );
       file?.ignoreOther({ mayReplace: cache.revision > 0 });
       // After a start without the store, keep the file for as long as it may be the only copy.

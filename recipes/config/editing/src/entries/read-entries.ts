@@ -2,7 +2,6 @@ import { type Client, DeniedError } from '@lockstep/client';
 import { readVisibleShape } from '@lockstep/client/internal';
 import { describedFolder, noLease, shapeName } from '@lockstep/client/internal/protocol';
 import {
-  cureOfDoubt,
   type DocumentValue,
   describedBy,
   documentByAge,
@@ -12,6 +11,7 @@ import {
   isAlwaysText,
   outerShape,
   recordFilter,
+  remedyForDoubt,
   type Shape,
   shapeOf,
   unknownKind,
@@ -177,7 +177,7 @@ export function hiddenTypesWarning(
 
 /** @throws Error if the type of an entry depends on a key that the user may not read. */
 export function requireKnownTypes({ prefix, hidden }: Folder, entries: Iterable<Entry>): void {
-  const remedy = cureOfDoubt(prefix, hidden);
+  const remedy = remedyForDoubt(prefix, hidden);
   for (const { name, kind, text } of remedy === undefined ? [] : entries) {
     if (kind !== unknownKind || isAlwaysText(text)) continue;
     throw new Error(

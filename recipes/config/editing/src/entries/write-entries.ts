@@ -7,7 +7,6 @@ import type { Client } from '@lockstep/client';
 import { jsonText } from '@lockstep/client/internal';
 import { describedFolder, shapeName } from '@lockstep/client/internal/protocol';
 import {
-  cureOfDoubt,
   deniedAmong,
   describedBy,
   emptyShape,
@@ -17,6 +16,7 @@ import {
   isSame,
   jsonKind,
   kindsIn,
+  remedyForDoubt,
   type Shape,
   shapeText,
   unknownKind,
@@ -171,13 +171,13 @@ async function planMetadataWrites(
   }
   // Never guess a type that a hidden shape may have.
   const source = origin ?? now;
-  const isOriginHidden = cureOfDoubt(source.prefix, source.hidden) !== undefined;
+  const isOriginHidden = remedyForDoubt(source.prefix, source.hidden) !== undefined;
   const needsPin = ({ text, kind }: Entry): boolean =>
     !isAlwaysText(text) && !(isOriginHidden && kind === unknownKind);
   // Pin these entries' types in the folder's own metadata, to override parent metadata that the
   // user cannot update.
   const pinned = new Set([
-    ...(cureOfDoubt(prefix, hidden) ? changed.filter(needsPin) : []),
+    ...(remedyForDoubt(prefix, hidden) ? changed.filter(needsPin) : []),
     ...[...unwritable].flatMap(([folder, shape]) =>
       mistypedLeaves(shape, prefix.slice(folder.length), wanted.entries.values()),
     ),
