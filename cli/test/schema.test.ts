@@ -24,7 +24,7 @@ const numbers = '{"additionalProperties": {"type": "integer"}}';
 
 test('schema sets, prints, lists and deletes the schema of a prefix', async (t) => {
   const { file, run } = await start(t);
-  const windows = file('schema.json', Buffer.from(`\ufeff${numbers}\r\n`, 'utf16le'));
+  const windows = file('schema.json', `\ufeff${numbers}\r\n`);
   assert.equal((await run('schema', 'set', 'app', windows)).exitCode, 0);
   assertPrints(await run('schema', 'get', 'app/'), `${numbers}\n`);
   assertPrints(await run('schema', 'list'), 'app/\n');

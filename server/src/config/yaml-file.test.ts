@@ -67,13 +67,20 @@ peer-transport-security:
   });
 });
 
-test('Windows files are supported: byte order marks, UTF-16 and any line endings', async () => {
-  const text = '\ufeffname: a\r\ndata-dir: /x\r';
-  const [little, big] = [Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()];
-  for (const bytes of [Buffer.from(text), little, big]) {
-    assert.deepEqual((await readYaml(bytes, where)).etcd, { name: 'a', 'data-dir': '/x' });
+test('a file may have a UTF-8 byte order mark and any line endings', async () => {
+  const bytes = Buffer.from('\ufeffname: a\r\ndata-dir: /x\r');
+  assert.deepEqual((await readYaml(bytes, where)).etcd, { name: 'a', 'data-dir': '/x' });
+});
+
+test('a file in another encoding is rejected with the remedy', async () => {
+  const utf16 = ['\ufeffname: a\n', 'name: a\n'].map((text) => Buffer.from(text, 'utf16le'));
+  const swapped = utf16.map((bytes) => Buffer.from(bytes).swap16());
+  for (const bytes of [...utf16, ...swapped, Buffer.from('name: ü', 'latin1')]) {
+    await assert.rejects(readYaml(bytes, where), {
+      name: 'ConfigError',
+      message: /^member\.yaml is invalid: .*; save the file as UTF-8$/,
+    });
   }
-  await assert.rejects(readYaml(Buffer.from([0x61, 0xff]), where), /it is not valid UTF-8/);
 });
 
 test('an unknown name is refused with the most similar setting', async () => {

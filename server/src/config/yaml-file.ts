@@ -1,5 +1,5 @@
 /** Reads the YAML configuration file, which may use Lockstep's setting names or etcd's. */
-import { isObject, messageOf } from '@lockstep/client/internal/base';
+import { decodeTextFile, isObject, messageOf } from '@lockstep/client/internal/base';
 import { nearest } from '@lockstep/client/internal/protocol';
 import { ConfigError } from './config-error.ts';
 import type { EtcdGiven } from './etcd-settings.ts';
@@ -83,14 +83,11 @@ async function parse(source: string, where: string): Promise<unknown> {
   }
 }
 
-/** Decodes UTF-8, and UTF-16 with a byte order mark, as editors on Windows write it. */
 function decodeText(bytes: Uint8Array, where: string): string {
-  const mark = `${bytes[0]} ${bytes[1]}`;
-  const encoding = mark === '255 254' ? 'utf-16le' : mark === '254 255' ? 'utf-16be' : 'utf-8';
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw new ConfigError([`it is not valid ${encoding.toUpperCase()}`], where);
+    return decodeTextFile(bytes);
+  } catch (error) {
+    throw new ConfigError([messageOf(error)], where);
   }
 }
 

@@ -181,11 +181,22 @@ test('a .env value that gains a line break is not said to be stored literally', 
   assert.match(notes[0], /stored as a line break.*: A \(line 1\)$/);
 });
 
-test('byte-order marks, UTF-16 and comments change no key', () => {
+test('a UTF-16 file is rejected in every format, with or without a byte order mark', () => {
+  for (const [format, text] of [
+    ['json', '{"a": "b"}'],
+    ['yaml', 'a: b'],
+    ['env', 'A=b'],
+  ] as const) {
+    const little = [`\ufeff${text}`, text].map((one) => Buffer.from(one, 'utf16le'));
+    for (const bytes of [...little, ...little.map((one) => Buffer.from(one).swap16())]) {
+      assert.throws(() => readDocument(bytes, format), /; save the file as UTF-8$/);
+    }
+  }
+});
+
+test('a byte order mark and comments change no key', () => {
   const text = '{"a": "ü"}';
-  const little = Buffer.from(`\ufeff${text}`, 'utf16le');
-  const big = Buffer.from(little).swap16();
-  for (const variant of [text, `\ufeff${text}`, little, big, `// c\n${text}`, '{"a": "ü",}']) {
+  for (const variant of [text, `\ufeff${text}\r\n`, `// c\n${text}`, '{"a": "ü",}']) {
     assert.deepEqual(pairs(variant, 'json'), { a: 'ü' });
   }
   for (const [format, commented, notes] of [
@@ -211,7 +222,7 @@ test('what cannot be stored is refused with its line', () => {
     ],
     ['json', '\n```json\n{}\n```', /^line 2: remove the Markdown code fence/],
     ['json', '{"a": {"b": 1}, "a/b": 2}', /^two values map to the same key, a\/b$/],
-    ['json', Buffer.from('{\n"a": "\xfc"}', 'latin1'), /^line 2: invalid UTF-8/],
+    ['json', Buffer.from('{\n"a": "\xfc"}', 'latin1'), /^it is not valid UTF-8; save the file/],
     ['yaml', 'a: 1\nb: !Ref x', /^line 2: .*!Ref/],
     ['yaml', 'a: 1\n---\nb: 2', /^line 2: a second YAML document starts here/],
     ['yaml', 'a: .inf', /^line 1: \.inf cannot be represented in JSON/],
