@@ -91,8 +91,8 @@ test('every package has a README, a description and, if published, the license t
   }
 });
 
-test('the architecture overview or the testing guide gives a reason for each dependency', () => {
-  const rows = ['ARCHITECTURE.md', 'docs/internals/testing.md'].flatMap((file) =>
+test('the design decisions or the testing guide give a reason for each dependency', () => {
+  const rows = ['docs/internals/decisions.md', 'docs/internals/testing.md'].flatMap((file) =>
     packageTable(read(file)),
   );
   const named = rows.flatMap(({ names }) => names);
