@@ -1,3 +1,5 @@
+import stringWidth from 'string-width';
+
 /** The padding on both sides of a cell, and one border. */
 export const cellOverhead = 3;
 /**
@@ -33,23 +35,10 @@ export function cellWidths(
 export function naturalWidths(rows: readonly (readonly string[])[]): number[] {
   const columns = Math.max(...rows.map((row) => row.length));
   return Array.from({ length: columns }, (_, at) =>
-    Math.max(...rows.map((row) => displayWidth(row[at] ?? ''))),
+    Math.max(...rows.map((row) => stringWidth(row[at] ?? ''))),
   );
 }
 
 function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, one) => total + one, 0);
-}
-
-const zeroWidth = /^\p{M}$/u;
-const doubleWidth =
-  /^(\p{Emoji_Presentation}|[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}])$/u;
-
-function displayWidth(text: string): number {
-  let width = 0;
-  for (const character of text) {
-    if (zeroWidth.test(character)) continue;
-    width += doubleWidth.test(character) ? 2 : 1;
-  }
-  return width;
 }

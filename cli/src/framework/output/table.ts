@@ -1,6 +1,5 @@
 import type { Io } from '../io.ts';
 import { colorsOf } from './colors.ts';
-import { cellOverhead, cellWidths, naturalWidths } from './column-widths.ts';
 
 /**
  * On a terminal, the widest columns are truncated to fit. If columns would be too narrow, each row
@@ -30,6 +29,7 @@ export async function table(
   };
   const terminalWidth = io.stdout.isTTY === true ? io.stdout.columns : undefined;
   if (terminalWidth === undefined) return draw(rows, head, undefined);
+  const { cellOverhead, cellWidths, naturalWidths } = await import('./column-widths.ts');
   // Cut cells to the terminal's width first, because measuring very long ones is slow.
   const short = rows.map((row) => row.map((cell) => cell.slice(0, terminalWidth)));
   const widths = cellWidths([head, ...short], terminalWidth);
