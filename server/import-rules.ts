@@ -30,7 +30,13 @@ const belowApis = ['base', 'protocol', 'core/model', 'shared', 'service', 'io', 
  * The folders of this package and what each may import. A file belongs to the first that lists it.
  */
 export const modules: readonly ModuleRule[] = [
-  { name: 'core/base', files: [`${core}/base`], types: ['protocol'], libraries: ['sorted-btree'] },
+  {
+    name: 'core/base',
+    files: [`${core}/base`],
+    types: ['protocol'],
+    libraries: ['sorted-btree'],
+    node: ['buffer'],
+  },
   { name: 'core/raft', files: [`${core}/raft`], modules: ['core/base'] },
   part('mvcc'),
   part('lease'),

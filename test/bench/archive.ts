@@ -4,7 +4,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { ByteString } from '@lockstep/client/protocol';
-import { chooseLatin1 } from '../../server/src/core/base/latin1.ts';
 import { finish } from '../../server/src/core/base/pausable-work.ts';
 import { archiveSince } from '../../server/src/core/cluster/cluster-version.ts';
 import type { Command } from '../../server/src/core/commands/command.ts';
@@ -12,14 +11,12 @@ import { encodeCommand } from '../../server/src/core/commands/command-codec.ts';
 import { putMessage } from '../../server/src/core/messages/requests.ts';
 import { readAsOf, readChanges } from '../../server/src/core/mvcc/history-reads.ts';
 import { Machine } from '../../server/src/core/state-machine.ts';
-import { nodeLatin1 } from '../../server/src/io/node-latin1.ts';
 
 const [keys = 10_000, valueBytes = 32] = process.argv.slice(2).map(Number);
 const [days, changesPerDay, daySeconds] = [30, 10, 86_400];
 const mebibyte = 1024 * 1024;
 const none = '' as ByteString;
 
-chooseLatin1(nodeLatin1);
 setFlagsFromString('--expose-gc');
 const collect: () => void = runInNewContext('gc');
 

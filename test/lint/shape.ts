@@ -9,7 +9,7 @@ const conventional =
 
 const version = /^\d+\.\d+\.\d+(-[a-z]+)?$/;
 
-const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test)?(\.[a-z]+)?$/;
+const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test|\.d)?(\.[a-z]+)?$/;
 
 /** Names that do not describe the contents of a file. */
 const vague = /(^|[-.])(utils?|helpers?|misc|commons?)([-.]|$)/;

@@ -19,8 +19,9 @@ const tests = testFiles.filter((file) => file.endsWith('.test.ts'));
 test('the core uses no timers, randomness, clocks, logging or locales', () => {
   assert.ok(core.length >= 25, `${core.length} files`);
   assert.deepEqual(
-    core.flatMap((file) => impureWords(file, read(file))),
-    [],
+    core.flatMap((file) => impureWords(file, read(file))).map((use) => use.replace(/:\d+/, '')),
+    // The one exception: these conversions are pure, and ten times faster than JavaScript.
+    ['server/src/core/base/latin1.ts: node:buffer'],
   );
 });
 

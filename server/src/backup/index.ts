@@ -1,8 +1,5 @@
 export { BackupError } from '../storage/errors.ts';
 
-import { chooseLatin1 } from '../core/base/latin1.ts';
-import { nodeLatin1 } from '../io/node-latin1.ts';
-
 /**
  * Verifies backups and creates new clusters from them. These functions operate on files, not on a
  * running member.
@@ -11,5 +8,3 @@ export { type BackupStatus, backupStatus } from './backup-file.ts';
 export type { RevisionBump } from './new-cluster.ts';
 export { type RecoverOptions, type Recovery, recoverMember } from './recover.ts';
 export { type Restored, type RestoreOptions, restoreBackup } from './restore.ts';
-
-chooseLatin1(nodeLatin1);

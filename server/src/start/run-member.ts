@@ -3,9 +3,7 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { refuseUnfinished, setAsideForReplacement } from '../backup/replace-member-files.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { stateBytesMax } from '../config/member.ts';
-import { chooseLatin1 } from '../core/base/latin1.ts';
 import { type DirectoryLock, lockDirectory } from '../io/directory-lock.ts';
-import { nodeLatin1 } from '../io/node-latin1.ts';
 import type { SystemCredentials } from '../io/passwords-and-tokens.ts';
 import { SystemClock } from '../io/system-clock.ts';
 import { rethrowWithAdvice, SystemDisk } from '../io/system-disk.ts';
@@ -55,8 +53,6 @@ export interface RunningMember extends AsyncDisposable {
    */
   close(): Promise<void>;
 }
-
-chooseLatin1(nodeLatin1);
 
 /** Like `startMember`, but with a resolved configuration. Logs to standard output by default. */
 export async function runMember(
