@@ -22,10 +22,10 @@ export async function libraries() {
 }
 
 /**
- * Dependencies of hundreds of modules, which bundles contain. The libraries still depend on them,
- * for their types.
+ * Dependencies that bundles contain, because they have hundreds of modules or only a small part is
+ * used. The libraries still depend on them, for their types.
  */
-export const inlined = ['zod', '@bufbuild/protobuf'];
+export const inlined = ['zod', '@bufbuild/protobuf', 'jsonc-parser'];
 
 /**
  * Returns `entryPoints` and `external` for a bundle of a library.

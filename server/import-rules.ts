@@ -83,7 +83,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api/json',
     files: ['server/src/api/json'],
     modules: belowApis,
-    libraries: ['ws'],
+    libraries: ['jsonc-parser', 'ws'],
     nodeTypes: ['http', 'stream'],
   },
   {

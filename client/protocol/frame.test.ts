@@ -15,7 +15,7 @@ const header = { clusterId: '1', memberId: '2', revision: 3, term: 4 };
 test('[W-3] formatRequest() and parseClientFrame() are inverse', () => {
   for (const id of [1, 'a "quoted" id', null]) {
     const params = { key: 'k\n', value: { base64: '/w==' } };
-    const call = parseClientFrame(formatRequest(id, 'kv.put', params));
+    const call = parseClientFrame(JSON.parse(formatRequest(id, 'kv.put', params)));
     assert.deepEqual(call, { id, method: 'kv.put', params, fault: undefined });
   }
 });

@@ -3,7 +3,7 @@ import test from 'node:test';
 import { RequestError } from './errors.ts';
 import { limits } from './limits.ts';
 import { methodNames, parseParams } from './params.ts';
-import { type ClientCall, parseClientFrame, parseJson, parseMethod } from './parse-request.ts';
+import { type ClientCall, parseClientFrame, parseMethod } from './parse-request.ts';
 
 function errorOf(run: () => unknown): { code: string; message: string } {
   try {
@@ -16,7 +16,7 @@ function errorOf(run: () => unknown): { code: string; message: string } {
 }
 
 function single(text: string): ClientCall {
-  const call = parseClientFrame(text);
+  const call = parseClientFrame(JSON.parse(text));
   assert.ok(!Array.isArray(call));
   return call;
 }
@@ -114,37 +114,6 @@ test('[W-6] an unknown method is rejected with the most similar valid name', () 
   for (const name of methodNames) assert.equal(parseMethod(name), name);
 });
 
-test('[W-55] invalid JSON is rejected with the position of the error', () => {
-  const cases: [string, number][] = [
-    ['', 0],
-    ['{"a":1,}', 7],
-    ['{"a" 1}', 5],
-    ["{'a':1}", 1],
-    ['[1 2]', 3],
-    ['[1,2', 4],
-    ['{"a":"b', 7],
-    ['"\\x"', 1],
-    ['"\n"', 1],
-    ['12abc', 2],
-    ['01', 1],
-    ['nul', 0],
-    ['{"a":1}}', 7],
-    ['[1]]', 3],
-    ['[}', 1],
-    ['{"a":[{"b":tru}]}', 11],
-  ];
-  for (const [text, at] of cases) {
-    const { code, message } = errorOf(() => parseJson(text));
-    assert.equal(code, 'parse_error');
-    assert.match(message, new RegExp(`at position ${at}\\b`), `${text}: ${message}`);
-  }
-});
-
-test('[W-55] long invalid JSON is rejected quickly, with a short message', () => {
-  const text = `${'['.repeat(100_000)}"${'x'.repeat(1_000_000)}`;
-  assert.ok(errorOf(() => parseJson(text)).message.length < 200);
-});
-
 test('[W-3] the error for an invalid request has the id of the request, or null', () => {
   const cases: [string, unknown, RegExp][] = [
     ['1', null, /must be a JSON object, got 1/],
@@ -174,7 +143,7 @@ test('[W-3] a request without an id is a notification', () => {
 
 test('[W-4] a batch must have 1 to 64 requests', () => {
   const call = '{"jsonrpc":"2.0","id":1,"method":"maintenance.status"}';
-  const batch = (size: number) => parseClientFrame(`[${Array(size).fill(call).join()}]`);
+  const batch = (size: number) => parseClientFrame(Array(size).fill(JSON.parse(call)));
   const whole = batch(limits.batchRequestsMax);
   assert.ok(Array.isArray(whole));
   assert.equal(whole.length, limits.batchRequestsMax);

@@ -1,12 +1,8 @@
-/**
- * Parses JSON-RPC requests; `params.ts` validates their params. All external JSON is parsed here.
- */
+/** Parses JSON-RPC requests; `params.ts` validates their params. */
 
 import { describe, didYouMean, isRecord, quote } from './error-text.ts';
 import { RequestError } from './errors.ts';
 import type { RequestId } from './frame.ts';
-import { jsonRefusal } from './json-bounds.ts';
-import { jsonErrorOffset } from './json-error-offset.ts';
 import { limits } from './limits.ts';
 import type { MethodName } from './methods.ts';
 import { isMethodName, methodNames } from './params.ts';
@@ -20,13 +16,11 @@ export interface ClientCall {
 }
 
 /**
- * Parses a frame from a client: one request or a batch. An invalid request is returned with its
- * `fault`.
- * @throws RequestError `parse_error` if the text is not JSON; `invalid_request` for a batch that is
- * empty or has more than 64 requests.
+ * Parses the JSON value of a frame from a client: one request or a batch. An invalid request is
+ * returned with its `fault`.
+ * @throws RequestError `invalid_request` for a batch that is empty or has more than 64 requests.
  */
-export function parseClientFrame(text: string): ClientCall | ClientCall[] {
-  const raw = parseJson(text);
+export function parseClientFrame(raw: unknown): ClientCall | ClientCall[] {
   if (!Array.isArray(raw)) return parseCall(raw);
   const most = limits.batchRequestsMax;
   if (raw.length === 0) {
@@ -42,26 +36,6 @@ export function parseClientFrame(text: string): ClientCall | ClientCall[] {
     );
   }
   return raw.map(parseCall);
-}
-
-/**
- * @throws RequestError `parse_error`, with the position of the error, also for a text beyond the
- * {@link jsonBounds}.
- */
-export function parseJson(text: string): unknown {
-  const refusal = jsonRefusal(text);
-  if (refusal !== undefined)
-    throw new RequestError('parse_error', `the JSON is too complex: ${refusal}`);
-  try {
-    return JSON.parse(text);
-  } catch {
-    const at = jsonErrorOffset(text) ?? text.length;
-    const where =
-      at >= text.length
-        ? `unexpected end of input at position ${text.length}`
-        : `unexpected ${JSON.stringify(text[at])} at position ${at}, near ${quote(text.slice(Math.max(0, at - 10), at + 10))}`;
-    throw new RequestError('parse_error', `invalid JSON: ${where}`);
-  }
 }
 
 const requestNames = ['jsonrpc', 'id', 'method', 'params'];

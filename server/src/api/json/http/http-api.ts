@@ -2,7 +2,6 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import {
   isUnaryMethodName,
-  parseJson,
   parseMethod,
   parseParams,
   RequestError,
@@ -19,6 +18,7 @@ import { closeAfterwards } from '../../http-headers.ts';
 import type { ReceiveBudget } from '../../receive-budget.ts';
 import { longResultJson } from '../incremental-json.ts';
 import type { JsonApi } from '../json-api.ts';
+import { parseJson } from '../parse-json.ts';
 import { electionPath, readLeader } from './election-route.ts';
 import { HealthEndpoints } from './health-endpoints.ts';
 import { HttpCall } from './http-call.ts';

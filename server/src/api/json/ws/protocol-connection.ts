@@ -26,6 +26,7 @@ import { longResultJson } from '../incremental-json.ts';
 import type { JsonApi } from '../json-api.ts';
 import { ConnectionTurns } from '../lock-turn-notifications.ts';
 import type { CallContext } from '../methods/method-types.ts';
+import { parseJson } from '../parse-json.ts';
 import type { ConnectionWatches } from '../watches.ts';
 
 export interface ProtocolTransport {
@@ -106,7 +107,7 @@ export class ProtocolConnection {
   receive(text: string): void {
     if (this.#closed) return;
     try {
-      const frame = parseClientFrame(text);
+      const frame = parseClientFrame(parseJson(text));
       if (Array.isArray(frame)) for (const call of frame) this.#admit(call);
       else this.#admit(frame);
     } catch (error) {
