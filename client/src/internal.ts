@@ -2,7 +2,6 @@
 
 export * from './base/index.ts';
 export { processGlobal } from './base/process-global.ts';
-export * from './base/time-zones.ts';
 export { type CacheOwner, type StartedCache, startCache } from './cache/cache.ts';
 export * from './cache/follow-keys.ts';
 export { onAbortWithoutEffect, type WriteCallOptions } from './calls/call.ts';

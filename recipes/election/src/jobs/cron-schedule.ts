@@ -1,4 +1,4 @@
-import { findOffsetChange, invalid, messageOf } from '@lockstep/client/internal';
+import { invalid, messageOf, TimeZone } from '@lockstep/client/internal';
 import { Cron, CronPattern } from 'croner';
 
 /** `sloppyRanges` accepts `0/5`, which Quartz and NestJS users write. */
@@ -27,7 +27,7 @@ export class CronSchedule {
     this.timeZone = timeZone;
     const refusal = (why: unknown): Error => invalid(`${given}: ${messageOf(why)}`);
     try {
-      this.#zone = new TimeZone(timeZone);
+      this.#zone = TimeZone.named(timeZone);
       this.#localTimes = new Cron(cron, cronOptions);
     } catch (error) {
       throw refusal(error);
@@ -132,47 +132,3 @@ export function splitSchedule(text: string): Pick<CronSchedule, 'cron' | 'timeZo
 }
 
 const dayMs = 24 * 3_600_000;
-
-/** The offsets from UTC in milliseconds before and after a time. */
-export interface ClockChange {
-  readonly before: number;
-  readonly after: number;
-  readonly at: number;
-}
-
-class TimeZone {
-  /** Creating a format is the slowest part of reading a cron job's status. */
-  static readonly #formats = new Map<string, Intl.DateTimeFormat>();
-  readonly #format: Intl.DateTimeFormat;
-  #lastChange: ClockChange | undefined;
-
-  /** @throws RangeError if the name is unknown. */
-  constructor(name: string) {
-    this.#format =
-      TimeZone.#formats.get(name) ??
-      new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
-    TimeZone.#formats.set(name, this.#format);
-  }
-
-  /**
-   * Returns the UTC offset change within a day of the given time. If there is none, both offsets
-   * are equal.
-   */
-  changeNear(ms: number): ClockChange {
-    const last = this.#lastChange;
-    if (last !== undefined && ms - dayMs < last.at && last.at <= ms + dayMs) return last;
-    const [early, late] = [Math.floor(ms - dayMs), Math.ceil(ms + dayMs)];
-    const [before, after] = [this.#offsetAt(early), this.#offsetAt(late)];
-    if (before === after) return { before, after, at: ms };
-    const at = findOffsetChange((time) => this.#offsetAt(time), early, late);
-    this.#lastChange = { before, after, at };
-    return this.#lastChange;
-  }
-
-  #offsetAt(ms: number): number {
-    const [, sign, hours = 0, minutes = 0] =
-      /GMT([+\u2212-])(\d+):(\d+)/.exec(this.#format.format(ms)) ?? [];
-    const offsetMs = (Number(hours) * 60 + Number(minutes)) * 60_000;
-    return sign === '+' || offsetMs === 0 ? offsetMs : -offsetMs;
-  }
-}

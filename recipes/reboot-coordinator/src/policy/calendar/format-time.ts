@@ -1,7 +1,7 @@
 import type { Calendar } from '../records/policy-settings.ts';
 import { weekdayNames } from './days.ts';
 import { parseWindow } from './window.ts';
-import { Zone } from './zone-time.ts';
+import { zoneNamed } from './zone-time.ts';
 
 /**
  * Later times are clamped to this one, because a long duration in a policy can exceed the range of
@@ -11,7 +11,7 @@ const lastShownAt = Date.UTC(9999, 11, 30);
 
 /** Returns `Mon 2026-12-21 02:00 Europe/Berlin`. */
 export function localTimeText(at: number, timeZone: string): string {
-  const time = new Date(Zone.named(timeZone).wallTimeAt(Math.min(at, lastShownAt))).toISOString();
+  const time = new Date(zoneNamed(timeZone).wallTimeAt(Math.min(at, lastShownAt))).toISOString();
   const weekday = weekdayNames[new Date(time).getUTCDay()] ?? '';
   return `${weekday.slice(0, 3)} ${time.slice(0, 10)} ${time.slice(11, 16)} ${timeZone}`;
 }

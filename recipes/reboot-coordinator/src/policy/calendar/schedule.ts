@@ -1,7 +1,7 @@
 import type { Calendar } from '../records/policy-settings.ts';
 import { readWindow } from './window.ts';
 import { Recurrence, type Span, WindowSet } from './window-set.ts';
-import { dayMs, Zone } from './zone-time.ts';
+import { dayMs, zoneNamed } from './zone-time.ts';
 
 /** Whether reboots may start at a given time. Times are Unix timestamps in milliseconds. */
 export type Opening =
@@ -55,7 +55,7 @@ export class Schedule {
 
   /** @throws {PolicyError} when a window, a blackout or the time zone is invalid. */
   static of({ windows = [], blackouts = [], timeZone = 'UTC' }: Calendar): Schedule {
-    Zone.named(timeZone);
+    zoneNamed(timeZone);
     const coverage = (texts: readonly string[], noun: string): WindowSet =>
       new WindowSet(texts.map((text) => new Recurrence(readWindow(text, noun), timeZone)));
     const within = windows.length === 0 ? [] : [coverage(windows, 'window')];

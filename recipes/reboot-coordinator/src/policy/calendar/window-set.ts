@@ -1,6 +1,6 @@
 import { dayOf, nextMatchingDay } from './days.ts';
 import type { Window } from './window.ts';
-import { dayMs, Zone } from './zone-time.ts';
+import { dayMs, type TimeZone, zoneNamed } from './zone-time.ts';
 
 /** A time span in milliseconds since 1970. `to` is exclusive. */
 export interface Span {
@@ -11,12 +11,12 @@ export interface Span {
 export class Recurrence {
   readonly text: string;
   readonly #when: Window['when'];
-  readonly #zone: Zone;
+  readonly #zone: TimeZone;
 
   constructor(window: Window, timeZone: string) {
     this.text = window.text;
     this.#when = window.when;
-    this.#zone = Zone.named(window.timeZone ?? timeZone);
+    this.#zone = zoneNamed(window.timeZone ?? timeZone);
   }
 
   /** Returns the first occurrence that ends after `at`; undefined if none begins before `limit`. */

@@ -1,6 +1,6 @@
 import { PolicyError } from '../policy-error.ts';
 import { type Day, type Days, type Ordinal, weekdayNames } from './days.ts';
-import { dayMs, hourMs, minuteMs, type WallTime, Zone } from './zone-time.ts';
+import { dayMs, hourMs, minuteMs, type WallTime, zoneNamed } from './zone-time.ts';
 
 /** A parsed window or blackout, in local time. */
 export interface Window {
@@ -94,7 +94,7 @@ function read(text: string): Omit<Window, 'text'> {
     ? periodOf(words.slice(0, restAt))
     : hoursOf(words.slice(0, hoursAt), hours);
   if (zone === undefined) return { when };
-  Zone.named(zone);
+  zoneNamed(zone);
   return { timeZone: zone, when };
 }
 

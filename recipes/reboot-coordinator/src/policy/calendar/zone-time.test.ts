@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { PolicyError } from '../policy-error.ts';
-import { Zone } from './zone-time.ts';
+import { zoneNamed } from './zone-time.ts';
 
 /** Returns the first and the last occurrence of a local time, in UTC. */
 function momentsOf(zone: string, time: string): string[] {
   const shown = Date.parse(`${time}Z`);
-  const moments = [Zone.named(zone).firstAt(shown), Zone.named(zone).lastAt(shown)];
+  const moments = [zoneNamed(zone).firstAt(shown), zoneNamed(zone).lastAt(shown)];
   return moments.map((at) => new Date(at).toISOString().slice(0, 16));
 }
 
@@ -62,7 +62,7 @@ test('wallTimeAt agrees with toLocaleString in every time zone', async () => {
   const moment = fc.integer({ min: Date.UTC(2020, 0), max: Date.UTC(2060, 0) });
   await fc.assert(
     fc.property(fc.constantFrom(...names), moment, (name, at) => {
-      const zone = Zone.named(name);
+      const zone = zoneNamed(name);
       const shown = zone.wallTimeAt(at);
       // The Swedish locale uses the ISO 8601 date format.
       const text = new Date(at).toLocaleString('sv-SE', { timeZone: name });
@@ -74,11 +74,11 @@ test('wallTimeAt agrees with toLocaleString in every time zone', async () => {
   );
 });
 
-test('Zone.named returns one instance for any case of the name, and throws when the name is unknown', () => {
-  assert.equal(Zone.named('europe/berlin'), Zone.named('Europe/Berlin'));
+test('zoneNamed returns one instance for any case of the name, and throws when the name is unknown', () => {
+  assert.equal(zoneNamed('europe/berlin'), zoneNamed('Europe/Berlin'));
   for (const name of ['Mars/Phobos', '', '+02:00', 'Berlin', '2026', ' UTC']) {
     assert.throws(
-      () => Zone.named(name),
+      () => zoneNamed(name),
       (error) =>
         error instanceof PolicyError &&
         error.message.includes(
