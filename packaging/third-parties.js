@@ -26,7 +26,8 @@ export async function dependenciesOf(packages) {
   const waiting = [...packages];
   for (const user of waiting) {
     const { dependencies, optionalDependencies } = user.manifest;
-    for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
+    const peers = found.has(user.folder) ? requiredPeersOf(user.manifest) : [];
+    for (const name of [...Object.keys({ ...dependencies, ...optionalDependencies }), ...peers]) {
       const folder = installedFolder(name, user.folder);
       if (folder === undefined && name in (optionalDependencies ?? {})) continue;
       if (folder === undefined) throw new Error(`${name} is not installed; run: npm ci`);
@@ -39,6 +40,11 @@ export async function dependenciesOf(packages) {
   return [...found.values()]
     .filter(({ manifest }) => !manifest.name.startsWith('@lockstep/'))
     .sort((a, b) => a.manifest.name.localeCompare(b.manifest.name, 'en'));
+}
+
+/** npm installs these along with a package, and a bundle contains them. */
+function requiredPeersOf({ peerDependencies = {}, peerDependenciesMeta = {} }) {
+  return Object.keys(peerDependencies).filter((name) => !peerDependenciesMeta[name]?.optional);
 }
 
 /** Searches as Node does. */

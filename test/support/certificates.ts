@@ -1,30 +1,24 @@
-/** Certificates for tests, created by the code of `lockstep certs dev`. */
+/** Certificates for tests. */
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import type {
+  CertificateOptions,
+  IssuedCertificate,
+} from '../../cli/src/certificates/certificate.ts';
+import { TlsIdentity, type TlsIdentityOptions } from '../../server/src/io/tls/tls-identity.ts';
+import { booleanTrue, integer, objectId, octets, sequence, tagged, time } from './der.ts';
 import {
   type Authority,
-  type CertificateOptions,
   createAuthority,
-  type IssuedCertificate,
   issue,
   nameOf,
   oids,
   pem,
   signFields,
-} from '../../cli/src/certificates/certificate.ts';
-import {
-  booleanTrue,
-  integer,
-  objectId,
-  octets,
-  sequence,
-  tagged,
-  time,
-} from '../../cli/src/certificates/der.ts';
-import { TlsIdentity, type TlsIdentityOptions } from '../../server/src/io/tls/tls-identity.ts';
+} from './test-issuer.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;
 

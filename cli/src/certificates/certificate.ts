@@ -1,28 +1,15 @@
 /** X.509 certificates (RFC 5280) with ECDSA keys on P-256, signed with SHA-256. */
 import {
-  createHash,
   createPrivateKey,
   createPublicKey,
   generateKeyPairSync,
   type KeyObject,
-  randomBytes,
-  sign,
   X509Certificate,
 } from 'node:crypto';
 import { isIP } from 'node:net';
-import {
-  addressBytes,
-  bits,
-  booleanTrue,
-  integer,
-  objectId,
-  octets,
-  sequence,
-  setOf,
-  tagged,
-  time,
-  utf8,
-} from './der.ts';
+import type { CertificateOptions, Issuer } from './sign-certificate.ts';
+
+export type { CertificateOptions };
 
 /** A certificate and its private key, both PEM-encoded. */
 export interface IssuedCertificate {
@@ -30,70 +17,21 @@ export interface IssuedCertificate {
   readonly key: string;
 }
 
-export interface Authority extends IssuedCertificate {
-  readonly name: string;
-  readonly privateKey: KeyObject;
-  readonly keyId: Buffer;
-}
+export interface Authority extends IssuedCertificate, Issuer {}
 
-export interface CertificateOptions {
-  readonly commonName: string;
-  readonly usages: readonly ('server' | 'client')[];
-  /** DNS names and IP addresses for subjectAltName. */
-  readonly hosts?: readonly string[];
-  readonly validFrom?: Date;
-  readonly validTo: Date;
-}
-
-export const oids = {
-  commonName: '2.5.4.3',
-  ecdsaWithSha256: '1.2.840.10045.4.3.2',
-  subjectKeyIdentifier: '2.5.29.14',
-  keyUsage: '2.5.29.15',
-  subjectAltName: '2.5.29.17',
-  basicConstraints: '2.5.29.19',
-  authorityKeyIdentifier: '2.5.29.35',
-  extendedKeyUsage: '2.5.29.37',
-  serverAuth: '1.3.6.1.5.5.7.3.1',
-  clientAuth: '1.3.6.1.5.5.7.3.2',
-} as const;
-
-const hourMs = 60 * 60 * 1_000;
-/** Certificates are valid from an hour ago, so that hosts with a slow clock accept them. */
-const clockSkewMs = hourMs;
-const usageBits = { digitalSignature: 0x80, keyCertSign: 0x04, crlSign: 0x02 } as const;
-
-/** Creates a self-signed CA. */
-export function createAuthority(
+/** Creates a self-signed CA, by default with a new key. */
+export async function createAuthority(
   name: string,
   validTo: Date,
-  validFrom = backdatedNow(),
-): Authority {
-  return selfSign(newKeyPair().privateKey, name, validTo, validFrom);
+  privateKey: KeyObject = newKeyPair().privateKey,
+): Promise<Authority> {
+  const { signAuthority } = await import('./sign-certificate.ts');
+  const cert = await signAuthority({ name, privateKey }, validTo);
+  return { name, privateKey, cert, key: pemOfKey(privateKey) };
 }
 
-/** Like {@link createAuthority}, for an existing key. */
-export function selfSign(
-  privateKey: KeyObject,
-  name: string,
-  validTo: Date,
-  validFrom = backdatedNow(),
-): Authority {
-  const publicKey = createPublicKey(privateKey);
-  const spki = publicKey.export({ type: 'spki', format: 'der' });
-  const keyId = keyIdOf(publicKey);
-  const cert = signFields(privateKey, [
-    ...leadingFields(name, validFrom, validTo, name, spki),
-    extensions([
-      criticalExtension(oids.basicConstraints, sequence(booleanTrue())),
-      criticalExtension(
-        oids.keyUsage,
-        bits(Buffer.from([usageBits.keyCertSign | usageBits.crlSign]), 1),
-      ),
-      extension(oids.subjectKeyIdentifier, octets(keyId)),
-    ]),
-  ]);
-  return { name, privateKey, keyId, cert: pem('CERTIFICATE', cert), key: pemOfKey(privateKey) };
+export function isAuthorityKey(privateKey: KeyObject): boolean {
+  return privateKey.asymmetricKeyDetails?.namedCurve === 'prime256v1';
 }
 
 /**
@@ -104,9 +42,8 @@ export function readAuthority({ cert, key }: IssuedCertificate): Authority | und
   try {
     const [certificate, privateKey] = [new X509Certificate(cert), createPrivateKey(key)];
     const name = /^CN=(.*)$/.exec(certificate.subject)?.[1];
-    const isP256 = privateKey.asymmetricKeyDetails?.namedCurve === 'prime256v1';
-    if (name === undefined || !isP256 || !certificate.checkPrivateKey(privateKey)) return undefined;
-    return { name, privateKey, keyId: keyIdOf(certificate.publicKey), cert, key };
+    const isPair = isAuthorityKey(privateKey) && certificate.checkPrivateKey(privateKey);
+    return name === undefined || !isPair ? undefined : { name, privateKey, cert, key };
   } catch {
     return undefined;
   }
@@ -116,38 +53,27 @@ export function readAuthority({ cert, key }: IssuedCertificate): Authority | und
  * Generates a key pair and a certificate signed by the CA.
  * @throws RangeError if a host is neither a host name nor an IP address.
  */
-export function issue(authority: Authority, options: CertificateOptions): IssuedCertificate {
+export async function issue(
+  authority: Authority,
+  options: CertificateOptions,
+): Promise<IssuedCertificate> {
   const { publicKey, privateKey } = newKeyPair();
-  return { cert: certify(authority, publicKey, options), key: pemOfKey(privateKey) };
+  return { cert: await certify(authority, publicKey, options), key: pemOfKey(privateKey) };
 }
 
 /** Like {@link issue}, for an existing key. Returns the certificate in PEM. */
-export function certify(
+export async function certify(
   authority: Authority,
   publicKey: KeyObject,
   options: CertificateOptions,
-): string {
-  const { commonName, usages, hosts = [], validFrom = backdatedNow(), validTo } = options;
-  const spki = publicKey.export({ type: 'spki', format: 'der' });
-  const purposes = usages.map((usage) => objectId(oids[`${usage}Auth`]));
-  const cert = signFields(authority.privateKey, [
-    ...leadingFields(authority.name, validFrom, validTo, commonName, spki),
-    extensions([
-      criticalExtension(oids.basicConstraints, sequence()),
-      criticalExtension(oids.keyUsage, bits(Buffer.from([usageBits.digitalSignature]), 7)),
-      extension(oids.extendedKeyUsage, sequence(...purposes)),
-      extension(oids.subjectKeyIdentifier, octets(keyIdOf(publicKey))),
-      extension(oids.authorityKeyIdentifier, sequence(tagged(0x80, authority.keyId))),
-      ...(hosts.length === 0
-        ? []
-        : [extension(oids.subjectAltName, sequence(...hosts.map(generalName)))]),
-    ]),
-  ]);
-  return pem('CERTIFICATE', cert);
-}
-
-function backdatedNow(): Date {
-  return new Date(Date.now() - clockSkewMs);
+): Promise<string> {
+  for (const host of options.hosts ?? []) {
+    // A certificate can't hold the zone of an IPv6 address, and the library misreads an IPv4 part.
+    const isValid = isIP(host) === 6 ? !/[.%]/.test(host) : isHostName(host);
+    if (!isValid) throw new RangeError(`"${host}" is neither a hostname nor an IP address`);
+  }
+  const { signLeaf } = await import('./sign-certificate.ts');
+  return signLeaf(authority, publicKey, options);
 }
 
 /**
@@ -168,80 +94,8 @@ function pemOfKey(privateKey: KeyObject): string {
   return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 }
 
-/** Returns the fields of a TBSCertificate up to subjectPublicKeyInfo. */
-function leadingFields(
-  issuer: string,
-  from: Date,
-  to: Date,
-  subject: string,
-  spki: Buffer,
-): Buffer[] {
-  // Random, with a positive sign and no leading zeros.
-  const serial = randomBytes(16);
-  serial[0] = ((serial[0] ?? 0) & 0x7f) | 0x40;
-  return [
-    tagged(0xa0, integer(Buffer.from([2]))),
-    integer(serial),
-    ecdsa,
-    nameOf(issuer),
-    sequence(time(from), time(to)),
-    nameOf(subject),
-    spki,
-  ];
-}
-
-const ecdsa = sequence(objectId(oids.ecdsaWithSha256));
-
-export function nameOf(commonName: string): Buffer {
-  return sequence(setOf(sequence(objectId(oids.commonName), utf8(commonName))));
-}
-
-/** Returns a signed structure: a certificate, or a revocation list in tests. */
-export function signFields(privateKey: KeyObject, fields: readonly Buffer[]): Buffer {
-  const body = sequence(...fields);
-  return sequence(body, ecdsa, bits(sign('sha256', body, privateKey)));
-}
-
-/** Method 1 of RFC 5280, 4.2.1.2: SHA-1 of the public key without its algorithm. */
-function keyIdOf(publicKey: KeyObject): Buffer {
-  // An operator's own certificate may have an RSA key.
-  if (publicKey.asymmetricKeyType === 'rsa')
-    return createHash('sha1')
-      .update(publicKey.export({ type: 'pkcs1', format: 'der' }))
-      .digest();
-  const { x = '', y = '' } = publicKey.export({ format: 'jwk' });
-  const point = [Buffer.from([4]), Buffer.from(x, 'base64url'), Buffer.from(y, 'base64url')];
-  return createHash('sha1').update(Buffer.concat(point)).digest();
-}
-
-function extensions(all: readonly Buffer[]): Buffer {
-  return tagged(0xa3, sequence(...all));
-}
-
-function extension(oid: string, value: Buffer): Buffer {
-  return sequence(objectId(oid), octets(value));
-}
-
-function criticalExtension(oid: string, value: Buffer): Buffer {
-  return sequence(objectId(oid), booleanTrue(), octets(value));
-}
-
-function generalName(host: string): Buffer {
-  if (isIP(host) !== 0) return tagged(0x87, addressBytes(host));
-  if (!isHostName(host)) throw new RangeError(`"${host}" is neither a hostname nor an IP address`);
-  return tagged(0x82, Buffer.from(host, 'latin1'));
-}
-
 /** Accepts wildcards such as `*.example.com`. */
 export function isHostName(host: string): boolean {
   const label = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?';
   return host.length <= 253 && new RegExp(`^(\\*\\.)?${label}(\\.${label})*$`).test(host);
-}
-
-export function pem(label: string, der: Uint8Array): string {
-  const lines =
-    Buffer.from(der)
-      .toString('base64')
-      .match(/.{1,64}/g) ?? [];
-  return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`, ''].join('\n');
 }

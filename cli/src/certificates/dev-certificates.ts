@@ -27,7 +27,7 @@ export async function writeDevCertificates(
   if (client === '' || [...client].length > commonNameCharactersMax) {
     throw new UsageError(`--client must be 1 to ${commonNameCharactersMax} characters long`);
   }
-  const files = filesOf(createAll(hosts, client));
+  const files = filesOf(await createAll(hosts, client));
   await refuseToReplace(dir, files);
   await mkdir(dir, { recursive: true });
   for (const { name, pem, isSecret } of files) {
@@ -55,16 +55,16 @@ function checkedHosts(given: string): string[] {
 
 type NamedCertificates = Readonly<Record<'ca' | 'server' | 'peer' | 'client', IssuedCertificate>>;
 
-function createAll(hosts: readonly string[], client: string): NamedCertificates {
+async function createAll(hosts: readonly string[], client: string): Promise<NamedCertificates> {
   const now = Date.now();
   const validTo = new Date(now + certificateDays * dayMs);
-  const ca = createAuthority('Lockstep try-out CA', new Date(now + authorityDays * dayMs));
+  const ca = await createAuthority('Lockstep try-out CA', new Date(now + authorityDays * dayMs));
   return {
     ca,
-    server: issue(ca, { commonName: 'lockstep-server', usages: ['server'], hosts, validTo }),
+    server: await issue(ca, { commonName: 'lockstep-server', usages: ['server'], hosts, validTo }),
     // Members are servers and clients of each other.
-    peer: issue(ca, { commonName: peerName, usages: ['server', 'client'], hosts, validTo }),
-    client: issue(ca, { commonName: client, usages: ['client'], validTo }),
+    peer: await issue(ca, { commonName: peerName, usages: ['server', 'client'], hosts, validTo }),
+    client: await issue(ca, { commonName: client, usages: ['client'], validTo }),
   };
 }
 

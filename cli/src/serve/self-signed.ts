@@ -28,8 +28,8 @@ export async function createSelfSigned(
     if (await isUsable(certFile, keyFile)) continue;
     const validTo = new Date(Date.now() + years * 365 * dayMs);
     // The CA key is discarded, so it can't sign anything else.
-    const authority = createAuthority(`lockstep ${config.name} ${port}`, validTo);
-    const { cert, key } = issue(authority, {
+    const authority = await createAuthority(`lockstep ${config.name} ${port}`, validTo);
+    const { cert, key } = await issue(authority, {
       commonName: `lockstep ${port}`,
       usages: ['server', 'client'],
       hosts: hostsOf(config),

@@ -2,8 +2,10 @@
 import { type KeyObject, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Authority } from '../certificates/certificate.ts';
-import { createAuthority, type IssuedCertificate, selfSign } from '../certificates/certificate.ts';
-import { assignment, markerOf } from '../host-files/env-file.ts';
+import { createAuthority } from '../certificates/certificate.ts';
+import { type IssuedCertificate } from '../certificates/certificate.ts';
+import { assignment } from '../host-files/env-file.ts';
+import { markerOf } from '../host-files/env-file.ts';
 import type { Paths } from '../host-files/paths.ts';
 import { type PlannedFile, publicMode, secretMode } from './host-changes.ts';
 import type { MemberAddress } from './member-address.ts';
@@ -17,9 +19,8 @@ import { nameIn, ownedByMember, settingsFile } from './member-yaml.ts';
 const certificateLifetimeMs = 3_650 * 24 * 3_600_000;
 
 /** With the key of an earlier CA, the result is interchangeable with that CA's certificate. */
-export function newAuthority(key?: KeyObject): Authority {
-  const [name, validTo] = ['Lockstep members', new Date(Date.now() + certificateLifetimeMs)];
-  return key === undefined ? createAuthority(name, validTo) : selfSign(key, name, validTo);
+export function newAuthority(key?: KeyObject): Promise<Authority> {
+  return createAuthority('Lockstep members', new Date(Date.now() + certificateLifetimeMs), key);
 }
 
 export function newRootPassword(): string {

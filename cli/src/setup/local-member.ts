@@ -145,7 +145,7 @@ async function planAddedSans(paths: Paths, names: readonly string[]): Promise<Pl
   const installed = await installedCertificate(paths);
   if (installed === undefined)
     throw new Error(`cannot add a name because ${paths.memberCert} is missing or corrupt`);
-  const cert = extendedCertificate(await loadAuthority(paths), installed, names);
+  const cert = await extendedCertificate(await loadAuthority(paths), installed, names);
   return cert === undefined ? [] : certificateFiles(paths, { cert });
 }
 
@@ -167,17 +167,17 @@ async function checkNeverHadPeers(paths: Paths, settings: string | undefined): P
   throw new Error(lines.join('\n  '));
 }
 
-function newMember(
+async function newMember(
   paths: Paths,
   address: MemberAddress,
   names: readonly string[],
   settings: string | undefined,
-): LocalMember {
-  const [ca, password] = [newAuthority(), newRootPassword()];
+): Promise<LocalMember> {
+  const [ca, password] = [await newAuthority(), newRootPassword()];
   const files = [
     firstMemberSettings(paths, address, settings),
     ...authorityFiles(paths, ca),
-    ...credentialFiles(paths, memberCertificate(ca, address, names), password),
+    ...credentialFiles(paths, await memberCertificate(ca, address, names), password),
     newMembershipRecord(paths),
     newAdminFile(paths, address, password),
   ];

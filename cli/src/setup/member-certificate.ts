@@ -73,16 +73,16 @@ function optionsFor(ca: Authority, names: readonly string[]): CertificateOptions
 }
 
 /** @param key the member's existing private key, if it has one. */
-export function memberCertificate(
+export async function memberCertificate(
   ca: Authority,
   { host }: MemberAddress,
   names: readonly string[],
   key?: string,
-): IssuedCertificate {
+): Promise<IssuedCertificate> {
   const options = optionsFor(ca, [normalizeSan(host) ?? host, ...names]);
   return key === undefined
     ? issue(ca, options)
-    : { cert: certify(ca, createPublicKey(key), options), key };
+    : { cert: await certify(ca, createPublicKey(key), options), key };
 }
 
 /**
@@ -105,11 +105,11 @@ export async function readKeyIfAny(path: string): Promise<string | undefined> {
  * Reissues a certificate with additional names, or returns undefined if it already has them. The
  * key stays the same, so a running member needs only one atomic file replacement.
  */
-export function extendedCertificate(
+export async function extendedCertificate(
   ca: Authority,
   current: X509Certificate,
   names: readonly string[],
-): string | undefined {
+): Promise<string | undefined> {
   if (without(names, namesOf(current)).length === 0) return undefined;
   return certify(ca, current.publicKey, optionsFor(ca, [...namesOf(current), ...names]));
 }

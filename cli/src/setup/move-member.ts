@@ -34,7 +34,12 @@ export async function planMovedFiles(
 ): Promise<PlannedFile[]> {
   await requireOwnAddress(to, 'check --address');
   const [ca, key] = [await loadAuthority(paths), await readKeyIfAny(paths.memberKey)];
-  const certificate = memberCertificate(ca, to, [...(await addedNames(paths)), ...names], key);
+  const certificate = await memberCertificate(
+    ca,
+    to,
+    [...(await addedNames(paths)), ...names],
+    key,
+  );
   return [
     ...certificateFiles(paths, certificate),
     firstMemberSettings(paths, to, await readIfAny(paths.member)),

@@ -12,7 +12,7 @@ const script = `
   import { createPublicKey } from 'node:crypto';
   import { createAuthority } from '${certificates}';
   for (let count = 0; count < 200; count++) {
-    const { privateKey } = createAuthority('test', new Date(Date.now() + 60_000));
+    const { privateKey } = await createAuthority('test', new Date(Date.now() + 60_000));
     for (let again = 0; again < 50; again++) createPublicKey(privateKey).export({ format: 'jwk' });
   }`;
 

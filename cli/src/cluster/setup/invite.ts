@@ -96,7 +96,7 @@ export async function invite(
       ca: authority.cert,
       login: await inviteeCredentials(client, authority),
       ...(state === 'open'
-        ? { certificate: memberCertificate(authority, address, names) }
+        ? { certificate: await memberCertificate(authority, address, names) }
         : { extendedCertificate: await extendServedCertificate(authority, address, names) }),
     });
     const omitted =

@@ -63,7 +63,11 @@ export async function planRestore(
   const initialPassword = (await readIfAny(paths.rootPassword))?.trim() || login.password;
   const files = [
     ...caFiles,
-    ...credentialFiles(paths, memberCertificate(ca, address, names, memberKey), initialPassword),
+    ...credentialFiles(
+      paths,
+      await memberCertificate(ca, address, names, memberKey),
+      initialPassword,
+    ),
     admin === undefined
       ? newAdminFile(paths, address, login.password)
       : await adminFile(paths, endpoints),

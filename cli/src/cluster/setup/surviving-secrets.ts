@@ -2,8 +2,9 @@
 import { createPrivateKey } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { Login } from '@lockstep/server/internal/backup';
-import { type Authority, readAuthority } from '../../certificates/certificate.ts';
+import { type Authority } from '../../certificates/certificate.ts';
 import type { Paths } from '../../host-files/paths.ts';
+import { isAuthorityKey } from '../../certificates/certificate.ts';
 import { loadAuthority } from '../../setup/admin-credentials.ts';
 import { authorityFiles, newAuthority, newRootPassword } from '../../setup/first-member-files.ts';
 import { type PlannedFile, publicMode, readIfAny } from '../../setup/host-changes.ts';
@@ -20,19 +21,19 @@ export interface RecoveredAuthority {
 export async function recoverAuthority(paths: Paths): Promise<RecoveredAuthority> {
   const [cert, key] = [await readIfAny(paths.ca), await readKeyIfAny(paths.caKey)];
   if (key !== undefined) {
-    const ca = cert === undefined ? authorityFromKey(paths, key) : await loadAuthority(paths);
+    const ca = cert === undefined ? await authorityFromKey(paths, key) : await loadAuthority(paths);
     return { ca, files: authorityFiles(paths, ca), isNew: false };
   }
-  const ca = newAuthority();
+  const ca = await newAuthority();
   const aside = `${paths.ca}.old`;
   const kept =
     cert === undefined || existsSync(aside) ? [] : [{ path: aside, text: cert, mode: publicMode }];
   return { ca, files: [...kept, ...authorityFiles(paths, ca)], isNew: true };
 }
 
-function authorityFromKey({ caKey }: Paths, key: string): Authority {
-  const ca = readAuthority({ cert: newAuthority(createPrivateKey(key)).cert, key });
-  if (ca !== undefined) return ca;
+async function authorityFromKey({ caKey }: Paths, key: string): Promise<Authority> {
+  const privateKey = createPrivateKey(key);
+  if (isAuthorityKey(privateKey)) return { ...(await newAuthority(privateKey)), key };
   throw new Error(`${caKey} was not created by init: move it aside to get a new CA`);
 }
 
