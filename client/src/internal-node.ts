@@ -12,4 +12,4 @@ export {
   untilGone,
 } from './runtime/process-table-node.ts';
 export { replaceFile, syncDirectory } from './runtime/replace-file-node.ts';
-export { type Route, routeTo } from './transport/proxy-node.ts';
+export { type ProxyRoute, proxyFor } from './transport/proxy-node.ts';

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import test from 'node:test';
-import { Client, Maintenance } from '@lockstep/client';
+import { Client, type ClientOptions, Maintenance } from '@lockstep/client';
 import { openApis } from '../../test/support/members/apis.ts';
 import { setProxyVariables, startProxy } from '../../test/support/network/proxy.ts';
-import { routeTo } from '../src/transport/proxy-node.ts';
+import { proxyFor } from '../src/transport/proxy-node.ts';
 
 function isProxied(url: string): boolean {
-  return routeTo(url).connect !== undefined;
+  return proxyFor(url) !== undefined;
 }
 
 test('a client connects through the proxy in HTTP_PROXY', async (t) => {
@@ -67,68 +67,67 @@ test('a client connects directly to this machine and to the hosts in NO_PROXY', 
   assert.ok(!isProxied('wss://a.example:2/v1/ws'));
 });
 
-test('after a failed connection, a client tries the other way', async (t) => {
-  setProxyVariables(t, { HTTP_PROXY: 'proxy.example:3128' });
-  for (const host of [
-    'far.example',
-    '203.0.113.9:2379',
-    'db:2379',
-    '10.1.2.3',
-    'db.corp.internal',
-  ]) {
-    const url = `ws://${host}/v1/ws`;
-    const first = isProxied(url);
-    assert.equal(first, /far|203/.test(host), `${host}: local hosts are tried directly first`);
-    const [one, other] = [routeTo(url), routeTo(url)];
-    one.failed();
-    other.failed();
-    assert.equal(isProxied(url), !first);
-    routeTo(url).failed();
-    assert.equal(isProxied(url), first);
+test('private hosts are reached through the proxy too', (t) => {
+  setProxyVariables(t, { HTTP_PROXY: '127.0.0.1:1' });
+  for (const host of ['db:2379', '10.1.2.3', 'db.corp.internal']) {
+    assert.ok(isProxied(`ws://${host}/v1/ws`), host);
   }
 });
 
-test('a connection attempt that ends with its client has not failed', async (t) => {
-  const connected = new Set<Socket>();
-  const silent = createServer((socket) => connected.add(socket)).listen(0, '127.0.0.1');
-  t.after(() => silent.close());
-  await once(silent, 'listening');
-  const proxy = await startProxy(t, (silent.address() as AddressInfo).port);
-  setProxyVariables(t, { HTTP_PROXY: proxy.url });
-  const client = new Client({ endpoints: 'silent.invalid:2379' });
-  client.ready().catch(() => {});
-  await once(silent, 'connection');
-  await client.close();
-  assert.ok(isProxied('ws://silent.invalid:2379/v1/ws'));
-  for (const socket of connected) socket.destroy();
-});
+/** Resolves with the reasons for which a client's first two connection attempts fail. */
+async function twoFailures(options: ClientOptions): Promise<string[]> {
+  await using client = new Client({ ...options, learnEndpoints: false });
+  const reasons: string[] = [];
+  client.ready({ timeoutMs: Infinity }).catch(() => {});
+  for await (const { reason, state } of client.connections()) {
+    assert.notEqual(state, 'connected');
+    if (reason !== undefined && reasons.push(String(reason)) === 2) break;
+  }
+  return reasons;
+}
 
-test('a snapshot is read the other way if the first fails', async (t) => {
+test('a connection or a snapshot that the proxy refuses is not retried directly', async (t) => {
   const { apis } = await openApis(t);
   const proxy = await startProxy(t, apis.port, 403);
   setProxyVariables(t, { HTTP_PROXY: proxy.url });
-  await using client = new Client({ endpoints: apis.address });
-  // This machine, under an address for which the proxy is tried first.
+  // This machine, under an address that is not exempt from the proxy.
   const address = `0.0.0.0:${apis.port}`;
+  const refusal =
+    /the proxy returned HTTP 403; to bypass the proxy 127\.0\.0\.1:\d+, add 0\.0\.0\.0 to NO_PROXY/;
+  const patient = { endpoints: address, connectTimeoutMs: 60_000 };
+  for (const message of await twoFailures(patient)) assert.match(message, refusal);
+  await using client = new Client({ endpoints: apis.address });
+  await assert.rejects(new Maintenance(client).snapshot(address), refusal);
+
+  setProxyVariables(t, { HTTP_PROXY: proxy.url, NO_PROXY: '0.0.0.0' });
   for await (const _ of await new Maintenance(client).snapshot(address));
-  assert.deepEqual(proxy.targets, [address]);
 });
 
-test('an error of the proxy names the proxy or the variable', async (t) => {
-  const { apis } = await openApis(t);
-  const errorWith = (proxy: string): Promise<string> => {
-    setProxyVariables(t, { HTTP_PROXY: proxy });
-    const { connect } = routeTo('ws://store.example/v1/ws');
-    return new Promise((resolve) => connect?.({}, (error) => resolve(String(error?.message))));
-  };
-  const refusing = await startProxy(t, apis.port, 403);
-  assert.match(await errorWith(refusing.url), /^the proxy 127\.0\.0\.1:\d+ returned HTTP 403$/);
+test('a timeout names the proxy', async (t) => {
+  const connected = new Set<Socket>();
+  const silent = createServer((socket) => connected.add(socket)).listen(0, '127.0.0.1');
+  t.after(() => {
+    silent.close();
+    for (const socket of connected) socket.destroy();
+  });
+  await once(silent, 'listening');
+  setProxyVariables(t, { HTTP_PROXY: `127.0.0.1:${(silent.address() as AddressInfo).port}` });
+  const [message] = await twoFailures({ endpoints: 'store.invalid:2379', connectTimeoutMs: 50 });
   assert.match(
-    await errorWith('http://127.0.0.1:1'),
-    /cannot reach the proxy 127\.0\.0\.1:1: ECONNREFUSED/,
+    message,
+    /timed out; to bypass the proxy 127\.0\.0\.1:\d+, add store\.invalid to NO_PROXY/,
   );
-  assert.equal(
-    await errorWith('socks5://127.0.0.1:1'),
-    'HTTP_PROXY must be an http:// or https:// proxy URL',
+});
+
+test('an unusable proxy is named with its remedy', async (t) => {
+  const options = { endpoints: 'store.invalid:2379', connectTimeoutMs: 60_000 };
+  setProxyVariables(t, { HTTP_PROXY: 'http://127.0.0.1:1' });
+  const [closed] = await twoFailures(options);
+  assert.match(
+    closed,
+    /cannot reach the proxy: ECONNREFUSED; to bypass the proxy 127\.0\.0\.1:1, /,
   );
+  setProxyVariables(t, { HTTP_PROXY: 'socks5://127.0.0.1:1' });
+  const [invalid] = await twoFailures(options);
+  assert.match(invalid, /HTTP_PROXY must be an http:\/\/ or https:\/\/ proxy URL/);
 });

@@ -6,6 +6,7 @@ import {
   type ClientTls,
   type Dial,
   endpointUrl,
+  type OwnTransport,
   type Transport,
   type TransportEnd,
   type TransportHandler,
@@ -36,7 +37,7 @@ type Listener = Omit<TransportHandler, 'opened'>;
  */
 export class MemberSocket {
   readonly endpoint: string;
-  readonly transport: Transport;
+  readonly transport: OwnTransport;
   /** The latest heartbeat; undefined during the handshake. */
   heartbeat: HeartbeatParams | undefined;
   readonly #timeout: Timeout;
@@ -72,7 +73,7 @@ export class MemberSocket {
     this.endpoint = endpoint;
     this.transport = dial(endpointUrl(endpoint, tls !== undefined), events, tls);
     this.#timeout = startTimeout(clock, connectTimeoutMs, () =>
-      fail('the connection attempt timed out'),
+      fail(this.transport.timeoutReason ?? 'the connection attempt timed out'),
     );
   }
 

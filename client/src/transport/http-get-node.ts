@@ -1,31 +1,16 @@
 import { request } from 'node:http';
 import { request as requestTls } from 'node:https';
-import { type Route, routeTo } from './proxy-node.ts';
+import { proxyFor } from './proxy-node.ts';
 import { describeError, secureOptions } from './sockets-node.ts';
-import type { HttpGet, HttpGetOptions, HttpResponse } from './transport.ts';
-
-export const httpGet: HttpGet = async (url, options) => {
-  const route = routeTo(url);
-  try {
-    return await get(url, options, route);
-  } catch (error) {
-    route.failed();
-    const other = routeTo(url);
-    if (options.signal.aborted || other === route) throw error;
-    return get(url, options, other);
-  }
-};
+import type { HttpGet } from './transport.ts';
 
 /**
  * Uses node:https because `fetch` does not support client certificates or custom certificate
  * authorities.
  */
-function get(
-  url: string,
-  { authorization, signal, tls }: HttpGetOptions,
-  { connect }: Route,
-): Promise<HttpResponse> {
-  return new Promise((resolve, reject) => {
+export const httpGet: HttpGet = (url, { authorization, signal, tls }) =>
+  new Promise((resolve, reject) => {
+    const connect = proxyFor(url)?.connect;
     const asked = (url.startsWith('https:') ? requestTls : request)(url, {
       // Use a new connection and close it after the response.
       ...(connect === undefined ? { agent: false } : { createConnection: connect }),
@@ -43,4 +28,3 @@ function get(
     asked.on('error', (error) => reject(new Error(describeError(error), { cause: error })));
     asked.end();
   });
-}

@@ -10,30 +10,21 @@ import { startTimeout } from '../base/timeout.ts';
 
 type Connect = NonNullable<RequestOptions['createConnection']>;
 
-export interface Route {
-  /** Opens a tunnel through the proxy. Undefined for a direct connection. */
-  readonly connect: Connect | undefined;
-  /**
-   * Reports a failure. If there is a proxy, the next connection switches between direct and
-   * proxied.
-   */
-  failed(): void;
+export interface ProxyRoute {
+  /** Opens a tunnel through the proxy. */
+  readonly connect: Connect;
+  /** Names the proxy and how to bypass it, for errors. */
+  readonly hint: string;
 }
 
-const directRoute: Route = { connect: undefined, failed: () => {} };
 const proxyTimeoutMs = 5_000;
 const loopback = /^(?:localhost|127\..*|::1)$/;
-/** Private network names and addresses, which an Internet proxy can rarely reach. */
-const privateHosts =
-  /^(?:[^.:]+|.*\.(?:svc|local|internal)|10\..*|192\.168\..*|172\.(?:1[6-9]|2\d|3[01])\..*|f[cd].*:.*)$/;
-/** The hosts (with ports) that are currently using their fallback route. */
-const rerouted = new Set<string>();
 
 /**
- * Returns the route to a URL. Local hosts are tried directly first and others through the proxy
- * first, so a missing `NO_PROXY` entry doesn't cut a program off from its cluster.
+ * Returns the route through the proxy for a URL, or undefined if it is reached directly.
+ * @throws Error if the environment variable is not the URL of a proxy.
  */
-export function routeTo(address: string): Route {
+export function proxyFor(address: string): ProxyRoute | undefined {
   const url = new URL(address.replace(/^ws/, 'http'));
   const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';
   const proxy = proxyVariable(name);
@@ -46,17 +37,11 @@ export function routeTo(address: string): Route {
       .split(/[\s,]+/)
       .some(isExcepted)
   ) {
-    return directRoute;
+    return undefined;
   }
-  const isLocal = privateHosts.test(host);
-  const isDirect = isLocal !== rerouted.has(url.host);
-  return {
-    connect: isDirect ? undefined : connectViaProxy(proxy, name, url),
-    failed: () => {
-      if (isDirect === isLocal) rerouted.add(url.host);
-      else rerouted.delete(url.host);
-    },
-  };
+  const via = proxyUrl(proxy, name);
+  const hint = `to bypass the proxy ${via.host}, add ${host} to NO_PROXY`;
+  return { connect: connectViaProxy(via, url, hint), hint };
 }
 
 function proxyVariable(name: string): string {
@@ -98,7 +83,7 @@ function withoutFinalDot(name: string): string {
 /**
  * Returns a function that connects through a proxy, with TLS inside the tunnel for an https URL.
  */
-function connectViaProxy(proxy: string, name: string, url: URL): Connect {
+function connectViaProxy(proxy: URL, url: URL, hint: string): Connect {
   return (options, done) => {
     const opened = (socket: Socket): void => {
       const tls = options as ConnectionOptions;
@@ -108,15 +93,15 @@ function connectViaProxy(proxy: string, name: string, url: URL): Connect {
       done(null, url.protocol === 'https:' ? connectTls(secure) : socket);
     };
     // Node's types require a socket after an error too.
-    const failed = done as (error: Error) => void;
-    openTunnel(proxyUrl(proxy, name), `${url.hostname}:${portOf(url)}`).then(opened, failed);
+    const failed = ({ message }: Error): void =>
+      (done as (error: Error) => void)(new Error(`${message}; ${hint}`));
+    openTunnel(proxy, `${url.hostname}:${portOf(url)}`).then(opened, failed);
     return undefined;
   };
 }
 
 /** Opens an HTTP CONNECT tunnel through the proxy. @param target host:port. */
-async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
-  if (proxy instanceof Error) throw proxy;
+async function openTunnel(proxy: URL, target: string): Promise<Socket> {
   const login = decodeURIComponent(`${proxy.username}:${proxy.password}`);
   const authorization = `Basic ${Buffer.from(login).toString('base64')}`;
   // Importing node:http also loads all of `fetch`, which would slow every client's startup.
@@ -142,19 +127,19 @@ async function openTunnel(proxy: URL | Error, target: string): Promise<Socket> {
       if (statusCode >= 200 && statusCode < 300) resolve(socket);
       else {
         socket.destroy();
-        reject(new Error(`the proxy ${proxy.host} returned HTTP ${statusCode}`));
+        reject(new Error(`the proxy returned HTTP ${statusCode}`));
       }
     });
     asked.on('error', ({ code, message }: NodeJS.ErrnoException) => {
-      reject(new Error(`cannot reach the proxy ${proxy.host}: ${code ?? message}`));
+      reject(new Error(`cannot reach the proxy: ${code ?? message}`));
     });
   }).finally(timeout.cancel);
 }
 
-function proxyUrl(text: string, name: string): URL | Error {
+function proxyUrl(text: string, name: string): URL {
   const url = text.includes('://') ? text : `http://${text}`;
   if (/^https?:/i.test(url) && URL.canParse(url)) return new URL(url);
-  return new Error(`${name} must be an http:// or https:// proxy URL`);
+  throw new Error(`${name} must be an http:// or https:// proxy URL`);
 }
 
 /** Returns the host without the brackets of an IPv6 address. */

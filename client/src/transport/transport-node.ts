@@ -4,9 +4,15 @@ import { WebSocket } from 'ws';
 import { bytesSubprotocol, subprotocol } from '../../protocol/index.ts';
 import { isObject } from '../base/is-object.ts';
 import { encodeTextFrames, parseBinaryMessage } from './frames-node.ts';
-import { routeTo } from './proxy-node.ts';
+import { proxyFor } from './proxy-node.ts';
 import { describeError, faults, secureOptions } from './sockets-node.ts';
-import { abnormalEnd, closedWith, type Dial, type TransportEnd } from './transport.ts';
+import {
+  abnormalEnd,
+  closedWith,
+  type Dial,
+  type OwnTransport,
+  type TransportEnd,
+} from './transport.ts';
 
 /**
  * Larger than any frame from a member: an event can have two values of 10 MiB, and JSON takes six
@@ -14,10 +20,10 @@ import { abnormalEnd, closedWith, type Dial, type TransportEnd } from './transpo
  */
 const frameBytesMax = 128 * 1024 * 1024;
 
-export const dialNode: Dial = (url, handler, tls) => {
-  const route = routeTo(url);
+export const dialNode: Dial = (url, handler, tls): OwnTransport => {
+  const proxy = proxyFor(url);
   const socket = new WebSocket(url, [subprotocol, bytesSubprotocol], {
-    createConnection: route.connect,
+    createConnection: proxy?.connect,
     // Compressing small messages costs more CPU time than it saves.
     perMessageDeflate: false,
     maxPayload: frameBytesMax,
@@ -27,15 +33,12 @@ export const dialNode: Dial = (url, handler, tls) => {
   let stream: Socket | null = null;
   let problem: TransportEnd | undefined;
   let done = false;
-  let hasAnswered = false;
   const finish = (end: TransportEnd): void => {
     if (done) return;
     done = true;
-    if (!hasAnswered) route.failed();
     handler.closed(end);
   };
   socket.on('upgrade', (response) => {
-    hasAnswered = true;
     stream = response.socket;
   });
   const alive = (): void => {
@@ -61,7 +64,6 @@ export const dialNode: Dial = (url, handler, tls) => {
     problem = abnormalEnd(describeError(error), faults[error.code ?? '']);
   });
   socket.on('unexpected-response', async (_request, response) => {
-    hasAnswered = true;
     finish(await refusalOf(response, url));
     socket.terminate();
   });
@@ -69,6 +71,7 @@ export const dialNode: Dial = (url, handler, tls) => {
     finish(problem ?? closedWith(code, reason.toString()));
   });
   return {
+    timeoutReason: proxy && `the connection attempt timed out; ${proxy.hint}`,
     send(frames) {
       // Drop the frames if the socket is closing. The 'close' event reports the failure to all
       // calls in flight.
@@ -79,8 +82,7 @@ export const dialNode: Dial = (url, handler, tls) => {
     ping() {
       if (socket.readyState === WebSocket.OPEN) socket.ping();
     },
-    close(isCanceled = false) {
-      if (!done && !hasAnswered && !isCanceled) route.failed();
+    close() {
       done = true;
       if (socket.readyState !== WebSocket.OPEN) return socket.terminate();
       socket.close(1000);

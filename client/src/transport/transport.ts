@@ -47,6 +47,12 @@ export interface Transport {
   close(isCanceled?: boolean): void;
 }
 
+/** What the client's own transports add. */
+export interface OwnTransport extends Transport {
+  /** Replaces the message for an attempt that times out. */
+  readonly timeoutReason?: string | undefined;
+}
+
 /** Returns true for an endpoint such as `srv://example.com`, whose members are in the DNS. */
 export function isSrvEndpoint(endpoint: string): boolean {
   return endpoint.startsWith('srv:');

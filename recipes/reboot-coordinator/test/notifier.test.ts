@@ -248,26 +248,37 @@ describe('the notifier', () => {
     assert.deepEqual(notifier.counts, { sent: 1, failed: 1, refused: 0, lost: 0 });
   });
 
-  for (const [status, how] of [
-    [200, 'through the proxy in HTTP_PROXY'],
-    [403, 'directly if the proxy refuses the receiver'],
-  ] as const) {
-    test(`sends a message ${how}`, async (t) => {
-      const [fleet, receiver] = [new NotifiedFleet(), await Receiver.start(t)];
-      const { port } = new URL(receiver.url);
-      const proxy = await startProxy(t, Number(port), status);
-      setProxyVariables(t, { HTTP_PROXY: proxy.url });
-      // This spelling of 127.0.0.1 counts as a public address.
-      const target = `[::ffff:7f00:1]:${port}`;
-      const { notifier } = fleet.start(t, [`http://${target}/hook`]);
-      await fleet.hasCursors(1);
-      await fleet.write('granted');
-      await fleet.allSent();
-      assert.deepEqual(proxy.targets, [target]);
-      assert.equal(receiver.heads[0]?.headers.host, target);
-      assert.deepEqual(notifier.counts, { sent: 1, failed: 0, refused: 0, lost: 0 });
-    });
-  }
+  /** This spelling of 127.0.0.1 is not exempt from the proxy. */
+  const proxiedAddress = ({ url }: Receiver) => `[::ffff:7f00:1]:${new URL(url).port}`;
+
+  test('sends a message through the proxy in HTTP_PROXY', async (t) => {
+    const [fleet, receiver] = [new NotifiedFleet(), await Receiver.start(t)];
+    const proxy = await startProxy(t, Number(new URL(receiver.url).port));
+    setProxyVariables(t, { HTTP_PROXY: proxy.url });
+    const target = proxiedAddress(receiver);
+    const { notifier } = fleet.start(t, [`http://${target}/hook`]);
+    await fleet.hasCursors(1);
+    await fleet.write('granted');
+    await fleet.allSent();
+    assert.deepEqual(proxy.targets, [target]);
+    assert.equal(receiver.heads[0]?.headers.host, target);
+    assert.deepEqual(notifier.counts, { sent: 1, failed: 0, refused: 0, lost: 0 });
+  });
+
+  test('keeps a message that the proxy refuses, and does not send it directly', async (t) => {
+    const [fleet, receiver] = [new NotifiedFleet(), await Receiver.start(t)];
+    const proxy = await startProxy(t, Number(new URL(receiver.url).port), 403);
+    setProxyVariables(t, { HTTP_PROXY: proxy.url });
+    const { notifier } = fleet.start(t, [`http://${proxiedAddress(receiver)}/hook`]);
+    await fleet.hasCursors(1);
+    await fleet.write('granted');
+    while (proxy.targets.length < 2) await once(proxy.server, 'connect');
+    assert.deepEqual(receiver.got, []);
+    assert.match(fleet.troubles.join(), /the proxy returned HTTP 403; .* to NO_PROXY/);
+    setProxyVariables(t, { HTTP_PROXY: proxy.url, NO_PROXY: '::ffff:7f00:1' });
+    await fleet.allSent();
+    assert.equal(notifier.counts.sent, 1);
+  });
 
   test('drops and counts a message when the receiver refuses it, and does not follow redirects', async (t) => {
     const [fleet, receiver] = [new NotifiedFleet(), await Receiver.start(t)];

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import type { TestContext } from 'node:test';
 
@@ -24,6 +24,7 @@ export function setProxyVariables(
 }
 
 export interface TestProxy {
+  readonly server: Server;
   readonly url: string;
   readonly targets: string[];
   readonly logins: (string | undefined)[];
@@ -49,5 +50,10 @@ export async function startProxy(t: TestContext, port: number, status = 200): Pr
     member.pipe(socket).pipe(member);
   });
   await once(proxy, 'listening');
-  return { url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, targets, logins };
+  return {
+    server: proxy,
+    url: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+    targets,
+    logins,
+  };
 }

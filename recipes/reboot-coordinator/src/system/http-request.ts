@@ -1,7 +1,7 @@
 /** The shared HTTP client. The `internal/node` entry point may change in any version. */
 import { type IncomingMessage, request } from 'node:http';
 import { request as requestTls } from 'node:https';
-import type { Route } from '@lockstep/client/internal/node';
+import type { ProxyRoute } from '@lockstep/client/internal/node';
 
 export interface HttpRequest {
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -10,7 +10,7 @@ export interface HttpRequest {
   /** Aborts the request, including reading the response body. */
   readonly signal: AbortSignal;
   /** Opens the connection, for example through a proxy. Defaults to a direct connection. */
-  readonly connect?: Route['connect'];
+  readonly connect?: ProxyRoute['connect'] | undefined;
 }
 
 const connectMsMax = 10_000;

@@ -1,5 +1,7 @@
-import { isSuccess, reasonOf } from '../system/http-request.ts';
-import { requestByRoute } from '../system/proxied-request.ts';
+import { isSuccess } from '../system/http-request.ts';
+import { reasonOf } from '../system/http-request.ts';
+import { proxyFor } from '@lockstep/client/internal/node';
+import { httpRequest } from '../http-request.ts';
 import type { Notification } from './notification.ts';
 import { webhookBody } from './webhook-body.ts';
 
@@ -18,10 +20,11 @@ const retryAfterMsMax = 60_000;
 
 export const httpPost: Post = async (url, message, signal) => {
   try {
-    const response = await requestByRoute(url, {
+    const response = await httpRequest(url, {
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(webhookBody(url, message)),
       signal,
+      connect: proxyFor(url.href)?.connect,
     });
     response.destroy();
     if (isSuccess(response)) return undefined;
