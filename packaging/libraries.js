@@ -25,7 +25,7 @@ export async function libraries() {
  * Dependencies that bundles contain, because they have hundreds of modules or only a small part is
  * used. The libraries still depend on them, for their types.
  */
-export const inlined = ['zod', '@bufbuild/protobuf', 'jsonc-parser'];
+export const inlined = ['zod', '@bufbuild/protobuf', 'jose', 'jsonc-parser'];
 
 /**
  * Returns `entryPoints` and `external` for a bundle of a library.

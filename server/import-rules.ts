@@ -62,7 +62,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'io',
     files: ['server/src/io'],
     modules: ['base', 'core/base', 'shared'],
-    libraries: ['bcryptjs'],
+    libraries: ['bcryptjs', 'jose'],
     node: ['*'],
   },
   // The only part of the service that uses Node.

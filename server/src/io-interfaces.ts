@@ -161,8 +161,22 @@ export interface Tokens {
   read(token: string, secret: string): TokenClaims | undefined;
 }
 
+export interface Verification {
+  /** Undefined if the token is invalid. The expiry is not checked. */
+  readonly claims: TokenClaims | undefined;
+}
+
+/** Tokens whose signatures are computed in another thread. */
+export interface AsyncTokens {
+  readonly ttlMs: number;
+  /** Resolves with undefined if this member can only verify tokens. */
+  issue(claims: TokenClaims): Promise<string | undefined>;
+  /** Synchronous for a token that was verified recently. Never rejects. */
+  verify(token: string): Verification | Promise<Verification>;
+}
+
 export interface Credentials {
-  readonly tokens: Tokens;
+  readonly tokens: Tokens | AsyncTokens;
   /**
    * Issues and reads tickets, which are tokens for use in URLs. They are always signed with the
    * `secret` argument.

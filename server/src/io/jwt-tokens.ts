@@ -1,36 +1,24 @@
-import {
-  constants,
-  createHmac,
-  createPrivateKey,
-  createPublicKey,
-  type KeyObject,
-  sign,
-  timingSafeEqual,
-  verify,
-} from 'node:crypto';
+import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
 import { messageOf } from '@lockstep/client/internal/base';
-import type { TokenClaims, Tokens } from '../io-interfaces.ts';
+import { compactVerify, decodeJwt, type JWTPayload, SignJWT } from 'jose';
+import type { AsyncTokens, TokenClaims, Verification } from '../io-interfaces.ts';
 
-/** Signature algorithms (RFC 7518, RFC 8037). */
-type Scheme =
-  | { readonly kind: 'hmac'; readonly digest: string }
-  | { readonly kind: 'rsa'; readonly digest: string; readonly pss: boolean }
-  | { readonly kind: 'ec'; readonly digest: string; readonly curve: string }
-  | { readonly kind: 'ed25519' };
-
-const schemes: ReadonlyMap<string, Scheme> = new Map<string, Scheme>([
-  ...['256', '384', '512'].flatMap((bits): [string, Scheme][] => [
-    [`HS${bits}`, { kind: 'hmac', digest: `sha${bits}` }],
-    [`RS${bits}`, { kind: 'rsa', digest: `sha${bits}`, pss: false }],
-    [`PS${bits}`, { kind: 'rsa', digest: `sha${bits}`, pss: true }],
+/** The type of key for each signature algorithm (RFC 7518, RFC 8037). */
+const keyTypes: ReadonlyMap<string, string> = new Map([
+  ...['256', '384', '512'].flatMap((bits): [string, string][] => [
+    [`HS${bits}`, 'secret'],
+    [`RS${bits}`, 'rsa'],
+    [`PS${bits}`, 'rsa'],
   ]),
-  ['ES256', { kind: 'ec', digest: 'sha256', curve: 'prime256v1' }],
-  ['ES384', { kind: 'ec', digest: 'sha384', curve: 'secp384r1' }],
-  ['ES512', { kind: 'ec', digest: 'sha512', curve: 'secp521r1' }],
-  ['EdDSA', { kind: 'ed25519' }],
+  ['ES256', 'ec (prime256v1)'],
+  ['ES384', 'ec (secp384r1)'],
+  ['ES512', 'ec (secp521r1)'],
+  ['EdDSA', 'ed25519'],
 ]);
 
-const signMethods: readonly string[] = [...schemes.keys()];
+const rsaBitsMin = 2_048;
+/** The total length of the remembered tokens: about 10,000 with an RSA signature. */
+const cachedLengthMax = 4 * 1024 * 1024;
 
 export interface JwtOptions {
   readonly signMethod: string;
@@ -40,133 +28,117 @@ export interface JwtOptions {
   readonly ttlMs: number;
 }
 
+interface Keys {
+  readonly signing: KeyObject | undefined;
+  readonly verifying: KeyObject;
+}
+
 /**
  * JSON Web Tokens (RFC 7519) with etcd's claims `username`, `revision` and `exp`. Any service with
  * the private key can issue tokens; members with only the public key verify them.
  */
-export class JwtTokens implements Tokens {
+export class JwtTokens implements AsyncTokens {
   readonly ttlMs: number;
   readonly #method: string;
-  readonly #scheme: Scheme;
-  readonly #secret: string;
-  readonly #private: KeyObject | undefined;
-  readonly #public: KeyObject | undefined;
+  readonly #keys: Keys;
+  /** Tokens with a valid signature, oldest first. etcd's clients send one with every request. */
+  readonly #cache = new Map<string, Verification>();
+  #cachedLength = 0;
 
-  constructor({ signMethod, publicKey, privateKey, ttlMs }: JwtOptions) {
-    const scheme = schemes.get(signMethod);
-    if (scheme === undefined) {
-      throw new Error(`sign-method must be one of ${signMethods.join(', ')}; got "${signMethod}"`);
+  constructor(options: JwtOptions) {
+    this.ttlMs = options.ttlMs;
+    this.#method = options.signMethod;
+    this.#keys = keysOf(options);
+  }
+
+  async issue({ user, revision, expiresAtMs }: TokenClaims): Promise<string | undefined> {
+    if (this.#keys.signing === undefined) return undefined;
+    return new SignJWT({ username: user, revision, exp: Math.floor(expiresAtMs / 1000) })
+      .setProtectedHeader({ alg: this.#method, typ: 'JWT' })
+      .sign(this.#keys.signing);
+  }
+
+  verify(token: string): Verification | Promise<Verification> {
+    return this.#cache.get(token) ?? this.#verifyNew(token);
+  }
+
+  async #verifyNew(token: string): Promise<Verification> {
+    try {
+      // `jwtVerify` would reject an expired token, which may still renew leases.
+      await compactVerify(token, this.#keys.verifying, { algorithms: [this.#method] });
+      const verification = { claims: claimsOf(decodeJwt(token)) };
+      if (verification.claims !== undefined) this.#remember(token, verification);
+      return verification;
+    } catch {
+      return { claims: undefined };
     }
-    this.ttlMs = ttlMs;
-    this.#method = signMethod;
-    this.#scheme = scheme;
-    this.#secret = privateKey ?? '';
-    if (scheme.kind === 'hmac') {
-      if (this.#secret === '') {
-        throw new Error(
-          `${signMethod} requires a secret; set priv-key= to the file that contains it`,
-        );
-      }
-      return;
+  }
+
+  #remember(token: string, verification: Verification): void {
+    if (!this.#cache.has(token)) this.#cachedLength += token.length;
+    this.#cache.set(token, verification);
+    for (const oldest of this.#cache.keys()) {
+      if (this.#cachedLength <= cachedLengthMax) return;
+      this.#cache.delete(oldest);
+      this.#cachedLength -= oldest.length;
     }
-    if (privateKey === undefined && publicKey === undefined) {
+  }
+}
+
+function claimsOf({ username, revision, exp, nbf }: JWTPayload): TokenClaims | undefined {
+  if (typeof username !== 'string' || username === '') return undefined;
+  if (!Number.isSafeInteger(revision) || Number(revision) < 0) return undefined;
+  if (typeof exp !== 'number' || !Number.isFinite(exp)) return undefined;
+  if (nbf !== undefined && !(typeof nbf === 'number' && nbf * 1000 <= Date.now())) return undefined;
+  return { user: username, revision: Number(revision), expiresAtMs: exp * 1000 };
+}
+
+function keysOf({ signMethod, publicKey, privateKey }: JwtOptions): Keys {
+  if (!keyTypes.has(signMethod)) {
+    const methods = [...keyTypes.keys()].join(', ');
+    throw new Error(`sign-method must be one of ${methods}; got "${signMethod}"`);
+  }
+  if (keyTypes.get(signMethod) === 'secret') {
+    if (privateKey === undefined || privateKey === '') {
       throw new Error(
-        `${signMethod} requires pub-key= to verify tokens and priv-key= to issue them`,
+        `${signMethod} requires a secret; set priv-key= to the file that contains it`,
       );
     }
-    this.#private =
-      privateKey === undefined
-        ? undefined
-        : keyOf('priv-key', () => createPrivateKey(privateKey), signMethod, scheme);
-    this.#public =
-      publicKey === undefined
-        ? this.#private && createPublicKey(this.#private)
-        : keyOf('pub-key', () => createPublicKey(publicKey), signMethod, scheme);
-    if (this.#private !== undefined && !this.#verify('test', this.#sign('test'))) {
-      throw new Error('pub-key does not match priv-key, so the member would reject its own tokens');
-    }
+    const secret = createSecretKey(privateKey, 'utf8');
+    return { signing: secret, verifying: secret };
   }
-
-  issue({ user, revision, expiresAtMs }: TokenClaims): string | undefined {
-    if (this.#scheme.kind !== 'hmac' && this.#private === undefined) return undefined;
-    const exp = Math.floor(expiresAtMs / 1000);
-    const signed = [
-      { alg: this.#method, typ: 'JWT' },
-      { username: user, revision, exp },
-    ]
-      .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
-      .join('.');
-    return `${signed}.${this.#sign(signed).toString('base64url')}`;
+  const signing =
+    privateKey === undefined
+      ? undefined
+      : keyOf('priv-key', () => createPrivateKey(privateKey), signMethod);
+  const verifying =
+    publicKey === undefined
+      ? signing && createPublicKey(signing)
+      : keyOf('pub-key', () => createPublicKey(publicKey), signMethod);
+  if (verifying === undefined) {
+    throw new Error(`${signMethod} requires pub-key= to verify tokens and priv-key= to issue them`);
   }
-
-  read(token: string): TokenClaims | undefined {
-    const [header = '', payload = '', given, ...more] = token.split('.');
-    if (given === undefined || more.length > 0) return undefined;
-    // Accept only the configured algorithm, because an attacker controls the token's `alg` header.
-    if (decodePart(header).alg !== this.#method) return undefined;
-    if (!this.#verify(`${header}.${payload}`, Buffer.from(given, 'base64url'))) return undefined;
-    const { username, revision, exp, nbf } = decodePart(payload);
-    if (typeof username !== 'string' || username === '') return undefined;
-    if (!Number.isSafeInteger(revision) || Number(revision) < 0) return undefined;
-    if (typeof exp !== 'number' || !Number.isFinite(exp)) return undefined;
-    if (nbf !== undefined && !(typeof nbf === 'number' && nbf * 1000 <= Date.now()))
-      return undefined;
-    return { user: username, revision: Number(revision), expiresAtMs: exp * 1000 };
+  if (signing !== undefined && !createPublicKey(signing).equals(verifying)) {
+    throw new Error('pub-key does not match priv-key, so the member would reject its own tokens');
   }
-
-  #sign(signed: string): Buffer {
-    const scheme = this.#scheme;
-    if (scheme.kind === 'hmac') {
-      return createHmac(scheme.digest, this.#secret).update(signed).digest();
-    }
-    const key = this.#private as KeyObject;
-    const digest = scheme.kind === 'ed25519' ? null : scheme.digest;
-    return sign(digest, Buffer.from(signed), { key, ...paddingOf(scheme) });
-  }
-
-  #verify(signed: string, signature: Buffer): boolean {
-    const scheme = this.#scheme;
-    if (scheme.kind === 'hmac') {
-      const expected = this.#sign(signed);
-      return signature.length === expected.length && timingSafeEqual(signature, expected);
-    }
-    const key = this.#public as KeyObject;
-    const digest = scheme.kind === 'ed25519' ? null : scheme.digest;
-    return verify(digest, Buffer.from(signed), { key, ...paddingOf(scheme) }, signature);
-  }
+  return { signing, verifying };
 }
 
-function paddingOf(scheme: Scheme): object {
-  if (scheme.kind === 'ec') return { dsaEncoding: 'ieee-p1363' };
-  if (scheme.kind !== 'rsa' || !scheme.pss) return {};
-  return {
-    padding: constants.RSA_PKCS1_PSS_PADDING,
-    saltLength: constants.RSA_PSS_SALTLEN_DIGEST,
-  };
-}
-
-function keyOf(option: string, read: () => KeyObject, method: string, scheme: Scheme): KeyObject {
+function keyOf(option: string, read: () => KeyObject, method: string): KeyObject {
   let key: KeyObject;
   try {
     key = read();
   } catch (error) {
     throw new Error(`${option} is not a valid PEM key: ${messageOf(error)}`);
   }
-  const curve = key.asymmetricKeyDetails?.namedCurve;
-  const fits =
-    scheme.kind === 'ec' ? scheme.curve === curve : scheme.kind === key.asymmetricKeyType;
-  if (!fits) {
-    const what = `${key.asymmetricKeyType ?? key.type}${curve === undefined ? '' : ` (${curve})`}`;
-    throw new Error(`${option} is a key of type ${what}, which ${method} does not support`);
+  const { namedCurve, modulusLength = rsaBitsMin } = key.asymmetricKeyDetails ?? {};
+  const type = `${key.asymmetricKeyType}${namedCurve === undefined ? '' : ` (${namedCurve})`}`;
+  if (type !== keyTypes.get(method))
+    throw new Error(`${option} is a key of type ${type}, which ${method} does not support`);
+  if (modulusLength < rsaBitsMin) {
+    throw new Error(
+      `${option} has only ${modulusLength} bits; replace it with a key of at least ${rsaBitsMin} bits`,
+    );
   }
   return key;
-}
-
-function decodePart(part: string): Record<string, unknown> {
-  try {
-    const value: unknown = JSON.parse(Buffer.from(part, 'base64url').toString());
-    return typeof value === 'object' && value !== null ? { ...value } : {};
-  } catch {
-    return {};
-  }
 }

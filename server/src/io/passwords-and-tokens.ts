@@ -1,8 +1,7 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { messageOf, parseDuration } from '@lockstep/client/internal/base';
-import type { Credentials, Tokens } from '../io-interfaces.ts';
-import { JwtTokens } from './jwt-tokens.ts';
+import type { AsyncTokens, Credentials, Tokens } from '../io-interfaces.ts';
 import { PasswordThread } from './password-thread.ts';
 import { SimpleTokens } from './simple-tokens.ts';
 
@@ -17,13 +16,13 @@ export function generateSecret(): string {
 }
 
 export class SystemCredentials implements Credentials {
-  readonly tokens: Tokens;
+  readonly tokens: Tokens | AsyncTokens;
   readonly tickets: Tokens;
   readonly #passwords = new PasswordThread();
   /** The HMAC key for fingerprints. It is random per process, so they are useless anywhere else. */
   readonly #key = randomBytes(32);
 
-  constructor(tokens: Tokens) {
+  constructor(tokens: Tokens | AsyncTokens) {
     this.tokens = tokens;
     this.tickets = new SimpleTokens(tokens.ttlMs);
   }
@@ -55,7 +54,10 @@ export class SystemCredentials implements Credentials {
 
 const jwtOptions = ['sign-method', 'pub-key', 'priv-key', 'ttl'];
 
-async function tokensOf({ authToken, simpleTtlMs }: SystemCredentialsOptions): Promise<Tokens> {
+async function tokensOf({
+  authToken,
+  simpleTtlMs,
+}: SystemCredentialsOptions): Promise<Tokens | AsyncTokens> {
   const [kind, ...pairs] = authToken.split(',').map((part) => part.trim());
   if (kind === 'simple') {
     if (pairs.length > 0)
@@ -78,6 +80,7 @@ async function tokensOf({ authToken, simpleTtlMs }: SystemCredentialsOptions): P
   }
   const signMethod = given.get('sign-method');
   if (signMethod === undefined) throw new Error('jwt requires sign-method=, for example RS256');
+  const { JwtTokens } = await import('./jwt-tokens.ts');
   return new JwtTokens({
     signMethod,
     publicKey: await keyFile('pub-key', given.get('pub-key')),

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { SystemCredentials } from '../../src/io/passwords-and-tokens.ts';
 import { SimpleTokens } from '../../src/io/simple-tokens.ts';
+import type { AsyncTokens } from '../../src/io-interfaces.ts';
 
 const claims = { user: 'ada: "ü"', revision: 7, expiresAtMs: 1_900_000_000_000 };
 
@@ -43,6 +44,7 @@ describe('a JWT', () => {
     ES256: generateKeyPairSync('ec', { namedCurve: 'prime256v1' }),
     other: generateKeyPairSync('ec', { namedCurve: 'prime256v1' }),
     ES384: generateKeyPairSync('ec', { namedCurve: 'secp384r1' }),
+    short: generateKeyPairSync('rsa', { modulusLength: 1024 }),
     EdDSA: generateKeyPairSync('ed25519'),
   };
   const kinds = [
@@ -67,7 +69,9 @@ describe('a JWT', () => {
   after(() => rm(folder, { recursive: true }));
 
   const open = async (authToken: string) =>
-    (await SystemCredentials.open({ authToken, simpleTtlMs: 1 })).tokens;
+    (await SystemCredentials.open({ authToken, simpleTtlMs: 1 })).tokens as AsyncTokens;
+  const claimsIn = async (tokens: AsyncTokens, token: string) =>
+    (await tokens.verify(token)).claims;
   const spec = (method: string, pair: string) =>
     `jwt,sign-method=${method},pub-key=${folder}/${pair}.pub,priv-key=${folder}/${pair}.key,ttl=10m`;
 
@@ -75,16 +79,16 @@ describe('a JWT', () => {
     test(`of ${method} is verified with the public key, and refused when the token was modified`, async () => {
       const maker = await open(spec(method, pair));
       assert.equal(maker.ttlMs, 600_000);
-      const token = maker.issue(claims, '');
+      const token = await maker.issue(claims);
       assert.ok(token !== undefined);
       const reader = await open(`jwt,sign-method=${method},pub-key=${folder}/${pair}.pub`);
-      assert.deepEqual(reader.read(token, ''), claims);
-      assert.equal(reader.issue(claims, ''), undefined);
+      assert.deepEqual(await claimsIn(reader, token), claims);
+      assert.equal(await reader.issue(claims), undefined);
       for (const bad of forged(token).slice(0, 120)) {
-        assert.equal(reader.read(bad, ''), undefined);
+        assert.equal(await claimsIn(reader, bad), undefined);
       }
       const [header, payload] = token.split('.');
-      assert.equal(reader.read(`${header}.${payload}.`, ''), undefined);
+      assert.equal(await claimsIn(reader, `${header}.${payload}.`), undefined);
     });
   }
 
@@ -99,13 +103,14 @@ describe('a JWT', () => {
     const secret = 'a secret of the operator';
     const header = { alg: 'HS256', typ: 'JWT' };
     const payload = { username: 'ada', revision: 3, exp: 1_900_000_000 };
-    assert.deepEqual(reader.read(signed(header, payload, secret), ''), {
+    assert.deepEqual(await claimsIn(reader, signed(header, payload, secret)), {
       user: 'ada',
       revision: 3,
       expiresAtMs: 1_900_000_000_000,
     });
     for (const bad of [
       signed(header, payload, 'another secret'),
+      signed({ ...header, crit: ['audit'], audit: true }, payload, secret),
       signed({ alg: 'none' }, payload, secret),
       signed({ alg: 'HS512' }, payload, secret),
       signed(header, { ...payload, exp: undefined }, secret),
@@ -113,15 +118,33 @@ describe('a JWT', () => {
       signed(header, { ...payload, username: '' }, secret),
       signed(header, { ...payload, nbf: 1_900_000_000 }, secret),
     ]) {
-      assert.equal(reader.read(bad, ''), undefined);
+      assert.equal(await claimsIn(reader, bad), undefined);
     }
+  });
+
+  test('is remembered once it is valid, even if it has expired, within a limit', async () => {
+    const tokens = await open(`jwt,sign-method=HS256,priv-key=${folder}/hmac`);
+    const expired = { ...claims, expiresAtMs: 1_000 };
+    const token = await tokens.issue(expired);
+    const isRemembered = async (one: string) => {
+      const verification = tokens.verify(one);
+      await verification;
+      return !(verification instanceof Promise);
+    };
+    assert.deepEqual([await isRemembered(token), await isRemembered('a.b.c')], [false, false]);
+    assert.deepEqual([await isRemembered(token), await isRemembered('a.b.c')], [true, false]);
+    assert.deepEqual(tokens.verify(token), { claims: expired });
+    for (let revision = 0; revision < 4; revision++) {
+      await tokens.verify(await tokens.issue({ ...claims, user: 'x'.repeat(1_000_000), revision }));
+    }
+    assert.equal(await isRemembered(token), false);
   });
 
   test('with the public key as an HMAC secret is refused', async () => {
     const reader = await open(spec('RS256', 'RS256'));
     const pem = String(keys.RS256.publicKey.export({ format: 'pem', type: 'spki' }));
     const payload = { username: 'root', revision: 3, exp: 1_900_000_000 };
-    assert.equal(reader.read(signed({ alg: 'HS256' }, payload, pem), ''), undefined);
+    assert.equal(await claimsIn(reader, signed({ alg: 'HS256' }, payload, pem)), undefined);
   });
 
   test('an invalid token setting is refused with a valid alternative', async () => {
@@ -138,6 +161,10 @@ describe('a JWT', () => {
       [`jwt,sign-method=ES256,pub-key=${folder}/ES384.pub`, /ec \(secp384r1\), which ES256/],
       [`${spec('RS256', 'RS256')}x`, /ttl must be a duration of at least one second/],
       [spec('ES256', 'ES256').replace('ES256.pub', 'other.pub'), /does not match priv-key/],
+      [
+        spec('RS256', 'short'),
+        /priv-key has only 1024 bits; replace it with a key of at least 2048/,
+      ],
       ['jwt,sing-method=RS256', /jwt accepts the options sign-method=, pub-key=/],
     ] as const) {
       await assert.rejects(open(bad), message, bad);

@@ -10,6 +10,7 @@ import { turn } from '../../../test/support/time/turn.ts';
 import { ByteBudget } from '../../src/api/byte-budget.ts';
 import type { ApiLimits } from '../../src/api/connections/api-limits.ts';
 import { CallCounts } from '../../src/api/etcd/grpc/call-counts.ts';
+import { CallOrder } from '../../src/api/etcd/grpc/call-order.ts';
 import type { GrpcCall } from '../../src/api/etcd/grpc/grpc-call.ts';
 import { type Handlers, methodsOf } from '../../src/api/etcd/grpc/method-handlers.ts';
 import { OpenCalls } from '../../src/api/etcd/grpc/open-calls.ts';
@@ -114,6 +115,7 @@ test('when the response budgets are exhausted, only a large read is refused', as
     assert.ok(method?.kind === 'unary');
     const call = new UnaryCall(stream, {
       calls: new OpenCalls<GrpcCall>(),
+      order: new CallOrder(),
       commonName: undefined,
       unsent: full,
       sendQuota: new SendQuota(mebibyte),
@@ -235,6 +237,7 @@ test('a canceled call frees the memory of its incomplete request while an earlie
   const { port } = await openHttp2(t, (stream) => {
     const call = new StreamedCall(stream, {
       calls: new OpenCalls<GrpcCall>(),
+      order: new CallOrder(),
       commonName: undefined,
       sendQuota: new SendQuota({ bytesMax: mebibyte, all: new SendBudget(mebibyte) }),
       receiveQuota: new ReceiveQuota({ bytesMax: mebibyte, all: unfinished }),

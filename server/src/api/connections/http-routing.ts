@@ -74,7 +74,7 @@ export function attachHandlers(server: Server, wiring: Wiring): HttpHandlers {
         commonName: commonNameOf?.(socket),
       });
       if (!(caller instanceof Promise)) return upgrade(caller);
-      // No other listener handles the socket's errors while the password is checked.
+      // No other listener handles the socket's errors while the credentials are checked.
       socket.on('error', () => socket.destroy());
       caller.then(upgrade).catch(refuse);
     } catch (error) {

@@ -66,8 +66,8 @@ export class EtcdApi {
       const { leaderId, mayMissChanges } = service.status();
       if (leaderId === undefined || mayMissChanges) throw new RequestError('no_leader');
     };
-    const callerOf: GrpcCallSetup['callerOf'] = (call, commonName) =>
-      service.authentication.identifyByToken({ token: tokenOf(call), commonName });
+    const callerOf: GrpcCallSetup['callerOf'] = (call, commonName, verification) =>
+      service.authentication.identifyByToken({ token: tokenOf(call), commonName }, verification);
     this.#server = new GrpcServer({
       methods,
       streamsMax,
@@ -79,6 +79,7 @@ export class EtcdApi {
       requestBytesMax: unfinishedBytesMax,
       unfinished,
       setup: {
+        verify: (call) => service.authentication.verifyToken?.(tokenOf(call)),
         callerOf,
         failure,
         admit,

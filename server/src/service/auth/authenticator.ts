@@ -1,3 +1,4 @@
+import type { Verification } from '../../io-interfaces.ts';
 import type { Caller } from '../caller.ts';
 
 export interface CallerCredentials {
@@ -42,15 +43,21 @@ export interface Authenticator {
    * Identifies the caller. A token takes precedence over a password, and a password over a
    * certificate. While authentication is disabled, only the certificate is used: it is still valid
    * for the connection when authentication is enabled.
-   * @throws RequestError `invalid_auth_token`; rejects with `auth_failed` or `too_many_requests`.
+   * @throws RequestError (or rejects) `invalid_auth_token`; rejects with `auth_failed` or
+   * `too_many_requests`.
    */
   identify(presented: CallerCredentials): Caller | Promise<Caller>;
+  /**
+   * Checks a JWT's signature for {@link identifyByToken}, which is synchronous. Returns undefined
+   * for other kinds of tokens. Never rejects.
+   */
+  verifyToken?(token: string | undefined): Verification | Promise<Verification> | undefined;
   /**
    * Identifies the caller of a request without a password. An expired token still identifies its
    * user, but the service then refuses all requests except lease renewals.
    * @throws RequestError `invalid_auth_token`.
    */
-  identifyByToken(presented: Omit<CallerCredentials, 'basic'>): Caller;
+  identifyByToken(presented: Omit<CallerCredentials, 'basic'>, verification?: Verification): Caller;
   /**
    * Checks a password and issues a token.
    * @throws RequestError (rejects) `auth_not_enabled`, `auth_failed`, `too_many_requests`,

@@ -1,5 +1,5 @@
 import { RequestError } from '@lockstep/client/internal/protocol';
-import type { Credentials, TokenClaims } from '../../io-interfaces.ts';
+import type { Credentials, TokenClaims, Verification } from '../../io-interfaces.ts';
 import type { AuthView, Store } from '../../store.ts';
 import { unavailableError } from '../../unhealthy-reasons.ts';
 import { anyone, type Caller, type Identity } from '../caller.ts';
@@ -38,15 +38,33 @@ export class MemberAuthenticator implements Authenticator, UserSecrets {
     if (view.enabled && token === undefined && basic !== undefined) {
       return this.#identifyByPassword(view, basic);
     }
-    const caller = this.identifyByToken({ token, commonName });
-    this.#refuseExpired(caller.identity);
-    return caller;
+    return this.#whenVerified(token, (verification) => {
+      const caller = this.identifyByToken({ token, commonName }, verification);
+      this.#refuseExpired(caller.identity);
+      return caller;
+    });
   }
 
-  identifyByToken({ token, commonName }: Omit<CallerCredentials, 'basic'>): Caller {
+  verifyToken(token: string | undefined): Verification | Promise<Verification> | undefined {
+    const tokens = this.#credentials?.tokens;
+    return token !== undefined && tokens && 'verify' in tokens ? tokens.verify(token) : undefined;
+  }
+
+  #whenVerified<Result>(
+    token: string | undefined,
+    use: (verification: Verification | undefined) => Result,
+  ): Result | Promise<Result> {
+    const verification = this.verifyToken(token);
+    return verification instanceof Promise ? verification.then(use) : use(verification);
+  }
+
+  identifyByToken(
+    { token, commonName }: Omit<CallerCredentials, 'basic'>,
+    verification?: Verification,
+  ): Caller {
     const view = this.#store.auth();
     if (view.enabled && token !== undefined) {
-      const { user, revision, expiresAtMs } = this.#signedClaims(token, view);
+      const { user, revision, expiresAtMs } = this.#signedClaims(token, view, verification);
       return { name: user, identity: { user, revision, expiresAtMs }, permits: undefined };
     }
     if (commonName === undefined || commonName === '') return anyone;
@@ -64,7 +82,7 @@ export class MemberAuthenticator implements Authenticator, UserSecrets {
 
   async login(name: string, password: string): Promise<Login> {
     const revision = await this.#checkPassword(this.#requireAuthView(), name, password);
-    return { name, ...this.#issue(name, revision) };
+    return { name, ...(await this.#issue(name, revision)) };
   }
 
   ticketOf({ identity }: Caller, purpose: string): Ticket {
@@ -91,11 +109,13 @@ export class MemberAuthenticator implements Authenticator, UserSecrets {
     return { name: identity.user, identity, permits: undefined };
   }
 
-  loginOf(token: string): Login {
-    const claims = this.#signedClaims(token, this.#requireAuthView());
-    this.#refuseExpired(claims);
-    const expiresInMs = Math.max(0, claims.expiresAtMs - this.#wallMs());
-    return { name: claims.user, token, expiresInMs };
+  loginOf(token: string): Login | Promise<Login> {
+    return this.#whenVerified(token, (verification) => {
+      const claims = this.#signedClaims(token, this.#requireAuthView(), verification);
+      this.#refuseExpired(claims);
+      const expiresInMs = Math.max(0, claims.expiresAtMs - this.#wallMs());
+      return { name: claims.user, token, expiresInMs };
+    });
   }
 
   get isEnabled(): boolean {
@@ -118,8 +138,15 @@ export class MemberAuthenticator implements Authenticator, UserSecrets {
    * @throws RequestError `invalid_auth_token` if the token is invalid or was issued before the last
    * password change.
    */
-  #signedClaims(token: string, view: AuthView): TokenClaims {
-    return this.#validateClaims(this.#credentials?.tokens.read(token, view.secret), view);
+  #signedClaims(
+    token: string,
+    view: AuthView,
+    verification: Verification | undefined,
+  ): TokenClaims {
+    const tokens = this.#credentials?.tokens;
+    const claims =
+      tokens && 'read' in tokens ? tokens.read(token, view.secret) : verification?.claims;
+    return this.#validateClaims(claims, view);
   }
 
   #validateClaims(claims: TokenClaims | undefined, view: AuthView): TokenClaims {
@@ -157,12 +184,12 @@ export class MemberAuthenticator implements Authenticator, UserSecrets {
     return this.#passwords.hash(password);
   }
 
-  #issue(user: string, revision: number): { readonly token: string; readonly expiresInMs: number } {
+  async #issue(user: string, revision: number): Promise<Omit<Login, 'name'>> {
     const { tokens } = this.#credentials ?? {};
     if (tokens === undefined) throw noCredentialsError();
     const view = this.#store.auth();
     const expiresAtMs = this.#wallMs() + tokens.ttlMs;
-    const token = tokens.issue(
+    const token = await tokens.issue(
       { user, revision, expiresAtMs, salt: saltOf(view, user) },
       view.secret,
     );

@@ -2,11 +2,13 @@ import { encodeHeaders } from '../../../etcd/http2/header-encoder.ts';
 import type { Http2Stream, StreamReader } from '../../../etcd/http2/http2-stream.ts';
 import { MessageReader } from '../../../etcd/messages/grpc-framing.ts';
 import { encodeMessage, GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
+import type { Verification } from '../../../io-interfaces.ts';
 import type { Caller } from '../../../service/caller.ts';
 import { headerValue } from '../../http-headers.ts';
 import type { LargeResponses } from '../../large-responses.ts';
 import type { SendBudget } from '../../send-budget.ts';
 import type { CallCounts, CallRecorder } from './call-counts.ts';
+import type { CallOrder } from './call-order.ts';
 import { decodeRequest } from './codec.ts';
 import { timeoutMsOf } from './deadline.ts';
 import type { Call, Method } from './method-handlers.ts';
@@ -15,12 +17,18 @@ import type { ReceiveQuota } from './receive-quota.ts';
 import type { SendQuota } from './send-quota.ts';
 
 export interface GrpcCallSetup {
+  /** Checks the signature of the call's token, if `callerOf` needs that. Never rejects. */
+  verify?(call: Call): Verification | Promise<Verification> | undefined;
   /**
    * Identifies the caller.
    * @param commonName of a verified certificate.
    * @throws RequestError for an invalid token.
    */
-  callerOf(call: Call, commonName: string | undefined): Caller;
+  callerOf(
+    call: Call,
+    commonName: string | undefined,
+    verification: Verification | undefined,
+  ): Caller;
   readonly requestBytesMax: number;
   /** @throws if the member cannot run the call now. */
   admit(call: Call): void;
@@ -38,6 +46,7 @@ export interface CallConnection {
   readonly receiveQuota: ReceiveQuota;
   readonly commonName: string | undefined;
   readonly calls: OpenCalls<GrpcCall>;
+  readonly order: CallOrder;
 }
 
 const responseHeaders = { ':status': 200, 'content-type': 'application/grpc' } as const;
@@ -65,6 +74,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   #deadline: NodeJS.Timeout | undefined;
   #recorder: CallRecorder | undefined;
   #caller: Caller | undefined;
+  #verification: Verification | undefined;
   /** Received bytes of an incomplete request. */
   #incompleteBytes = 0;
   /** Whether the call's single request is incomplete. */
@@ -81,7 +91,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   }
 
   get caller(): Caller {
-    this.#caller ??= this.host.setup.callerOf(this, this.host.commonName);
+    this.#caller ??= this.host.setup.callerOf(this, this.host.commonName, this.#verification);
     return this.#caller;
   }
 
@@ -143,13 +153,11 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
     if (this.isOver || this.#singleRequest === undefined) return;
     const { method, reader, request, run } = this.#singleRequest;
     this.#singleRequest = undefined;
-    try {
-      if (request === undefined || reader.held > 0) throw missingRequestError(method);
+    if (request === undefined || reader.held > 0) return this.fail(missingRequestError(method));
+    this.whenVerified(() => {
       this.hold(0);
       run(decodeRequest(method.input, request));
-    } catch (error) {
-      this.fail(error);
-    }
+    });
   }
 
   closed(): void {
@@ -166,6 +174,25 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   protected abstract flush(): void;
 
   protected abstract release(): void;
+
+  /**
+   * Calls `start` once the token is verified and the connection's earlier calls have started, which
+   * is usually immediately. Thrown errors become the call's status.
+   */
+  protected whenVerified(start: () => void): void {
+    const proceed = (verification: Verification | undefined): undefined => {
+      this.#verification = verification;
+      try {
+        if (!this.isOver) start();
+      } catch (error) {
+        this.fail(error);
+      }
+    };
+    this.host.order.add(() => {
+      const verification = this.isOver ? undefined : this.host.setup.verify?.(this);
+      return verification instanceof Promise ? verification.then(proceed) : proceed(verification);
+    });
+  }
 
   protected over(code: number): void {
     if (this.isOver) return;

@@ -6,6 +6,7 @@ import type { Http2Stream } from '../../../etcd/http2/http2-stream.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { ByteBudget } from '../../byte-budget.ts';
 import type { SendBudget } from '../../send-budget.ts';
+import { CallOrder } from './call-order.ts';
 import type { CallConnection, GrpcCall, GrpcCallSetup } from './grpc-call.ts';
 import type { Method } from './method-handlers.ts';
 import { OpenCalls } from './open-calls.ts';
@@ -82,6 +83,7 @@ export class GrpcServer {
     const connection: Connection = {
       setup: this.#options.setup,
       calls: this.#calls,
+      order: new CallOrder(),
       commonName: this.#options.commonNameOf?.(socket),
       socket,
       http2,

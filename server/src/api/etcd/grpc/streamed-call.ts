@@ -21,10 +21,18 @@ export class StreamedCall extends GrpcCall {
   readonly #onWritable = new Set<() => void>();
   /** The incoming requests of a bidirectional call; undefined for a server-streaming call. */
   #requests: RequestStream | undefined;
+  /** What a bidirectional call receives while its token is verified. Flow control limits it. */
+  #early: Received | undefined;
 
   protected override begin(method: Method & { kind: 'streaming' | 'duplex' }): void {
-    if (method.kind === 'duplex') this.#runDuplex(method);
-    else {
+    if (method.kind === 'duplex') {
+      const received = { unread: new GrowableBuffer(), hasEnded: false };
+      this.#early = received;
+      this.whenVerified(() => {
+        this.#early = undefined;
+        this.#runDuplex(method, received);
+      });
+    } else {
       this.takeOne(method, (request) => {
         this.#runStreaming(method, request).catch((error: unknown) => this.fail(error));
       });
@@ -32,12 +40,14 @@ export class StreamedCall extends GrpcCall {
   }
 
   override data(bytes: Buffer): void {
+    if (this.#early !== undefined) return this.#early.unread.add(bytes);
     if (this.#requests === undefined) return super.data(bytes);
     this.#requests.unread.add(bytes);
     this.#read(this.#requests);
   }
 
   override ended(): void {
+    if (this.#early !== undefined) this.#early.hasEnded = true;
     if (this.#requests === undefined) return super.ended();
     this.#requests.hasEnded = true;
     this.#read(this.#requests);
@@ -58,7 +68,7 @@ export class StreamedCall extends GrpcCall {
     this.#end();
   }
 
-  #runDuplex(method: Method & { kind: 'duplex' }): void {
+  #runDuplex(method: Method & { kind: 'duplex' }, { unread, hasEnded }: Received): void {
     const resume = (): void => answers.onWritable();
     const answers: ResponseSink<unknown> = {
       canSend: () => this.#canSend && this.host.unsent.canSend(resume),
@@ -78,12 +88,13 @@ export class StreamedCall extends GrpcCall {
       method,
       handler: method.run(this, answers),
       reader: new MessageReader(this.host.setup.requestBytesMax),
-      unread: new GrowableBuffer(),
-      hasEnded: false,
+      unread,
+      hasEnded,
       isBusy: false,
     };
     // Send the headers now, since a client may wait for them before sending a request.
     this.stream.respond(responseHead);
+    if (unread.length > 0 || hasEnded) this.#read(this.#requests);
   }
 
   #read(requests: RequestStream): void {
@@ -184,13 +195,16 @@ export class StreamedCall extends GrpcCall {
   }
 }
 
+interface Received {
+  readonly unread: GrowableBuffer;
+  hasEnded: boolean;
+}
+
 /** The requests of a bidirectional stream, and their handler. */
-interface RequestStream {
+interface RequestStream extends Received {
   readonly method: Method;
   readonly handler: RequestHandler<never>;
   readonly reader: MessageReader;
-  readonly unread: GrowableBuffer;
-  hasEnded: boolean;
   /** Whether a request is being handled; the next request waits. */
   isBusy: boolean;
 }

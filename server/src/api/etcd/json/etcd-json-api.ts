@@ -148,7 +148,9 @@ export class EtcdJsonApi {
   #callSetupFor(request: IncomingMessage, token?: string): JsonCallSetup & JsonLimits {
     const { service } = this.#options;
     return {
-      callerOf: (call) => service.authentication.identifyByToken({ token: call.metadata('token') }),
+      verify: (call) => service.authentication.verifyToken?.(call.metadata('token')),
+      callerOf: (call, verification) =>
+        service.authentication.identifyByToken({ token: call.metadata('token') }, verification),
       metadata: metadataOf(request.headers, token ?? request.headers.authorization),
       failure: this.#failure,
       counts: this.#options.counts,

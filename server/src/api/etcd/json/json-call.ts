@@ -1,5 +1,6 @@
 import { messageOf } from '@lockstep/client/internal/base';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
+import type { Verification } from '../../../io-interfaces.ts';
 import type { Caller } from '../../../service/caller.ts';
 import type { KeptReply, LargeResponses } from '../../large-responses.ts';
 import type { SendBudget } from '../../send-budget.ts';
@@ -28,8 +29,10 @@ export interface JsonCallSetup {
   /** The unread bytes of all clients. */
   readonly unread: SendBudget;
   readonly large: LargeResponses;
+  /** Checks the signature of the call's token, if `callerOf` needs that. Never rejects. */
+  verify(call: Call): Verification | Promise<Verification> | undefined;
   /** Identifies the caller. @throws RequestError for an invalid token. */
-  callerOf(call: Call): Caller;
+  callerOf(call: Call, verification: Verification | undefined): Caller;
   readonly metadata: (name: string) => string | undefined;
   failure(thrown: unknown): GrpcError;
   readonly counts: CallCounts;
@@ -54,6 +57,9 @@ export class JsonCall implements Call {
   #hasRun = false;
   #isOver = false;
   #caller: Caller | undefined;
+  #verification: Verification | undefined;
+  /** Resolves when the token is verified; undefined if the call didn't have to wait. */
+  #verifying: Promise<void> | undefined;
 
   constructor(method: Method, setup: JsonCallSetup, sink: CallSink) {
     this.#method = method;
@@ -64,7 +70,7 @@ export class JsonCall implements Call {
   }
 
   get caller(): Caller {
-    this.#caller ??= this.#setup.callerOf(this);
+    this.#caller ??= this.#setup.callerOf(this, this.#verification);
     return this.#caller;
   }
 
@@ -83,7 +89,14 @@ export class JsonCall implements Call {
     try {
       const ms = timeoutMs(this.metadata('grpc-timeout'));
       if (ms !== undefined) this.#deadline = setTimeout(() => this.fail(deadlineError()), ms);
-      if (this.#method.kind === 'duplex') this.#runDuplex(this.#method);
+      const start = (verification: Verification | undefined): void => {
+        this.#verification = verification;
+        if (this.#method.kind === 'duplex' && !this.#isOver) this.#runDuplex(this.#method);
+      };
+      const verification = this.#setup.verify(this);
+      if (verification instanceof Promise) {
+        this.#verifying = verification.then(start).catch((error: unknown) => this.fail(error));
+      } else start(verification);
     } catch (error) {
       this.fail(error);
     }
@@ -94,6 +107,7 @@ export class JsonCall implements Call {
    * requests.
    */
   async take(text: string): Promise<void> {
+    if (this.#verifying !== undefined) await this.#verifying;
     if (this.#isOver) return;
     try {
       const method = this.#method;
@@ -119,6 +133,7 @@ export class JsonCall implements Call {
    */
   async ended(): Promise<void> {
     if (this.#method.kind !== 'duplex') return this.take('{}');
+    if (this.#verifying !== undefined) await this.#verifying;
     if (!this.#isOver) this.#requests?.ended();
   }
 
