@@ -38,7 +38,15 @@ function ruleOf(name: string, files: readonly string[], below: typeof layers): M
     name,
     files,
     modules: [...otherPackages, ...below.flat().map((folder) => `cli/${folder}`)],
-    libraries: ['commander', 'picocolors', 'cli-table3', 'p-retry', 'string-width', '@peculiar/x509', 'reflect-metadata'],
+    libraries: [
+      'commander',
+      'picocolors',
+      'cli-table3',
+      'p-retry',
+      'string-width',
+      '@peculiar/x509',
+      'reflect-metadata',
+    ],
     node: ['*'],
   };
 }

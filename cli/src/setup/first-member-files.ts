@@ -2,10 +2,8 @@
 import { type KeyObject, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Authority } from '../certificates/certificate.ts';
-import { createAuthority } from '../certificates/certificate.ts';
-import { type IssuedCertificate } from '../certificates/certificate.ts';
-import { assignment } from '../host-files/env-file.ts';
-import { markerOf } from '../host-files/env-file.ts';
+import { createAuthority, type IssuedCertificate } from '../certificates/certificate.ts';
+import { assignment, markerOf } from '../host-files/env-file.ts';
 import type { Paths } from '../host-files/paths.ts';
 import { type PlannedFile, publicMode, secretMode } from './host-changes.ts';
 import type { MemberAddress } from './member-address.ts';

@@ -2,13 +2,13 @@ import { type Client, KeyHistory, type KeyValue } from '@lockstep/client';
 import { follow, pause, readVisibleShape } from '@lockstep/client/internal';
 import { shapeName } from '@lockstep/client/internal/protocol';
 import {
-  remedyForDoubt,
   deniedAmong,
   describedBy,
   foldersAbove,
   isAlwaysText,
   type Kind,
   kindsIn,
+  remedyForDoubt,
   type Shape,
   shapeOf,
   typeOf,

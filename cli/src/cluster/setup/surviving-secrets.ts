@@ -2,9 +2,8 @@
 import { createPrivateKey } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { Login } from '@lockstep/server/internal/backup';
-import { type Authority } from '../../certificates/certificate.ts';
+import { type Authority, isAuthorityKey } from '../../certificates/certificate.ts';
 import type { Paths } from '../../host-files/paths.ts';
-import { isAuthorityKey } from '../../certificates/certificate.ts';
 import { loadAuthority } from '../../setup/admin-credentials.ts';
 import { authorityFiles, newAuthority, newRootPassword } from '../../setup/first-member-files.ts';
 import { type PlannedFile, publicMode, readIfAny } from '../../setup/host-changes.ts';

@@ -1,7 +1,5 @@
-import { isSuccess } from '../system/http-request.ts';
-import { reasonOf } from '../system/http-request.ts';
 import { proxyFor } from '@lockstep/client/internal/node';
-import { httpRequest } from '../http-request.ts';
+import { httpRequest, isSuccess, reasonOf } from '../system/http-request.ts';
 import type { Notification } from './notification.ts';
 import { webhookBody } from './webhook-body.ts';
 
