@@ -67,9 +67,12 @@ test('a client connects directly to this machine and to the hosts in NO_PROXY', 
   assert.ok(!isProxied('wss://a.example:2/v1/ws'));
 });
 
-test('private hosts are reached through the proxy too', (t) => {
+test('private hosts are reached directly, unlike public ones with similar names', (t) => {
   setProxyVariables(t, { HTTP_PROXY: '127.0.0.1:1' });
-  for (const host of ['db:2379', '10.1.2.3', 'db.corp.internal']) {
+  for (const host of ['db:2379', '10.1.2.3', '172.31.0.1', '[fd00::1]', 'db.corp.internal']) {
+    assert.ok(!isProxied(`ws://${host}/v1/ws`), host);
+  }
+  for (const host of ['10.db.example', '172.32.0.1', 'db.internal.example']) {
     assert.ok(isProxied(`ws://${host}/v1/ws`), host);
   }
 });

@@ -18,7 +18,12 @@ export interface ProxyRoute {
 }
 
 const proxyTimeoutMs = 5_000;
-const loopback = /^(?:localhost|127\..*|::1)$/;
+/**
+ * This machine, and the names and addresses of private networks. An Internet proxy can't reach
+ * them, and a missing `NO_PROXY` entry must not cut a program off from its cluster.
+ */
+const localHosts =
+  /^(?:[^.:]+|.*\.(?:svc|local|internal)|(?:10|127|192\.168|172\.(?:1[6-9]|2\d|3[01]))\.[\d.]+|::1|f[cd].*:.*)$/;
 
 /**
  * Returns the route through the proxy for a URL, or undefined if it is reached directly.
@@ -32,7 +37,7 @@ export function proxyFor(address: string): ProxyRoute | undefined {
   const isExcepted = (entry: string) => matchesNoProxy(entry, host, portOf(url));
   if (
     proxy === '' ||
-    loopback.test(host) ||
+    localHosts.test(host) ||
     proxyVariable('NO_PROXY')
       .split(/[\s,]+/)
       .some(isExcepted)
