@@ -1,4 +1,4 @@
-import { type Alarm, errorTable, RequestError } from '@lockstep/client/internal/protocol';
+import type { Alarm } from '@lockstep/client/internal/protocol';
 import type { AuthState } from '../../core/auth/auth-state.ts';
 import { erasureSince, historyVersion } from '../../core/cluster/cluster-version.ts';
 import type { Command } from '../../core/commands/command.ts';
@@ -6,16 +6,15 @@ import type { ApplyResult, Machine } from '../../core/state-machine.ts';
 import type { MemberOptions } from '../options.ts';
 import { RevisionWaits } from '../revision-waits.ts';
 import { type CompactionEvents, CompactionProposer } from './compaction-proposer.ts';
-import { DeferredWrites } from './deferred-writes.ts';
 import { HashChecks, type HashResult } from './hash-checks.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
-import type { QuotaStatus } from './quota.ts';
+import { type SpaceEvents, SpaceGuard } from './space-guard.ts';
 
 /** How many compacted events are freed per loop iteration. That takes well under a millisecond. */
 const sweptPerIteration = 100;
 const watchProgressMs = 10_000;
 
-export interface BackgroundEvents extends CompactionEvents {
+export interface BackgroundEvents extends CompactionEvents, SpaceEvents {
   /**
    * The highest cluster version that every member supports; undefined until all members have
    * reported theirs.
@@ -26,8 +25,6 @@ export interface BackgroundEvents extends CompactionEvents {
   compacted(): void;
   /** Called when the state of this member differs from the other members. */
   corrupt(): void;
-  /** True if this leader is unhealthy and no other member can take over. */
-  hasNoSuccessor(): boolean;
   fail(error: Error): void;
 }
 
@@ -41,17 +38,17 @@ export class BackgroundTasks {
   readonly compactions: CompactionProposer;
   /** The callers waiting for the memory below a compacted revision to be freed. */
   readonly sweeps = new RevisionWaits();
+  readonly space: SpaceGuard;
   /** Called when roles, users or permissions have changed. */
   readonly authListeners = new Set<() => void>();
   readonly #events: BackgroundEvents;
   readonly #options: MemberOptions;
-  readonly #deferred = new DeferredWrites();
   readonly #hashes: HashChecks;
   readonly #progressTicks: number;
   /** Types of commands that are proposed but not applied yet; at most one of each. */
   readonly #inProgress = new Set<Command['type']>();
   #tick = 0;
-  #wasCorrupt = false;
+  #isCorrupt = false;
   /**
    * True if this member's hash differed from the majority's in the last conclusive check. It
    * outlasts the alarm, because clearing that doesn't repair the data.
@@ -78,6 +75,7 @@ export class BackgroundTasks {
       ticksPerSecond,
     );
     this.compactions = new CompactionProposer(options, events);
+    this.space = new SpaceGuard(options, events, (command) => this.#proposeOnce(command));
     this.#hashes = new HashChecks(
       { memberId: options.memberId, everyTicks: options.hashCheckTicks },
       (command) => this.#proposeOnce(command),
@@ -91,82 +89,17 @@ export class BackgroundTasks {
     this.leases.tick(leads);
     this.#hashes.tick(leads);
     this.sweeps.expire(++this.#tick);
-    this.#deferred.expire(this.#tick);
+    this.space.tick();
     this.#events.disk.tick();
     this.#events.quota.update();
     const reason = this.#events.quota.reasonToStop(stateBytes);
     if (reason !== undefined) return this.#events.fail(new Error(reason));
     this.compactions.tick();
-    if (leads) this.#checkQuota(alarms.list());
+    if (leads) this.space.updateAlarm(alarms.list());
     if (leads) this.#clearAlarmOfRemoved(alarms.list());
     if (leads) this.#raiseClusterVersion();
     if (leads) this.#beginHistory();
     if (this.#tick % this.#progressTicks === 0) this.#events.watchProgress();
-  }
-
-  /**
-   * Raises the NOSPACE alarm when the quota is reached or the disk is full. Never clears an alarm
-   * raised by an operator.
-   */
-  #checkQuota(alarms: readonly Alarm[]): void {
-    const raised = alarms.filter(({ alarm }) => alarm === 'nospace');
-    const alarmed = raised.length > 0;
-    const { disk, quota } = this.#events;
-    const action = disk.isFull
-      ? this.#decideForFullDisk(alarmed)
-      : quota.decide(this.#events.machine(), alarmed);
-    const { memberId } = disk.isFull ? this.#options : quota;
-    if (action === 'raise') this.#proposeOnce({ type: 'raiseAlarm', memberId, alarm: 'nospace' });
-    if (action !== 'clear') return;
-    const automatic = raised.find(({ byHand }) => !byHand);
-    if (automatic !== undefined) this.#proposeOnce({ type: 'clearAlarm', ...automatic });
-  }
-
-  /**
-   * Raises the alarm for the leader's full disk only if no other member can take over, so that one
-   * full disk doesn't stop all writes.
-   */
-  #decideForFullDisk(alarmed: boolean): 'raise' | undefined {
-    return !alarmed && this.#events.hasNoSuccessor() ? 'raise' : undefined;
-  }
-
-  /** Calls `propose` for a client's write once there is quota and disk space for it. */
-  admit<Reply>(needsSpace: boolean, propose: () => Promise<Reply>): Promise<Reply> {
-    if (needsSpace && this.#quotaStatus === 'exhausted')
-      return Promise.reject(new RequestError('no_space'));
-    const run = (): Promise<Reply> =>
-      needsSpace && this.#isOutOfDisk
-        ? Promise.reject(
-            new RequestError('no_space', `${errorTable.no_space.text}; the disk is nearly full`),
-          )
-        : propose();
-    if (this.#deferred.isEmpty && !(needsSpace && this.#awaitsSpace)) return run();
-    return this.#deferred.hold(this.#tick + this.#options.callTicks, run);
-  }
-
-  get #isOutOfDisk(): boolean {
-    return this.#events.disk.isFull && this.#events.machine().alarms.has('nospace');
-  }
-
-  get #quotaStatus(): QuotaStatus {
-    return this.#events.quota.status(this.#events.machine());
-  }
-
-  get #awaitsSpace(): boolean {
-    return this.#awaitsQuota || this.#awaitsDisk;
-  }
-
-  /** A leader with other settings may have raised the alarm instead. */
-  get #awaitsQuota(): boolean {
-    return this.#quotaStatus === 'reclaiming' && !this.#events.machine().alarms.has('nospace');
-  }
-
-  get #awaitsDisk(): boolean {
-    const { disk } = this.#events;
-    if (!disk.isExceeded || this.#isOutOfDisk) return false;
-    // A follower defers writes for only two election timeouts. If the leader hasn't raised an alarm
-    // by then, it has enough space.
-    return this.#events.leads() || disk.fullTicks < 2 * this.#options.raft.electionTicks;
   }
 
   #clearAlarmOfRemoved(alarms: readonly Alarm[]): void {
@@ -215,7 +148,7 @@ export class BackgroundTasks {
 
   /** True if the other members have found that the state of this one differs. */
   get isCorrupt(): boolean {
-    return this.#wasCorrupt;
+    return this.#isCorrupt;
   }
 
   checkAlarms(): void {
@@ -229,8 +162,8 @@ export class BackgroundTasks {
         hashCheck.isOutvoted(memberId, machine.reporters().length) ?? this.#hasDiverged;
     }
     const corrupt = isAlarmed || this.#hasDiverged;
-    if (corrupt && !this.#wasCorrupt) this.#events.corrupt();
-    this.#wasCorrupt = corrupt;
+    if (corrupt && !this.#isCorrupt) this.#events.corrupt();
+    this.#isCorrupt = corrupt;
   }
 
   #checkVersion(): void {
@@ -277,7 +210,7 @@ export class BackgroundTasks {
       this.#sweeping = false;
       this.#events.reports.compacted(this.#compactRevision);
     }
-    if (!this.#deferred.isEmpty && !this.#awaitsSpace) this.#deferred.release();
+    this.space.step();
     const counting = this.leases.step();
     return this.#hashes.step() || counting || store.hasGarbage;
   }
@@ -320,7 +253,7 @@ export class BackgroundTasks {
 
   close(): void {
     this.#hashes.stop();
-    this.#deferred.release();
+    this.space.close();
     this.sweeps.failAll('server_stopped');
   }
 }
