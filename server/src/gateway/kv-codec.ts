@@ -4,7 +4,6 @@
  */
 import { count, flag, Message, required } from '../core/messages/message-schema.ts';
 import {
-  compareTargets,
   type OperationType,
   operations,
   operationTypes,
@@ -26,7 +25,17 @@ import type {
 } from '../store.ts';
 
 const { range, put, deleteRange } = operations;
-const operators = ['=', '>', '<', '!='] as const;
+
+// The numbers of fields and enum values in etcd's rpc.proto.
+const txnRequestFields = { compare: 1, success: 2, failure: 3 } as const;
+const txnResponseFields = { header: 1, succeeded: 2, responses: 3 } as const;
+/** The same in RequestOp and ResponseOp. */
+const operationFields = { range: 1, put: 2, deleteRange: 3, txn: 4 } as const;
+const compareFields = { result: 1, target: 2, key: 3, rangeEnd: 64 } as const;
+const operandFields = { version: 4, create: 5, mod: 6, value: 7, lease: 8 } as const;
+const compareResults = { '=': 0, '>': 1, '<': 2, '!=': 3 } as const;
+const compareTargets = { version: 0, create: 1, mod: 2, value: 3, lease: 4 } as const;
+
 const localRangeMessage = new Message({ ...range.request.shape, serializable: flag(7) });
 
 /** @param serializable read the state of the connected member; only without writes. */
@@ -48,10 +57,10 @@ function writeRequest(
   }
   if (type !== 'txn') return writeFields<object>(writer, operations[type].request, request);
   for (const compare of request.compares) writeCompare(writer, compare);
-  for (const [at, branch] of [request.success, request.failure].entries()) {
-    for (const operation of branch) {
-      const start = writer.begin(2 + at);
-      const own = writer.begin(operationTypes.indexOf(operation.type) + 1);
+  for (const branch of ['success', 'failure'] as const) {
+    for (const operation of request[branch]) {
+      const start = writer.begin(txnRequestFields[branch]);
+      const own = writer.begin(operationFields[operation.type]);
       writeRequest(writer, operation, serializable);
       writer.end(own);
       writer.end(start);
@@ -61,15 +70,15 @@ function writeRequest(
 
 function writeCompare(writer: ProtoWriter, compare: Compare): void {
   const { key, rangeEnd, operator, target, operand } = compare;
-  const start = writer.begin(1);
-  writer.number(1, operators.indexOf(operator));
-  writer.number(2, compareTargets.indexOf(target));
-  writer.bytes(3, key);
+  const start = writer.begin(txnRequestFields.compare);
+  writer.number(compareFields.result, compareResults[operator]);
+  writer.number(compareFields.target, compareTargets[target]);
+  writer.bytes(compareFields.key, key);
   // etcd ignores a condition without an operand, so write it even if it is zero or empty.
-  if (target === 'value') writer.bytesOperand(7, operand);
-  else if (target === 'lease') writer.bigOperand(8, BigInt(operand));
-  else writer.operand(4 + compareTargets.indexOf(target), operand);
-  writer.bytes(64, rangeEnd);
+  if (target === 'value') writer.bytesOperand(operandFields.value, operand);
+  else if (target === 'lease') writer.bigOperand(operandFields.lease, BigInt(operand));
+  else writer.operand(operandFields[target], operand);
+  writer.bytes(compareFields.rangeEnd, rangeEnd);
   writer.end(start);
 }
 
@@ -100,9 +109,9 @@ function decodeTxn(bytes: Buffer, revision = 0): Stamped<TxnReply> {
   const responses: Buffer[] = [];
   let [own, succeeded] = [stamp.empty, false];
   for (let field = reader.next(); field !== 0; field = reader.next()) {
-    if (field === 1) own = readFields(reader.bytes(), stampMessage);
-    else if (field === 2) succeeded = reader.number() !== 0;
-    else if (field === 3) responses.push(reader.bytes());
+    if (field === txnResponseFields.header) own = readFields(reader.bytes(), stampMessage);
+    else if (field === txnResponseFields.succeeded) succeeded = reader.number() !== 0;
+    else if (field === txnResponseFields.responses) responses.push(reader.bytes());
     else reader.skip();
   }
   const results = responses.map((each) => decodeOperation(each, own.revision || revision));
@@ -111,7 +120,8 @@ function decodeTxn(bytes: Buffer, revision = 0): Stamped<TxnReply> {
 
 function decodeOperation(bytes: Buffer, revision: number): TxnOperationReply {
   const reader = new ProtoReader(bytes);
-  const type = operationTypes[reader.next() - 1];
+  const field = reader.next();
+  const type = operationTypes.find((one) => operationFields[one] === field);
   const content = reader.bytes();
   if (type === undefined) throw new RangeError('an operation returned an unknown response type');
   const { stamp, ...reply } =
