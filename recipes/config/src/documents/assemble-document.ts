@@ -1,9 +1,10 @@
 import { depthMax, isJsonObject } from '@lockstep/client/internal';
 import { describedFolder } from '@lockstep/client/internal/protocol';
 import type { DocumentObject, DocumentValue, Values } from './document.ts';
-import { type Section, wholeShape } from './layout.ts';
+import type { Section } from './layout.ts';
 import { LayoutCache } from './layout-cache.ts';
 import { kindsIn, type Shape, valueIn } from './type-metadata.ts';
+import { wholeShape } from './whole-shape.ts';
 
 export interface Assembled {
   readonly document: DocumentObject;

@@ -4,7 +4,6 @@ import { isJsonObject, shellQuoted } from '@lockstep/client/internal';
 import { describedFolder, shapeName } from '@lockstep/client/internal/protocol';
 import { type Assembled, documentOf } from './assemble-document.ts';
 import { type DocumentObject, type DocumentValue, foldersAbove, type Values } from './document.ts';
-import { wholeShape } from './layout.ts';
 import type { LayoutCache } from './layout-cache.ts';
 import {
   changedKinds,
@@ -17,6 +16,7 @@ import {
   unknownKind,
   valueIn,
 } from './type-metadata.ts';
+import { wholeShape } from './whole-shape.ts';
 
 export interface Layer {
   readonly values: Values;

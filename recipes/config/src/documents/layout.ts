@@ -3,20 +3,11 @@
  * type metadata, but not on the values, and it is most of the work of assembling a document.
  */
 
-import { depthMax, isJsonObject } from '@lockstep/client/internal';
-import { describedFolder, shapeName } from '@lockstep/client/internal/protocol';
-import type { DocumentObject, DocumentValue, Values } from './document.ts';
-import {
-  addNames,
-  emptyShape,
-  joined,
-  type Kind,
-  living,
-  nested,
-  overridden,
-  type Shape,
-  shapeOf,
-} from './type-metadata.ts';
+import { isJsonObject } from '@lockstep/client/internal';
+import { describedFolder } from '@lockstep/client/internal/protocol';
+import type { DocumentObject, Values } from './document.ts';
+import type { Kind, Shape } from './type-metadata.ts';
+import { wholeShape } from './whole-shape.ts';
 
 interface Key {
   readonly path: string;
@@ -37,6 +28,7 @@ export interface Layout {
   readonly unlisted: readonly (Key & { readonly names: readonly string[] })[];
 }
 
+/** @param outer the type metadata inherited from parent folders or from the defaults. */
 export function layoutOf(values: Values, outer: Shape | undefined): Layout {
   const shape = wholeShape(values, outer);
   const names = [...values.keys()];
@@ -62,42 +54,4 @@ export function layoutOf(values: Values, outer: Shape | undefined): Layout {
   const listed = sectionOf(shape.names, '');
   const unlisted = Array.from(left, ([path, at]) => ({ path, at, names: path.split('/') }));
   return { shape, listed, unlisted };
-}
-
-/**
- * Merges the type metadata of all documents under the prefix. A parent folder's metadata wins
- * unless overridden, but `outer` has the lowest priority.
- */
-export function wholeShape(values: Values, outer?: Shape): Shape {
-  const shapeIn = (folder: string): Shape | undefined => {
-    const shape = shapeOf(values.get(folder + shapeName));
-    return shape && living(shape, (name) => values.has(folder + name));
-  };
-  const own = shapeIn('');
-  const names = new Map<string, DocumentValue>(own?.names);
-  const plainNames = new Set(own?.plainNames);
-  const folders = [...values.keys()].flatMap((name) => describedFolder(name) || []);
-  const parts: Shape[] = [];
-  for (const folder of folders.sort(
-    (one, other) => one.split('/').length - other.split('/').length,
-  )) {
-    const inner = shapeIn(folder);
-    if (inner === undefined || folder.split('/').length > depthMax) continue;
-    const part = { ...inner, names: nested(folder.slice(0, -1), inner.names) };
-    parts.push(part);
-    addNames(names, part.names);
-    for (const name of inner.plainNames) plainNames.add(name);
-  }
-  const { indent } = own ?? outer ?? emptyShape;
-  const whole = joined(outer, overridden({ indent, names, plainNames: [...plainNames] }, parts));
-  // Restore the field order of `outer`, so that a section with its own metadata keeps its position
-  // in the enclosing document.
-  const inOrder = (all: DocumentValue, order: DocumentValue, folder: string): DocumentValue => {
-    if (!isJsonObject(all) || !isJsonObject(order) || values.has(folder + shapeName)) return all;
-    const ordered = new Map(order);
-    for (const [name, value] of all)
-      ordered.set(name, inOrder(value, order.get(name) ?? '', `${folder}${name}/`));
-    return ordered;
-  };
-  return { ...whole, names: inOrder(whole.names, outer?.names ?? '', '') as DocumentObject };
 }

@@ -5,9 +5,9 @@ import type { FieldPath } from '@lockstep/client/internal';
 import { jsonText } from '@lockstep/client/internal';
 import { noLease } from '@lockstep/client/internal/protocol';
 import { type AgedLayer, doubtOfTypes, layeredDocument } from '../documents/layered-defaults.ts';
-import { wholeShape } from '../documents/layout.ts';
 import type { LayoutCache } from '../documents/layout-cache.ts';
 import { kindsIn } from '../documents/type-metadata.ts';
+import { wholeShape } from '../documents/whole-shape.ts';
 import { type FollowedFolders, outerIn } from './folder-watch.ts';
 import type { LostKeys } from './lost-keys.ts';
 
