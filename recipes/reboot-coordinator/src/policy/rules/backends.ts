@@ -58,12 +58,19 @@ function mayLeave(
   own: DrainCandidate,
 ): boolean {
   if (!holdsSlot(phase)) return false;
-  const isInBackend = phase.slot.backends?.includes(backend.name);
-  // Guess if the slot lists no backends, because its host may not read a stats page.
-  if (phase.kind === 'granted') return isInBackend ?? true;
-  if (phase.kind === 'draining') return isInBackend ?? record.group === own.group;
-  const hasLeftSince = phase.slot.at >= (own.readAt ?? Infinity) && !('failure' in phase);
-  return isInBackend === true && (backend.isOfBalancers === true || hasLeftSince);
+  const isGoingOut = phase.kind === 'granted' || phase.kind === 'draining';
+  const { backends, at: grantedAt } = phase.slot;
+  if (backends === undefined) {
+    // The host may not read a stats page, so guess: any host counts until it begins to drain, and
+    // one of the same group until it has drained.
+    return isGoingOut && (phase.kind === 'granted' || record.group === own.group);
+  }
+  if (!backends.includes(backend.name)) return false;
+  // A load balancer can't be drained, so it counts as a spare until the moment it reboots.
+  if (isGoingOut || backend.isOfBalancers === true) return true;
+  // The host has drained by now, but an earlier reading still counted it.
+  const wasReadBeforeGrant = own.readAt !== undefined && own.readAt <= grantedAt;
+  return wasReadBeforeGrant && !('failure' in phase);
 }
 
 function shortageText(
