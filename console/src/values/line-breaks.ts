@@ -33,18 +33,9 @@ export function restoreLineBreaks(typed: string, old: string): string {
   const count = (kind: string): number => breaks.filter((one) => one === kind).length;
   const [usual = '\n'] = ['\r\n', '\n', '\r'].sort((a, b) => count(b) - count(a));
   const lines = typed.split(lineBreak);
-  const runs = diffArrays(old.split(lineBreak), lines, { maxEditLength: editsMax }) ?? [];
-  const kept: (string | undefined)[] = [];
-  let [at, replaced] = [0, 0];
-  for (const { count: length, added, removed } of runs) {
-    for (let line = 0; line < length && !removed; line++) {
-      kept.push(
-        added ? (line < replaced ? breaks[at - replaced + line] : undefined) : breaks[at + line],
-      );
-    }
-    replaced = removed ? length : 0;
-    if (!added) at += length;
-  }
+  const kept = oldLineNumbers(old.split(lineBreak), lines).map((at) =>
+    at === undefined ? undefined : breaks[at],
+  );
   const last = lines.length - 1;
   const endOf = (line: number): string => {
     const end = kept[line] ?? usual;
@@ -58,4 +49,19 @@ export function restoreLineBreaks(typed: string, old: string): string {
     return joins ? '\n' : end;
   };
   return lines.map((text, line) => (line === last ? text : text + endOf(line))).join('');
+}
+
+/** Returns the number of the old line that each line is or replaces; undefined for a new line. */
+function oldLineNumbers(old: string[], lines: string[]): (number | undefined)[] {
+  const numbers: (number | undefined)[] = [];
+  let nextOld = 0;
+  // An edit shows as removed lines followed by added ones.
+  let justRemoved: readonly number[] = [];
+  const runs = diffArrays(old, lines, { maxEditLength: editsMax }) ?? [];
+  for (const { value, added, removed } of runs) {
+    const oldLines = added ? justRemoved : value.map(() => nextOld++);
+    justRemoved = removed ? oldLines : [];
+    if (!removed) for (const at of value.keys()) numbers.push(oldLines[at]);
+  }
+  return numbers;
 }
