@@ -13,14 +13,19 @@ export interface HeldLease {
 /** The claim to write if the lease is gone, which marks a job's task as still running. */
 export type JobClaim = Pick<Claim, 'prefix' | 'host'>;
 
-/**
- * `alive` reports the session's own renewal, and `beat` that its event loop is running although a
- * renewal is late. `connect` asks the renewer to stay connected from now on.
- */
+/** From the session to its renewer. A `token` identifies a hold; see `hold-table.ts`. */
 export type RenewerMessage =
+  /** More rows of the hold table, in memory that both threads share. */
   | { readonly kind: 'page'; readonly page: Float64Array }
+  /** The session has renewed the lease itself, with a request sent at this time. */
   | { readonly kind: 'alive'; readonly sent: Timestamp }
-  | { readonly kind: 'beat' | 'connect' | 'lost' }
+  /** The session's event loop is running, although a renewal is late. */
+  | { readonly kind: 'beat' }
+  /** Asks the renewer to stay connected from now on. */
+  | { readonly kind: 'connect' }
+  /** The session has given up on the lease. The renewer continues while any hold remains. */
+  | { readonly kind: 'lost' }
+  /** Sets or withdraws the claim of a hold. */
   | { readonly kind: 'claim'; readonly token: number; readonly claim: JobClaim | undefined };
 
 export type KeyRead = Pick<KeyValue, 'createRevision' | 'wireValue'>;
@@ -34,10 +39,13 @@ export interface KeysRead {
   readonly dropped: ReadonlySet<number>;
 }
 
+/** From the renewer to its session. */
 export type RenewerReport =
   | { readonly kind: 'renewed'; readonly sent: Timestamp }
   | { readonly kind: 'failed'; readonly why: string }
+  /** The lease no longer exists. */
   | { readonly kind: 'gone' }
+  /** A hold's claim has been written, with a lease of its own. */
   | { readonly kind: 'claimed'; readonly token: number; readonly leaseId: LeaseId }
   | KeysRead;
 
