@@ -69,7 +69,14 @@ test('a client connects directly to this machine and to the hosts in NO_PROXY', 
 
 test('private hosts are reached directly, unlike public ones with similar names', (t) => {
   setProxyVariables(t, { HTTP_PROXY: '127.0.0.1:1' });
-  for (const host of ['db:2379', '10.1.2.3', '172.31.0.1', '[fd00::1]', 'db.corp.internal']) {
+  for (const host of [
+    'db:2379',
+    '10.1.2.3',
+    '172.31.0.1',
+    '[fd00::1]',
+    'db.corp.internal',
+    'db.cluster.local.',
+  ]) {
     assert.ok(!isProxied(`ws://${host}/v1/ws`), host);
   }
   for (const host of ['10.db.example', '172.32.0.1', 'db.internal.example']) {
@@ -132,5 +139,8 @@ test('an unusable proxy is named with its remedy', async (t) => {
   );
   setProxyVariables(t, { HTTP_PROXY: 'socks5://127.0.0.1:1' });
   const [invalid] = await twoFailures(options);
-  assert.match(invalid, /HTTP_PROXY must be an http:\/\/ or https:\/\/ proxy URL/);
+  assert.match(
+    invalid,
+    /HTTP_PROXY must be an http:\/\/ or https:\/\/ proxy URL; or add store\.invalid to NO_PROXY/,
+  );
 });

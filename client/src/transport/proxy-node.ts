@@ -37,14 +37,14 @@ export function proxyFor(address: string): ProxyRoute | undefined {
   const isExcepted = (entry: string) => matchesNoProxy(entry, host, portOf(url));
   if (
     proxy === '' ||
-    localHosts.test(host) ||
+    localHosts.test(withoutFinalDot(host)) ||
     proxyVariable('NO_PROXY')
       .split(/[\s,]+/)
       .some(isExcepted)
   ) {
     return undefined;
   }
-  const via = proxyUrl(proxy, name);
+  const via = proxyUrl(proxy, name, host);
   const hint = `to bypass the proxy ${via.host}, add ${host} to NO_PROXY`;
   return { connect: connectViaProxy(via, url, hint), hint };
 }
@@ -141,10 +141,10 @@ async function openTunnel(proxy: URL, target: string): Promise<Socket> {
   }).finally(timeout.cancel);
 }
 
-function proxyUrl(text: string, name: string): URL {
+function proxyUrl(text: string, name: string, host: string): URL {
   const url = text.includes('://') ? text : `http://${text}`;
   if (/^https?:/i.test(url) && URL.canParse(url)) return new URL(url);
-  throw new Error(`${name} must be an http:// or https:// proxy URL`);
+  throw new Error(`${name} must be an http:// or https:// proxy URL; or add ${host} to NO_PROXY`);
 }
 
 /** Returns the host without the brackets of an IPv6 address. */
