@@ -102,3 +102,10 @@ test('onChange rejects anything but a function', async (t) => {
   const live = await (await startFolder(t)).open({});
   assert.throws(() => live.onChange(), /onChange\(\(value, previous\) =>/);
 });
+
+test('a value shares no field with the schema, even one that is named by a symbol', async (t) => {
+  const shared = Symbol('shared');
+  const { open } = await startFolder(t, { limit: '1' });
+  const document = await open({ schema: schema.transform((one) => ({ ...one, [shared]: {} })) });
+  assert.deepEqual(document.value, { limit: 1 });
+});

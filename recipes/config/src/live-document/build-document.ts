@@ -83,9 +83,9 @@ function layerOf(
   const keys = entries.map(({ wireKey }) => wireKey);
   const values = new Map<string, string>();
   const binaryKeys: string[] = [];
-  for (const { at, name, isRecord } of layouts.settingKeysOf(keys, folder)) {
+  for (const { at, name, isReserved, isRecord } of layouts.settingKeysOf(keys, folder)) {
     const { wireValue: value, lease } = entries[at] as KeyValue;
-    if (name === undefined || lease !== noLease || isRecord(value)) continue;
+    if (name === undefined || isReserved || lease !== noLease || isRecord(value)) continue;
     if (typeof value === 'string') values.set(name, value);
     else binaryKeys.push(folder + name);
   }

@@ -228,6 +228,6 @@ export function settingsAmong(entries: Iterable<KeyValue>, folder: string): KeyV
   const all = [...entries];
   const keys = all.map(({ wireKey }) => wireKey);
   return settingKeysOf(keys, folder)
-    .filter(({ at, isRecord }) => !isRecord(all[at]?.wireValue))
+    .filter(({ at, isReserved, isRecord }) => !isReserved && !isRecord(all[at]?.wireValue))
     .map(({ at }) => all[at] as KeyValue);
 }

@@ -12,7 +12,8 @@ export function copyOf<Value>(value: Value, finish = (copy: object): object => c
   if (Array.isArray(value)) return finish(value.map((item) => copyOf(item, finish))) as Value;
   if (!isPlainObject(value)) return value;
   // A spread is much faster than adding fields one by one, and keeps one that is named `__proto__`.
-  const copy: Record<string, unknown> = { ...value };
+  const copy: Record<string | symbol, unknown> = { ...value };
+  for (const symbol of Object.getOwnPropertySymbols(copy)) delete copy[symbol];
   for (const name of Object.keys(copy))
     if (typeof copy[name] === 'object') copy[name] = copyOf(copy[name], finish);
   return finish(copy) as Value;

@@ -127,3 +127,12 @@ test('a misspelled map causes no problem if an alternative without it is valid',
   const rule = { anyOf: [section({ blocked: map }), section({ allowed: map })] };
   assert.deepEqual(sentencesOf(rule, ['blokced/a']), []);
 });
+
+test('a schema applies even to a folder with a reserved name', () => {
+  const schema = new Schema(Buffer.from('{"additionalProperties":false}'), '.lockstep-x/');
+  const problems = schema.problems('.lockstep-x/', new Map([['.lockstep-x/k', '1']]));
+  assert.deepEqual(
+    problems.map(({ subject }) => subject),
+    ['.lockstep-x/k'],
+  );
+});
