@@ -18,7 +18,7 @@ export interface SettingKey {
 
 const never = (): boolean => false;
 
-/** Returns a folder's keys in order, excluding programs' state records. */
+/** Returns a folder's keys in order, except those that are programs' records with any value. */
 export function settingKeysOf(keys: readonly WireBytes[], folder: string): readonly SettingKey[] {
   const start = bytesFromWire(folder) ?? '';
   const isAlwaysRecord = recordFilter(folder);

@@ -13,6 +13,7 @@ export function copyOf<Value>(value: Value, finish = (copy: object): object => c
   if (!isPlainObject(value)) return value;
   // A spread is much faster than adding fields one by one, and keeps one that is named `__proto__`.
   const copy: Record<string | symbol, unknown> = { ...value };
+  // It also keeps symbols, whose values would be shared rather than copied.
   for (const symbol of Object.getOwnPropertySymbols(copy)) delete copy[symbol];
   for (const name of Object.keys(copy))
     if (typeof copy[name] === 'object') copy[name] = copyOf(copy[name], finish);
