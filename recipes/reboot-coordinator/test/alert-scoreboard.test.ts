@@ -50,7 +50,7 @@ outage while coordinators change                                |  1 | 3 v1, 1 v
 outage while the store is away                                  |  2 | 3 v1                           | 1 cannot tell, 1 stands still
 outage stalls a group, which is then paused                     |  0 | 3 v1                           | 1 stands still
 outage stalls a group, and a second one follows                 |  0 | 3 v1, 1 v2                     | 2 stands still
-outage of the last waiting host                                 |  0 | 1 v1, 2 v2                     | 1 stands still, 1 stands still @56h, 1 long wait @8d, 1 stands still @8d
+outage of the last waiting host                                 |  0 | 1 v1, 2 v2                     | 1 stands still, 1 stands still @56h, 1 long wait @8d
 outage of 30 hosts, which return in two batches                 | 10 | 32 v1                          | 10 cannot tell
 power cut after a rollout, then a new host (!)                  |  2 | 4 v2                           | 2 version blocked
 restored store                                                  |  1 | 2 v1, 1 v2                     | 1 stands still

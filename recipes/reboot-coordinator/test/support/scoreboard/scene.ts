@@ -2,7 +2,6 @@ import type { TestContext } from 'node:test';
 import { type GroupPolicy, Operator } from '@lockstep/reboot-coordinator';
 import type { Notification } from '@lockstep/reboot-coordinator/node';
 import { skipTime } from '../../../../../test/support/time/skip-time.ts';
-import { FleetReader } from '../../../src/coordinator/fleet-reader.ts';
 import { FleetClock } from '../../../src/store/fleet-clock.ts';
 import { type Machine, startFleet, type TestFleet } from '../fleet.ts';
 import { Server } from '../updates/server.ts';
@@ -27,17 +26,12 @@ interface Message extends Notification {
 }
 
 export async function startScene(t: TestContext, seed: number): Promise<Scene> {
-  // An operator reads the store's clock only once, so a webhook's sender would miss skipped time.
-  const { status } = FleetReader.prototype;
-  const isKnown = Object.getOwnPropertyDescriptor(FleetClock.prototype, 'isKnown');
-  FleetReader.prototype.status = function (options) {
-    Object.defineProperty(FleetClock.prototype, 'isKnown', { get: () => false });
-    const result = status.call(this, options);
-    Object.defineProperty(FleetClock.prototype, 'isKnown', isKnown);
-    return result;
-  };
-  t.after(() => Object.assign(FleetReader.prototype, { status }));
   const scene = new Scene(await startFleet(t, { seed, hostsCoordinate: true, heartbeatMs: 5_000 }));
+  // A process reads the store's clock only once a minute. Skipped time must reach all of them at
+  // once, or an agent would record a reboot as having begun days ago.
+  const { now } = FleetClock.prototype;
+  FleetClock.prototype.now = () => Math.round(scene.fleet.cluster.clock.wall());
+  t.after(() => Object.assign(FleetClock.prototype, { now }));
   await scene.act((operator) => operator.setFleet({ notifyOn: 'incidents' }));
   await scene.act((operator) => operator.setWebhooks(['https://chat.example/hook']));
   return scene;
