@@ -37,7 +37,7 @@ test('requests of a service get their locks while replicas are suspended, killed
 
 test('a lock convoy clears while a replica spends minutes shutting down gracefully', async (t) => {
   warningsOf(t);
-  const { deadlocks } = await contendInService(t, 155_879_716);
+  const { deadlocks } = await contendInService(t, 155_879_759);
   assert.ok(deadlocks > 0, 'the convoy includes deadlocks');
 });
 
