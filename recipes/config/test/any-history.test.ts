@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LayoutCache, Schema } from '@lockstep/editing/schema';
-import { Random } from '../../../server/src/core/base/random.ts';
+import { Random } from '../../../test/support/random.ts';
 import { seedsToRun } from '../../../test/support/seeds.ts';
 import { warningsOf } from '../../../test/support/warnings.ts';
 import { startFolder } from './support/documents.ts';
