@@ -134,7 +134,7 @@ full disks on every host, freed and resumed                     |  3 | 3 v2     
 full disks on both canaries (!)                                 |  1 | 4 v1; nginx=2 blocked          | 2 failed, 2 cannot tell, 1 version blocked
 full disk on one canary, the other is tight                     |  0 | 3 nginx=2+openssl=9, 1 v1      | 1 failed, 1 cannot tell
 full disk on one canary, freed, and tight followers             |  1 | 4 nginx=2+openssl=9            | 1 failed, 1 cannot tell
-full disk, freed, and another under a later update (!)          |  3 | 2 tzdata=2, 3 v1; postgres=3+1more blocked | 1 failed, 1 cannot tell, 1 failed @4d, 1 version blocked @4d, 1 cannot tell @4d
+full disk, freed, and another under a later update (!)          |  3 | 2 tzdata=2, 3 v1; postgres=3+1more blocked | 1 failed, 1 cannot tell, 1 failed @4d, 1 cannot tell @4d, 1 version blocked @4d
 full disk at the head of a queue with tight ones                |  0 | 4 nginx=2, 1 v1                | 1 failed, 1 cannot tell
 full disk in the group that tests for another group's only host |  0 | 2 nginx=2, 1 v1                | 1 failed, 1 cannot tell
 
