@@ -355,10 +355,10 @@ export class ConnectionWatches {
     const { eventsPerPart } = this.#dispatcher;
     const reader = new EventReader(source.events, next, eventsPerPart);
     this.#skipper ??= new HistorySkipper(eventsPerPart);
-    const laggards = { watches: this.#behind, keys: groups };
+    const catchingUp = { watches: this.#behind, keys: groups };
     let left = eventsPerPart;
     while (left > 0 && this.sink.ready()) {
-      left -= this.#skipper.skip(reader, source, laggards);
+      left -= this.#skipper.skip(reader, source, catchingUp);
       const read = reader.read();
       if (read === undefined) {
         next = { revision: source.revision + 1, part: 0 };

@@ -3,7 +3,7 @@ import type { EventReader } from './event-reader.ts';
 import type { WatchSource } from './watch-spec.ts';
 
 /** The watches of one connection that are catching up. */
-export interface Laggards {
+export interface CatchingUp {
   readonly watches: Iterable<{ readonly spec: WatchSpec; readonly next: number }>;
   readonly keys: { has(key: string): boolean };
 }
@@ -33,7 +33,7 @@ export class HistorySkipper {
   }
 
   /** Returns the work done, in delivered events. It is at most one slice's worth. */
-  skip(reader: EventReader, source: WatchSource, { watches, keys }: Laggards): number {
+  skip(reader: EventReader, source: WatchSource, { watches, keys }: CatchingUp): number {
     const { revision, part } = reader.next;
     // A watch that has received a part of this revision needs its end.
     if (part > 0) return 0;
@@ -61,7 +61,7 @@ export class HistorySkipper {
  */
 function lookUp(
   source: WatchSource,
-  watches: Laggards['watches'],
+  watches: CatchingUp['watches'],
   revision: number,
   stepsMax: number,
 ): { readonly found: number | undefined; readonly steps: number } {
