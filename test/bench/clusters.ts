@@ -7,6 +7,7 @@ import { until } from '../support/processes/processes.ts';
 import { type MemberPlan, planMembers } from '../support/processes/real-cluster.ts';
 import { Server } from '../support/processes/server.ts';
 import { createAuthority, issue } from '../support/test-issuer.ts';
+import { concurrently } from './concurrently.ts';
 import { noDelay, startDelayProxy } from './delay-proxy.ts';
 import type { Cluster, Endpoint, Scenario, SystemName } from './model.ts';
 import { removeDirectory, scratchDirectory } from './processes.ts';
@@ -155,15 +156,9 @@ export async function fill(
   value: string,
 ): Promise<void> {
   const perTransaction = Math.min(keysPerFill, Math.ceil(bytesPerFill / value.length));
-  let next = 0;
-  const work = async (): Promise<void> => {
-    while (next < keys.length) {
-      const from = next;
-      next += perTransaction;
-      await system.put(endpoint, keys.slice(from, next), value);
-    }
-  };
-  await Promise.all(Array.from({ length: concurrentTransactions }, work));
+  await concurrently(Math.ceil(keys.length / perTransaction), concurrentTransactions, (at) =>
+    system.put(endpoint, keys.slice(at * perTransaction, (at + 1) * perTransaction), value),
+  );
 }
 
 /** Sends JSON with POST and returns the parsed response. @throws Error if the status is not 200. */

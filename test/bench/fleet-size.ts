@@ -16,29 +16,24 @@ import { builtCommand } from '../support/processes/built-command.ts';
 import { Program } from '../support/processes/processes.ts';
 import { startCluster } from '../support/processes/real-cluster.ts';
 import { comparedCommand } from './compared-release.ts';
+import { concurrently } from './concurrently.ts';
 import { median } from './statistics.ts';
 
 const hourMs = 3_600_000;
 const msPerTick = 10;
+const writers = 200;
 const [warmUpGrants, measuredGrants] = [150, 300];
 const keys = new FleetKeys();
 
 const groupName = (at: number): string => `group-${at}`;
 
-async function inParallel(count: number, write: (at: number) => Promise<unknown>): Promise<void> {
-  for (let from = 0; from < count; from += 200)
-    await Promise.all(
-      Array.from({ length: Math.min(200, count - from) }, (_, at) => write(from + at)),
-    );
-}
-
 /** One host is in its canary period for v2, and all others are waiting for it. */
 async function writeFleet(client: Client, hosts: number, groups: number): Promise<void> {
-  await inParallel(groups, (at) => {
+  await concurrently(groups, writers, (at) => {
     const policy = { limit: { count: 1 }, canary: groupName(at), canaryForMs: hourMs };
     return client.put(keys.group(groupName(at)), JSON.stringify(policy));
   });
-  await inParallel(hosts, (at) => {
+  await concurrently(hosts, writers, (at) => {
     const now = Date.now();
     const request = { at: now, reason: 'a new kernel', isAsking: true, target: 'v2' };
     const phase: Partial<HostRecord> =
@@ -60,7 +55,7 @@ async function statusMs(command: string, endpoint: string): Promise<number> {
 /** Lets every group pass v2, then finishes one reboot at a time and waits for the next grant. */
 async function grantMs(command: string, client: Client, endpoint: string, groups: number) {
   const passes = JSON.stringify({ passes: [{ version: 'v2', updatedAt: 1, healthyMs: hourMs }] });
-  await inParallel(groups, (at) => client.put(keys.passes(groupName(at)), passes));
+  await concurrently(groups, writers, (at) => client.put(keys.passes(groupName(at)), passes));
   const watch = client.watch({ prefix: keys.hosts });
   await watch.ready();
   const listen = `127.0.0.1:${await freePorts(1)}`;

@@ -27,11 +27,11 @@ import (
 type request struct{ Method, Path, Body string }
 
 type command struct {
-	Op, Addr, CA, User, Password, Key, Mode, Pattern, Authorization string
-	N, Size, Batch, Conc, Want, MinMs, Conns                        int
-	Rev, TTL                                                        int64
-	Requests                                                        []request
-	Fresh                                                           bool
+	Op, Addr, CA, User, Password, Key, Mode, Pattern string
+	N, Size, Batch, Conc, Want, MinMs, Conns         int
+	Rev, TTL                                         int64
+	Requests                                         []request
+	Fresh                                            bool
 }
 
 var (
@@ -108,9 +108,6 @@ func (c *command) send(web *http.Client, r request) io.ReadCloser {
 	}
 	req, err := http.NewRequestWithContext(ctx, r.Method, scheme+c.Addr+r.Path, strings.NewReader(r.Body))
 	must(err)
-	if c.Authorization != "" {
-		req.Header.Set("Authorization", c.Authorization)
-	}
 	res, err := web.Do(req)
 	must(err)
 	if res.StatusCode != 200 {
@@ -295,11 +292,7 @@ func operation(c *command) func() {
 	case "txn":
 		var ops []clientv3.Op
 		for i := 0; i < c.N; i++ {
-			if c.Mode == "get" {
-				ops = append(ops, clientv3.OpGet(name(c.Key, i)))
-			} else {
-				ops = append(ops, clientv3.OpPut(name(c.Key, i), value(256)))
-			}
+			ops = append(ops, clientv3.OpPut(name(c.Key, i), value(256)))
 		}
 		return func() { _, err := client.Txn(ctx).Then(ops...).Commit(); must(err) }
 	case "delete":

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { concurrently } from '../concurrently.ts';
 import { activityOf } from '../processes.ts';
 import { jsonPost } from './driver.ts';
 import { counted, type Operation, type Stage } from './stage.ts';
-import { concurrently, repeatedly, type Subject, timed } from './subject.ts';
+import { repeatedly, type Subject, timed } from './subject.ts';
 
 const ttl = 600;
 

@@ -1,10 +1,11 @@
 /** Backups, TLS and logins. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { concurrently } from '../concurrently.ts';
 import { removeDirectory, scratchDirectory } from '../processes.ts';
 import { etcdRange, jsonPost, numberedKey } from './driver.ts';
 import { counted, type Operation, type Stage } from './stage.ts';
-import { concurrently, repeatedly, type Subject, timeProgram } from './subject.ts';
+import { repeatedly, type Subject, timeProgram } from './subject.ts';
 
 export async function timeBackups(stage: Stage, dataRoot: string): Promise<void> {
   const directory = scratchDirectory(dataRoot);

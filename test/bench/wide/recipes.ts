@@ -1,6 +1,8 @@
 /** Locks, jobs and the commands that list them. */
+
+import { concurrently } from '../concurrently.ts';
 import { counted, type Operation, type Stage } from './stage.ts';
-import { concurrently, repeatedly, type Subject, timeProgram } from './subject.ts';
+import { repeatedly, type Subject, timeProgram } from './subject.ts';
 
 type MakeLock = (subject: Subject) => { run(task: () => void): Promise<unknown> };
 

@@ -118,18 +118,6 @@ export async function repeatedly(task: () => unknown): Promise<number> {
   return (performance.now() - startedAt) / count;
 }
 
-export async function concurrently(
-  count: number,
-  workers: number,
-  task: (at: number) => Promise<unknown>,
-): Promise<void> {
-  let next = 0;
-  const work = async (): Promise<void> => {
-    while (next < count) await task(next++);
-  };
-  await Promise.all(Array.from({ length: workers }, work));
-}
-
 /** @throws Error if the program fails. */
 export function timeProgram(
   [program = '', ...args]: readonly string[],
