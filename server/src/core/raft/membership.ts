@@ -38,6 +38,10 @@ export function isJoint(membership: Membership): boolean {
   return membership.outgoing.length > 0;
 }
 
+export function hasSoleVoter(membership: Membership): boolean {
+  return membership.voters.length === 1 && !isJoint(membership);
+}
+
 export function isVoter(membership: Membership, member: MemberId): boolean {
   return membership.voters.includes(member) || membership.outgoing.includes(member);
 }
