@@ -100,6 +100,8 @@ test('[W-8] waiting reads count as blocked only while none of them gets room', (
   assert.deepEqual([isBlockedAfter(900), isBlockedAfter(100)], [false, true]);
   calls[3].close();
   assert.equal(isBlockedAfter(5_000), false);
+  respond(30);
+  assert.deepEqual([isBlockedAfter(900), isBlockedAfter(100)], [false, true]);
 });
 
 test('[W-8] only a read is refused when the replies take too much memory', (t) => {

@@ -200,7 +200,7 @@ export class LargeResponses {
   readonly #check = (): void => {
     this.#checks++;
     for (const lane of this.#lanes) {
-      if (lane.waiting.size > 0) lane.stuckMs += checkMs;
+      lane.stuckMs = lane.waiting.size > 0 ? lane.stuckMs + checkMs : 0;
       for (const [{ call }, since] of lane.waiting) {
         if ((this.#checks - since) * checkMs < waitMsMax) break;
         call.fail(new RequestError('too_many_requests'));
