@@ -7,8 +7,8 @@ import type { Term } from '../term.ts';
  *
  * Each call gets its own `signal` and `lost`, which never abort after the task has finished. If
  * `signal` aborts before the work is done, the task must throw, for example with
- * `signal.throwIfAborted()`. A task that returns within `maxMs` counts as successful and is not run
- * again.
+ * `signal.throwIfAborted()`. A task that returns within `maxMs` counts as successful, except in a
+ * job with `retries` after a shutdown or a loss.
  */
 export interface JobContext extends Term {
   /** Aborts when the task should stop: on shutdown, after `maxMs`, or when leadership is lost. */
