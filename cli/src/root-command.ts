@@ -22,7 +22,7 @@ import {
 import { helpLayout } from './help/layout.ts';
 import type { LocalAccess } from './reboots/setup/local-credentials.ts';
 
-export const version = '1.8.0';
+export const version = '2.0.0';
 
 interface GlobalOptions extends TlsFiles {
   readonly endpoints?: string;

@@ -298,7 +298,7 @@ test('lockstep exits with 1 and prints a next step for invalid arguments', async
 });
 
 test('help and --version exit with 0', async () => {
-  assertPrints(await lockstep(['--version']), '1.8.0\n');
+  assertPrints(await lockstep(['--version']), '2.0.0\n');
   assert.match((await lockstep(['help', 'commands'])).stdout.toString(), /move-leader/);
   assert.equal((await lockstep([])).exitCode, 0);
 });

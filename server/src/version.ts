@@ -1,2 +1,2 @@
 /** The Lockstep version. A test checks that it matches package.json. */
-export const version = '1.8.0';
+export const version = '2.0.0';

@@ -1,10 +1,10 @@
 /**
- * Returns the text in backticks in the first column of the changelog's unreleased section. The
- * second column doesn't count, because a remedy names things that stay.
+ * Returns the text in backticks in the first column of the changelog's sections since a release.
+ * The other columns don't count, because a remedy names things that stay.
  */
-export function announcedNames(changelog: string): string[] {
-  const section = changelog.split(/^## /m).find((text) => /^.* \(unreleased\)\n/.test(text)) ?? '';
-  const cells = section.match(/^\|[^|\n]*/gm) ?? [];
+export function announcedNames(changelog: string, release: string): string[] {
+  const [newer = ''] = changelog.split(`\n## ${release}\n`);
+  const cells = newer.match(/^\|[^|\n]*/gm) ?? [];
   return cells.flatMap((cell) => [...cell.matchAll(/`([^`]+)`/g)].map(([, name = '']) => name));
 }
 

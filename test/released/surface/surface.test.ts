@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { read } from '../../lint/sources.ts';
 // The exports are read from the build.
 import '../../support/processes/built-command.ts';
+import { latestRelease } from '../releases.ts';
 import { announcedNames, nameOf, unannounced } from './announced.ts';
 import { exportFacts } from './exports.ts';
 import { releasedSurface, subjects } from './surface.ts';
@@ -16,7 +17,7 @@ const additions: readonly string[] = [
 ];
 
 const released = releasedSurface();
-const announced = announcedNames(read('docs/changelog.md'));
+const announced = announcedNames(read('docs/changelog.md'), latestRelease);
 const kindOf = (fact: string): string => fact.slice(0, fact.indexOf(' '));
 
 for (const { name, kinds, list } of subjects) {
@@ -44,13 +45,13 @@ test('the packages export nothing new, except the additions for users', () => {
   assert.deepEqual(added.toSorted(), additions.toSorted(), [...advice, ...added].join('\n'));
 });
 
-test('only the first column of the unreleased section announces a break', () => {
+test('only the first column of a newer section announces a break', () => {
   const changelog = [
     '## 3.0 (unreleased)',
     'This is about `Client`.',
     '| `Lock.key`, `Space`, `lockstep put --lease` and `lockstep role` are gone. | Use `Mutex`. |',
     '| `lockstep get` prints less. | |',
-    '## 2.0',
+    '## 2.0.0',
     '| `Watch` has changed. | |',
   ].join('\n');
   const covered = [
@@ -64,5 +65,8 @@ test('only the first column of the unreleased section announces a break', () => 
     'flag lockstep get --lease',
     'verb lockstep roles',
   ];
-  assert.deepEqual(unannounced([...covered, ...others], announcedNames(changelog)), others);
+  assert.deepEqual(
+    unannounced([...covered, ...others], announcedNames(changelog, '2.0.0')),
+    others,
+  );
 });
