@@ -54,6 +54,7 @@ export function plainRuntimeEnv(runtime: Runtime): Record<string, string> {
     throw unsupported('a Node single executable');
   if ('__nexe' in runtime) throw unsupported('a nexe executable');
   if (versions.nw !== undefined) throw unsupported('NW.js');
+  // The plain Node modes of pkg and Electron are untested with the real tools.
   if ('pkg' in runtime) return { PKG_EXECPATH: 'PKG_INVOKE_NODEJS' };
   if (versions.electron === undefined) return {};
   // A packaged application may have disabled this variable, unless it is already using it.

@@ -1,6 +1,7 @@
 import { invalid, messageOf, TimeZone } from '@lockstep/client/internal';
 import { Cron, CronPattern } from 'croner';
 
+// Steps in the weekday field end on Saturday.
 /** `sloppyRanges` accepts `0/5`, which Quartz and NestJS users write. */
 const cronOptions = { utcOffset: 0, sloppyRanges: true };
 
