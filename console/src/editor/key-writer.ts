@@ -90,6 +90,8 @@ export class KeyWriter {
   }
 
   #announce({ key, seen, value, outcome }: Write, revision: number): void {
+    // This restores only the value. If an import has dropped the key's type in the meantime, only
+    // the undo under "Recent changes" brings that back.
     const undo = () =>
       this.#runWithErrorToast(key, async () => {
         await this.#writeIfUnchanged(

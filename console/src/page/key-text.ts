@@ -17,6 +17,7 @@ const blankCharacters =
 
 /** Cyrillic and Greek letters that look like Latin ones. */
 const homoglyph = '[аеорсухіјѕАВЕКМНОРСТХІЈЅοΑΒΕΖΗΙΚΜΝΟΡΤΥΧ]';
+// Only next to a Latin letter, so an all-Cyrillic key can still pass for its Latin twin.
 const homoglyphsInLatin = new RegExp(`(?<=[A-Za-z])${homoglyph}|${homoglyph}(?=[A-Za-z])`, 'g');
 
 /** A character with its combining marks, or a Hangul syllable spelled with separate letters. */

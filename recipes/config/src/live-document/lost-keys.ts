@@ -66,7 +66,8 @@ export class LostKeys {
       const saved = this.#saved;
       this.#saved = undefined;
       this.#loadedFrom = historyOf(this.#client);
-      // A running document loads its keys again only if the store was replaced.
+      // A running document loads its keys again only if the store was replaced. A restarted one
+      // sees only the current keys, so it keeps a lost key that was written and deleted meanwhile.
       if (saved === undefined) this.#onReplaced(cache?.entries() ?? [], puts);
       else if (!isSameStore(saved, this.#loadedFrom, revision))
         this.#onReplaced(saved.keys.map(fromSaved), puts);
