@@ -1,5 +1,9 @@
 // Loads the chunks of the bundled CLI with V8 code caches, which save parsing and compiling them at
 // every start.
+//
+// `module.enableCompileCache` doesn't apply to a single executable. With the cache that Node builds
+// into one, `--version`, `get` and `put` take 45% to 65% more CPU time on Node 26: 152 ms instead
+// of 105 ms for `get`.
 import { isAscii } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { sep } from 'node:path';

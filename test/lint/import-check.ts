@@ -1,3 +1,4 @@
+// Biome can't replace this linter, because the core's rules need to allow only type imports.
 import { posix } from 'node:path';
 import { computedImports, entryPoints, modules } from './import-rules.ts';
 import { importsOf } from './imports.ts';

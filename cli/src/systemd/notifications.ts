@@ -1,3 +1,4 @@
+// Handwritten because the `sd-notify` package needs a native build.
 import { spawn } from 'node:child_process';
 import { readdirSync, readlinkSync, writeSync } from 'node:fs';
 import { type Io, warn } from '../framework/index.ts';

@@ -4,24 +4,24 @@ import { type Fault, faultKinds, planOf, type SimPlan } from '../plan.ts';
 
 /** The simulations in `worlds.ts`. */
 export const worldNames = [
-  'locks',
-  'fifo',
-  'overload',
-  'elections',
-  'jobs',
-  'restarts',
-  'fleet',
-  'application',
-  'months',
-  'updates',
-  'liveness',
-  'backends',
-  'deploys',
-  'incidents',
-  'watches',
-  'disks',
-  'mistakes',
-  'gateway',
+  'locks', // services that contend for locks, and holders that block or outlast a restart
+  'fifo', // busy locks, whose overload policy must serve whatever a plain queue serves
+  'overload', // a mutex at three times its capacity, and a semaphore with a backlog
+  'elections', // leaders that block, or whose jobs fail or hang
+  'jobs', // rolling deploys, blocked event loops, outages and restores
+  'restarts', // a restarted `LiveDocument` beside one that was only disconnected
+  'fleet', // hosts that crash or are cloned
+  'application', // services that fail during drains
+  'months', // versions with delayed failures
+  'updates', // bad packages and kernels, operators and autoscalers
+  'liveness', // weeks in which good updates must arrive without a command
+  'backends', // rollouts behind a model of HAProxy
+  'deploys', // good, bad and interrupted runs during a kernel rollout
+  'incidents', // outages, crashing canaries and full disks, judged by the webhook's messages
+  'watches', // paced deliveries to watches that start, stall and end
+  'disks', // disk rollbacks
+  'mistakes', // an operator who wipes, restores or recovers the wrong member
+  'gateway', // gateways in front of an unreliable etcd
 ] as const;
 
 export type WorldName = (typeof worldNames)[number];

@@ -58,6 +58,8 @@ export interface InviteOptions {
   readonly tlsSan?: readonly string[] | undefined;
 }
 
+// The inviting host adds the learner, because `join` would need root permissions in the store to do
+// so. Invitations have no expiration time, which would not stop a thief from using the key inside.
 export async function invite(
   given: Context,
   options: InviteOptions,
