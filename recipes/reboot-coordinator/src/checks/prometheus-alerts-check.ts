@@ -98,6 +98,7 @@ export async function alertsCheck(
     return cannotTell('the filter leaves no alerting rule of the server; correct only= or ignore=');
   }
   // Read the start time last, to detect a restart between the requests.
+  // A restart goes unnoticed with Mimir, behind Thanos Query, or if a proxy hides that endpoint.
   return checkRules(rules, await readStart(url, signal));
 }
 

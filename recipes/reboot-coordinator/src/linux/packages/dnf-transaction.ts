@@ -30,6 +30,7 @@ export function readTransaction(end: CommandResult): Transaction {
       packageOf(`${name}`, `${architecture}`, `${version}`),
     );
     if (/^(Install|Upgrad|Downgrad)ing/.test(parts[at] ?? '')) packages.push(...rows);
+    // An update that dnf 5 skips because it would change the vendor isn't reported as held back.
     if (parts[at]?.startsWith('Skipping')) kept.push(...rows.map(packageName));
   }
   // Compare with dnf's own count, so that a changed format is never mistaken for "no updates".
