@@ -112,3 +112,18 @@ await client.close();
 test('a session with a worker outlives a change of the password', async (t) => {
   assert.deepEqual(await resultOf(t, newPasswordProgram), { isLost: false });
 });
+
+const pipeProgram = `
+(async () => {
+const { Client } = await import('@lockstep/client');
+const { Mutex } = await import('@lockstep/locks');
+const { writeFileSync } = await import('node:fs');
+const client = new Client({ endpoints: process.argv[1] });
+await new Mutex(client, 'a').run(() => writeFileSync(1, JSON.stringify('x'.repeat(1_000_000))));
+await client.close();
+})();
+`;
+
+test('a synchronous write to a pipe is complete, although a lock has started the thread', async (t) => {
+  assert.equal((await resultOf(t, pipeProgram)).length, 1_000_000);
+});
