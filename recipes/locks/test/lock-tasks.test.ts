@@ -135,6 +135,8 @@ test('a task that uses its second parameter as a signal fails, and names the rem
     (stop) => Object.assign(stop, { onabort: () => {} }),
     (stop) => once(new EventTarget(), 'never', { signal: stop }),
     (stop) => client.get('k', { signal: stop }),
+    // Node's check of a signal, which must fail before `spawn` has started a command.
+    (stop) => 'aborted' in stop,
   ];
   for (const use of uses) {
     const task = (_lock: unknown, stop: AbortSignal): unknown => use(stop);

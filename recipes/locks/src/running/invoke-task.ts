@@ -31,6 +31,11 @@ const removedArguments = {
   ),
 };
 
+/** Node accepts any object with `aborted` as a signal, and `spawn` reads it only after starting. */
+const readsOnCheck: ProxyHandler<object> = {
+  has: (placeholder, name) => Reflect.get(placeholder, name) !== undefined,
+};
+
 /** @param removed what 1.x passed as the second argument to this kind of task. */
 export function invokeTask<Held, Result>(
   task: (held: Held) => Result,
@@ -38,5 +43,5 @@ export function invokeTask<Held, Result>(
   removed: keyof typeof removedArguments = 'signal',
 ): Result {
   const placeholder = Object.defineProperties({}, removedArguments[removed]);
-  return Reflect.apply(task, undefined, [held, placeholder]);
+  return Reflect.apply(task, undefined, [held, new Proxy(placeholder, readsOnCheck)]);
 }
