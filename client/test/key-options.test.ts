@@ -125,13 +125,16 @@ test('a space rejects keys that print as nonsense, and accepts IDs', async (t) =
     assert.throws(() => new Space(client, key, codecs.text), InvalidError);
   }
   await assert.rejects(space.delete(['zoe']), InvalidError);
-  for (const key of [{ prefix: '', toString: () => '65af' }, 7]) {
+  const primitive = { __proto__: null, [Symbol.toPrimitive]: () => 'id' };
+  for (const key of [{ prefix: '', toString: () => '65af' }, 7, primitive]) {
     const events = space.watch(key, { initial: true })[Symbol.asyncIterator]();
     await space.put(key, 'id');
     assert.equal((await events.next()).value.key, `${key}`);
     assert.equal((await space.delete(key)).deleted, 1);
   }
   assert.equal((await client.range({ prefix: '' })).count, 1);
+  const all = space.watch(null, { initial: true })[Symbol.asyncIterator]();
+  assert.equal((await all.next()).value.key, 'zoe');
 });
 
 test('a pair or an event as a selector causes no warning', async (t) => {
