@@ -26,6 +26,21 @@ test('a security update fails "patched" at once, and alerts after eight days eve
   assert.deepEqual(await scene.score(), ['1 cannot tell @8d', 0, '1 v1']);
 });
 
+test('a host that cannot look for security updates is not patched, but withdraws its request', async (t) => {
+  const scene = await startScene(t, 7);
+  const [host] = await scene.web({}, 1);
+  await scene.act((operator) => operator.pause({ group: 'web' }, 'freeze'));
+  host.need({ needed: 'yes', reason: 'libssl3' });
+  await scene.pass(2 * minute);
+  host.need({ needed: 'no', unchecked: 'apt-get -s: exit code 100' });
+  await scene.pass(2 * minute);
+  assert.deepEqual(await unpatched(scene), ['web-1: apt-get -s: exit code 100']);
+  assert.deepEqual(patchReport(await scene.fleet.status()).waiting, []);
+  host.need({ needed: 'no' });
+  await scene.pass(2 * minute);
+  assert.deepEqual(await unpatched(scene), []);
+});
+
 test('a host that installs weekly raises no alert, although some update is always pending', async (t) => {
   const scene = await startScene(t, 7);
   const [host] = await scene.web({}, 1);

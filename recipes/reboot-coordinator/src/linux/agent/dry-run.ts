@@ -161,8 +161,9 @@ async function cachedSources(used: readonly Source[], context: SourceContext) {
     used.map(async (source) => {
       const { name } = source;
       const need = await askAll([source], context);
-      const why = need.needed === 'yes' ? need.reason : need.needed === 'unknown' ? need.why : '';
-      const line = `${name}: ${need.needed}${why === '' ? '' : `, ${why}`}`;
+      const why =
+        need.needed === 'yes' ? need.reason : need.needed === 'no' ? need.unchecked : need.why;
+      const line = `${name}: ${need.needed}${why ? `, ${why}` : ''}`;
       return { source: { name, ask: () => Promise.resolve(need) }, need, line };
     }),
   );

@@ -199,7 +199,7 @@ export async function askAll(sources: readonly Source[], context: SourceContext)
   if (reasons.length > 0) return { needed: 'yes', reason: reasons.join('; ') };
   const unknowns = needs.flatMap((need) => (need.needed === 'unknown' ? [need.why] : []));
   if (unknowns.length > 0) return unknown(unknowns.join('; '));
-  return needs.find((need) => need.needed === 'no' && need.uninstalled !== undefined) ?? no;
+  return needs.find((need) => need.needed === 'no' && (need.uninstalled ?? need.unchecked)) ?? no;
 }
 
 function needFromExit(

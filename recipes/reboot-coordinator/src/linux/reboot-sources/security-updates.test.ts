@@ -43,6 +43,8 @@ test('a security update counts even if a newer ordinary one hides it, or it is k
   assert.deepEqual((await ask(t, plan, policy.join(''))).uninstalled, ['shop=1', 'kept=1']);
 });
 
-test('a failed simulation proves nothing', async (t) => {
-  assert.equal((await ask(t, 'echo unmet dependencies; exit 100')).needed, 'unknown');
+test('a failed simulation proves nothing about updates, and is no reason to reboot', async (t) => {
+  const { needed, unchecked } = await ask(t, 'echo unmet dependencies; exit 100');
+  assert.equal(needed, 'no');
+  assert.match(unchecked, /^apt-get -s: exit code 100/);
 });

@@ -46,7 +46,8 @@ export function securityUpdatesSource(): Source {
       const obstacle = await packageObstacle(context.root);
       if (obstacle !== undefined) return { needed: 'unknown', why: obstacle.why };
       const found = await findUpdates(context);
-      if ('fault' in found) return { needed: 'unknown', why: found.fault };
+      // This source never requests a reboot, so its failure leaves no doubt about one.
+      if ('fault' in found) return { needed: 'no', unchecked: found.fault };
       const uninstalled = found.value.length > 0 ? found.value : undefined;
       last = { stamp, need: { needed: 'no', uninstalled } };
       return last.need;
