@@ -79,6 +79,30 @@ describe('the port of "lockstep reboot serve"', () => {
     assert.equal((await requestSlot(address, 'zincati', 'mixed')).status, 200);
   });
 
+  test('a client may alternate between groups with agents, but not come from an open one', async (t) => {
+    for (const group of ['one', 'two', 'open'])
+      await declare(group, { limit: { count: 2 }, bootsMax: 50 });
+    const { address } = await serve(t, '127.0.0.1');
+    const useSlot = async (group) => {
+      const { status } = await requestSlot(address, 'backup', group);
+      const body = JSON.stringify({ client_params: { id: 'backup', group } });
+      const headers = { 'fleet-lock-protocol': 'true' };
+      await fetch(`http://${address}/v1/steady-state`, { method: 'POST', headers, body });
+      return status;
+    };
+    assert.equal(await useSlot('one'), 200);
+    for (const group of ['one', 'two']) {
+      const agent = JSON.stringify({ id: group, group, via: 'agent', state: 'idle', since: 1 });
+      await lockstep(['put', `reboot/hosts/${group}`, agent, '--endpoints', member.address]);
+    }
+    await until('it sees the agents', async () =>
+      /group="two".*"idle".* 1/.test((await http(address, '/metrics')).body),
+    );
+    const statuses = [];
+    for (const group of ['two', 'one', 'open', 'two', 'two']) statuses.push(await useSlot(group));
+    assert.deepEqual(statuses, [200, 200, 200, 401, 401]);
+  });
+
   test('with --no-fleetlock, serves metrics but no slots', async (t) => {
     const server = await serve(t, '0.0.0.0', '--no-fleetlock');
     const { status, value } = await requestSlot(server.address, 'stranger');

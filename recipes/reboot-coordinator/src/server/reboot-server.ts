@@ -140,9 +140,13 @@ export class RebootServer {
       certificateGroups: tls?.clientCertGroups === true,
       needsLogin: (group, id) => {
         const { fleet: known } = this.#view;
-        const { usage, hosts } = known?.groups.get(group) ?? {};
-        // Spare a client that has asked for a slot before, because Zincati would only log a refusal.
-        return known && (usage?.agents ?? 0) > 0 && hosts?.get(id)?.record.seenAt === undefined;
+        if (known === undefined) return undefined;
+        const hasAgents = (name: string): boolean =>
+          (known.groups.get(name)?.usage.agents ?? 0) > 0;
+        const client = known.hosts.get(id)?.record;
+        // Spare a client whose last request was for such a group, because Zincati would only log a
+        // refusal. Anyone can make a request in the other groups.
+        return hasAgents(group) && !(client?.seenAt !== undefined && hasAgents(client.group));
       },
       signal: this.#stopping.signal,
       onAnswer: (answer) => this.#counts.count(answer),

@@ -99,7 +99,7 @@ export function registerHost(
     ...refusals,
     ...facts,
     ...placed,
-    // A FleetLock client is known only in a group in which it has requested a slot.
+    // Anyone can move a FleetLock client, which mustn't make it known in its new group.
     ...(host.seenAt !== undefined && placed.group !== host.group && { seenAt: undefined }),
     bootId,
     version: host.version,
