@@ -118,6 +118,13 @@ describe('groups and fleet', () => {
     assert.deepEqual(await canaryAfter('--no-canary'), [undefined, undefined]);
     assert.deepEqual(await canaryAfter('--gap', '1m'), [undefined, undefined]);
     await printed(member, 'groups', 'remove', 'fresh');
+    // A period that the user has typed stays, even if it equals the default's.
+    for (const first of [[], ['--canary-for', '1h']]) {
+      await canaryAfter('--limit', '1', ...first);
+      if (first.length === 0) await canaryAfter('--canary-for', '1h');
+      assert.deepEqual(await canaryAfter('--canary', 'fresh'), ['fresh', 3_600_000]);
+      await printed(member, 'groups', 'remove', 'fresh');
+    }
   });
 
   test('groups open and close take a group or --all', async () => {
