@@ -18,6 +18,12 @@ import {
 export type RevisionBump = number | 'clock';
 
 /**
+ * The amount that a restore of several members adds to the revision. As etcd recommends, it is
+ * large enough that none of the old cluster's revisions is reused.
+ */
+export const revisionBumpDefault = 1_000_000_000;
+
+/**
  * Returns the bump that raises `revision` to one derived from the current time. Like terms, that
  * number grows faster than a store can write, so it is ahead of every cluster created earlier.
  * @throws RangeError if the clock is not ahead of the revision.
@@ -27,7 +33,8 @@ function bumpToClock(revision: number, wallMs: number): number {
   if (target > revision) return target - revision;
   throw new RangeError(
     `the system clock (${new Date(wallMs).toISOString()}) corresponds to revision ${target}, but ` +
-      `the data is already at revision ${revision}. Fix the clock, or pass a number to --bump-revision`,
+      `the data is already at revision ${revision}. Fix the clock or, if it is correct and an earlier ` +
+      `restore has raised the revision, pass --bump-revision ${revisionBumpDefault}`,
   );
 }
 

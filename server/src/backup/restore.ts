@@ -24,6 +24,7 @@ import {
   type RevisionBump,
   recordsOf,
   restoredIds,
+  revisionBumpDefault,
   singleMemberIds,
 } from './new-cluster.ts';
 import {
@@ -35,11 +36,6 @@ import {
 } from './replace-member-files.ts';
 import { type Login, resetPasswords } from './reset-passwords.ts';
 
-/**
- * The amount that a restore of several members adds to the revision. As etcd recommends, it is large enough that none
- * of the old cluster's revisions is reused.
- */
-export const revisionBumpDefault = 1_000_000_000;
 export const segmentBytesDefault = 64 * 1024 * 1024;
 
 export interface RestoreOptions {
