@@ -184,9 +184,8 @@ class YamlReader {
     if (typeof value === 'boolean' || value === null) return String(value);
     if (isJsonNumber(source)) return source;
     // A document would turn a long `0x` address into a string of decimal digits.
-    const isNumber =
-      typeof value === 'bigint' ? Number.isSafeInteger(Number(value)) : Number.isFinite(value);
-    if (isNumber) return String(value);
+    const isAddress = /0x/i.test(source) && !Number.isSafeInteger(Number(value));
+    if (typeof value === 'bigint' ? !isAddress : Number.isFinite(value)) return String(value);
     const why = 'cannot be represented in JSON; put it in quotes';
     throw new QuotingError(this.#lineOf(node), `${source} ${why}`, `the value ${why}`);
   }
