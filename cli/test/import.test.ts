@@ -301,20 +301,6 @@ test('import rejects a value that documents would not show as written', async (t
   assert.equal((await client.get('app/mask')).value, '9223372036854775807');
 });
 
-test('only --delete removes a key that is hidden below a changed object', async (t) => {
-  const member = await startMember(t);
-  const client = connect(t, member);
-  const words = ['import', '-', 'app', '--format=json', '--yes', '--endpoints', member.address];
-  const load = (...more) => lockstep([...words, ...more], { input: '{"db": {"port": 2}}' });
-  await client.put('app/db', '{"host":"h"}');
-  await client.put('app/db/host', 'h2');
-  assert.match((await load()).stderr, /keys that the file lacks:\n {2}app\/db\/host\n/);
-  assert.equal((await load('--merge')).exitCode, 0);
-  assert.equal((await client.get('app/db/host'))?.value, 'h2');
-  assert.equal((await load('--delete')).exitCode, 0);
-  assert.equal(await client.get('app/db/host'), undefined);
-});
-
 test('import refuses a file that it cannot read whole, and says what to do', async (t) => {
   const { directory, write, member } = await start(t);
   write('a', '1');

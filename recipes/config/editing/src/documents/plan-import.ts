@@ -76,12 +76,11 @@ export function planImport(
   });
   const staying = filterEntries(now.entries, ({ name }) => {
     if (imported.has(name) || unseen.has(name)) return true;
-    // When an object stored as a single key changes, it absorbs the visible keys below it.
+    // When an object stored as a single key changes, it absorbs the keys below it.
     const whole = sectionsOf(name).find(
       (one) => imported.has(one) && isNonEmptyObject(exported.get(one)),
     );
-    if (whole === undefined || format === 'env') return !deletes;
-    return equal.has(whole) || (!deletes && !exported.has(name));
+    return whole === undefined || format === 'env' ? !deletes : equal.has(whole);
   });
   const isLeftover = (old: Entry): boolean => {
     if (imported.has(old.name)) return false;
