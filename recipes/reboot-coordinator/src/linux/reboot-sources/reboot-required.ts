@@ -69,7 +69,7 @@ export class RebootNeedDetector {
     const untried = (await trials?.untried()) ?? (await this.#overlookedKernel(sources));
     if (untried !== undefined)
       return { needed: 'yes', reason: `the kernel ${untried} is installed` };
-    if (need.needed === 'unknown') return need;
+    if (need.needed === 'unknown' || need.unchecked !== undefined) return need;
     if (heldBack !== undefined) return skipping(heldBack);
     const kernels = await this.kernels();
     const outdated = kernels && olderKernelText(kernels);
