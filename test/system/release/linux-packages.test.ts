@@ -162,7 +162,7 @@ exit 1
   });
 
   test('the journal names all services "lockstep"', () => {
-    for (const name of readdirSync(units)) {
+    for (const name of readdirSync(units).filter((one) => one.endsWith('.service'))) {
       const text = readFileSync(join(units, name), 'utf8');
       const [, program = ''] = /^ExecStart=(\S+)/m.exec(text) ?? [];
       const [, identifier = basename(program)] = /^SyslogIdentifier=(.+)$/m.exec(text) ?? [];
