@@ -103,10 +103,10 @@ async function notesOf(values, files) {
     .join('\n');
 }
 
-/** Returns the changelog's newest section, without its heading and links. */
+/** Returns the introduction of the changelog's newest section, without links. */
 async function latestChanges() {
   const changelog = await readFile(join(root, 'docs/changelog.md'), 'utf8');
-  const [, section] = changelog.split(/^## .*$/m);
+  const [, section] = changelog.split(/^###? .*$/m);
   return section.replace(/\[([^\]]+)\]\([^)]+\)/g, '$1').trim();
 }
 

@@ -55,7 +55,11 @@ test('in a clean clone, npm run release writes the files that its notes and the 
   assert.equal(stdout.match(/: OK$/gm)?.length, files.length - 1);
   const notes = readFileSync(join(cwd, 'RELEASE-NOTES.md'), 'utf8');
   assert.equal(/^\*\*(Node .*)\.\*\*$/m.exec(notes)?.[1], unmaintained);
-  assert.match(notes, /^\| What changed \| What to do \|$/m);
+  const [, summary] = /^## .*\n\n(.*)/m.exec(
+    readFileSync(join(clone, 'docs/changelog.md'), 'utf8'),
+  );
+  assert.ok(notes.includes(summary), notes);
+  assert.match(notes, /Before you upgrade, read `docs\/changelog\.md`/);
   assert.doesNotMatch(
     notes,
     /^## From 1\.[012] /m,
