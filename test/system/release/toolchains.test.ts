@@ -361,13 +361,13 @@ describe('lockstep in the projects of other tools', () => {
     });
   }
 
-  // This fails if the libraries move out of the package's own node_modules.
   test('TypeScript 7 emits declarations for inferred types that lockstep does not export', async () => {
     const cwd = join(project, 'declarations');
     write(cwd, {
       'main.mts': `
-        import type { Client } from 'lockstep';
-        export const read = (client: Client) => client.get('key');`,
+        import type { Client, Election } from 'lockstep';
+        export const read = (client: Client) => client.get('key');
+        export const find = (election: Election) => election.leader();`,
     });
     const options = ['--ignoreConfig', '--declaration', '--skipLibCheck', '--module', 'nodenext'];
     await run(typeScript7, [...options, 'main.mts'], { cwd });
