@@ -75,8 +75,8 @@ export const raftBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${raft}/raft.ts`,
-        find: 'const changed = term !== state.term || vote !== state.vote;',
-        replace: 'const changed = term < 0 && vote === state.vote;',
+        find: 'const changed = term !== state.term || vote !== state.vote ||',
+        replace: 'const changed = (term < 0 && vote === state.vote) ||',
       },
     ],
     effect: 'Term and vote reach the disk only together with an entry.',
