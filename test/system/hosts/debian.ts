@@ -28,6 +28,8 @@ export interface Debian {
 
 /** The path of that update in a guest. */
 export const updatePackage = '/srv/updates/update.deb';
+/** Includes a kernel's metapackage, which apt would otherwise list as a pending security update. */
+export const wholeUpdate = '/srv/updates/*.deb';
 
 const basePackages = [
   ...['systemd', 'systemd-sysv', 'dbus', 'libpam-systemd', 'unattended-upgrades'],

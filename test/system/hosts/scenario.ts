@@ -1,6 +1,6 @@
 /** What a scenario is, and the steps that several scenarios share. */
 import assert from 'node:assert/strict';
-import { updatePackage } from './debian.ts';
+import { wholeUpdate } from './debian.ts';
 import type { Fleet, FleetSetUp } from './fleet.ts';
 import type { Guest } from './guest.ts';
 import { packageUnderTest } from './guest-system.ts';
@@ -43,7 +43,7 @@ const turnMsMax = 5 * 60_000;
 
 /** Installs the update that requires a reboot: in a virtual machine, the new kernel. */
 export async function installUpdate(fleet: Fleet, guest: Guest): Promise<void> {
-  await fleet.during(guest.runAsService(`dpkg -i ${updatePackage}`));
+  await fleet.during(guest.runAsService(`dpkg -i ${wholeUpdate}`));
 }
 
 /** Installs the package anew and restarts the agent, on one host after another. */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { scriptOptions } from '../../../released/haproxy-script.ts';
 import { updateHooks } from '../container/image.ts';
-import { updatePackage } from '../debian.ts';
+import { wholeUpdate } from '../debian.ts';
 import { packageUnderTest } from '../guest-system.ts';
 import {
   assertUpdated,
@@ -25,7 +25,7 @@ export const slowDpkg: Scenario = {
     const wait = '#!/bin/sh\ntouch /run/waiting\nwhile [ -e /run/waiting ]; do sleep 2; done\n';
     await guest.write(`${updateHooks}/slow`, wait, '755');
     const lift = keepInService(fleet, guest, 'while dpkg runs');
-    await guest.run(`systemd-run dpkg -i ${updatePackage}`);
+    await guest.run(`systemd-run dpkg -i ${wholeUpdate}`);
     const isWaiting = async () => (await guest.run('find /run/ -maxdepth 1 -name waiting')) !== '';
     await fleet.until('dpkg waits in a hook', isWaiting);
     await guest.run('test -e /run/reboot-required');
