@@ -4,7 +4,8 @@ import type { QueueEntry } from '../queue/queue-entry.ts';
 /**
  * Decides whether a holder may announce its release, which lets the next one start while the
  * holder's entry still exists. The entry then no longer fences anything, so the holder must be sure
- * that no write that it guards can still commit.
+ * that no write that it guards can still commit. A lock that was lost, forcibly released, acquired
+ * with others or held by `lockstep lock` changes hands at the commit.
  */
 export class EarlyHandoff {
   readonly #turns: Turns;
