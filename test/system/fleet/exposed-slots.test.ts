@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { Client, op } from '@lockstep/client';
 import { http, lockstep, Program, until } from '../../support/processes/processes.ts';
 import { MemberProcess, planMembers } from '../../support/processes/real-cluster.ts';
 
@@ -111,5 +112,21 @@ describe('the port of "lockstep reboot serve"', () => {
     assert.match((await http(server.address, '/metrics')).body, /group="web"/);
     assert.match(server.program.stdout, /serves metrics at http:\S+\/metrics/);
     assert.doesNotMatch(await stderrOf(server), /anyone/);
+  });
+
+  test('a request that arrives while a large fleet is being read waits for it', async (t) => {
+    await using client = new Client({ endpoints: member.address });
+    await declare('early');
+    for (let batch = 0; batch < 50; batch++) {
+      const ids = Array.from({ length: 100 }, (_, at) => `idle-${batch}-${at}`);
+      const record = { group: 'vault', via: 'fleetlock', state: 'idle', since: 1 };
+      const put = (id) => op.put(`reboot/hosts/${id}`, JSON.stringify({ id, ...record }));
+      await client.txn({ success: ids.map(put) });
+    }
+    const where = ['--listen', '127.0.0.1:0', '--endpoints', member.address];
+    const program = new Program(['reboot', 'serve', ...where]);
+    t.after(() => program.kill('SIGKILL'));
+    const [, address] = await program.said(/ at http:\/\/([\d.:]+)/);
+    assert.deepEqual(await requestSlot(address, 'first', 'early'), { status: 200 });
   });
 });

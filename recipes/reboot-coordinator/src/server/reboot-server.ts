@@ -10,6 +10,7 @@ import {
   invalid,
   messageOf,
   parseAddress,
+  waitAtMost,
 } from '@lockstep/client/internal';
 import { conditionCheck } from '../checks/conditions.ts';
 import { coordinate } from '../coordinator/coordinate.ts';
@@ -69,6 +70,8 @@ export interface RebootServerTls {
  */
 const serverPriority = 10;
 const stopMsMax = 5_000;
+/** For how long after the start requests wait for the fleet's records. */
+const firstReadMsMax = 3_000;
 /** `/healthz` returns 503 if the store has not responded for this time. */
 const contactMsMax = 15_000;
 /**
@@ -152,8 +155,12 @@ export class RebootServer {
       onAnswer: (answer) => this.#counts.count(answer),
     });
     const handle = options.fleetLock === false ? respondNotFound : handleFleetLock;
-    server.on('request', (request: IncomingMessage, response: ServerResponse) => {
-      if (!this.#serveMonitoring(request, response)) handle(request, response);
+    // Only the fleet's records tell whether a client needs a token.
+    const started = waitAtMost(client.clock, firstReadMsMax, this.#view.firstRead);
+    server.on('request', async (request: IncomingMessage, response: ServerResponse) => {
+      if (this.#serveMonitoring(request, response)) return;
+      await started;
+      if (!request.socket.destroyed) handle(request, response);
     });
     server.on('clientError', refuseSocket);
     const { signal } = this.#over;

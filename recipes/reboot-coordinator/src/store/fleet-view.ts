@@ -26,6 +26,7 @@ export class FleetView {
   readonly #clock: FleetClock;
   readonly #onTrouble: (message: string) => void;
   readonly #members: MemberHealth;
+  readonly #firstRead = Promise.withResolvers<void>();
   #contactAt: number | undefined;
 
   constructor(client: Client, { fleet, onTrouble = () => {} }: FleetViewOptions = {}) {
@@ -40,6 +41,11 @@ export class FleetView {
   /** The fleet's current state; undefined while its records are being read. */
   get fleet(): Fleet | undefined {
     return this.#feed.revision === 0 ? undefined : this.#feed.fleet;
+  }
+
+  /** Resolves once the records have been read, or {@link run} has ended. */
+  get firstRead(): Promise<void> {
+    return this.#firstRead.promise;
   }
 
   /**
@@ -80,12 +86,17 @@ export class FleetView {
     const syncing = this.#clock.keep(signal);
     try {
       await this.#feed.follow(
-        () => this.#recordContact(),
+        () => {
+          this.#recordContact();
+          this.#firstRead.resolve();
+        },
         signal,
         (error) => this.#onTrouble(retryErrorText(error)),
       );
     } catch (error) {
       if (!signal.aborted) throw error;
+    } finally {
+      this.#firstRead.resolve();
     }
     await Promise.all([polling, syncing]);
   }
