@@ -2,7 +2,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 import { LinkedController } from '@lockstep/client/internal';
-import type { FleetLock, FleetLockAnswer } from '../fleetlock/fleet-lock.ts';
+import type { FleetLock, FleetLockAnswer, FleetLockCall } from '../fleetlock/fleet-lock.ts';
 import type { GroupPolicy } from '../policy/records/policy-settings.ts';
 import {
   bodyBytesMax,
@@ -14,6 +14,12 @@ import {
 
 /** How long to keep discarding the body of a request that has already been answered. */
 const lingerMs = 1_000;
+
+const fleetUnread: FleetLockAnswer = {
+  status: 503,
+  kind: 'store_unavailable',
+  value: 'the fleet has not been read yet',
+};
 
 export interface FleetLockHandlerOptions {
   /** The path below which `/v1/...` is served, such as `/fleetlock`. Default: the root. */
@@ -32,6 +38,8 @@ export interface FleetLockHandlerOptions {
    * undefined if that isn't known yet.
    */
   readonly needsLogin?: ((group: string, id: string) => boolean | undefined) | undefined;
+  /** Awaited if `needsLogin` doesn't know yet. The request is then tried once more. */
+  readonly untilFleetRead?: (() => Promise<void>) | undefined;
   /** When aborted, waiting requests get 503. */
   readonly signal?: AbortSignal | undefined;
   /** Called with each response. */
@@ -141,7 +149,7 @@ async function respond(fleetLock: FleetLock, context: CallContext): Promise<Flee
   const params = parseParams(body.value);
   if ('refusal' in params) return params.refusal;
   const { id, group } = params.value;
-  const answer = await fleetLock[endpoint === 'pre-reboot' ? 'preReboot' : 'steadyState']({
+  const call: FleetLockCall = {
     id,
     group,
     signal: new LinkedController(gone, options.signal).signal,
@@ -152,7 +160,12 @@ async function respond(fleetLock: FleetLock, context: CallContext): Promise<Flee
       (endpoint === 'pre-reboot'
         ? anonymousRefusal(context, { id, group: of }, policy)
         : undefined),
-  });
+  };
+  let answer = await fleetLock[endpoint === 'pre-reboot' ? 'preReboot' : 'steadyState'](call);
+  if (answer === fleetUnread) {
+    await options.untilFleetRead?.();
+    answer = await fleetLock.preReboot(call);
+  }
   if (answer.kind !== 'client_gone') return answer;
   return {
     status: 503,
@@ -200,8 +213,7 @@ function anonymousRefusal(
   const hasCertificate = 'authorized' in socket && socket.authorized === true;
   if (needsLogin === undefined || tokenSha256 !== undefined || hasCertificate) return undefined;
   const isProtected = needsLogin(group, id);
-  if (isProtected === undefined)
-    return { status: 503, kind: 'store_unavailable', value: 'the fleet has not been read yet' };
+  if (isProtected === undefined) return fleetUnread;
   const value = `group ${group} has agents, so it requires a token; run: lockstep reboot groups set ${group} --token-file FILE`;
   return isProtected ? { status: 401, kind: 'unauthorized', value } : undefined;
 }

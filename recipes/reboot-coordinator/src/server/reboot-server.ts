@@ -70,8 +70,8 @@ export interface RebootServerTls {
  */
 const serverPriority = 10;
 const stopMsMax = 5_000;
-/** For how long after the start requests wait for the fleet's records. */
-const firstReadMsMax = 3_000;
+/** How long a request waits for the fleet's records to be read. */
+const firstReadMsMax = 5_000;
 /** `/healthz` returns 503 if the store has not responded for this time. */
 const contactMsMax = 15_000;
 /**
@@ -151,16 +151,13 @@ export class RebootServer {
         // refusal. Anyone can make a request in the other groups.
         return hasAgents(group) && !(client?.seenAt !== undefined && hasAgents(client.group));
       },
+      untilFleetRead: () => waitAtMost(client.clock, firstReadMsMax, this.#view.firstRead),
       signal: this.#stopping.signal,
       onAnswer: (answer) => this.#counts.count(answer),
     });
     const handle = options.fleetLock === false ? respondNotFound : handleFleetLock;
-    // Only the fleet's records tell whether a client needs a token.
-    const started = waitAtMost(client.clock, firstReadMsMax, this.#view.firstRead);
-    server.on('request', async (request: IncomingMessage, response: ServerResponse) => {
-      if (this.#serveMonitoring(request, response)) return;
-      await started;
-      if (!request.socket.destroyed) handle(request, response);
+    server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+      if (!this.#serveMonitoring(request, response)) handle(request, response);
     });
     server.on('clientError', refuseSocket);
     const { signal } = this.#over;
