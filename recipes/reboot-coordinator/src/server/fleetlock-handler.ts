@@ -15,6 +15,11 @@ import {
 /** How long to keep discarding the body of a request that has already been answered. */
 const lingerMs = 1_000;
 
+const stopping: FleetLockAnswer = {
+  status: 503,
+  kind: 'stopping',
+  value: 'this server is shutting down; try another server',
+};
 const fleetUnread: FleetLockAnswer = {
   status: 503,
   kind: 'store_unavailable',
@@ -39,7 +44,7 @@ export interface FleetLockHandlerOptions {
    */
   readonly needsLogin?: ((group: string, id: string) => boolean | undefined) | undefined;
   /** Awaited if `needsLogin` doesn't know yet. The request is then tried once more. */
-  readonly untilFleetRead?: (() => Promise<void>) | undefined;
+  readonly untilFleetRead?: ((signal: AbortSignal) => Promise<void>) | undefined;
   /** When aborted, waiting requests get 503. */
   readonly signal?: AbortSignal | undefined;
   /** Called with each response. */
@@ -163,15 +168,10 @@ async function respond(fleetLock: FleetLock, context: CallContext): Promise<Flee
   };
   let answer = await fleetLock[endpoint === 'pre-reboot' ? 'preReboot' : 'steadyState'](call);
   if (answer === fleetUnread) {
-    await options.untilFleetRead?.();
-    answer = await fleetLock.preReboot(call);
+    await options.untilFleetRead?.(call.signal);
+    answer = call.signal.aborted ? stopping : await fleetLock.preReboot(call);
   }
-  if (answer.kind !== 'client_gone') return answer;
-  return {
-    status: 503,
-    kind: 'stopping',
-    value: 'this server is shutting down; try another server',
-  };
+  return answer.kind === 'client_gone' ? stopping : answer;
 }
 
 function send(

@@ -3,14 +3,13 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { Client } from '@lockstep/client';
+import { type Client, pause } from '@lockstep/client';
 import {
   type Address,
   formatAddress,
   invalid,
   messageOf,
   parseAddress,
-  waitAtMost,
 } from '@lockstep/client/internal';
 import { conditionCheck } from '../checks/conditions.ts';
 import { coordinate } from '../coordinator/coordinate.ts';
@@ -151,7 +150,8 @@ export class RebootServer {
         // refusal. Anyone can make a request in the other groups.
         return hasAgents(group) && !(client?.seenAt !== undefined && hasAgents(client.group));
       },
-      untilFleetRead: () => waitAtMost(client.clock, firstReadMsMax, this.#view.firstRead),
+      untilFleetRead: (signal) =>
+        Promise.race([this.#view.firstRead, pause(client.clock, firstReadMsMax, signal)]),
       signal: this.#stopping.signal,
       onAnswer: (answer) => this.#counts.count(answer),
     });
