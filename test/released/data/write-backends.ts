@@ -35,6 +35,7 @@ export async function writeBackends(processes: OwnProcesses): Promise<void> {
   await fleet.operator.setGroup(group, { ...policy, canary: group, canaryForMs: 24 * 3_600_000 });
   await fleet.rebooted('canary', 'done', {}, { group });
   await fleet.agent('follower', 'waiting', {}, { group });
+  await fleet.until('follower', 'is healthy', ({ provenIn }) => provenIn !== undefined);
 
   over.abort();
   await coordinator;
