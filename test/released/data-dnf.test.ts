@@ -6,10 +6,11 @@ import { describe, test } from 'node:test';
 import { DiskFullRetry } from '../../recipes/reboot-coordinator/src/linux/packages/disk-full-retry.ts';
 import { Dnf } from '../../recipes/reboot-coordinator/src/linux/packages/dnf.ts';
 import { nevraOf } from '../../recipes/reboot-coordinator/src/linux/packages/dnf-transaction.ts';
+import { OwnChange } from '../../recipes/reboot-coordinator/src/linux/packages/own-change.ts';
 import { packagesMax } from '../../recipes/reboot-coordinator/src/policy/records/package-lists.ts';
 import { FakeRoot } from '../../recipes/reboot-coordinator/test/support/fake-root.ts';
 import { storedDirectory } from './data/stored-member.ts';
-import { dnfPackages } from './data/stored-values.ts';
+import { dnfPackages, ownChangeAt } from './data/stored-values.ts';
 import { releasesSince } from './releases.ts';
 
 for (const release of releasesSince('1.7.0')) {
@@ -38,5 +39,13 @@ for (const release of releasesSince('1.7.0')) {
       const added = env.LOCKSTEP_PACKAGES.split(' ').slice(packagesMax);
       assert.deepEqual(added, dnfPackages.map(nevraOf));
     });
+  });
+}
+
+for (const release of releasesSince('2.0.0')) {
+  test(`an installer recognizes the last change to the packages that ${release} made`, async (t) => {
+    const ownChange = new OwnChange(join(storedDirectory(t, release, 'dnf'), 'dnf'));
+    assert.equal(await ownChange.is(ownChangeAt), true);
+    assert.equal(await ownChange.is(ownChangeAt + 1), false);
   });
 }

@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { areTrialsOn, StateDirectory } from '@lockstep/reboot-coordinator/internal/node';
+import {
+  areTrialSettingsCurrent,
+  areTrialsOn,
+  StateDirectory,
+} from '@lockstep/reboot-coordinator/internal/node';
 import { LinuxHost } from '@lockstep/reboot-coordinator/node';
 import { decodeInvitation } from '../../cli/src/cluster/setup/invitation.ts';
 import { pathsBelow } from '../../cli/src/host-files/paths.ts';
@@ -163,5 +167,11 @@ for (const release of releasesSince('1.5.0')) {
         ['drained', 'failing', 'disabled', undefined],
       );
     });
+  });
+}
+
+for (const release of releasesSince('2.0.0')) {
+  test(`the trial boots of ${release} already have the kernel options for dracut`, async (t) => {
+    assert.equal(await areTrialSettingsCurrent(storedDirectory(t, release, 'host')), true);
   });
 }

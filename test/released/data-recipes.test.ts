@@ -14,7 +14,7 @@ import {
 import { LimitMismatchError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { Barrier, Countdown, DoubleBarrier, Group } from '@lockstep/rendezvous';
 import { compareAnswers, endLeases, expectedOf, openMember } from './data/stored-member.ts';
-import { resizedLimits, retriedJob } from './data/stored-values.ts';
+import { pauseReason, resizedLimits, retriedJob } from './data/stored-values.ts';
 import { releases, releasesSince } from './releases.ts';
 
 /** Without a timeout, a test would wait forever for a missing record. */
@@ -270,5 +270,12 @@ for (const release of releasesSince('1.4.0')) {
       });
       assert.deepEqual(attempts, [2, 3, 4]);
     });
+  });
+}
+
+for (const release of releasesSince('2.0.0')) {
+  test(`a job that ${release} has paused keeps the reason`, async (t) => {
+    const { client } = await openMember(t, release);
+    assert.equal((await inspectJob(client, 'jobs/paused')).pause?.reason, pauseReason);
   });
 }

@@ -11,14 +11,15 @@ export const clusterVersions = {
   '1.6.0': 7,
   '1.7.0': 7,
   '1.8.0': 7,
+  '2.0.0': 7,
 } as const;
 
 export type Release = keyof typeof clusterVersions;
 export const releases = Object.keys(clusterVersions) as readonly Release[];
 
 /** The only release whose programs must work beside this version, and so the only one that the tests build. */
-export const latestRelease: Release = '1.8.0';
-export const latestCommit = '3023a8e6';
+export const latestRelease: Release = '2.0.0';
+export const latestCommit = 'fb5a4021';
 
 /** For data that earlier releases could not write. */
 export function releasesSince(first: Release): readonly Release[] {

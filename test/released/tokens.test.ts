@@ -30,7 +30,7 @@ test('both versions accept the tokens of the other, for every sign-method', {
   for (const [signMethod, keys] of Object.entries(keysByMethod)) {
     const options = { signMethod, ...keys, ttlMs: 60_000 };
     const [ours, theirs] = [new JwtTokens(options), new released.JwtTokens(options)];
-    assert.deepEqual(await ours.verify(theirs.issue(claims)), { claims }, signMethod);
-    assert.deepEqual(theirs.read(await ours.issue(claims)), claims, signMethod);
+    assert.deepEqual(await ours.verify(await theirs.issue(claims)), { claims }, signMethod);
+    assert.deepEqual(await theirs.verify(await ours.issue(claims)), { claims }, signMethod);
   }
 });

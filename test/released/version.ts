@@ -1,4 +1,5 @@
 import { pathToFileURL } from 'node:url';
+import type { Notifier } from '../../recipes/reboot-coordinator/src/webhooks/notifier.ts';
 import type { Version } from '../support/versions.ts';
 import { releasedCommand } from './build.ts';
 import { latestRelease } from './releases.ts';
@@ -7,12 +8,14 @@ import { latestRelease } from './releases.ts';
 export interface Libraries {
   readonly backup: typeof import('@lockstep/server/backup');
   readonly client: typeof import('@lockstep/client');
+  readonly config: Version['config'];
   readonly election: typeof import('@lockstep/election');
   readonly locks: typeof import('@lockstep/locks');
-  readonly rebootCoordinator: typeof import('@lockstep/reboot-coordinator');
+  readonly rebootCoordinator: Version['rebootCoordinator'];
   readonly rebootNode: typeof import('@lockstep/reboot-coordinator/node');
   readonly redis: typeof import('@lockstep/redis');
   readonly rendezvous: typeof import('@lockstep/rendezvous');
+  readonly Notifier: typeof Notifier;
   readonly announceStop: Version['announceStop'];
   readonly simulateThread: Version['simulateThread'];
 }
@@ -21,8 +24,9 @@ export type ReleasedVersion = Version & Libraries;
 
 /** Returns the libraries of the latest release. The first call on a machine builds them. */
 export async function releasedVersion(): Promise<ReleasedVersion> {
-  const libraries: Libraries = await import(pathToFileURL(await releasedCommand()).href);
-  // In 1.8, the client contains the configuration recipe.
-  const config = libraries.client as unknown as Version['config'];
-  return { name: latestRelease, config, ...libraries };
+  const { Coordinator, FleetLock, ...libraries } = await import(
+    pathToFileURL(await releasedCommand()).href
+  );
+  const rebootCoordinator = { ...libraries.rebootCoordinator, Coordinator, FleetLock };
+  return { ...libraries, name: latestRelease, rebootCoordinator };
 }

@@ -13,15 +13,15 @@ export interface OwnProcess {
 export const longTtl = 30 * 24 * 3600;
 
 export class OwnProcesses {
-  readonly #address: string;
+  readonly address: string;
   readonly #all: OwnProcess[] = [];
 
   constructor(address: string) {
-    this.#address = address;
+    this.address = address;
   }
 
   async start(): Promise<OwnProcess> {
-    const proxy = await TcpProxy.start(this.#address);
+    const proxy = await TcpProxy.start(this.address);
     const client = new released.client.Client({ endpoints: proxy.address, learnEndpoints: false });
     const own = { client, crash: () => proxy.silence(), reconnect: () => proxy.restore() };
     this.#all.push(own);

@@ -156,3 +156,18 @@ export const canaryPeriodMs = 3_600_000;
 
 /** Since 1.7: the update in `dnf.br`, whose installation has failed on a full disk. */
 export const dnfPackages = ['openssl=1:3.2.2-6.el9', 'zlib=1.2.11-41.el9'] as const;
+
+/** Since 2.0: why `jobs/paused` is paused. */
+export const pauseReason = 'the mail server is moving';
+
+/** Since 2.0: what two hosts in `patching.br` ran and had mounted before their reboots. */
+export const storedUnits = ['nginx.service', 'srv-data.mount'] as const;
+
+/** Since 2.0: the installed package for which a host in `patching.br` lacks a security update. */
+export const uninstalledPackage = 'libssl3=3.0.19';
+
+/** Since 2.0: why a host in `patching.br` stays outdated. */
+export const holdReason = 'its kernel is held';
+
+/** Since 2.0: when the installer in `dnf.br` last changed the package manager's files. */
+export const ownChangeAt = 1_800_000_000_000.5;

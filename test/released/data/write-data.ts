@@ -50,6 +50,7 @@ import { writeHost } from './write-host.ts';
 import { writeHostFacts } from './write-host-facts.ts';
 import { writeIncidents } from './write-incidents.ts';
 import { makeOnceCalls, writeKeys } from './write-keys.ts';
+import { writePatching } from './write-patching.ts';
 import {
   writeCommandRuns,
   writeElections,
@@ -311,6 +312,7 @@ const parts = {
   runs: () => writeScenario('runs', writeRuns, updateQuestions),
   'host-facts': () => writeScenario('host-facts', writeHostFacts, updateQuestions),
   incidents: () => writeScenario('incidents', writeIncidents, updateQuestions),
+  patching: () => writeScenario('patching', writePatching, updateQuestions),
   jobs: () => writeScenario('jobs', writeUnfinishedRuns, jobQuestions),
   host: writeHostFiles,
   dnf: writeDnfDirectory,

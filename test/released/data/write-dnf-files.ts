@@ -6,14 +6,15 @@ import { join } from 'node:path';
 import { FakeRoot } from '../../../recipes/reboot-coordinator/test/support/fake-root.ts';
 import { atExit } from '../../support/processes/processes.ts';
 import { releasedModule } from './latest.ts';
-import { dnfPackages } from './stored-values.ts';
+import { dnfPackages, ownChangeAt } from './stored-values.ts';
 
-const packagesFolder = 'recipes/reboot-coordinator/src/node/packages';
+const packagesFolder = 'recipes/reboot-coordinator/src/linux/packages';
 
 /** Returns a directory whose `dnf` folder is left from an installation that filled the disk. */
 export async function writeDnfFiles(): Promise<string> {
   const { Dnf } = await releasedModule(`${packagesFolder}/dnf.ts`);
   const { DiskFullRetry } = await releasedModule(`${packagesFolder}/disk-full-retry.ts`);
+  const { OwnChange } = await releasedModule(`${packagesFolder}/own-change.ts`);
   const root = new FakeRoot({ after: atExit });
   const rows = dnfPackages.map((one) => ` ${one.replace('=', ' x86_64 ')} updates 1 M`);
   const summary = ['Transaction Summary', `Upgrade ${rows.length} Packages`];
@@ -29,6 +30,7 @@ export async function writeDnfFiles(): Promise<string> {
   const { words, env } = await dnf.installation(packages, []);
   assert.equal(spawnSync(words[0], words.slice(1), { env: { ...root.env, ...env } }).status, 1);
   await new DiskFullRetry(folder).set(packages);
+  await new OwnChange(folder).set(ownChangeAt);
   for (const name of ['programs', 'transaction'])
     rmSync(join(root.path, name), { recursive: true });
   return root.path;

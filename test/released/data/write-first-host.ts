@@ -3,12 +3,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { builtCheckout } from '../built-checkout.ts';
-import { latestRelease } from '../releases.ts';
 import { firstHost } from './stored-values.ts';
 
 /** Returns the root directory. Uses the release's own stand-in for systemd, so that this machine stays unchanged. */
 export async function writeFirstHost(): Promise<string> {
-  const support = join(await builtCheckout(latestRelease), 'test/system/support/setup-host.ts');
+  const support = join(await builtCheckout(), 'test/system/support/setup-host.ts');
   const { SetupHost } = await import(pathToFileURL(support).href);
   const host = new SetupHost({ after: () => {} }, firstHost.name);
   const { token } = await host.init({ notify: false, address: firstHost.address });

@@ -1,14 +1,14 @@
 import { atExit, until } from '../../support/processes/processes.ts';
 import { FleetWriter, never, noNeed, red } from './fleet-writer.ts';
-import { released } from './latest.ts';
+import { released, releasedModule } from './latest.ts';
 import { longTtl, type OwnProcess, type OwnProcesses } from './own-process.ts';
 import { kindsOfRuns, kindsOfUpdates, rolloutHosts, webhook } from './stored-values.ts';
 import { startReceiver } from './webhook-receiver.ts';
 import { beginRollout, writeAlerts } from './write-rollout.ts';
 import { backupIsIdle, writeRules, writeRulesOfOperators } from './write-rules.ts';
 
-const { Coordinator, FleetLock, Operator, historyKinds, hostStates } = released.rebootCoordinator;
-const { Notifier } = released.rebootNode;
+const { Coordinator, FleetLock, Operator } = released.rebootCoordinator;
+const { Notifier } = released;
 
 type Operator = FleetWriter['operator'];
 
@@ -96,6 +96,9 @@ export async function writeFleet(processes: OwnProcesses): Promise<void> {
 
 /** @throws {Error} if the data lacks a kind of record, such as one that was added since the last release. */
 async function checkCompleteness(operator: Operator): Promise<void> {
+  const { historyKinds, hostStates } = await releasedModule(
+    'recipes/reboot-coordinator/src/policy/records/record-types.ts',
+  );
   const rows = await operator.history({ limit: 1_000 });
   const { hosts } = await operator.status();
   const missing = [

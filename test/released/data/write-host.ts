@@ -15,7 +15,7 @@ import {
   storedSlot,
 } from './stored-values.ts';
 
-const { LinuxHost, StateDirectory, switchTrialsOn } = released.rebootNode;
+const { LinuxHost, switchTrialsOn } = released.rebootNode;
 
 /** Returns the root directory. */
 export async function writeHost(endpoints: string): Promise<string> {
@@ -36,6 +36,9 @@ async function writeAgentFiles(root: FakeRoot): Promise<void> {
   root.write('proc/sys/kernel/random/boot_id', '11111111-1111-4111-8111-111111111111\n');
   const { signal } = new AbortController();
   const system = { root: root.path, env: root.env, signal };
+  const { StateDirectory } = await releasedModule(
+    'recipes/reboot-coordinator/src/linux/agent/state-directory.ts',
+  );
   const state = await StateDirectory.open(join(root.path, 'state'));
   root.write('credential', state.credential);
   await switchTrialsOn(system);
@@ -61,7 +64,7 @@ async function writeAgentFiles(root: FakeRoot): Promise<void> {
 
 /** Leaves a run whose command has exited, but which the agent has yet to verify. */
 async function writeRunFiles(root: FakeRoot): Promise<void> {
-  const runs = 'recipes/reboot-coordinator/src/node/runs';
+  const runs = 'recipes/reboot-coordinator/src/linux/runs';
   const { RunInbox } = await releasedModule(`${runs}/run-inbox.ts`);
   const { RunCaller } = await releasedModule(`${runs}/run-caller.ts`);
   const stateDirectory = join(root.path, 'state');
@@ -77,7 +80,7 @@ async function writeRunFiles(root: FakeRoot): Promise<void> {
 /** Leaves an nginx server list in which `lockstep reboot nginx` has marked two servers. */
 async function writeServerList(root: FakeRoot): Promise<void> {
   const { formatServerList, parseServerList, withMarks } = await releasedModule(
-    'recipes/reboot-coordinator/src/node/nginx/server-list.ts',
+    'recipes/reboot-coordinator/src/nginx/server-list.ts',
   );
   const lines = ['web-1:80', 'web-2:80', 'web-3:80 down', 'web-4:80'].map(
     (one) => `server ${one};`,
@@ -100,7 +103,7 @@ async function writeFollowedFiles(root: FakeRoot, endpoints: string): Promise<vo
 
 /** Leaves the result of a dry run in which a fake unattended-upgrade has offered a blocked package. */
 async function writeSkippedPackages(root: FakeRoot): Promise<void> {
-  const { apt } = await releasedModule('recipes/reboot-coordinator/src/node/packages/apt.ts');
+  const { apt } = await releasedModule('recipes/reboot-coordinator/src/linux/packages/apt.ts');
   root.program(
     'unattended-upgrade',
     `if grep -q libbad "$APT_CONFIG"; then echo 'No packages found that can be upgraded'; exit; fi

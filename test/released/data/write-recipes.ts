@@ -1,8 +1,7 @@
 import { lockstep, until } from '../../support/processes/processes.ts';
-import { jobTaskOf } from '../../support/versions.ts';
 import { releasedCommand as command, released } from './latest.ts';
 import { longTtl, type OwnProcesses } from './own-process.ts';
-import { resizedLimits, retriedJob } from './stored-values.ts';
+import { pauseReason, resizedLimits, retriedJob } from './stored-values.ts';
 
 const { Election, inspectJob, PeriodicJob, pauseJob } = released.election;
 const { Mutex, RwLock, Semaphore } = released.locks;
@@ -126,7 +125,7 @@ export async function writeJobs(processes: OwnProcesses): Promise<void> {
 
   const paused = start('jobs/paused', period, async () => {});
   await until('a job has run', async () => (await paused.status()).lastRun?.state === 'succeeded');
-  await pauseJob(client, 'jobs/paused', { by: 'ann' });
+  await pauseJob(client, 'jobs/paused', { by: 'ann', reason: pauseReason });
 }
 
 /** Writes histories with a success, a failure with a cause and a paused time, and a run that may be retried. */
@@ -136,10 +135,10 @@ export async function writeJobHistory(processes: OwnProcesses): Promise<void> {
   const job = new PeriodicJob(client, 'jobs/history', {
     ...options,
     everyMs: 200,
-    task: jobTaskOf(async ({ number }) => {
+    task: async ({ number }) => {
       if (number === 2) throw new Error('no report', { cause: new Error('the disk is full') });
       if (number === 3) await new Promise(() => {});
-    }),
+    },
   });
   void job.run({ onError: () => {} });
   await until(

@@ -9,7 +9,7 @@ import { webhook } from './stored-values.ts';
 import { startReceiver } from './webhook-receiver.ts';
 
 const { Coordinator, Operator } = released.rebootCoordinator;
-const { Notifier } = released.rebootNode;
+const { Notifier } = released;
 
 const longMs = longTtl * 1_000;
 const policy = { limit: { count: 1 }, soakMs: 1, startWithinMs: longMs, overdueAfterMs: longMs };

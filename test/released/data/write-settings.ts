@@ -56,7 +56,7 @@ export async function writeSettings(endpoints: string): Promise<void> {
     'nested-schema.json': JSON.stringify(nestedSchema),
   });
   await as('root', 'import', 'outer.json', 'nested/', '--schema', 'nested-schema.json', '--yes');
-  await as('root', 'import', 'inner.yaml', 'nested/db/', '--yes');
+  await as('root', 'import', 'inner.yaml', 'nested/db/', '--merge', '--yes');
   await as('root', 'copy', 'nested/', 'copied/', '--yes');
   const erase = async (key: string): Promise<void> => {
     await client.put(key, erased.value);

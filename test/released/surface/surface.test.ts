@@ -9,12 +9,7 @@ import { exportFacts } from './exports.ts';
 import { releasedSurface, subjects } from './surface.ts';
 
 /** Public exports added since the latest release, such as `export @lockstep/locks Mutex value`. */
-const additions: readonly string[] = [
-  'entry @lockstep/config',
-  'export @lockstep/config DocumentOptions type',
-  'export @lockstep/config LiveDocument value',
-  'package @lockstep/config',
-];
+const additions: readonly string[] = [];
 
 const released = releasedSurface();
 const announced = announcedNames(read('docs/changelog.md'), latestRelease);

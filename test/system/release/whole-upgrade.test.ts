@@ -99,7 +99,7 @@ async function upgrade(
   const command = await releasedCommand();
   const cluster = await startCluster(t, 3, [], command);
   const { endpoints } = cluster;
-  const group = ['web', '--limit', '1', '--soak', '1s', '--boots-max', '100'];
+  const group = ['web', '--limit', '1', '--soak', '1s', '--boots-max', '100', '--no-canary'];
   const options = { command, variables: { LOCKSTEP_ENDPOINTS: endpoints.join() } };
   assert.equal((await lockstep(['reboot', 'groups', 'set', ...group], options)).code, 0);
   const file = join(temporaryDirectory(), 'steps');
