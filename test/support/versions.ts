@@ -48,10 +48,3 @@ export function clientOf(
   if (version === present) return cluster.client(options);
   return new version.client.Client({ ...cluster.clientOptions(), ...options });
 }
-
-/** Adapts a job's task to any version: 1.8 passes the run's number and times as a second argument. */
-export function jobTaskOf<Result>(
-  task: (context: election.JobContext) => Result,
-): (context: election.JobContext, run?: object) => Result {
-  return (context, run) => task('number' in context ? context : Object.assign(context, run));
-}

@@ -4,7 +4,7 @@ import { inspectJob } from '@lockstep/election';
 import type { TestCluster } from '@lockstep/server/testing';
 import { startCluster } from '../../support/contests/contenders.ts';
 import { NodeProcess } from '../../support/contests/node-process.ts';
-import { clientOf, jobTaskOf, present, type Version } from '../../support/versions.ts';
+import { clientOf, present, type Version } from '../../support/versions.ts';
 import { eitherWay } from './pairs.ts';
 
 const minuteMs = 60_000;
@@ -21,7 +21,7 @@ async function lead(
   const client = clientOf(cluster, version);
   const job = new version.election.PeriodicJob(client, 'nightly', {
     ...(schedule as { everyMs: number }),
-    task: jobTaskOf(({ number }) => void runs.push(`${version.name} ${number}`)),
+    task: ({ number }) => void runs.push(`${version.name} ${number}`),
   });
   const errors: unknown[] = [];
   const running = job.run({ signal: end.signal, onError: (error) => errors.push(error) });
@@ -122,10 +122,10 @@ export function testPausesAndRetries(first: Version, second: Version): void {
         everyMs: 60 * minuteMs,
         retries: 2,
         retryDelayMs: minuteMs,
-        task: jobTaskOf(({ number, attempt }) => {
+        task: ({ number, attempt }) => {
           calls.push(`${version.name} ${number}.${attempt}`);
           throw new Error('the printer is off');
-        }),
+        },
       });
       const running = job.run({ onError: () => {} });
       await cluster.advance(version === first ? 1.5 * minuteMs : 5 * minuteMs);

@@ -125,16 +125,14 @@ class BlockedHolders {
           message: `${who} starts at ${this.#cluster.now}, but ${last.who} is still working`,
         }),
       );
-    // The last release protects a holder only if it obeys its signal and never blocks.
-    const isProtected = process.version === present;
-    const isObedient = !isTask || !isProtected || random.oneIn(3);
+    const isObedient = !isTask || random.oneIn(3);
     let isOver = false;
     this.#workers.set(name, {
       who,
       isWorking: () => !isOver && !(isObedient && lock.lost.aborted),
     });
     const ms = random.below(random.oneIn(3) ? 1_000 : taskMsMax);
-    if (name === 'blocking' && isProtected && !random.oneIn(3)) await this.#block(process);
+    if (name === 'blocking' && !random.oneIn(3)) await this.#block(process);
     else await pause(process, ms, isObedient ? lock.lost : undefined);
     if (!isObedient && lock.lost.aborted) this.#count('tasks that outlived their lock');
     isOver = true;

@@ -36,9 +36,9 @@ export const sessions: Readonly<Record<string, string>> = {
   configuration: `
     0 ~ echo '{"db": {"port": 5432}, "pin": "12"}' >app.json; lockstep import app.json app/ --yes
     0 ~ lockstep import app.json app/ --check
-    0 ~ echo 'db: {port: 5433}' >app.yaml; lockstep import app.yaml app/ --dry-run [--merge]
-    5 ~ lockstep import app.yaml app/ --check [--merge]
-    1 ~ lockstep import app.yaml app/ [--merge]
+    0 ~ echo 'db: {port: 5433}' >app.yaml; lockstep import app.yaml app/ --dry-run --merge
+    5 ~ lockstep import app.yaml app/ --check --merge
+    1 ~ lockstep import app.yaml app/ --merge
     0 ~ lockstep import app.yaml app/ --delete --yes
     0 ~ lockstep revert app/ --rev 2 --yes
     0 = lockstep export app/ copy.yaml >&2 && cat copy.yaml
@@ -60,7 +60,7 @@ export const sessions: Readonly<Record<string, string>> = {
     0 ~ lockstep jobs --check`,
 
   reboots: `
-    0 ~ lockstep reboot groups set web --limit 2 --window 'Sat 02:00-05:00' --soak 1m [--no-canary]
+    0 ~ lockstep reboot groups set web --limit 2 --window 'Sat 02:00-05:00' --soak 1m
     1 ~ lockstep reboot groups set web --limit many
     0 ~ lockstep reboot fleet set --limit 10%
     0 ~ lockstep reboot pause --group web --reason sale
@@ -89,7 +89,7 @@ export const sessions: Readonly<Record<string, string>> = {
     0 = lockstep put app/motd '' </dev/null
     0 ~ echo port=1 | lockstep import - env/ --format env --yes
     0 ~ echo PORT=1 | lockstep import - env/ --format env --yes --delete
-    0 ~ echo http_proxy=a | lockstep import - env/ --format env --yes [--merge]
-    0 ~ echo HTTP_PROXY=b | lockstep import - env/ --format env --yes [--merge]
+    0 ~ echo http_proxy=a | lockstep import - env/ --format env --yes --merge
+    0 ~ echo HTTP_PROXY=b | lockstep import - env/ --format env --yes --merge
     0 = lockstep export env/ --format env`,
 };

@@ -12,7 +12,7 @@ import type { Ends } from '../../../../test/support/contests/contest.ts';
 import type { NodeProcess } from '../../../../test/support/contests/node-process.ts';
 import { type Replica, Replicas } from '../../../../test/support/contests/replicas.ts';
 import { Random } from '../../../../test/support/random.ts';
-import { jobTaskOf, present, type Version } from '../../../../test/support/versions.ts';
+import { present, type Version } from '../../../../test/support/versions.ts';
 import { JobMonitor, type JobRules, promptMs } from './job-monitor.ts';
 
 const ttlSeconds = 5;
@@ -93,7 +93,7 @@ class JobContest {
     const { process, identity } = replica;
     const { violations } = this.replicas;
     const { name, isCron, everyMs, missed, startWithinMs, replaceOwn } = monitor.rules;
-    const task = jobTaskOf((run) => this.#work(monitor, process, run));
+    const task = (run: JobContext) => this.#work(monitor, process, run);
     const common = { identity, replaceOwn, ttl: ttlSeconds, task };
     const schedule = isCron
       ? { cron: this.random.pick(expressions), startWithinMs, ...common }

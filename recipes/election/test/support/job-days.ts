@@ -11,7 +11,7 @@ import { jobProblems } from '@lockstep/election/internal';
 import { createTestCluster, type TestCluster } from '@lockstep/server/testing';
 import { NodeProcess } from '../../../../test/support/contests/node-process.ts';
 import { Random } from '../../../../test/support/random.ts';
-import { jobTaskOf, present, type Version } from '../../../../test/support/versions.ts';
+import { present, type Version } from '../../../../test/support/versions.ts';
 import { type Host, intervalMs, JobLedger, type TaskCall } from './job-ledger.ts';
 
 const name = 'report';
@@ -216,10 +216,10 @@ class Service {
       retries: ledger.retries,
       ttl,
       identity,
-      task: jobTaskOf((run) => {
+      task: (run) => {
         this.#worker = at;
         return this.#work(process, run, ledger.called(host, run, this.#cluster.now));
-      }),
+      },
     });
     job.run({ onError: (error) => ledger.errors.push(error) }).catch(() => {});
   }
@@ -242,7 +242,7 @@ class Service {
     if (isObedient && !blocks) stop.throwIfAborted();
     const fails = mood === 'fails slowly' || (mood === 'mixed' && random.oneIn(6));
     const error = fails ? new Error(`attempt ${call.attempt} has failed`) : undefined;
-    const isInterrupted = stop.aborted && this.#ledger.retries > 0 && process.version === present;
+    const isInterrupted = stop.aborted && this.#ledger.retries > 0;
     if (isInterrupted && error === undefined) return;
     call.end = { at: this.#cluster.now, wasStopped: stop.aborted, error };
     if (error !== undefined) throw error;

@@ -2,7 +2,7 @@ import type { Client } from '@lockstep/client';
 import type { JobContext, PeriodicJob } from '@lockstep/election';
 import type { TestCluster } from '@lockstep/server/testing';
 import type { Ends } from '../../../../test/support/contests/contest.ts';
-import { clientOf, jobTaskOf, present, type Version } from '../../../../test/support/versions.ts';
+import { clientOf, present, type Version } from '../../../../test/support/versions.ts';
 import type { ContextTask } from '../../src/jobs/task-types.ts';
 
 export interface Start {
@@ -30,10 +30,10 @@ export function join(
   const job = new version.election.PeriodicJob(client, 'nightly', {
     everyMs,
     identity: by,
-    task: jobTaskOf(async (run) => {
+    task: async (run) => {
       starts.push({ by, at: cluster.now, run });
       await task?.(run);
-    }),
+    },
   });
   const end = new AbortController();
   ends.after(() => end.abort());
