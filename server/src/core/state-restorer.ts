@@ -142,7 +142,8 @@ export class MachineRestorer {
     const header = this.#header;
     const { store } = this.#machine;
     if (header !== undefined) store.restored(header.revision, header.compactRevision);
-    if (!this.#ended || store.events.length !== header?.eventCount) {
+    const eventCount = store.events.length - store.events.firstPosition;
+    if (!this.#ended || eventCount !== header?.eventCount) {
       throw new DecodeError('the snapshot is truncated');
     }
     if (!this.#hasArchive) this.#machine.archive.clear(store);
