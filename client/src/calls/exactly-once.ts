@@ -1,4 +1,4 @@
-import { requestLimits } from '../../protocol/index.ts';
+import { counterStart, requestLimits } from '../../protocol/index.ts';
 import { TransientMap } from '../base/transient-map.ts';
 
 /** The request number of a write, for a client id assigned by the cluster. */
@@ -13,7 +13,7 @@ export interface RequestNumber {
  */
 export class RequestSequence {
   readonly #idJson: string;
-  #next = 1;
+  #next = counterStart.value + 1;
   readonly #pending = new TransientMap<number, true>();
 
   constructor(clientId: string) {

@@ -1,6 +1,7 @@
 import { callFault, traceCall, traceEnd } from '#platform';
 import {
   changesStore,
+  counterStart,
   type HeartbeatParams,
   isNumbered,
   isUnaryMethodName,
@@ -99,7 +100,7 @@ export class Requests {
   #waiting = new TransientMap<number, Call>();
   #inFlight = new TransientMap<number, Call>();
   readonly #delayed = new TransientMap<number, Call>();
-  #nextId = 1;
+  #nextId = counterStart.value + 1;
   /** When a call last succeeded, or when the first of the pending calls began if that is later. */
   #progressAt = 0;
   #flushing = false;

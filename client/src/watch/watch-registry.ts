@@ -7,7 +7,7 @@ import type {
   WatchProgressParams,
 } from '@lockstep/client/protocol';
 import { watchChannel } from '#platform';
-import { requestLimits } from '../../protocol/index.ts';
+import { counterStart, requestLimits } from '../../protocol/index.ts';
 import { type Clock, onAbort } from '../base/clock.ts';
 import type { Requests } from '../calls/requests.ts';
 import { type LifeCycle, refusesCalls } from '../connection/close-phases.ts';
@@ -70,7 +70,7 @@ export class WatchRegistry {
   readonly #all = new Set<Subscription>();
   readonly #byId = new Map<number, Subscription>();
   readonly #syncRequests: SyncRequests;
-  #nextWatchId = 1;
+  #nextWatchId = counterStart.value + 1;
 
   constructor(link: WatchLink, requests: Requests, clock: Clock, store: StoreIdentity) {
     this.#link = link;

@@ -1,3 +1,5 @@
+import { counterStart } from '@lockstep/client/internal/protocol';
+
 /** The array is copied when it has this many free slots at the front. */
 const freeSlotsMax = 1024;
 
@@ -8,7 +10,7 @@ const freeSlotsMax = 1024;
 export class SequenceQueue<Item> {
   /** A deleted item is undefined until all earlier items are deleted as well. */
   #items: (Item | undefined)[] = [];
-  #firstNumber = 1;
+  #firstNumber = counterStart.value + 1;
   #freeSlots = 0;
   #size = 0;
 

@@ -1,4 +1,4 @@
-import { type ByteString, emptyBytes } from '@lockstep/client/internal/protocol';
+import { type ByteString, counterStart, emptyBytes } from '@lockstep/client/internal/protocol';
 import { watchMessage } from '../core/messages/requests.ts';
 import { isTombstone } from '../core/model.ts';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
@@ -42,7 +42,7 @@ export class LockWaiters {
   /** The waiting entries, by watch ID. */
   readonly #waiters = new Map<number, Waiter>();
   #watches: Watches | undefined;
-  #lastId = 0;
+  #lastId = counterStart.value;
   #isClosed = false;
 
   constructor(service: Service, options: Pick<WatchSink, 'staysWithoutLeader'> = {}) {

@@ -1,4 +1,5 @@
 import {
+  counterStart,
   limits,
   RequestError,
   type WatchCancelParams,
@@ -42,7 +43,7 @@ export class ConnectionWatches {
   readonly #fragmentingIds = new Set<number>();
   readonly #parts = new RevisionAssembler<WatchBatch>();
   readonly #syncWaiters = new Set<(reason: RequestError) => void>();
-  #lastChosenId = 0;
+  #lastChosenId = counterStart.value;
   #isClosed = false;
 
   constructor(service: Service, sink: NotificationSink) {

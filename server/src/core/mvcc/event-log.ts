@@ -1,3 +1,4 @@
+import { counterStart } from '../base/counter-start.ts';
 import type { KeyValue } from '../model.ts';
 
 const chunkLength = 1024;
@@ -17,11 +18,11 @@ export type EventChunks = (readonly (KeyValue | undefined)[])[];
 export class EventLog {
   /** Dropped events at the front of the first chunk are undefined. */
   #chunks: (KeyValue | undefined)[][] = [];
-  #droppedChunks = 0;
-  #first = 0;
-  #length = 0;
+  #first = counterStart.value;
+  #droppedChunks = Math.floor(this.#first / chunkLength);
+  #length = this.#first;
   /** The number of events appended so far, including those not yet published. */
-  #written = 0;
+  #written = this.#first;
 
   get firstPosition(): number {
     return this.#first;
@@ -35,7 +36,7 @@ export class EventLog {
   append(event: KeyValue): void {
     let last = this.#chunks[this.#chunks.length - 1];
     if (last === undefined || this.#written % chunkLength === 0) {
-      last = [];
+      last = Array.from<undefined>({ length: this.#written % chunkLength });
       this.#chunks.push(last);
     }
     last.push(event);

@@ -1,3 +1,4 @@
+import { counterStart } from '@lockstep/client/internal/protocol';
 import { watchMessage } from '../../core/messages/requests.ts';
 import type { Clock } from '../../io-interfaces.ts';
 import type { UpstreamUser } from '../../service/caller.ts';
@@ -45,7 +46,7 @@ export class ReadCache {
   readonly #namesByWatchId = new Map<number, string>();
   readonly #readOnce = new Set<string>();
   readonly #running = new Map<string, Promise<Stamped<KeyReply>>>();
-  #lastWatchId = 0;
+  #lastWatchId = counterStart.value;
   #bytes = 0;
 
   constructor({ bytesMax, watches, clock }: ReadCacheOptions) {
