@@ -61,7 +61,8 @@ export class EventLog {
     let low = this.#first;
     let high = this.#length;
     while (low < high) {
-      const middle = (low + high) >> 1;
+      // Positions only grow, so they outgrow the 32 bits of a shift.
+      const middle = low + Math.floor((high - low) / 2);
       if (this.at(middle).modRevision < revision) low = middle + 1;
       else high = middle;
     }
