@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { countFrom } from '../../../test/support/old-counters.ts';
 import { thisBuild } from '../core/cluster/cluster-version.ts';
 import type { Command } from '../core/commands/command.ts';
+import { noLease } from '../core/model.ts';
+import { Machine } from '../core/state-machine.ts';
 import { type Outcome, Proposals } from './proposals.ts';
 
 /** Returns the proposals of a member that is not linked to all other members. */
@@ -59,4 +62,23 @@ test('a proposal added in the callback of a refused proposal is in the next offe
     return undefined;
   });
   assert.equal(offered, 1);
+});
+
+test('a process does not repeat the ID of a client or lease after 2^32 proposals', () => {
+  const commands: Command[] = [
+    { type: 'registerClient' },
+    { type: 'leaseGrant', id: noLease, ttl: 60 },
+  ];
+  const replies = [0, 2 ** 32, 2 ** 33].flatMap((start) => {
+    using _ = countFrom(start);
+    const proposals = proposalsAt(thisBuild.versions.highest);
+    const outcomes = commands.map((command) => propose(proposals, command, 9));
+    const machine = new Machine();
+    machine.raiseClusterVersion(thisBuild.versions.highest);
+    const sent: Uint8Array[] = [];
+    proposals.offer(1, (payloads) => void sent.push(...payloads));
+    for (const payload of sent) proposals.applied(machine.apply(payload, 2), 1);
+    return outcomes.flat().map((outcome) => (outcome.ok ? outcome.reply : assert.fail()));
+  });
+  assert.equal(new Set(replies.map((reply) => JSON.stringify(reply))).size, 6);
 });

@@ -150,7 +150,7 @@ export class Proposals {
       return done({ ok: false, code: 'cluster_too_old' });
     }
     const sequence = this.#waiting.next;
-    const origin = { incarnation: this.#incarnation, sequence };
+    const origin = { incarnation: this.#incarnationAt(sequence), sequence };
     const payload = encodeCommand(
       origin,
       command,
@@ -284,8 +284,16 @@ export class Proposals {
     this.#settle(waiting, { ok: true, reply: applied.reply, revision: applied.revision, term });
   }
 
+  /**
+   * The IDs of leases and clients keep only 32 bits of the sequence number. To keep them unique, a
+   * process takes the next incarnation whenever those bits start over.
+   */
+  #incarnationAt(sequence: number): number {
+    return this.#incarnation + Math.floor(sequence / 2 ** 32);
+  }
+
   #callerOf(origin: Origin): Waiter | undefined {
-    return origin.incarnation === this.#incarnation
+    return origin.incarnation === this.#incarnationAt(origin.sequence)
       ? this.#waiting.get(origin.sequence)
       : undefined;
   }
