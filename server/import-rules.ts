@@ -178,7 +178,7 @@ export const modules: readonly ModuleRule[] = [
     files: ['server/testing'],
     modules: [
       ...['client', 'protocol', 'core/base', 'shared', 'config', 'storage', 'member'],
-      ...['member options', 'service', 'api/json'],
+      ...['core', 'core/raft', 'member options', 'service', 'api/json'],
     ],
     types: wholeCore,
   },

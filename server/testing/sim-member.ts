@@ -16,6 +16,7 @@ import {
 } from '../src/start/member-options.ts';
 import { version } from '../src/version.ts';
 import type { ClientNetwork } from './client-network.ts';
+import { openFirstDirectory } from './old-directory.ts';
 import type { ReplyFilter } from './reply-matcher.ts';
 import { SimApi } from './sim-api.ts';
 import { SimDisk } from './sim-disk.ts';
@@ -155,7 +156,8 @@ export class SimMember {
       if (epoch !== this.#epoch) return;
       if (problem !== undefined) return fail(problem);
       const options = bootstrapOptions(this.#config, directoryId, wal, assigned);
-      openDirectory(disk, options, (error, recovered) => {
+      const open = epoch === 1 ? openFirstDirectory : openDirectory;
+      open(disk, options, (error, recovered) => {
         if (epoch !== this.#epoch) return;
         clock.run(() => {
           if (recovered === undefined)

@@ -1,4 +1,5 @@
 import { Random } from '../../server/src/core/base/random.ts';
+import { counterStartOf } from '../support/old-counters.ts';
 
 /**
  * Faults of a simulated cluster. A plan can exclude each fault, which helps to shrink a failing
@@ -58,8 +59,11 @@ export interface SimPlan {
   /** The duration of the fault phase, in simulated milliseconds. */
   readonly faultPhaseMs: number;
   readonly clients: number;
+  /** The value at which positions, revisions, indexes and IDs start. */
+  readonly counterStart: number;
 }
 
 export function planOf(seed: number, changes: Partial<SimPlan> = {}): SimPlan {
-  return { seed, without: [], faultPhaseMs: 30_000, clients: 5, ...changes };
+  const counterStart = counterStartOf(seed);
+  return { seed, without: [], faultPhaseMs: 30_000, clients: 5, counterStart, ...changes };
 }

@@ -4,6 +4,7 @@ import type { Machine } from '../../server/src/core/state-machine.ts';
 import { checkHistory } from '../support/checkers/check-history.ts';
 import { History } from '../support/checkers/history.ts';
 import type { LinearizabilityReport } from '../support/checkers/linearizability.ts';
+import { countFrom } from '../support/old-counters.ts';
 import { AppliedCommands } from './checks/applied-commands.ts';
 import { Checks } from './checks/checks.ts';
 import { Coverage } from './checks/coverage.ts';
@@ -41,10 +42,12 @@ const eventsMax = 2_000_000;
  * @throws Error that names the violated rule.
  */
 export function simulate(plan: SimPlan, listeners: SimListeners = {}): SimResult {
+  using _ = countFrom(plan.counterStart);
   const { seed, faultPhaseMs, clients } = plan;
   const { trace = () => {}, history = new History() } = listeners;
   const coverage = new Coverage();
   const checks = new Checks(coverage);
+  history.firstRevision = checks.reference.store.revision;
   const voters = [3, 3, 3, 5, 1][seed % 5] as number;
   const oneByOne = adaptiveFaultOf(seed) === 'old term';
   const options = { seed, voters, joiners: 1, checks, coverage, trace, oneByOne, slowHosts: true };

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { History } from '../support/checkers/history.ts';
+import { counterLimits, oldSeeds } from '../support/old-counters.ts';
 import { seedsToRun } from '../support/seeds.ts';
 import { Coverage, mustReach } from './checks/coverage.ts';
 import { crashPoints } from './faults/crash-points.ts';
@@ -49,6 +51,20 @@ describe('fixed seeds pass all checks', () => {
     },
   );
 });
+
+for (const seed of oldSeeds) {
+  test(`seed ${seed}, whose counters cross a 32-bit limit, passes all checks`, () => {
+    const history = new History();
+    const plan = planOf(seed);
+    simulate(plan, { history });
+    const limit = counterLimits.find((one) => one > plan.counterStart) ?? assert.fail();
+    const revisions = history.operations.flatMap(({ outcome }) =>
+      outcome.type === 'ok' && outcome.revision > plan.counterStart ? [outcome.revision] : [],
+    );
+    assert.ok(revisions.some((revision) => revision < limit));
+    assert.ok(revisions.some((revision) => revision > limit));
+  });
+}
 
 // In this seed, a member has the leader's term only in memory, and its next sync fails.
 test('a disk is not rolled back until its term and entries are durable on the other members', () => {

@@ -23,6 +23,7 @@ import { runWatchConnections } from '../../server/test/support/watch-connections
 import { releasedVersion } from '../released/version.ts';
 import { contendWhileBlocked } from '../support/contests/blocked-holders.ts';
 import type { Ends } from '../support/contests/contest.ts';
+import { counterStartOf, countFrom } from '../support/old-counters.ts';
 import { present, type Version } from '../support/versions.ts';
 import { stormGateways } from './gateways/gateway-storm.ts';
 import { makeMistakes } from './operator-mistakes/operator.ts';
@@ -40,7 +41,7 @@ export type WorldReport = Readonly<Record<string, number>>;
  * the real client and a monitor of the guarantees. Nearly half of the seeds of locks and elections
  * run a whole service. `simulate` tests the store itself.
  */
-export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldReport>>> = {
+const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldReport>>> = {
   locks: (seed) =>
     ended(async (ends) => {
       const half = Math.floor(seed / 2);
@@ -133,6 +134,16 @@ export const worlds: Readonly<Record<WorldName, (seed: number) => Promise<WorldR
     return { ...Object.fromEntries(reached), grants, revisions };
   },
 };
+
+/** Runs one seed of a world. */
+export async function runSeed(
+  world: WorldName,
+  seed: number,
+  counterStart = counterStartOf(seed),
+): Promise<WorldReport> {
+  using _ = countFrom(counterStart);
+  return await worlds[world](seed);
+}
 
 /** Half of the seeds also have processes of the latest release. */
 async function versionsOf(seed: number): Promise<readonly Version[]> {

@@ -4,6 +4,7 @@
  */
 
 import assert from 'node:assert/strict';
+import { counterStart } from '@lockstep/client/internal/protocol';
 import type { ByteString } from '@lockstep/client/protocol';
 import { inRange } from '../../../test/support/in-range.ts';
 import { Random } from '../../src/core/base/random.ts';
@@ -41,9 +42,10 @@ const rangesOf: readonly (readonly KeyRange[])[] = [
 class ListSource implements WatchSource {
   readonly all: KeyValue[];
   revision: number;
-  compactRevision = 0;
+  compactRevision = counterStart.value;
+  readonly #firstPosition = counterStart.value;
 
-  constructor(all: readonly KeyValue[] = [], revision = 1) {
+  constructor(all: readonly KeyValue[] = [], revision = counterStart.value + 1) {
     this.all = [...all];
     this.revision = revision;
   }
@@ -51,17 +53,17 @@ class ListSource implements WatchSource {
   /** Fails if an event below the compaction point is read. */
   readonly events = ((source: ListSource): WatchSource['events'] => ({
     get length() {
-      return source.all.length;
+      return source.#firstPosition + source.all.length;
     },
     at(position) {
-      const kv = source.all[position] as KeyValue;
+      const kv = source.all[position - source.#firstPosition] as KeyValue;
       assert.ok(kv.modRevision >= source.compactRevision, 'a compacted event was read');
       return kv;
     },
     positionOf(revision) {
       const from = Math.max(revision, source.compactRevision);
       const found = source.all.findIndex(({ modRevision }) => modRevision >= from);
-      return found === -1 ? source.all.length : found;
+      return source.#firstPosition + (found === -1 ? source.all.length : found);
     },
   }))(this);
 
@@ -123,7 +125,7 @@ class Connection {
   ready = true;
   /** The delivered id lists, with a copy of their original content. */
   readonly #delivered: { ids: readonly number[]; were: string }[] = [];
-  #lastId = 0;
+  #lastId = counterStart.value;
 
   constructor(rig: Rig) {
     this.rig = rig;

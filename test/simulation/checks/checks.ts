@@ -9,10 +9,10 @@ import { decodeChange } from '../../../server/src/core/raft/membership.ts';
 import type { Message, VoteRequest } from '../../../server/src/core/raft/message.ts';
 import type { Entry } from '../../../server/src/core/raft/types.ts';
 import { type ApplyResult, Machine } from '../../../server/src/core/state-machine.ts';
-import { genesisIndex } from '../../../server/src/member/bootstrap.ts';
 import type { MemberEvent } from '../../../server/src/member/log-events.ts';
 import type { Member } from '../../../server/src/member/member.ts';
 import { decodeFrame, encodeFrame } from '../../../server/src/member/peers/frame.ts';
+import { atFoundingRevision, foundingIndex } from '../../../server/testing/old-directory.ts';
 import type { SimHost } from '../cluster/sim-host.ts';
 import type { Coverage } from './coverage.ts';
 import { MessageRate } from './message-rate.ts';
@@ -56,9 +56,9 @@ export class Checks {
   #wasJoint = false;
   allowFailure = false;
   /** Applies every committed entry once, in order; the state of all members must equal it. */
-  readonly reference = new Machine();
-  #referenceIndex = genesisIndex;
-  readonly #revisionByIndex = new Map([[genesisIndex, this.reference.store.revision]]);
+  readonly reference = atFoundingRevision(new Machine());
+  #referenceIndex = foundingIndex();
+  readonly #revisionByIndex = new Map([[foundingIndex(), this.reference.store.revision]]);
   /** All versions ever written, in revision order. */
   readonly history: KeyValue[] = [];
   /** Called for every command when the first member applies it. */

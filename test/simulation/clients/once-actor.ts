@@ -1,3 +1,4 @@
+import { counterStart } from '@lockstep/client/internal/protocol';
 import type { Once } from '@lockstep/client/protocol';
 import { assert } from '../../../server/src/core/base/assert.ts';
 import type { Random } from '../../../server/src/core/base/random.ts';
@@ -21,7 +22,7 @@ export class OnceActor {
   /** The mutations that ran on the attempt that was answered, rather than on an earlier one. */
   writes = 0;
   #clientId: string | undefined;
-  #sequence = 0;
+  #sequence = counterStart.value;
 
   constructor(cluster: SimCluster, world: { random: Random; coverage: Coverage }) {
     this.#cluster = cluster;
@@ -33,7 +34,8 @@ export class OnceActor {
     const clientId = this.#clientId;
     if (clientId === undefined) return this.#register(call);
     // A mutation whose reply was acknowledged long ago must not run again.
-    if (this.#sequence > 40 && this.#random.oneIn(6)) return this.#repeatForgotten(call, clientId);
+    if (this.#sequence > counterStart.value + 40 && this.#random.oneIn(6))
+      return this.#repeatForgotten(call, clientId);
     const sequence = ++this.#sequence;
     const once = { clientId, sequence, ackedBelow: Math.max(0, sequence - 20) };
     const request: Request = { type: 'put', key: 'once', value, prevKv: true };
@@ -103,7 +105,7 @@ export class OnceActor {
 
   #repeatForgotten(call: Call, clientId: string): void {
     const request: Request = { type: 'put', key: 'once', value: mustNotRun };
-    const once = { clientId, sequence: 1, ackedBelow: 0 };
+    const once = { clientId, sequence: counterStart.value + 1, ackedBelow: 0 };
     call.client.send(
       request,
       call.host,

@@ -32,7 +32,7 @@ export class SimWatcher {
   readonly #coverage: Coverage;
   readonly #history: History;
   readonly #record: WatcherRecord;
-  #next = 1;
+  #next: number;
   #stream: ConnectionWatches | undefined;
   #member: Member | undefined;
   #host: SimHost | undefined;
@@ -54,6 +54,7 @@ export class SimWatcher {
     const rangeEnd = (prefix === '' ? '\0' : `${prefix.slice(0, -1)}0`) as ByteString;
     this.#range = { key: (prefix === '' ? '\0' : prefix) as ByteString, rangeEnd };
     this.#history = history;
+    this.#next = history.firstRevision;
     this.#record = history.watcher({ name, ...this.#range, prevKv });
   }
 
@@ -92,7 +93,7 @@ export class SimWatcher {
     }
     const items: WatchItem[] = [];
     this.#record.sessions.push({ member: host.name, from: this.#next, items });
-    const past = Math.max(1, compactRevision, this.#next - pastRevisions);
+    const past = Math.max(this.#history.firstRevision, compactRevision, this.#next - pastRevisions);
     const others = this.#addEarlierWatch(host, past);
     const record = (ids: readonly number[], item: WatchItem): boolean => {
       if (ids.includes(otherId)) others.push(item);

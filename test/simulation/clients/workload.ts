@@ -38,7 +38,7 @@ export class Workload {
   #nextValue = 0;
   #probes = 0;
   /** The highest revision in any answer. */
-  #revision = 1;
+  #revision: number;
   active = true;
   /** The number of acknowledged writes. */
   writes = 0;
@@ -51,6 +51,7 @@ export class Workload {
     this.#random = world.random;
     this.#coverage = world.coverage;
     this.#history = world.history;
+    this.#revision = world.history.firstRevision;
     this.#weather = {
       delayMsMax: this.#random.pick([0, 2, 20]),
       lossOneIn: this.#random.pick([0, 60, 20]),
@@ -184,7 +185,7 @@ export class Workload {
   }
 
   #readPast(call: Call): void {
-    const revision = Math.max(1, this.#revision - this.#random.below(80));
+    const revision = Math.max(this.#history.firstRevision, this.#revision - this.#random.below(80));
     this.#request(call, { type: 'range', ...this.#someKeys(), revision });
   }
 
@@ -257,7 +258,7 @@ export class Workload {
 
   #compact(call: Call): void {
     const revision = this.#revision - this.#random.below(40);
-    if (revision < 1) return call.next();
+    if (revision < this.#history.firstRevision) return call.next();
     this.#request(call, { type: 'compact', revision });
   }
 

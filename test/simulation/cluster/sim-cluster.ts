@@ -9,6 +9,7 @@ import type { MemberEvent } from '../../../server/src/member/log-events.ts';
 import { Member } from '../../../server/src/member/member.ts';
 import { clusterIdOf, memberIdOf } from '../../../server/src/member/membership/cluster-identity.ts';
 import { tightLimits } from '../../../server/test/support/tight-limits.ts';
+import { openFirstDirectory } from '../../../server/testing/old-directory.ts';
 import { SimDisk } from '../../../server/testing/sim-disk.ts';
 import { SimNetwork } from '../../../server/testing/sim-network.ts';
 import { SimClock, SimTime } from '../../../server/testing/sim-time.ts';
@@ -247,7 +248,8 @@ export class SimCluster {
       monotonicMs: () => clock.monotonicMs(),
       walFailed: (error: Error) => host.member?.fail(error),
     };
-    openDirectory(new CrashingDisk(host.disk, host.crashPlan), options, (error, recovered) => {
+    const open = life === 1 ? openFirstDirectory : openDirectory;
+    open(new CrashingDisk(host.disk, host.crashPlan), options, (error, recovered) => {
       if (host.life !== life) return;
       host.isStarting = false;
       if (recovered === undefined) return fatal(error ?? new Error('recovery returned no state'));

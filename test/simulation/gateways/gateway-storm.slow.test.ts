@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { counterStartOf, countFrom } from '../../support/old-counters.ts';
 import { seedsToRun } from '../../support/seeds.ts';
 import { stormGateways } from './gateway-storm.ts';
 
 for (const seed of seedsToRun([33, 54, 73])) {
   test(`clients of gateways are served well while etcd misbehaves: seed ${seed}`, async () => {
+    using _ = countFrom(counterStartOf(seed));
     const { writes = 0 } = await stormGateways(seed).catch((error: Error) => {
       const command = `npm run sim -- --world gateway --seeds 1 --from ${seed}`;
       throw new Error(`replay with: ${command}`, { cause: error });

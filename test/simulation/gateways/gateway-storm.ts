@@ -1,4 +1,5 @@
 import { LiveCache, LockstepError } from '@lockstep/client';
+import { counterStart } from '@lockstep/client/internal/protocol';
 import { Random } from '../../../server/src/core/base/random.ts';
 import { ClusterEvents, type EventKind, eventKinds } from './cluster-events.ts';
 import { EtcdWorld } from './etcd-world.ts';
@@ -29,7 +30,8 @@ export async function stormGateways(
   const random = new Random(seed);
   const members = random.pick([3, 3, 3, 1]);
   const gateways = random.pick([2, 3]);
-  const password = random.oneIn(3) ? 'secret' : undefined;
+  // Authentication is enabled automatically only at revision 1.
+  const password = random.oneIn(3) && counterStart.value === 0 ? 'secret' : undefined;
   const revision = random.oneIn(2) ? 1 : manyRevisions;
   const world = await EtcdWorld.start({ seed, trace, members, gateways, revision, password });
   try {

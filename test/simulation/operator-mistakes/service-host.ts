@@ -1,4 +1,5 @@
 import { promisify } from 'node:util';
+import { counterStart } from '@lockstep/client/internal/protocol';
 import {
   NewClusterState,
   recordsOf,
@@ -9,13 +10,14 @@ import { type MemberConfig, resolveConfig } from '../../../server/src/config/con
 import type { Random } from '../../../server/src/core/base/random.ts';
 import { membershipOf } from '../../../server/src/core/raft/membership.ts';
 import { Member } from '../../../server/src/member/member.ts';
-import { memberOptions } from '../../../server/src/start/member-options.ts';
+import { bootstrapOptions, memberOptions } from '../../../server/src/start/member-options.ts';
 import {
   addressesKnownTo,
   openOrReplaceData,
   prepareReplacement,
 } from '../../../server/src/start/member-replacement.ts';
 import type { StartupContext } from '../../../server/src/start/open-data-directory.ts';
+import { openFirstDirectory } from '../../../server/testing/old-directory.ts';
 import { SimDisk } from '../../../server/testing/sim-disk.ts';
 import type { SimNetwork } from '../../../server/testing/sim-network.ts';
 import { SimClock, type SimTime, wallStartMs } from '../../../server/testing/sim-time.ts';
@@ -48,6 +50,7 @@ export class ServiceHost {
   readonly #config: MemberConfig;
   #disk: SimDisk;
   #clock: SimClock;
+  #isNew = counterStart.value > 0;
 
   /** @param settings never change, whatever happens to the cluster. */
   constructor(site: Site, name: string, settings: { join?: string; initialCluster?: string }) {
@@ -78,6 +81,16 @@ export class ServiceHost {
     this.#site.time.after(delayMs, () => clock.run(run));
   }
 
+  /** Gives a founding member the data of a cluster with old counters. */
+  async #found(clock: SimClock): Promise<void> {
+    this.#isNew = false;
+    if (this.#config.join !== undefined) return;
+    const log = { monotonicMs: () => clock.monotonicMs(), walFailed: () => {} };
+    const options = bootstrapOptions(this.#config, this.name, log, undefined);
+    const recovered = await promisify(openFirstDirectory)(this.#disk, options);
+    await new Promise((resolve) => recovered?.wal.close(() => resolve(undefined)));
+  }
+
   /** Rejects if the member stops on its own. */
   async #run(clock: SimClock): Promise<never> {
     const { random, network, trace } = this.#site;
@@ -93,6 +106,7 @@ export class ServiceHost {
       bound: (address) => address,
       setAside: () => void this.wipe(),
     };
+    if (this.#isNew) await this.#found(clock);
     const { recovered, peerAddress } = await openOrReplaceData(this.#config, host);
     const individual = {
       peerAddress,

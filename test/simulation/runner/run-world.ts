@@ -11,7 +11,7 @@ const seedsForCoverage = 200;
 export async function runWorld(command: SimCommand & { type: 'world' }): Promise<number> {
   const { world, first, seeds, minutes } = command;
   // Loaded on demand, because the simulator of the store does not need this module.
-  const { worlds } = await import('../worlds.ts');
+  const { runSeed } = await import('../worlds.ts');
   const began = performance.now();
   const reached = new Map<string, number>();
   let printedAt = began;
@@ -23,7 +23,7 @@ export async function runWorld(command: SimCommand & { type: 'world' }): Promise
   for (; done < seeds && performance.now() < began + minutes * 60_000; done++) {
     const seed = first + done;
     try {
-      for (const [what, count] of Object.entries(await worlds[world](seed))) {
+      for (const [what, count] of Object.entries(await runSeed(world, seed))) {
         reached.set(what, (reached.get(what) ?? 0) + count);
       }
     } catch (error) {

@@ -13,8 +13,8 @@ async function report({ plan, timeline, world }: SimTask): Promise<SimReport> {
   try {
     if (world !== undefined) {
       // Loaded on demand, because the simulator of the store does not need this module.
-      const { worlds } = await import('../worlds.ts');
-      const reached = Object.keys(await worlds[world](plan.seed));
+      const { runSeed } = await import('../worlds.ts');
+      const reached = Object.keys(await runSeed(world, plan.seed, plan.counterStart));
       return { type: 'held', acknowledged: 0, events: 0, reached };
     }
     const listeners = timeline === undefined ? {} : { history, trace: markFaults(history) };

@@ -132,6 +132,8 @@ export interface WatcherRecord extends Keys {
 }
 
 export class History {
+  /** The revision of the store before the first write. */
+  firstRevision = 1;
   readonly operations: Operation[] = [];
   readonly watchers: WatcherRecord[] = [];
   /**

@@ -25,6 +25,7 @@ export interface Checked {
   readonly operations: readonly Operation[];
   readonly watchers: readonly WatcherRecord[];
   readonly foreign?: readonly number[];
+  readonly firstRevision?: number;
 }
 
 /**
@@ -87,7 +88,7 @@ const searchModes: readonly SearchMode[] = [
 ];
 
 class Search {
-  readonly #model = new Model();
+  readonly #model: Model;
   readonly #operations: readonly Operation[];
   readonly #writesByRevision = new Map<number, Operation>();
   /** Operations that wrote nothing, by the revision of their answer. */
@@ -100,11 +101,13 @@ class Search {
   readonly #unknown: Operation[];
   readonly #foreign: ReadonlySet<number>;
   readonly #evidence: Evidence;
+  /** Like `#placed`, indexed by the distance from the first revision. */
   readonly #seenAt: Float64Array;
   readonly #promises: ReadonlyMap<string, number>;
   readonly #placed: Cause[] = [];
   readonly #used = new Set<number>();
   readonly #guessed = new Set<number>();
+  readonly #first: number;
   readonly #last: number;
   #deepest: { readonly revision: number; readonly violation: Violation } | undefined;
 
@@ -112,7 +115,9 @@ class Search {
   readonly #failedStates = new Set<string>();
   readonly #mode: SearchMode;
 
-  constructor({ operations, watchers, foreign }: Checked, mode: SearchMode) {
+  constructor({ operations, watchers, foreign, firstRevision = 1 }: Checked, mode: SearchMode) {
+    this.#first = firstRevision;
+    this.#model = new Model(firstRevision);
     this.#mode = mode;
     this.#foreign = new Set(foreign);
     this.#operations = operations;
@@ -126,16 +131,17 @@ class Search {
       ...this.#observers.keys(),
       ...this.#revokes.keys(),
     ];
-    this.#last = known.reduce((most, revision) => Math.max(most, revision), this.#evidence.last);
+    const least = Math.max(firstRevision, this.#evidence.last);
+    this.#last = known.reduce((most, revision) => Math.max(most, revision), least);
     this.#seenAt = this.#firstSeen();
     this.#promises = earliestExpiries(operations);
   }
 
   run(): LinearizabilityReport {
     checkEndsOfLeases(this.#operations);
-    this.#observe(1);
+    this.#observe(this.#first);
     this.#assignAll();
-    checkRealTime([...this.#allPlaced()], this.#last);
+    checkRealTime([...this.#allPlaced()], this.#first, this.#last);
     const causes = this.#placed.filter((cause) => cause !== undefined && cause.type !== 'foreign');
     const unknown = causes.filter(
       (cause) => cause.type === 'operation' && cause.operation.outcome.type === 'unknown',
@@ -161,8 +167,11 @@ class Search {
   #sort(operation: Operation): void {
     const { outcome, request } = operation;
     if (outcome.type !== 'ok' || !hasPlace(request)) return;
-    const { revision, answer } = outcome;
-    const least = hasWritten(answer) ? 2 : 1;
+    const { answer } = outcome;
+    // A member that has not received any data yet is at revision 1, wherever its cluster began.
+    const isEmpty = request.type === 'range' && request.isSerializable && outcome.revision === 1;
+    const revision = isEmpty ? this.#first : outcome.revision;
+    const least = this.#first + (hasWritten(answer) ? 1 : 0);
     if (!Number.isSafeInteger(revision) || revision < least) {
       throw new Violation(
         'revision',
@@ -186,15 +195,16 @@ class Search {
    * be earlier.
    */
   #firstSeen(): Float64Array {
-    const seen = new Float64Array(this.#last + 2).fill(Number.POSITIVE_INFINITY);
+    const seen = new Float64Array(this.#last - this.#first + 2).fill(Number.POSITIVE_INFINITY);
     const note = (revision: number, { returnedAt }: Operation): void => {
-      seen[revision] = Math.min(seen[revision] as number, returnedAt);
+      const at = revision - this.#first;
+      seen[at] = Math.min(seen[at] as number, returnedAt);
     };
     for (const [revision, operation] of this.#writesByRevision) note(revision, operation);
     for (const many of [this.#observers, this.#revokes]) {
       for (const [revision, all] of many) for (const one of all) note(revision, one);
     }
-    for (let at = this.#last - 1; at >= 0; at--) {
+    for (let at = this.#last - this.#first - 1; at >= 0; at--) {
       seen[at] = Math.min(seen[at] as number, seen[at + 1] as number);
     }
     return seen;
@@ -256,7 +266,7 @@ class Search {
 
   /** Returns possible causes of a revision without an answer, the likeliest first. */
   #candidates(revision: number): Cause[] {
-    const seenAt = this.#seenAt[revision] as number;
+    const seenAt = this.#seenAt[revision - this.#first] as number;
     const operations = this.#unknown.filter(
       ({ id, calledAt, request }) =>
         !this.#used.has(id) && calledAt <= seenAt && this.#evidence.allows(revision, request),
@@ -299,7 +309,7 @@ class Search {
       return false;
     }
     if (fault === undefined && this.#observe(revision)) {
-      this.#placed[revision] = cause;
+      this.#placed[revision - this.#first] = cause;
       if (cause.type === 'operation') this.#used.add(cause.operation.id);
       return true;
     }
@@ -357,7 +367,7 @@ class Search {
       if (difference === undefined) continue;
       const fault = `${lineOf(operation)}, where ${difference} at revision ${revision}`;
       this.#note(revision, 'linearizability', fault);
-      if (revision === 1) throw this.#failure(1);
+      if (revision === this.#first) throw this.#failure(revision);
       return false;
     }
     return true;
@@ -365,9 +375,9 @@ class Search {
 
   #takeBackTo(revision: number): void {
     while (this.#model.revision > revision) {
-      const cause = this.#placed[this.#model.revision];
+      const cause = this.#placed[this.#model.revision - this.#first];
       if (cause?.type === 'operation') this.#used.delete(cause.operation.id);
-      this.#placed.length = this.#model.revision;
+      this.#placed.length = this.#model.revision - this.#first;
       this.#model.undo();
     }
   }
@@ -386,9 +396,9 @@ class Search {
   }
 
   *#allPlaced(): Generator<Placed> {
-    for (const [revision, cause] of this.#placed.entries()) {
+    for (const [at, cause] of this.#placed.entries()) {
       if (cause?.type === 'operation') {
-        yield { operation: cause.operation, revision, wrote: true, isOld: false };
+        yield { operation: cause.operation, revision: this.#first + at, wrote: true, isOld: false };
       }
     }
     const written = new Set(

@@ -28,11 +28,15 @@ interface Path {
  * bug. Revisions can be undone, for searches.
  */
 export class Model {
-  revision = 1;
+  revision: number;
   readonly #keys: string[] = [];
   readonly #versions = new Map<string, Version[]>();
   readonly #events = new Map<number, WatchedEvent[]>();
   readonly #keysByLease = new Map<string, Set<string>>();
+
+  constructor(revision = 1) {
+    this.revision = revision;
+  }
 
   run(op: RequestOp): Answer {
     const events: WatchedEvent[] = [];

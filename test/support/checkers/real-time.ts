@@ -15,7 +15,7 @@ export interface Placed {
  * a later revision if it wrote.
  * @throws Violation
  */
-export function checkRealTime(placed: readonly Placed[], last: number): void {
+export function checkRealTime(placed: readonly Placed[], first: number, last: number): void {
   const byCall = placed.toSorted((a, b) => a.operation.calledAt - b.operation.calledAt);
   const byReturn = placed
     .filter(({ isOld }) => !isOld)
@@ -37,22 +37,22 @@ export function checkRealTime(placed: readonly Placed[], last: number): void {
       `${lineOf(later.operation)} is at revision ${later.revision}, but ${lineOf(newest.operation)} had already returned`,
     );
   }
-  checkFuture(placed, last);
+  checkFuture(placed, first, last);
 }
 
 /** Checks that no operation returned a write whose call came later. */
-function checkFuture(placed: readonly Placed[], last: number): void {
+function checkFuture(placed: readonly Placed[], first: number, last: number): void {
   // For each revision, the write up to it with the latest call.
-  const latest: Operation[] = [];
-  for (const { operation, revision, wrote } of placed) if (wrote) latest[revision] = operation;
-  for (let revision = 1; revision <= last; revision++) {
-    const before = latest[revision - 1];
-    const own = latest[revision];
+  const latest = new Map<number, Operation>();
+  for (const { operation, revision, wrote } of placed) if (wrote) latest.set(revision, operation);
+  for (let revision = first; revision <= last; revision++) {
+    const before = latest.get(revision - 1);
+    const own = latest.get(revision);
     const isLater = own === undefined || (before !== undefined && before.calledAt > own.calledAt);
-    if (isLater && before !== undefined) latest[revision] = before;
+    if (isLater && before !== undefined) latest.set(revision, before);
   }
   for (const { operation, revision } of placed) {
-    const writer = latest[revision];
+    const writer = latest.get(revision);
     if (writer === undefined || writer.calledAt <= operation.returnedAt) continue;
     throw new Violation(
       'real time',
