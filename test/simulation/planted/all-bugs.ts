@@ -1,3 +1,4 @@
+import { counterBugs } from './counter-bugs.ts';
 import { handoffBugs } from './handoff-bugs.ts';
 import { jobBugs } from './job-bugs.ts';
 import { leaseBugs } from './lease-bugs.ts';
@@ -23,6 +24,7 @@ const planted: readonly PlantedBug[] = [
   ...stateBugs,
   ...leaseBugs,
   ...watchBugs,
+  ...counterBugs,
   ...lockBugs,
   ...handoffBugs,
   ...jobBugs,

@@ -25,6 +25,8 @@ export interface PlantedBug {
   readonly seeds: number;
   /** Skips seeds that take long and are known not to reveal the bug. Default: 1. */
   readonly firstSeed?: number;
+  /** The value at which the counters of all its seeds start. Default: 0. */
+  readonly counterStart?: number;
 }
 
 /** The source has changed, and the bug's edits no longer match. */

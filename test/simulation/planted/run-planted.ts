@@ -37,7 +37,8 @@ export async function findPlanted(bug: PlantedBug): Promise<Finding> {
     patchedModules(bug);
     while (seeds < bug.seeds) {
       const seed = (bug.firstSeed ?? 1) + seeds++;
-      const report = await worker.run({ plan: planOf(seed), world: bug.world });
+      const plan = planOf(seed, { counterStart: bug.counterStart ?? 0 });
+      const report = await worker.run({ plan, world: bug.world });
       if (report.type === 'lost') return end({ fault: `seed ${seed}: ${report.message}` });
       if (report.type === 'held') continue;
       // The checker exceeded its limits, which proves nothing.
