@@ -46,7 +46,7 @@ function rig(t, { ownsReplies = false } = {}) {
       }
       kept.close();
     };
-    return Object.assign(call, { close: kept.close, readAll });
+    return Object.assign(call, { close: kept.close, blocksReads: kept.blocksReads, readAll });
   };
   const overwrite = async (size) => {
     replacedBytes += size * pieceBytes;
@@ -89,11 +89,11 @@ test('[W-8] a read that finds no room for 20 s is refused, and the slow readers 
 });
 
 test('[W-8] waiting reads count as blocked only while none of them gets room', (t) => {
-  const { large, respond } = rig(t);
+  const { respond } = rig(t);
   const calls = [respond(30), respond(30), respond(30), respond(30)];
   const isBlockedAfter = (ms) => {
     for (let passed = 0; passed < ms; passed += 100) t.mock.timers.tick(100);
-    return large.isBlocked;
+    return calls[1].blocksReads();
   };
   assert.equal(isBlockedAfter(900), false);
   calls[0].close();
@@ -102,6 +102,16 @@ test('[W-8] waiting reads count as blocked only while none of them gets room', (
   assert.equal(isBlockedAfter(5_000), false);
   respond(30);
   assert.deepEqual([isBlockedAfter(900), isBlockedAfter(100)], [false, true]);
+});
+
+test('[W-8] only the responses that take up the room of a blocked queue count as blocking', (t) => {
+  const { respond } = rig(t);
+  const calls = [respond(30), respond(30), respond(30), respond(16)];
+  for (let passed = 0; passed < 1_000; passed += 100) t.mock.timers.tick(100);
+  assert.deepEqual(
+    calls.map((call) => call.blocksReads()),
+    [true, true, false, false],
+  );
 });
 
 test('[W-8] only a read is refused when the replies take too much memory', (t) => {

@@ -35,6 +35,8 @@ export interface KeptReply {
   send(parts: Parts, sink: PartSink): void;
   /** Must be called when the call has failed or its response has closed. Idempotent. */
   close(): void;
+  /** Whether this response takes up room in a queue of reads that has stopped moving. */
+  blocksReads(): boolean;
 }
 
 export type ReplySource = Pick<Service, 'ownsReplies' | 'replacedBytes'>;
@@ -88,11 +90,6 @@ export class LargeResponses {
     ].map((limits) => ({ bytes: 0, waiting: new Map(), stuckMs: 0, ...limits }));
   }
 
-  /** Whether reads are held up by clients that may have stopped reading. */
-  get isBlocked(): boolean {
-    return this.#lanes.some(({ waiting, stuckMs }) => waiting.size > 0 && stuckMs >= blockedMs);
-  }
-
   /**
    * Counts a reply until it is closed.
    * @param call may be failed until the first part is written.
@@ -113,6 +110,7 @@ export class LargeResponses {
     return {
       send: (parts, sink) => this.#send(entry, parts, sink),
       close: () => this.#close(entry),
+      blocksReads: () => blocksReads(entry),
     };
   }
 
@@ -226,4 +224,8 @@ export class LargeResponses {
       }
     }
   }
+}
+
+function blocksReads({ leftBytes = 0, lane }: Entry): boolean {
+  return leftBytes > 0 && lane.waiting.size > 0 && lane.stuckMs >= blockedMs;
 }

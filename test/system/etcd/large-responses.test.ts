@@ -97,6 +97,14 @@ describe('large responses of a small member', () => {
       const response = await post('kv/range', range);
       t.after(() => response.destroy());
     },
+    async WebSocket(t) {
+      const socket = new WebSocket(`ws://${address}/v3/kv/range`);
+      t.after(() => socket.terminate());
+      await once(socket, 'open');
+      socket.send(JSON.stringify(range));
+      socket.pause();
+      await until('the response has begun', async () => (await unsentBytes()) > 20e6);
+    },
   };
 
   for (const [api, stall] of Object.entries(stalledReaders)) {
@@ -105,6 +113,50 @@ describe('large responses of a small member', () => {
       await stall(t);
       assert.equal(await proceed(), values);
       assert.ok((await unsentBytes()) > 20e6, 'the stalled reader is still connected');
+    });
+  }
+
+  /** Resolves with a function that resumes two paused watchers, which must get every event. */
+  async function pausedWatchers(t) {
+    const overHttp = await post('watch', { create_request: { key: btoa('paused') } });
+    t.after(() => overHttp.destroy());
+    const session = connect(`http://${address}`);
+    t.after(() => session.destroy());
+    const overGrpc = session.request({
+      ':method': 'POST',
+      ':path': '/etcdserverpb.Watch/Watch',
+      'content-type': 'application/grpc',
+    });
+    overGrpc.write(Buffer.from('\0\0\0\0\x0a\x0a\x08\x0a\x06paused'));
+    await once(overGrpc, 'readable');
+    // More than the buffers of a socket hold.
+    for (let at = 0; at < 12; at++) await client.put('paused', 'x'.repeat(1e6));
+    return async () => {
+      await client.put('paused', 'last');
+      for (const [watcher, last] of [
+        [overHttp, btoa('last')],
+        [overGrpc, 'last'],
+      ]) {
+        let text = '';
+        for await (const chunk of watcher) {
+          text = text.slice(-last.length) + chunk;
+          if (text.includes(last)) break;
+        }
+        assert.ok(text.includes(last), 'the watcher was cut off');
+      }
+    };
+  }
+
+  for (const [api, stall] of Object.entries(stalledReaders)) {
+    test(`a blocked queue cuts off stalled readers over ${api}, but no paused watcher`, async (t) => {
+      await until('earlier readers are gone', async () => (await unsentBytes()) === 0);
+      const resume = await pausedWatchers(t);
+      const proceed = await bystander(t);
+      // Take up a quarter of the heap, which is all the room for such responses.
+      while ((await unsentBytes()) < 95e6) await stall(t);
+      // A waiting read would be rejected before the usual timeout ends the stalled ones.
+      assert.equal(await proceed(), values);
+      await resume();
     });
   }
 

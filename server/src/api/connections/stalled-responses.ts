@@ -21,10 +21,13 @@ export class StalledResponses {
 
   /**
    * Disconnects the clients whose unread bytes have been the same for `stallMs`. Call at intervals.
+   * @param responses the responses to check; by default, all.
    */
-  sweep(stallMs: number): void {
+  sweep(stallMs: number, responses: Iterable<ServerResponse> = this.#open.keys()): void {
     const now = performance.now();
-    for (const [response, progress] of this.#open) {
+    for (const response of responses) {
+      const progress = this.#open.get(response);
+      if (progress === undefined) continue;
       const { writableLength: unreadBytes } = response;
       if (unreadBytes === 0 || unreadBytes !== progress.unreadBytes) {
         progress.unreadBytes = unreadBytes;

@@ -73,8 +73,8 @@ export interface Apis {
 }
 
 /**
- * The stall timeout while the shared budget for unread bytes is exhausted and other clients are
- * waiting.
+ * The stall timeout for a client that keeps others waiting, because the shared budget for unread
+ * bytes is exhausted or its large response blocks a queue of reads.
  */
 const overloadStallMs = 5_000;
 /** How often request rates are sampled. */
@@ -213,17 +213,17 @@ const etcdVersions = {
 function sweep(
   { webSockets, gateway, etcd }: OpenApis,
   responses: StalledResponses,
-  { unsent, large }: Budgets,
+  { unsent }: Budgets,
   allowed: ApiLimits,
 ): void {
-  const isOverloaded = unsent.isUsedUp || large.isBlocked;
-  const stallMs = isOverloaded ? Math.min(overloadStallMs, allowed.stallMs) : allowed.stallMs;
+  const blockingMs = Math.min(overloadStallMs, allowed.stallMs);
+  const stallMs = unsent.isUsedUp ? blockingMs : allowed.stallMs;
   webSockets.sweep(Math.ceil(stallMs / sweepMsOf(allowed)));
-  gateway.sweep(stallMs);
-  etcd.sweep(stallMs);
-  // Plain HTTP responses need sweeping only under overload; normally Node's socket timeout handles
-  // stalls.
-  if (isOverloaded) responses.sweep(stallMs);
+  gateway.sweep({ stallMs, blockingMs });
+  etcd.sweep({ stallMs, blockingMs });
+  // Plain HTTP responses need sweeping only while they hold up others; normally Node's socket
+  // timeout handles stalls.
+  responses.sweep(blockingMs, unsent.isUsedUp ? undefined : gateway.blockingResponses());
 }
 
 interface OpenApis {

@@ -8,6 +8,7 @@ import type { Service } from '../../service/service.ts';
 import type { ByteBudget } from '../byte-budget.ts';
 import type { LargeResponses } from '../large-responses.ts';
 import type { SendBudget } from '../send-budget.ts';
+import type { StallLimits } from '../stall-limits.ts';
 import type { CallCounts } from './grpc/call-counts.ts';
 import { messageBytesFor } from './grpc/codec.ts';
 import type { GrpcCallSetup } from './grpc/grpc-call.ts';
@@ -97,8 +98,8 @@ export class EtcdApi {
     else this.#server.accept(socket, begunAt);
   }
 
-  sweep(stallMs: number): void {
-    this.#server.sweep(stallMs);
+  sweep(allowed: StallLimits): void {
+    this.#server.sweep(allowed);
     this.#turnAway(this.#service.status().isRecovering === true);
   }
 

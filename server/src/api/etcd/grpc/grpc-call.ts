@@ -101,6 +101,11 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
     return this.#abort.signal;
   }
 
+  /** The call's connection, if its response keeps other clients' reads waiting. */
+  get blockingConnection(): CallConnection | undefined {
+    return undefined;
+  }
+
   metadata(name: string): string | undefined {
     return headerValue(this.stream.headers[name]);
   }

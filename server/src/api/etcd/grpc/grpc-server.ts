@@ -6,6 +6,7 @@ import type { Http2Stream } from '../../../etcd/http2/http2-stream.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { ByteBudget } from '../../byte-budget.ts';
 import type { SendBudget } from '../../send-budget.ts';
+import type { StallLimits } from '../../stall-limits.ts';
 import { CallOrder } from './call-order.ts';
 import type { CallConnection, GrpcCall, GrpcCallSetup } from './grpc-call.ts';
 import type { Method } from './method-handlers.ts';
@@ -98,13 +99,14 @@ export class GrpcServer {
     if (this.#whenEmpty !== undefined) http2.close();
   }
 
-  /**
-   * @param stallMs a client that reads none of its pending responses for this long is disconnected.
-   */
-  sweep(stallMs: number): void {
+  /** Disconnects clients that read nothing or send nothing for too long. */
+  sweep(allowed: StallLimits): void {
     const now = performance.now();
     const { requestMs } = this.#options;
-    for (const { http2, first, keepalive, sendQuota, smallQuota } of this.#connections) {
+    const blocking = new Set(this.#calls.list().map((call) => call.blockingConnection));
+    for (const connection of this.#connections) {
+      const { http2, first, keepalive, sendQuota, smallQuota } = connection;
+      const stallMs = blocking.has(connection) ? allowed.blockingMs : allowed.stallMs;
       http2.sweep(now, stallMs);
       first.sweep();
       if (Math.max(sendQuota.stalledMs(now), smallQuota.stalledMs(now)) >= stallMs) http2.cut();

@@ -4,7 +4,7 @@ import type { KeptReply } from '../../large-responses.ts';
 import { pieceBytes } from '../../write-pieces.ts';
 import { encodeAnswer } from './codec.ts';
 import { type IncrementalEncoder, incrementalOf } from './encoded-response.ts';
-import { GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
+import { type CallConnection, GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
 import type { Method } from './method-handlers.ts';
 
 /** Below this size, the response to a write doesn't wait for its connection's large ranges. */
@@ -27,6 +27,10 @@ export class UnaryCall extends GrpcCall {
         );
       } else this.#answer(method, answer);
     });
+  }
+
+  override get blockingConnection(): CallConnection | undefined {
+    return this.#kept?.blocksReads() === true ? this.host : undefined;
   }
 
   protected override flush(): void {}

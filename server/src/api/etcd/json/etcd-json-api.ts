@@ -7,6 +7,7 @@ import type { Service } from '../../../service/service.ts';
 import { closeAfterwards } from '../../http-headers.ts';
 import type { LargeResponses } from '../../large-responses.ts';
 import type { SendBudget } from '../../send-budget.ts';
+import type { StallLimits } from '../../stall-limits.ts';
 import {
   type IncompleteMessageLimits,
   limitIncompleteMessages,
@@ -117,10 +118,16 @@ export class EtcdJsonApi {
     });
   }
 
-  sweep(stallMs: number): void {
+  sweep({ stallMs, blockingMs }: StallLimits): void {
     const { silenceMs } = this.#options;
     for (const call of this.#calls) call.sweep(stallMs);
-    for (const call of this.#sockets) call.sweep({ stallMs, silenceMs });
+    for (const call of this.#sockets)
+      call.sweep({ stallMs: call.blocksReads ? blockingMs : stallMs, silenceMs });
+  }
+
+  /** Returns the HTTP responses that keep other clients' reads waiting. */
+  blockingResponses(): ServerResponse[] {
+    return [...this.#calls].flatMap((call) => call.blockingResponse ?? []);
   }
 
   /**

@@ -157,6 +157,11 @@ export class HttpCall implements CallSink {
     return this.#isLongRunning || this.#response.headersSent;
   }
 
+  /** The response, if it keeps other clients' reads waiting. */
+  get blockingResponse(): ServerResponse | undefined {
+    return this.#call.blocksReads ? this.#response : undefined;
+  }
+
   /** Disconnects a client that has read none of its pending responses for `stallMs`. */
   sweep(stallMs: number): void {
     // Other calls have the socket's idle timeout, which also sees progress within a write.

@@ -78,6 +78,10 @@ export class JsonCall implements Call {
     return this.#isOver;
   }
 
+  get blocksReads(): boolean {
+    return this.#kept?.blocksReads() === true;
+  }
+
   get signal(): AbortSignal {
     this.#abort ??= new AbortController();
     if (this.#isOver) this.#abort.abort();

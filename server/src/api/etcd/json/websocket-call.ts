@@ -70,6 +70,10 @@ export class WebSocketCall implements CallSink {
     return !this.#isFull;
   }
 
+  get blocksReads(): boolean {
+    return this.#call.blocksReads;
+  }
+
   answer(json: string): void {
     this.#send(json);
     this.end();
