@@ -1,5 +1,5 @@
 import { describeUnhealthy, type UnhealthyReason } from '@lockstep/client/internal/base';
-import { RequestError } from '@lockstep/client/internal/protocol';
+import { errorTable, RequestError } from '@lockstep/client/internal/protocol';
 
 /** Returns true if calls may wait indefinitely on a member that is unhealthy for this reason. */
 export function blocksProgress(reason: string | undefined): boolean {
@@ -21,4 +21,14 @@ export function blocksReplication(reason: string | undefined): boolean {
 export function unavailableError(reason: UnhealthyReason): RequestError {
   const detail = reason === 'no_leader' ? '' : `; ${describeUnhealthy(reason)}`;
   return new RequestError('no_leader', `etcdserver: no leader${detail}`);
+}
+
+/** Returns the error for a write to a cluster whose voters have all lost their files. */
+export function filesMissingError(): RequestError {
+  return new RequestError(
+    'unhealthy_cluster',
+    `${errorTable.unhealthy_cluster.text}; writes are rejected because the data directory was ` +
+      'deleted or moved, and a restart would lose them. Move it back or, if it is gone, run ' +
+      '"lockstep snapshot save FILE" before the member stops, and restore that backup',
+  );
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { Client, LiveCache, Maintenance, op } from '@lockstep/client';
@@ -101,7 +101,7 @@ describe('a member that is running but unhealthy', { concurrency: 3 }, () => {
     await lock.release();
   });
 
-  test('a member whose files were deleted says so, and can still be backed up', async (t) => {
+  test('a member whose files were deleted says so, rejects writes, and can still be read and backed up', async (t) => {
     const {
       members: [member],
       endpoints,
@@ -113,8 +113,33 @@ describe('a member that is running but unhealthy', { concurrency: 3 }, () => {
     await member.program.said(/has lost the files in its data directory/);
     for (const path of ['/readyz', '/health'])
       assert.equal((await http(member.address, path)).status, 503, path);
+    for (const write of [
+      ['put', 'color', 'red'],
+      ['del', 'color'],
+      ['lease', 'grant', '60'],
+    ]) {
+      const { code, stderr } = await cli(endpoints, ...write);
+      assert.equal(code, 1);
+      assert.match(stderr, /writes are rejected.*lockstep snapshot save FILE/s);
+    }
+    assert.match((await cli(endpoints, 'get', 'color')).stdout, /blue/);
     const saved = await cli(endpoints, 'snapshot', 'save', join(temporaryDirectory(), 'last.snap'));
     assert.match(saved.stdout, /^Saved revision 2 /, saved.stderr);
+  });
+
+  test('writes are rejected only while no voter has its files', async (t) => {
+    const { members } = await startCluster(t, 3);
+    const put = async (): Promise<number> =>
+      (await fetch(`http://${members[0].address}/v1/kv/a`, { method: 'PUT', body: '1' })).status;
+    const identityOf = ({ plan }: MemberProcess) => join(plan.dataDir, 'identity.json');
+    for (const member of members) {
+      assert.equal(await put(), 200);
+      renameSync(identityOf(member), `${identityOf(member)}.moved`);
+      await member.program.said(/has lost the files in its data directory/);
+    }
+    await until('writes are rejected', async () => (await put()) === 503);
+    renameSync(`${identityOf(members[0])}.moved`, identityOf(members[0]));
+    await until('writes resume', async () => (await put()) === 200);
   });
 
   test('HAProxy keeps forwarding when every member fails its check', {
@@ -123,10 +148,12 @@ describe('a member that is running but unhealthy', { concurrency: 3 }, () => {
     const cluster = await startCluster(t, 1);
     const endpoint = await startDocumentedHaproxy(t, cluster);
     await using client = new Client({ endpoints: cluster.endpoints });
-    rmSync(join(cluster.members[0].plan.dataDir, 'identity.json'));
-    await outlastLockTtl(client);
+    await client.put('a', '1');
+    await outlastLockTtl(client, () =>
+      rmSync(join(cluster.members[0].plan.dataDir, 'identity.json')),
+    );
     assert.equal((await http(cluster.endpoints[0], '/readyz')).status, 503);
-    assert.equal((await fetch(`${endpoint}v1/kv/a`, { method: 'PUT', body: '1' })).status, 200);
+    assert.equal((await fetch(`${endpoint}v1/kv/a`)).status, 200);
   });
 
   test('the CLI and a gateway skip a corrupt first endpoint', async (t) => {
@@ -182,9 +209,10 @@ async function connectTo(member: MemberProcess, create: () => Client): Promise<C
 }
 
 /** Lets a new lease with a lock's default TTL expire, so any older lock must have been renewed. */
-async function outlastLockTtl(client: Client): Promise<void> {
+async function outlastLockTtl(client: Client, atStart = () => {}): Promise<void> {
   const { id } = await client.leases.grant({ ttl: 10 });
   await client.put('timer', '', { lease: id });
+  atStart();
   await until('the lease expires', async () => (await client.get('timer')) === undefined);
 }
 

@@ -90,6 +90,15 @@ export class Health {
     return this.#member.isAwaitingData || !isLeaderStuck;
   }
 
+  /** True if every voter has lost its files, so that no write would survive a restart. */
+  get areAllFilesMissing(): boolean {
+    const { raft, links } = this.#member;
+    const { voters } = raft.membership;
+    const hasLostFiles = (id: string): boolean =>
+      id === raft.id ? this.areFilesMissing : links.peer(id)?.unhealthy === 'files_missing';
+    return voters.length > 0 && voters.every(hasLostFiles);
+  }
+
   /** See {@link ReadProbe.isRecovering}. */
   get isRecovering(): boolean {
     return this.#probe.isRecovering;
