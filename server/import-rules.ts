@@ -83,7 +83,7 @@ export const modules: readonly ModuleRule[] = [
     name: 'api/json',
     files: ['server/src/api/json'],
     modules: belowApis,
-    libraries: ['jsonc-parser', 'ws'],
+    libraries: ['ws'],
     nodeTypes: ['http', 'stream'],
   },
   {

@@ -26,3 +26,10 @@ test('many fields with few names are accepted, and many names refused', () => {
   const refusal = jsonRefusal(`[${fields(3 * namesMax, 3 * namesMax)}]`);
   assert.match(refusal ?? '', /more than 1000 distinct field names/);
 });
+
+test('the check ends at a colon where the parser would fail', () => {
+  const tooDeep = nested(jsonBounds.levelsMax + 1);
+  assert.match(jsonRefusal(`{"a":{"b":1,"c":${tooDeep}}}`) ?? '', /nested/);
+  assert.equal(jsonRefusal(`[1,2,"a"::${tooDeep}`), undefined);
+  assert.equal(jsonRefusal(`{"a":"b":${tooDeep}`), undefined);
+});

@@ -9,7 +9,8 @@ export function jsonRefusal(text: string): string | undefined {
   const { levelsMax, valuesMax, namesMax } = jsonBounds;
   if (text.length <= Math.min(levelsMax, valuesMax, namesMax)) return undefined;
   const names = new Set<string>();
-  let name = 0;
+  /** The start of the last string, until a colon makes it a field name. */
+  let name = -1;
   let fields = 0;
   let levels = 0;
   let values = 0;
@@ -20,9 +21,11 @@ export function jsonRefusal(text: string): string | undefined {
         at = closingQuote(text, at);
         break;
       case 0x3a: // :
+        // The text is malformed, and parsing will stop here at the latest.
+        if (name < 0 || ++fields > values) return undefined;
         // Count distinct names only after this many fields, so that most inputs skip the work.
-        if (++fields <= namesMax) break;
-        names.add(text.slice(name, at));
+        if (fields > namesMax) names.add(text.slice(name, at));
+        name = -1;
         if (names.size > namesMax) return `it has more than ${namesMax} distinct field names`;
         break;
       case 0x5b: // [

@@ -1,5 +1,5 @@
 import { jsonRefusal, quote, RequestError } from '@lockstep/client/internal/protocol';
-import { visit } from 'jsonc-parser';
+import { jsonErrorPosition } from './json-error-position.ts';
 
 /**
  * Parses the JSON of a request.
@@ -13,12 +13,7 @@ export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // The errors of JSON.parse don't always have a position. Throwing stops at the first error.
-    const onError = (_: unknown, at: number): never => {
-      throw syntaxError(text, at);
-    };
-    visit(text, { onError }, { disallowComments: true });
-    throw syntaxError(text, text.length);
+    throw syntaxError(text, jsonErrorPosition(text));
   }
 }
 
