@@ -139,16 +139,22 @@ export function checkTxn(request: TxnRequest, allowed = defaultLimits): void {
   if (request.isLarge) return checkLargeTxn(request, allowed);
   const { operationsMax, bytesMax } = allowed;
   checkLevel(request, { operationsMax, left: operationsMax, depth: 0 }, '');
-  const all = countOperations(request);
-  const allMax = Math.max(limits.txnAllOperationsMax, 3 * operationsMax);
-  if (all > allMax) {
-    throw new RequestError(
-      'too_many_operations',
-      `etcdserver: too many operations in txn request; it has ${all} including nested transactions, but the maximum is ${allMax}`,
-    );
-  }
+  checkOperationCount(countOperations(request), allowed);
   checkDuplicateKeys(request);
   checkSize(txnBytes(request), bytesMax, 'keys and values');
+}
+
+/**
+ * @param all the comparisons and operations of a transaction, with those of nested ones.
+ * @throws RequestError `too_many_operations`.
+ */
+export function checkOperationCount(all: number, { operationsMax }: RequestLimits): void {
+  const allMax = Math.max(limits.txnAllOperationsMax, 3 * operationsMax);
+  if (all <= allMax) return;
+  throw new RequestError(
+    'too_many_operations',
+    `etcdserver: too many operations in txn request; it has ${all} including nested transactions, but the maximum is ${allMax}`,
+  );
 }
 
 /**

@@ -16,6 +16,7 @@ import {
 } from '../../../server/src/etcd/messages/grpc-status.ts';
 import { MemberStore } from '../../../server/src/member/store.ts';
 import { MemberService } from '../../../server/src/service/member-service.ts';
+import { defaultLimits } from '../../../server/src/service/request-validation.ts';
 import { version } from '../../../server/src/version.ts';
 import type { SimDisk } from '../../../server/testing/sim-disk.ts';
 import type { SimMember } from '../../../server/testing/sim-member.ts';
@@ -162,6 +163,7 @@ export class EtcdMember {
       unfinished: new ByteBudget(Number.POSITIVE_INFINITY),
       setup: {
         requestBytesMax: messageBytesMax,
+        limits: defaultLimits,
         counts: new CallCounts(methods),
         large: new LargeResponses(Number.POSITIVE_INFINITY, service),
         failure: (thrown) =>

@@ -86,6 +86,7 @@ export class EtcdApi {
         admit,
         counts,
         requestBytesMax: messageBytesFor(service.limits.bytesMax),
+        limits: service.limits,
         large: options.large,
       },
       commonNameOf,

@@ -14,12 +14,17 @@ export class ProtoReader {
     this.#end = bytes.length;
   }
 
+  /** Whether the current message has no more fields. */
+  get isAtEnd(): boolean {
+    return this.#at === this.#end;
+  }
+
   /**
    * Returns the number of the next field, or 0 at the end.
    * @throws RangeError for invalid bytes.
    */
   next(): number {
-    if (this.#at === this.#end) return 0;
+    if (this.isAtEnd) return 0;
     const tag = this.number();
     this.#wireType = tag % 8;
     return Math.floor(tag / 8);
@@ -88,7 +93,7 @@ export class ProtoReader {
   skip(): void {
     if (this.#wireType === 0) while (this.#byte() >= 0x80);
     else if (this.#wireType === 1) this.#advance(8);
-    else if (this.#wireType === 2) this.bytes();
+    else if (this.#wireType === 2) this.#advance(this.number());
     else if (this.#wireType === 5) this.#advance(4);
     else throw new RangeError('a field has an unknown type');
   }

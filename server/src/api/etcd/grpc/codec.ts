@@ -6,9 +6,11 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import { messageOf } from '@lockstep/client/internal/base';
-import { limits } from '@lockstep/client/internal/protocol';
+import { limits, RequestError } from '@lockstep/client/internal/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
+import type { RequestLimits } from '../../../service/request-validation.ts';
 import { EncodedResponse, frameOf } from './encoded-response.ts';
+import { precheckRequest } from './precheck-request.ts';
 
 /**
  * Maximum protobuf nesting depth. The store allows 128 nested transactions, and each takes two
@@ -16,13 +18,18 @@ import { EncodedResponse, frameOf } from './encoded-response.ts';
  */
 export const recursionLimit = 300;
 
-/** @throws GrpcError `internal` for a malformed message, with the text of grpc-go. */
-export function decodeRequest(input: DescMessage, bytes: Uint8Array): never {
+/**
+ * @throws GrpcError `internal` for a malformed message, with the text of grpc-go; RequestError
+ * `too_many_operations`.
+ */
+export function decodeRequest(input: DescMessage, bytes: Buffer, allowed: RequestLimits): never {
   try {
+    precheckRequest(input, bytes, allowed, recursionLimit);
     // Cast to `never` so that any handler accepts the message. The caller passes it only to the
     // method whose request type is `input`.
-    return fromBinary(input, bytes, { recursionLimit }) as never;
+    return fromBinary(input, bytes, { recursionLimit, readUnknownFields: false }) as never;
   } catch (error) {
+    if (error instanceof RequestError) throw error;
     const why = messageOf(error);
     throw new GrpcError(
       grpcCodes.internal,

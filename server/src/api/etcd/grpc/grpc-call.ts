@@ -4,6 +4,7 @@ import { MessageReader } from '../../../etcd/messages/grpc-framing.ts';
 import { encodeMessage, GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Verification } from '../../../io-interfaces.ts';
 import type { Caller } from '../../../service/caller.ts';
+import type { RequestLimits } from '../../../service/request-validation.ts';
 import { headerValue } from '../../http-headers.ts';
 import type { LargeResponses } from '../../large-responses.ts';
 import type { SendBudget } from '../../send-budget.ts';
@@ -30,6 +31,7 @@ export interface GrpcCallSetup {
     verification: Verification | undefined,
   ): Caller;
   readonly requestBytesMax: number;
+  readonly limits: RequestLimits;
   /** @throws if the member cannot run the call now. */
   admit(call: Call): void;
   failure(thrown: unknown, call: GrpcCall): GrpcError;
@@ -161,7 +163,7 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
     if (request === undefined || reader.held > 0) return this.fail(missingRequestError(method));
     this.whenVerified(() => {
       this.hold(0);
-      run(decodeRequest(method.input, request));
+      run(decodeRequest(method.input, request, this.host.setup.limits));
     });
   }
 

@@ -117,7 +117,7 @@ export class StreamedCall extends GrpcCall {
         await this.#waitForDrain();
         if (this.isOver) return;
         counts.receivedBytes += message.length;
-        await handler.take(decodeRequest(method.input, message));
+        await handler.take(decodeRequest(method.input, message, this.host.setup.limits));
       }
       this.stream.consumed(bytes.length);
     }

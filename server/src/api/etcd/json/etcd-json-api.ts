@@ -163,6 +163,7 @@ export class EtcdJsonApi {
       counts: this.#options.counts,
       unread: this.#options.unsent,
       large: this.#options.large,
+      limits: service.limits,
       // Allow twice the request size limit, since base64 makes values larger.
       jsonBytesMax: Math.max(limits.frameBytesMax, 2 * this.#options.service.limits.bytesMax),
       unfinished: this.#options.unfinished,

@@ -2,6 +2,7 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Verification } from '../../../io-interfaces.ts';
 import type { Caller } from '../../../service/caller.ts';
+import type { RequestLimits } from '../../../service/request-validation.ts';
 import type { KeptReply, LargeResponses } from '../../large-responses.ts';
 import type { SendBudget } from '../../send-budget.ts';
 import type { CallCounts, CallRecorder } from '../grpc/call-counts.ts';
@@ -29,6 +30,7 @@ export interface JsonCallSetup {
   /** The unread bytes of all clients. */
   readonly unread: SendBudget;
   readonly large: LargeResponses;
+  readonly limits: RequestLimits;
   /** Checks the signature of the call's token, if `callerOf` needs that. Never rejects. */
   verify(call: Call): Verification | Promise<Verification> | undefined;
   /** Identifies the caller. @throws RequestError for an invalid token. */
@@ -119,10 +121,10 @@ export class JsonCall implements Call {
       if (method.kind === 'duplex') {
         // Handle no further request until the client has read its responses.
         if (!this.#sink.canSend) await this.#waitForDrain();
-        await this.#requests?.take(decodeJson(method.input, text));
+        await this.#requests?.take(decodeJson(method.input, text, this.#setup.limits));
       } else if (!this.#hasRun) {
         this.#hasRun = true;
-        const request = decodeJson(method.input, text);
+        const request = decodeJson(method.input, text, this.#setup.limits);
         if (method.kind === 'unary') this.#answer(await method.run(request, this));
         else await this.#runStreaming(method, request);
       }

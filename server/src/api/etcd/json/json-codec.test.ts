@@ -20,6 +20,7 @@ import {
   WatchResponseSchema,
 } from '../../../etcd/gen/rpc_pb.ts';
 import { arrayOf } from '../../../etcd/messages/scalars.ts';
+import { defaultLimits } from '../../../service/request-validation.ts';
 import { frameOf } from '../grpc/encoded-response.ts';
 import { encodeLeaseKeysInChunks, encodeLeasesInChunks } from '../messages/incremental-encoders.ts';
 import { encodeReply } from '../messages/replies.ts';
@@ -27,7 +28,7 @@ import { headerOf } from '../messages/response-header.ts';
 import { decodeJson, encodeJson, jsonOfBytes } from './json-codec.ts';
 
 function decode(schema: DescMessage, json: unknown): Record<string, unknown> {
-  return decodeJson(schema, typeof json === 'string' ? json : JSON.stringify(json));
+  return decodeJson(schema, typeof json === 'string' ? json : JSON.stringify(json), defaultLimits);
 }
 
 function refusal(schema: DescMessage, json: unknown): string {
@@ -169,4 +170,23 @@ test('long lists of leases and of their keys are encoded in parts to the same me
     const bytes = toBinary<DescMessage>(schema, create<DescMessage>(schema, message));
     assert.deepEqual(joined(incremental.frame()), frameOf(bytes));
   }
+});
+
+test('a transaction is not converted if it has too many operations', () => {
+  const txnOf = (count: number) => ({
+    compare: [{}],
+    success: [{ requestTxn: { failure: Array(count - 2).fill({ request_range: {} }) } }],
+    unknown: Array(5_000).fill({}),
+  });
+  assert.ok(decode(TxnRequestSchema, txnOf(2_048)));
+  assert.throws(() => decode(TxnRequestSchema, txnOf(2_049)), { code: 'too_many_operations' });
+});
+
+test('a number with thousands of digits is not converted', () => {
+  const digits = '1'.repeat(5_000);
+  const message = 'lease must be a 64-bit number; got 5000 characters';
+  assert.equal(refusal(PutRequestSchema, `{"lease":${digits}}`), message);
+  const txn = { success: [{ request_put: { lease: digits } }] };
+  assert.equal(refusal(TxnRequestSchema, txn), message);
+  assert.ok(decode(PutRequestSchema, { value: digits }));
 });

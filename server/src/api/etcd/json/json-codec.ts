@@ -12,6 +12,7 @@ import {
   type JsonObject,
   type JsonValue,
   type MessageInitShape,
+  ScalarType,
 } from '@bufbuild/protobuf';
 import {
   isReflectList,
@@ -22,14 +23,15 @@ import {
 import { isObject, messageOf } from '@lockstep/client/internal/base';
 import { closingQuote, jsonRefusal } from '@lockstep/client/internal/protocol';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
+import { checkOperationCount, type RequestLimits } from '../../../service/request-validation.ts';
 import { recursionLimit } from '../grpc/codec.ts';
 import { EncodedResponse } from '../grpc/encoded-response.ts';
 
 /**
  * Parses a request. Ignores unknown fields, as etcd does.
- * @throws GrpcError `invalidArgument` with the reason.
+ * @throws GrpcError `invalidArgument` with the reason; RequestError `too_many_operations`.
  */
-export function decodeJson(input: DescMessage, text: string): never {
+export function decodeJson(input: DescMessage, text: string, limits: RequestLimits): never {
   const refusal = jsonRefusal(text);
   if (refusal !== undefined) throw invalidRequest(`the request body was rejected: ${refusal}`);
   let json: JsonValue;
@@ -43,6 +45,7 @@ export function decodeJson(input: DescMessage, text: string): never {
       `the request body must be a JSON object of type ${input.typeName}, for example {"key":"aGk="}`,
     );
   }
+  checkOperationCount(precheck(input, json), limits);
   try {
     // Cast to `never` so that any handler accepts the message. The caller passes it only to the
     // method whose request type is `input`.
@@ -91,6 +94,31 @@ function jsonOfValue(field: DescField, value: unknown): JsonValue {
   return value as JsonValue;
 }
 
+/** A 64-bit number has 20 digits. Converting a few million takes over a second. */
+const numberLengthMax = 1_000;
+
+/**
+ * Looks for what would take long to convert, only to be rejected afterwards.
+ * @returns the items of message lists. Only a transaction has any: its comparisons and operations.
+ * @throws GrpcError `invalidArgument` for an absurdly long number.
+ */
+function precheck(message: DescMessage, json: JsonValue): number {
+  if (!isObject(json)) return 0;
+  let operations = 0;
+  for (const name in json) {
+    const field = message.fields.find((one) => one.name === name || one.jsonName === name);
+    const value = json[name] ?? null;
+    if (field?.message !== undefined) {
+      if (!Array.isArray(value)) operations += precheck(field.message, value);
+      else for (const item of value) operations += 1 + precheck(field.message, item);
+    } else if (field?.scalar === ScalarType.INT64 || field?.scalar === ScalarType.UINT64) {
+      if (typeof value === 'string' && value.length > numberLengthMax)
+        throw invalidRequest(`${name} must be a 64-bit number; got ${value.length} characters`);
+    }
+  }
+  return operations;
+}
+
 /**
  * Drops unknown fields. The library's `ignoreUnknownFields` would also ignore unknown enum names.
  */
@@ -115,21 +143,24 @@ function dropUnknownIn(message: DescMessage, value: JsonValue): JsonValue {
 
 /** Integers with 16 or more digits, which may exceed the precision of a JavaScript number. */
 const longNumber = /(?<![\d.eE+])-?\d{16,}(?![\d.eE])/g;
+const longNumberDigits = 16;
 
 /** Puts long numbers, such as lease ids, in quotes, so that `JSON.parse` does not round them. */
 function quoteLongNumbers(text: string): string {
   longNumber.lastIndex = 0;
   if (!longNumber.test(text)) return text;
   const parts: string[] = [];
-  let at = 0;
-  for (;;) {
-    const open = text.indexOf('"', at);
-    const plain = text.slice(at, open < 0 ? undefined : open);
-    parts.push(plain.replaceAll(longNumber, '"$&"'));
-    if (open < 0) return parts.join('');
+  let copied = 0;
+  for (let at = 0; at < text.length;) {
+    const quote = text.indexOf('"', at);
+    const open = quote < 0 ? text.length : quote;
+    if (open - at >= longNumberDigits) {
+      parts.push(text.slice(copied, at), text.slice(at, open).replaceAll(longNumber, '"$&"'));
+      copied = open;
+    }
     at = closingQuote(text, open) + 1;
-    parts.push(text.slice(open, at));
   }
+  return parts.join('') + text.slice(copied);
 }
 
 function invalidRequest(message: string): GrpcError {
