@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { lockstep, type Outcome, startLockstep } from '../../test/support/command.ts';
 import { FakeMember } from '../../test/support/members/fake-member.ts';
+import { timerOverflows } from '../../test/support/time/timer-overflows.ts';
 import { assertEnds, assertPrints } from './support/outcomes.ts';
 
 type Command = (...args: string[]) => Promise<Outcome>;
@@ -200,6 +201,21 @@ test('lease keep-alive renews until SIGINT, and exits with 1 if the lease has ex
   await at('lease', 'revoke', id);
   const { exitCode, stdout } = await at('lease', 'keep-alive', id);
   assert.deepEqual([exitCode, stdout.toString()], [1, `lease ${id} expired or revoked.\n`]);
+});
+
+test('lease keep-alive waits between renewals of a lease that lasts for a year', async (t) => {
+  const { at, env } = await start(t);
+  const overflows = timerOverflows(t);
+  const { id } = JSON.parse(
+    String((await at('lease', 'grant', '31536000', '--output', 'json')).stdout),
+  );
+  const running = startLockstep(['lease', 'keep-alive', id], { env });
+  const renewed = `lease ${id} keepalived with TTL(31536000)\n`;
+  await running.seen(renewed);
+  await at('lease', 'list');
+  running.stop('SIGINT');
+  assertPrints(await running.done, renewed);
+  assert.deepEqual(overflows(), []);
 });
 
 test('compact prints the revision, and alarm the alarms', async (t) => {

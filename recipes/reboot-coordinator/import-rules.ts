@@ -50,13 +50,14 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'reboot: system',
     files: ['recipes/reboot-coordinator/src/system'],
-    modules: ['client: shared on Node', 'client', 'reboot: policy'],
+    modules: ['base', 'client: shared on Node', 'client', 'reboot: policy'],
     node: ['*'],
   },
   {
     name: 'reboot: checks',
     files: ['recipes/reboot-coordinator/src/checks'],
     modules: [
+      'base',
       'client: shared on Node',
       'client',
       'reboot: policy',

@@ -3,8 +3,10 @@
  * its addresses, certificates or users. They use an abstract socket named after the PID namespace,
  * because containers can share a network.
  */
+
 import { readlinkSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
+import { systemClock } from '@lockstep/client/internal/base';
 
 const answer = 'alive';
 
@@ -33,12 +35,12 @@ export function whyNotAlive(timeoutMs: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     let received = '';
     const socket = connect({ path });
-    const late = setTimeout(() => {
+    const cancel = systemClock.after(timeoutMs, () => {
       socket.destroy();
       resolve(`the process did not respond within ${timeoutMs} ms`);
-    }, timeoutMs);
+    });
     const end = (reason: string | undefined): void => {
-      clearTimeout(late);
+      cancel();
       resolve(reason);
     };
     socket.on('data', (part) => {

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '@lockstep/client';
+import { pause, systemClock } from '@lockstep/client/internal/base';
 import {
   type Answer,
   type Context,
@@ -128,7 +128,8 @@ async function keepAlive(context: Context, id: string, once: boolean): Promise<A
       const ttl = await client.leases.keepAlive(id, { signal });
       await show(context, { json: { id, ttl }, text: `lease ${id} keepalived with TTL(${ttl})\n` });
       if (once) return exitCodes.ok;
-      await sleep((ttl * 1_000) / 3, undefined, { signal });
+      await pause(systemClock, (ttl * 1_000) / 3, signal);
+      signal.throwIfAborted();
     }
   };
   try {

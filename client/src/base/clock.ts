@@ -12,7 +12,7 @@ export interface Clock {
   random(): number;
 }
 
-const timerMsMax = 2 ** 31 - 1;
+export const timerMsMax = 2 ** 31 - 1;
 
 // Captured at load time, so that a test's fake timers don't stall the client.
 const { setTimeout, clearTimeout } = globalThis;

@@ -2,6 +2,7 @@
  * The lock holder's side of `releaseOnDeath`: manages the *guardian*, a helper process that revokes
  * the holder's leases if it dies.
  */
+import { timerMsMax } from '../base/clock.ts';
 import { backoffMs } from '../base/durations.ts';
 import type { Client } from '../core/client.ts';
 import { type Wire, wireOf } from '../core/client-internals.ts';
@@ -62,9 +63,10 @@ export class Guardian {
       throw error;
     }
     const forget = (): void => guardian.#forget(lease);
+    const expiryMs = Math.min(lease.ttlMs + lease.handoverDelayMs, timerMsMax);
     return {
       revoked: forget,
-      abandoned: () => void setTimeout(forget, lease.ttlMs + lease.handoverDelayMs).unref(),
+      abandoned: () => void setTimeout(forget, expiryMs).unref(),
     };
   }
 

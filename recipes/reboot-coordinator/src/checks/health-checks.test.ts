@@ -5,6 +5,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { serveOnBlockedPort } from '../../../../test/support/network/blocked-port.ts';
 import { setProxyVariables, startProxy } from '../../../../test/support/network/proxy.ts';
+import { timerOverflows } from '../../../../test/support/time/timer-overflows.ts';
 import { FakeRoot } from '../../test/support/fake-root.ts';
 import type { CheckOutcome } from '../agent/check-outcome.ts';
 import { PolicyError } from '../policy/policy-error.ts';
@@ -135,6 +136,13 @@ test('a command check passes when the command exits with 0', async () => {
 test('a command check fails when the command hangs', async () => {
   const why = await whyFailing(check(['command:sleep 60'], { timeoutMs: 50 }));
   assert.equal(why, 'command:sleep 60: cannot tell: timeout after 50 ms');
+});
+
+test('a timeout beyond the 24 days of a timer lets a check finish', async (t) => {
+  const overflows = timerOverflows(t);
+  const keyCheck: KeyCheck = async () => ({ isGreen: true });
+  assert.deepEqual(await check(['key:x'], { keyCheck, timeoutMs: 2 ** 31 }), passing);
+  assert.deepEqual(overflows(), []);
 });
 
 test('a key check calls the keyCheck function', async () => {

@@ -1,6 +1,7 @@
 import { connect } from 'node:net';
 import type { Client } from '@lockstep/client';
 import { type Address, parseAddress } from '@lockstep/client/internal';
+import { systemClock } from '@lockstep/client/internal/base';
 import type { CheckOutcome } from '../agent/check-outcome.ts';
 import { documentedResult, outcomeOf } from '../agent/check-outcome.ts';
 import type { CheckResult } from '../agent/host.ts';
@@ -243,13 +244,15 @@ async function withTimeout(
     finish(failed(why));
     ending.abort();
   };
-  const late = setTimeout(() => end(`no answer within ${durationText(timeoutMs)}`), timeoutMs);
+  const cancel = systemClock.after(timeoutMs, () =>
+    end(`no answer within ${durationText(timeoutMs)}`),
+  );
   const abort = (): void => end('aborted');
   signal.addEventListener('abort', abort, { once: true });
   try {
     return await Promise.race([over, work(ending.signal)]);
   } finally {
-    clearTimeout(late);
+    cancel();
     signal.removeEventListener('abort', abort);
   }
 }

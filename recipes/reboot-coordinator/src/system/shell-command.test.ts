@@ -84,6 +84,10 @@ test('a command is terminated with all its child processes at the timeout', linu
   assert.deepEqual(runningWith(seconds), []);
 });
 
+test('a timeout beyond the 24 days of a timer lets the command finish', linux, async () => {
+  assert.equal((await runShell('sleep 0.1', { timeoutMs: 2 ** 31 })).code, 0);
+});
+
 test('a process group that ignores SIGTERM is killed after the grace period', linux, async (t) => {
   const pipe = new FakeRoot(t).pipe('ready');
   const seconds = ownSleep();

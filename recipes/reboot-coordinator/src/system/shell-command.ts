@@ -1,6 +1,7 @@
 import { access, constants } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import type { Readable } from 'node:stream';
+import { systemClock } from '@lockstep/client/internal/base';
 import { type Exit, exitText, killedMsMax, ProcessGroup } from '@lockstep/client/internal/node';
 import { durationText } from '../policy/duration-text.ts';
 import { lineEnd, oneLine } from './format-text.ts';
@@ -138,11 +139,11 @@ class Deadline {
 
   constructor(ms: number, signal: AbortSignal | undefined) {
     this.reached = new Promise((resolve) => {
-      const timer = setTimeout(() => resolve(`timeout after ${durationText(ms)}`), ms);
+      const cancel = systemClock.after(ms, () => resolve(`timeout after ${durationText(ms)}`));
       const abort = (): void => resolve('aborted');
       signal?.addEventListener('abort', abort, { once: true });
       this.clear = () => {
-        clearTimeout(timer);
+        cancel();
         signal?.removeEventListener('abort', abort);
       };
     });
