@@ -5,6 +5,7 @@ import './index.ts';
 
 export { BackupDecoder } from '../storage/snapshots/backup-decoder.ts';
 export { requestLocalBackup } from './local-backup.ts';
+export { ClockBehindError, revisionBumpDefault } from './new-cluster.ts';
 export { readLogWrites } from './read-log-writes.ts';
 export type { Login } from './reset-passwords.ts';
 export { restoreWithLogins } from './restore.ts';

@@ -23,15 +23,18 @@ export type RevisionBump = number | 'clock';
  */
 export const revisionBumpDefault = 1_000_000_000;
 
+/** A revision can't be derived from the clock, because the data is ahead of it. */
+export class ClockBehindError extends RangeError {}
+
 /**
  * Returns the bump that raises `revision` to one derived from the current time. Like terms, that
  * number grows faster than a store can write, so it is ahead of every cluster created earlier.
- * @throws RangeError if the clock is not ahead of the revision.
+ * @throws ClockBehindError if the clock is not ahead of the revision.
  */
 function bumpToClock(revision: number, wallMs: number): number {
   const target = termAt(wallMs) + Math.floor(((wallMs % 1000) * termStepMax) / 1000);
   if (target > revision) return target - revision;
-  throw new RangeError(
+  throw new ClockBehindError(
     `the system clock (${new Date(wallMs).toISOString()}) corresponds to revision ${target}, but ` +
       `the data is already at revision ${revision}. Fix the clock or, if it is correct and an earlier ` +
       `restore has raised the revision, pass --bump-revision ${revisionBumpDefault}`,
