@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Auth, LockstepError, UnauthenticatedError } from '@lockstep/client';
 import { bootstrapCluster } from '@lockstep/server/internal/start';
-import { type Context, isUnanswered, withClient } from '../framework/index.ts';
+import { type Context, isUnanswered, warn, withClient } from '../framework/index.ts';
 import { singleMemberConfig } from '../member-config/single-member-config.ts';
 import { stalePasswordError } from './admin-credentials.ts';
 import { dataDirOf, listDataFiles, prepareDataDir } from './data-directory.ts';
@@ -38,10 +38,24 @@ async function createCluster(
     { config: machine.paths.member, dataDir },
   );
   if (restore === undefined) return bootstrapCluster(config);
-  const { restoreWithLogins } = await import('@lockstep/server/internal/backup');
+  const { ClockBehindError, restoreWithLogins, revisionBumpDefault } = await import(
+    '@lockstep/server/internal/backup'
+  );
   const { file, logins } = restore;
   const { walSegmentBytes: segmentBytes } = config;
-  await restoreWithLogins({ ...config, file, segmentBytes, inPlace: true }, logins);
+  const options = { ...config, file, segmentBytes, inPlace: true };
+  try {
+    await restoreWithLogins(options, logins);
+  } catch (error) {
+    // This command has no --bump-revision, so failing would leave no way to restore the backup.
+    if (!(error instanceof ClockBehindError)) throw error;
+    await restoreWithLogins({ ...options, revisionBump: revisionBumpDefault }, logins);
+    warn(
+      io,
+      `the backup's revision is ahead of this host's clock, so it was raised by ${revisionBumpDefault} ` +
+        'instead. Check the clock. If this backup has been restored before, fencing tokens may be reissued',
+    );
+  }
 }
 
 /** Writes the files, starts the service, and resolves when the member answers. */

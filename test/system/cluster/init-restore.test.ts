@@ -1,9 +1,11 @@
 /** `lockstep member init --restore`, with whatever survived the loss of a cluster. */
+
 import assert from 'node:assert/strict';
 import { appendFileSync, readFileSync, rmSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { lockstep } from '../../support/command.ts';
 import { write } from '../../support/processes/installed-package.ts';
+import { until } from '../../support/processes/processes.ts';
 import { startCluster } from '../../support/processes/real-cluster.ts';
 
 import {
@@ -54,6 +56,22 @@ describe('init --restore', { concurrency: 2 }, () => {
     assert.equal(readFileSync(next.paths.member, 'utf8'), settings);
     assert.match(await add(next, b), /2 voters/);
     assert.match(await asRoot(a, 'get', 'color', '--endpoints', b.address), /blue/);
+  });
+
+  test('a backup whose revision is ahead of the clock is restored', async (t) => {
+    const [cluster, next] = [await startCluster(t, 1), await newHost(t)];
+    const [{ address }] = cluster.members;
+    const body = JSON.stringify({ revision: 2 ** 50, advance: true });
+    const headers = { 'content-type': 'application/json' };
+    await until('the revision is raised', async () => {
+      return (await fetch(`http://${address}/v1/kv.compact`, { method: 'POST', headers, body })).ok;
+    });
+    const backup = next.path('backup.snap');
+    await lockstep(['snapshot', 'save', backup, '--endpoints', address]);
+    await cluster.kill();
+    await next.memberInit(next.address, backup);
+    const { header } = JSON.parse(await asRoot(next, 'put', 'color', 'blue', '--output', 'json'));
+    assert.ok(header.revision > 2 ** 50 + 1e9, `revision ${header.revision}`);
   });
 
   test('a backup alone restores the keys and users, and hosts can be invited', async (t) => {
