@@ -55,7 +55,7 @@ export async function readLogWrites(dataDir: string, from: number): Promise<Writ
       if (kind === 'membership' || payload.length === 0) continue;
       const { revision, events } = machine.apply(payload, index);
       if (index < from || events.length === 0) continue;
-      writes.push({ entry: index, revision, events: events.map(wireEvent) });
+      writes.push({ entry: index, revision, events: events.slice().map(wireEvent) });
     }
     return { writes, firstEntry: snapshot.meta.index + 1 };
   } finally {

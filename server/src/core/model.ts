@@ -21,6 +21,13 @@ export function withoutValue(kv: KeyValue): KeyValue {
   return { ...kv, value: emptyBytes };
 }
 
+/** Consecutive events, read like an array. */
+export interface Events {
+  readonly length: number;
+  at(index: number): KeyValue | undefined;
+  slice(): readonly KeyValue[];
+}
+
 /** Reads the changes to a range, including compacted ones that are still in the archive. */
 export interface ChangesRequest extends KeyRange {
   /** The latest revision to return; 0 for the current one. */

@@ -174,7 +174,7 @@ test('from cluster version 5 on, each version of a key has its time and author',
     const origin = { incarnation: 1, sequence: seconds };
     const authInfo = { user: 'ada', authRevision: 1 };
     const payload = encodeCommand(origin, command, undefined, version, authInfo, seconds);
-    return originOf(machine.apply(payload, seconds).events[0]);
+    return originOf(machine.apply(payload, seconds).events.at(0));
   };
   const machine = new Machine();
   machine.raiseClusterVersion(4);
@@ -198,7 +198,7 @@ test('revoking a lease deletes its keys, and no others, at one revision', () => 
   const { reply, events, revision } = rig.run({ type: 'leaseRevoke', id: '7' });
   assert.equal(reply.type, 'done');
   assert.deepEqual(
-    events.map((kv) => [kv.key, kv.version, kv.modRevision]),
+    events.slice().map((kv) => [kv.key, kv.version, kv.modRevision]),
     [
       ['a', 0, revision],
       ['b', 0, revision],
@@ -224,7 +224,7 @@ test('an expiry that was proposed before a renewal does not remove the lease', (
   });
   const { events } = rig.run({ type: 'leaseExpire', marks });
   assert.deepEqual(
-    events.map(({ key }) => key),
+    events.slice().map(({ key }) => key),
     ['b'],
   );
   assert.ok(rig.machine.leases.has('7'));
@@ -239,7 +239,7 @@ test('leases that expire together each have their own revision', () => {
   const before = rig.machine.store.revision;
   const { events } = rig.run({ type: 'leaseExpire', marks: rig.machine.leases.list() });
   assert.deepEqual(
-    events.map(({ key, modRevision }) => [key, modRevision]),
+    events.slice().map(({ key, modRevision }) => [key, modRevision]),
     [
       ['of-1', before + 1],
       ['of-3', before + 2],

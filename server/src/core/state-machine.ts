@@ -29,7 +29,7 @@ import { SchemaGuard } from './commands/schema-guard.ts';
 import { spanAt, spanOf } from './key-spans.ts';
 import { LeaseTable } from './lease/lease-table.ts';
 import { deleteRangeMessage, pairsIn } from './messages/requests.ts';
-import { type KeyRange, type KeyValue, noLease, type TxnReply } from './model.ts';
+import { type Events, type KeyRange, type KeyValue, noLease, type TxnReply } from './model.ts';
 import { Archive } from './mvcc/archive.ts';
 import { unknownOrigin, type WriteOrigin } from './mvcc/key-value.ts';
 import { MvccStore, type RevisionRefusal } from './mvcc/store.ts';
@@ -54,17 +54,17 @@ export interface ApplyResult {
    * The key versions that the command wrote, in order. When several leases expire together, each
    * has its own revision.
    */
-  readonly events: readonly KeyValue[];
+  readonly events: Events;
 }
 
 interface RunResult {
   readonly reply: Reply;
-  readonly events: readonly KeyValue[];
+  readonly events: Events;
   /** For a retry that gets its stored reply, the revision of the original run. */
   readonly revision?: number;
 }
 
-const noEvents: readonly KeyValue[] = [];
+const noEvents: Events = [];
 const schemaCheckRefusal: RunResult = {
   reply: { type: 'refused', code: 'schema_check_old' },
   events: noEvents,
@@ -170,7 +170,7 @@ export class Machine {
     const ran = yield* this.#runOnce(envelope, index, pace);
     const { reply, events, revision = this.store.writtenRevision } = ran;
     this.#schemas.written(events);
-    const time = events[0]?.writtenAt ?? 0;
+    const time = events.at(0)?.writtenAt ?? 0;
     if (time > this.marks.time && this.#clusterVersion >= epochsVersionMin)
       this.marks = { ...this.marks, time };
     return { origin, reply, revision, events };
@@ -359,15 +359,15 @@ export class Machine {
     pace: YieldBudget,
     origin: WriteOrigin,
   ): Steps<RunResult> {
-    const events: KeyValue[] = [];
+    let written = 0;
     for (const mark of command.marks) {
       const keys = this.leases.expire(mark);
       if (keys === undefined) continue;
       this.counts.leasesExpired++;
       const revoked = yield* this.#revoke(keys, pace, origin);
-      for (const event of revoked.events) events.push(event);
+      written += revoked.events.length;
     }
-    return { reply: { type: 'done' }, events };
+    return { reply: { type: 'done' }, events: this.store.events.last(written) };
   }
 
   #runSingleStep(

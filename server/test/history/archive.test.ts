@@ -43,7 +43,7 @@ class Members {
   apply(command: Command): void {
     const origin = { incarnation: 1, sequence: ++this.#index };
     const payload = encodeCommand(origin, command, undefined, this.version, undefined, ++this.time);
-    this.events.push(...this.first.apply(payload, this.#index).events);
+    this.events.push(...this.first.apply(payload, this.#index).events.slice());
     this.second.apply(payload, this.#index);
     this.second.store.sweep(Infinity);
   }

@@ -21,7 +21,7 @@ export function write(store: MvccStore, run: (txn: Txn) => unknown): readonly Ke
     deleteRange: (range) => void finish(txn.deleteRange({ ...range, prevKv: false })),
     range: (request) => finish(txn.range(request)),
   });
-  const events = store.end(txn);
+  const events = store.end(txn).slice();
   store.publish();
   return events;
 }

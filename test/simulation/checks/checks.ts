@@ -129,7 +129,7 @@ export class Checks {
         command.type === 'archive' ? new YieldBudget(keysPerStep) : this.reference.pace();
       const applied = finish(this.reference.applySteps(entry.payload, entry.index, pace));
       this.reference.store.publish();
-      this.history.push(...applied.events);
+      this.history.push(...applied.events.slice());
       this.onApplied(applied, command, now);
       return command.type;
     }

@@ -113,7 +113,7 @@ export class SimLeases {
     isThere: (lease: string) => boolean,
   ): void {
     if (command.type !== 'leaseExpire') return;
-    const gone = new Set(events.map(({ key }) => key));
+    const gone = new Set(events.slice().map(({ key }) => key));
     for (const { id } of command.marks) {
       const lease = this.#owned.get(id);
       this.#coverage.reach('lease expired');

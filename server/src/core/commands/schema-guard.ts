@@ -1,5 +1,5 @@
 import { mergeSpans, spanAt, spanOf } from '../key-spans.ts';
-import { emptyBytes, isTombstone, type KeyValue, type TxnOperation } from '../model.ts';
+import { type Events, emptyBytes, isTombstone, type TxnOperation } from '../model.ts';
 import { latestOf } from '../mvcc/key-history.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import {
@@ -30,8 +30,10 @@ export class SchemaGuard {
   /**
    * Invalidates the cached prefixes if a schema changed. Must be called with each command's writes.
    */
-  written(events: readonly KeyValue[]): void {
-    for (const { key } of events) if (key.startsWith(schemaKeyStart)) this.#prefixes = undefined;
+  written(events: Events): void {
+    for (let at = 0; at < events.length; at++) {
+      if (events.at(at)?.key.startsWith(schemaKeyStart)) this.#prefixes = undefined;
+    }
   }
 
   needsCheck({ command, checkedRevision }: Envelope): boolean {

@@ -1,9 +1,10 @@
 import { counterStart } from '../base/counter-start.ts';
-import type { KeyValue } from '../model.ts';
+import type { Events, KeyValue } from '../model.ts';
+import { eventOf, type StoredEvent } from './deletion.ts';
 
 const chunkLength = 1024;
 
-export type EventChunks = (readonly (KeyValue | undefined)[])[];
+export type EventChunks = (readonly (StoredEvent | undefined)[])[];
 
 /**
  * All writes since the compaction point, sorted by revision and order within the request. Watches
@@ -17,7 +18,7 @@ export type EventChunks = (readonly (KeyValue | undefined)[])[];
  */
 export class EventLog {
   /** Dropped events at the front of the first chunk are undefined. */
-  #chunks: (KeyValue | undefined)[][] = [];
+  #chunks: (StoredEvent | undefined)[][] = [];
   #first = counterStart.value;
   #droppedChunks = Math.floor(this.#first / chunkLength);
   #length = this.#first;
@@ -33,7 +34,7 @@ export class EventLog {
   }
 
   /** The event is visible after {@link publish}. */
-  append(event: KeyValue): void {
+  append(event: StoredEvent): void {
     let last = this.#chunks[this.#chunks.length - 1];
     if (last === undefined || this.#written % chunkLength === 0) {
       last = Array.from<undefined>({ length: this.#written % chunkLength });
@@ -50,7 +51,15 @@ export class EventLog {
   /** `position` must be at least {@link firstPosition}. */
   at(position: number): KeyValue {
     const chunk = this.#chunks[Math.floor(position / chunkLength) - this.#droppedChunks];
-    return chunk?.[position % chunkLength] as KeyValue;
+    return eventOf(chunk?.[position % chunkLength] as StoredEvent);
+  }
+
+  /**
+   * Returns the last `count` events, published or not, without copying them. They can be read until
+   * they are compacted.
+   */
+  last(count: number): Events {
+    return new EventSpan(this, this.#written - count, count);
   }
 
   /**
@@ -101,5 +110,27 @@ export class EventLog {
     if (oldest !== undefined)
       this.#chunks[0] = oldest.slice().fill(undefined, 0, first % chunkLength);
     this.#first = first;
+  }
+}
+
+class EventSpan implements Events {
+  readonly length: number;
+  readonly #log: EventLog;
+  readonly #position: number;
+
+  constructor(log: EventLog, position: number, length: number) {
+    this.length = length;
+    this.#log = log;
+    this.#position = position;
+  }
+
+  at(index: number): KeyValue | undefined {
+    return index < this.length ? this.#log.at(this.#position + index) : undefined;
+  }
+
+  slice(): KeyValue[] {
+    const events: KeyValue[] = [];
+    for (let at = 0; at < this.length; at++) events.push(this.#log.at(this.#position + at));
+    return events;
   }
 }

@@ -19,7 +19,7 @@ test('a walk visits the keys in order, with or without deleted keys', () => {
     const previous = model.get(key);
     const last = previous === undefined ? undefined : latestOf(previous);
     if (last !== undefined && isTombstone(last) && random.oneIn(4)) {
-      index.delete(key);
+      index.forgetDeleted(key);
       model.delete(key);
     } else if (last !== undefined || random.oneIn(2)) {
       const isDelete = last !== undefined && !isTombstone(last) && random.oneIn(2);

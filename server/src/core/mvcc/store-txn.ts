@@ -30,7 +30,8 @@ export class StoreTxn {
   readonly #baseRevision: number;
   readonly #pace: YieldBudget;
   readonly #origin: WriteOrigin | undefined;
-  readonly events: KeyValue[] = [];
+  /** The number of keys that the request has put or deleted. */
+  writes = 0;
   /** Estimated memory that the results of {@link range} take in addition to the store's. */
   resultBytes = 0;
 
@@ -51,7 +52,7 @@ export class StoreTxn {
 
   /** The revision that this transaction sees: its base revision, plus one once it has written. */
   get revision(): number {
-    return this.events.length > 0 ? this.#baseRevision + 1 : this.#baseRevision;
+    return this.writes > 0 ? this.#baseRevision + 1 : this.#baseRevision;
   }
 
   put(put: { key: ByteString; value: ByteString; lease: LeaseId }): KeyValue | undefined {
@@ -129,7 +130,7 @@ export class StoreTxn {
 
   #record(kv: KeyValue): void {
     this.#store.record(kv);
-    this.events.push(kv);
+    this.writes++;
   }
 }
 

@@ -45,7 +45,7 @@ test('a view yields what it would have yielded at once, whatever is swept betwee
     for (const { expected, view } of readers) {
       let at = 0;
       for (const kv of versionsOf(view)) {
-        assert.equal(kv, expected[at++], `seed ${seed}, version ${at}`);
+        assert.deepEqual(kv, expected[at++], `seed ${seed}, version ${at}`);
         assert.ok(view.retainedBytes >= 0);
         for (let left = random.below(4); left > 0; left--) change();
       }

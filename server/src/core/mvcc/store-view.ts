@@ -1,6 +1,7 @@
 import type { ByteString } from '@lockstep/client/protocol';
 import { assert } from '../base/assert.ts';
 import { emptyBytes, type KeyRange, type KeyValue } from '../model.ts';
+import { eventOf, type StoredEvent } from './deletion.ts';
 import type { EventChunks, EventLog } from './event-log.ts';
 import { liveAt, type Versions } from './key-history.ts';
 import { newKeyTree, walkTree } from './key-index.ts';
@@ -162,7 +163,7 @@ export class StoreView implements StoreContent {
       const chunk = this.#events[number]?.slice() ?? [];
       if (this.#isReadOnce) this.#events[number] = [];
       for (let at = 0; at < chunk.length; at++) {
-        const kv = chunk[at] as KeyValue;
+        const kv = eventOf(chunk[at] as StoredEvent);
         chunk[at] = undefined;
         if (this.#isReadOnce) this.#freeEvent(kv);
         yield kv;

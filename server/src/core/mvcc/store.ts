@@ -1,5 +1,13 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
-import { emptyBytes, isTombstone, type KeyRange, type KeyValue, noLease } from '../model.ts';
+import {
+  type Events,
+  emptyBytes,
+  isTombstone,
+  type KeyRange,
+  type KeyValue,
+  noLease,
+} from '../model.ts';
+import { type DeletingWrite, Deletion, type StoredEvent } from './deletion.ts';
 import { EventLog } from './event-log.ts';
 import {
   appendVersion,
@@ -73,6 +81,7 @@ export class MvccStore {
   #liveBytes = 0;
   #replacedBytes = 0;
   #repeatedKeyBytes = 0;
+  #lastDelete: DeletingWrite | undefined;
 
   constructor(leases: LeaseKeys = noLeases) {
     this.#leases = leases;
@@ -149,9 +158,9 @@ export class MvccStore {
   }
 
   /** Ends a write transaction. All its writes share one new revision. */
-  end({ events }: StoreTxn): readonly KeyValue[] {
-    if (events.length > 0) this.#writtenRevision++;
-    return events;
+  end({ writes }: StoreTxn): Events {
+    if (writes > 0) this.#writtenRevision++;
+    return this.#events.last(writes);
   }
 
   /** Makes the writes of a log entry visible. */
@@ -221,8 +230,7 @@ export class MvccStore {
 
   /** Adds a version and its event. Only for {@link StoreTxn} and restoring. */
   record(kv: KeyValue): void {
-    this.#addVersion(kv);
-    this.#events.append(kv);
+    this.#events.append(this.#addVersion(kv));
   }
 
   /**
@@ -233,20 +241,32 @@ export class MvccStore {
     this.#addVersion(kv);
   }
 
-  #addVersion(kv: KeyValue): void {
+  #addVersion(kv: KeyValue): StoredEvent {
     const versions = this.#index.get(kv.key);
     const bytes = versionBytes(kv);
     this.#stateBytes += bytes;
     const previous = versions === undefined ? undefined : latestOf(versions);
     if (versions === undefined) this.#stateBytes += keyBytes(kv.key);
     else this.#repeatedKeyBytes += kv.key.length;
-    this.#index.set(kv.key, versions === undefined ? kv : appendVersion(versions, kv), previous);
+    const deletion = this.#deletionOf(kv, versions);
+    const added = deletion ?? (versions === undefined ? kv : appendVersion(versions, kv));
+    this.#index.set(kv.key, added, previous);
     this.#newest = Math.max(this.#newest, kv.modRevision);
     if (previous !== undefined && !isTombstone(previous)) this.#removeLatest(previous);
-    if (isTombstone(kv)) return;
+    if (isTombstone(kv)) return deletion ?? kv;
     this.#liveKeyCount++;
     this.#liveBytes += bytes + keyBytes(kv.key);
     if (kv.lease !== noLease) this.#leases.attach(kv.lease, kv.key);
+    return kv;
+  }
+
+  /** Returns the compact form of a tombstone whose key has at most one earlier version. */
+  #deletionOf(kv: KeyValue, earlier: Versions | undefined): Deletion | undefined {
+    if (!isTombstone(kv) || Array.isArray(earlier)) return undefined;
+    const { modRevision, writtenAt, author } = kv;
+    if (this.#lastDelete?.modRevision !== modRevision)
+      this.#lastDelete = { modRevision, writtenAt, author };
+    return new Deletion(earlier ?? kv.key, this.#lastDelete);
   }
 
   #removeLatest(kv: KeyValue): void {
@@ -331,7 +351,7 @@ export class MvccStore {
     if (left !== undefined) {
       this.#index.set(key, left, latestOf(left));
     } else {
-      this.#index.delete(key);
+      this.#index.forgetDeleted(key);
       this.#stateBytes -= keyBytes(key);
       this.#repeatedKeyBytes += key.length;
     }

@@ -1,5 +1,5 @@
 import type { WatchEndReason } from '@lockstep/client/protocol';
-import type { KeyValue, WatchSink } from '../model.ts';
+import type { Events, KeyValue, WatchSink } from '../model.ts';
 import { BatchMaker } from './batch-maker.ts';
 import { ConnectionWatches, type DispatcherContext, type Watch } from './connection-watches.ts';
 import { deliveriesToGroups, deliveriesToWatches } from './deliveries.ts';
@@ -89,13 +89,14 @@ export class WatchDispatcher {
    * Publishes the events of an applied command, which may have several revisions. The source has
    * them already.
    */
-  publish(events: readonly KeyValue[]): void {
-    if (events.length === 0 && this.#futureWatches.size > 0) this.#startOverdueWatches();
+  publish(written: Events): void {
+    if (written.length === 0 && this.#futureWatches.size > 0) this.#startOverdueWatches();
     if (this.#backlogAt !== undefined) return;
-    if (events.length > this.#eventsPerPart) {
-      this.#backlogAt = { revision: (events[0] as KeyValue).modRevision, part: 0 };
+    if (written.length > this.#eventsPerPart) {
+      this.#backlogAt = { revision: (written.at(0) as KeyValue).modRevision, part: 0 };
       return;
     }
+    const events = written.slice();
     let start = 0;
     while (start < events.length) {
       const revision = (events[start] as KeyValue).modRevision;

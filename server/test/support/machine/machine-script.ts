@@ -85,7 +85,7 @@ export class MachineScript {
     const payload = encodeCommand(origin, machineCommand, mark, version, authInfo);
     const applied = this.#machine.apply(payload, this.#index);
     this.#print(describeReply(applied.reply, applied.revision));
-    if (applied.events.length > 0) this.#print(`  wrote ${describeEvents(applied.events)}`);
+    if (applied.events.length > 0) this.#print(`  wrote ${describeEvents(applied.events.slice())}`);
     this.#hub.publish(applied.events);
     return applied.reply;
   }
