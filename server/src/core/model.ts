@@ -7,6 +7,7 @@ import type { AuthRole, AuthUser } from './messages/auth.ts';
 import type { KeyRange, KeyValue, WatchEvent, WatchRequest } from './messages/requests.ts';
 
 export type * from './messages/auth.ts';
+export { withoutValue } from './messages/reply-pairs.ts';
 export type * from './messages/requests.ts';
 export { isReadOnly, requiresExistingKey } from './messages/requests.ts';
 
@@ -15,10 +16,6 @@ export const noLease: LeaseId = '0';
 
 export function isTombstone(kv: KeyValue): boolean {
   return kv.version === 0;
-}
-
-export function withoutValue(kv: KeyValue): KeyValue {
-  return { ...kv, value: emptyBytes };
 }
 
 /** Consecutive events, read like an array. */

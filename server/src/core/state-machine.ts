@@ -23,17 +23,18 @@ import { newHistory, withTerm } from './cluster/store-lineage.ts';
 import { type Command, type Envelope, needsSpace, type Origin } from './commands/command.ts';
 import { decodeCommand, versionOf } from './commands/command-codec.ts';
 import { leaseRefusal, mayRead, staleAuthRefusal } from './commands/permission-recheck.ts';
-import { type Refusal, type Reply, replyBytes } from './commands/reply.ts';
+import { type Refusal, type Reply, replyBytes, storedReply } from './commands/reply.ts';
 import { ReplyTable } from './commands/reply-table.ts';
 import { SchemaGuard } from './commands/schema-guard.ts';
 import { spanAt, spanOf } from './key-spans.ts';
 import { LeaseTable } from './lease/lease-table.ts';
-import { deleteRangeMessage, pairsIn } from './messages/requests.ts';
+import { pairsIn } from './messages/reply-pairs.ts';
+import { deleteRangeMessage } from './messages/requests.ts';
 import { type Events, type KeyRange, type KeyValue, noLease, type TxnReply } from './model.ts';
 import { Archive } from './mvcc/archive.ts';
 import { unknownOrigin, type WriteOrigin } from './mvcc/key-value.ts';
 import { MvccStore, type RevisionRefusal } from './mvcc/store.ts';
-import type { StoreTxn } from './mvcc/store-txn.ts';
+import { resultBytesMin, type StoreTxn } from './mvcc/store-txn.ts';
 import type { ViewReading } from './mvcc/store-view.ts';
 import { runPut, runTxn, singlePutRefusal, txnKeysReadMax } from './mvcc/txn.ts';
 import { YieldBudget } from './mvcc/yield-budget.ts';
@@ -88,6 +89,11 @@ export class Machine {
    * is installed.
    */
   counts = new MachineCounts();
+  /**
+   * Returns the memory that the ranges of a write transaction may take. It can differ between
+   * members, because it never affects a reply that is small enough to be recorded.
+   */
+  resultBytesMax = (): number => resultBytesMin;
   readonly build: Build;
   #clusterVersion: number;
 
@@ -210,7 +216,8 @@ export class Machine {
     // Don't store this reply: the service revalidates the write and proposes it again with the same
     // sequence number.
     if (ran === schemaCheckRefusal) return ran;
-    this.replies.record(once, ran.reply, this.store.writtenRevision, replyBytes(ran.reply));
+    const { writtenRevision } = this.store;
+    this.replies.record(once, ran.reply, writtenRevision, replyBytes(ran.reply), storedReply);
     return ran;
   }
 
@@ -227,7 +234,7 @@ export class Machine {
       case 'txn': {
         if (this.#clusterVersion >= schemasSince && this.#schemas.needsCheck(envelope))
           return schemaCheckRefusal;
-        const txn = this.store.begin(pace, this.#originOf(envelope));
+        const txn = this.store.begin(pace, this.#originOf(envelope), this.resultBytesMax());
         const reply = yield* this.#write(command, txn);
         return { reply, events: this.store.end(txn) };
       }

@@ -4,8 +4,6 @@ import { RequestError } from '@lockstep/client/internal/protocol';
 const bytesMax = 16 * 2 ** 20;
 /** A read that has collected less never waits, however many keys it counts. */
 const smallBytes = 16 * 1024;
-/** The smallest default quota. A lower one says nothing about the memory of the member. */
-const resultBytesMin = 48 * 2 ** 20;
 
 export interface CollectingRead {
   /**
@@ -21,15 +19,15 @@ export interface CollectingRead {
  * its results at the same time. Above the limit, they run in order instead.
  */
 export class CollectedResults {
-  readonly #resultBytesMax: number;
+  readonly #resultBytesMax: () => number;
   /** Oldest first. Only reads with a large result are listed. */
   readonly #reads = new Set<{ bytes: number }>();
   readonly #waiting = new Map<object, () => void>();
   #bytes = 0;
 
-  /** @param quotaBytes exceeds the result of any single range, but not that of any transaction. */
-  constructor(quotaBytes: number) {
-    this.#resultBytesMax = Math.max(quotaBytes, resultBytesMin);
+  /** @param resultBytesMax exceeds the result of any single range, but not of any transaction. */
+  constructor(resultBytesMax: () => number) {
+    this.#resultBytesMax = resultBytesMax;
   }
 
   begin(): CollectingRead {
@@ -39,10 +37,10 @@ export class CollectedResults {
 
   #grown(read: { bytes: number }, bytes: number): Promise<void> | undefined {
     if (bytes < smallBytes) return undefined;
-    if (bytes > this.#resultBytesMax) {
+    if (bytes > this.#resultBytesMax()) {
       throw new RequestError(
         'answer_too_large',
-        "the response needs more memory than the member's quota. Read fewer ranges per transaction",
+        'the response needs more memory than the member has to spare. Read fewer ranges per transaction',
       );
     }
     this.#reads.add(read);

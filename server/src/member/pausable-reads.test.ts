@@ -38,7 +38,7 @@ function rig(count: number) {
   for (let at = 0; at < count; at++) put(at, 'old');
   const turns: (() => void)[] = [];
   const pause = (done: () => void) => void turns.push(done);
-  const member = { machine: { store }, pause, results: new CollectedResults(0) };
+  const member = { machine: { store }, pause, results: new CollectedResults(() => Infinity) };
   return { store, put, turns, member };
 }
 

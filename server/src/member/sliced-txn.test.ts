@@ -79,7 +79,7 @@ test('a read-only transaction reads one revision despite writes and compactions 
     const { revision } = store;
     const expected = finish(runTxn(store, readOnly(store), request, Infinity));
     const read = await readTxn(
-      { machine: { store }, pause, results: new CollectedResults(0) },
+      { machine: { store }, pause, results: new CollectedResults(() => Infinity) },
       request,
     );
     assert.deepEqual(read, { outcome: expected, revision });

@@ -1,5 +1,6 @@
 /** Requests that a test runs directly on a store, without pauses. */
 import { finish } from '../../src/core/base/pausable-work.ts';
+import { shownRange } from '../../src/core/messages/reply-pairs.ts';
 import type { KeyRange, KeyValue, RangeReply, RangeRequest } from '../../src/core/model.ts';
 import type { MvccStore } from '../../src/core/mvcc/store.ts';
 import type { StoreTxn } from '../../src/core/mvcc/store-txn.ts';
@@ -31,7 +32,7 @@ export function readOnly(store: MvccStore): StoreTxn {
 }
 
 export function range(store: MvccStore, request: RangeRequest): RangeReply {
-  return finish(readOnly(store).range(request));
+  return shownRange(finish(readOnly(store).range(request)));
 }
 
 export function keysOf(store: MvccStore, selected: KeyRange): KeyValue[] {

@@ -5,15 +5,11 @@ import {
   RequestError,
   type TxnOperationResult,
 } from '@lockstep/client/internal/protocol';
-import {
-  type OperationType,
-  operations,
-  pairsIn,
-  type ReplyTo,
-} from '../../core/messages/requests.ts';
+import { type PairTotals, shownRange, totalsOf } from '../../core/messages/reply-pairs.ts';
+import { type OperationType, operations, type ReplyTo } from '../../core/messages/requests.ts';
 import type { Service } from '../../service/service.ts';
 import type { KeyValue, Stamped } from '../../store.ts';
-import { estimateBytes, wirePair, wirePairs } from './key-value-codec.ts';
+import { pairOverheadBytes, wirePair, wirePairs } from './key-value-codec.ts';
 import type { CallContext } from './methods/method-types.ts';
 
 export interface ResultBuilder<Reply, Result> {
@@ -57,21 +53,17 @@ export function resultBuilder<Type extends OperationType>(
   type: Type,
   isWrite: boolean,
 ): ResultBuilder<Stamped<ReplyTo<Type>>, ResultOf<Type>> {
-  const isTooLarge = (kvs: readonly KeyValue[], bytes: number): boolean =>
-    kvs.length > 1 && bytes > limits.answerBytesMax;
   return {
     isWrite,
     bytes: (reply) => {
-      const kvs = pairsIn(reply);
-      const bytes = estimateBytes(kvs);
-      if (!isWrite && isTooLarge(kvs, bytes)) throw tooLarge(kvs.length, bytes);
-      return Math.min(bytes, limits.answerBytesMax);
+      const totals = totalsOf(reply);
+      if (!isWrite && isTooLarge(totals)) throw tooLarge(totals);
+      return Math.min(resultBytes(totals), limits.answerBytesMax);
     },
     result: (reply, values) => {
       // Only deletes and writing transactions need a size check here: an oversized read was already
       // rejected, and a put returns at most one pair.
-      const kvs = isWrite && type !== 'put' ? pairsIn(reply) : [];
-      const isWhole = !isTooLarge(kvs, estimateBytes(kvs));
+      const isWhole = !(isWrite && type !== 'put' && isTooLarge(totalsOf(reply)));
       return addReplyFields(
         { header: service.header(reply.stamp) },
         type,
@@ -83,7 +75,16 @@ export function resultBuilder<Type extends OperationType>(
   };
 }
 
-function tooLarge(pairs: number, bytes: number): RequestError {
+function resultBytes({ pairs, shownBytes }: PairTotals): number {
+  return shownBytes + pairs * pairOverheadBytes;
+}
+
+function isTooLarge(totals: PairTotals): boolean {
+  return totals.pairs > 1 && resultBytes(totals) > limits.answerBytesMax;
+}
+
+function tooLarge(totals: PairTotals): RequestError {
+  const [pairs, bytes] = [totals.pairs, resultBytes(totals)];
   return new RequestError(
     'answer_too_large',
     `the response (${pairs} keys, ${bytes} bytes) exceeds the limit of ${limits.answerBytesMax} ` +
@@ -112,8 +113,8 @@ function addReplyFields(
   }
   if ('kvs' in reply) {
     const { kvs, more, count } = reply;
-    result.kvs = isWhole ? wirePairs(kvs, largeValues) : [];
-    result.more = isWhole ? more : kvs.length > 0;
+    result.kvs = isWhole ? wirePairs(shownRange(reply).kvs, largeValues) : [];
+    result.more = more || (!isWhole && kvs.length > 0);
     result.count = count;
     return result;
   }

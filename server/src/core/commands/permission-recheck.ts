@@ -5,7 +5,7 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
 import type { AuthState } from '../auth/auth-state.ts';
 import type { LeaseTable } from '../lease/lease-table.ts';
-import { pairsIn } from '../messages/requests.ts';
+import { pairsIn } from '../messages/reply-pairs.ts';
 import { noLease, type TxnRequest } from '../model.ts';
 import type { Command, Envelope } from './command.ts';
 import type { Reply } from './reply.ts';

@@ -169,8 +169,15 @@ export class ReplyTable<Reply> {
   /**
    * Records the reply to a mutation for which {@link begin} returned `run`. Must be called for the
    * same log entry.
+   * @param stored returns the form in which a reply is kept, if it fits.
    */
-  record({ clientId, sequence }: MutationId, reply: Reply, revision: number, bytes: number): void {
+  record(
+    { clientId, sequence }: MutationId,
+    reply: Reply,
+    revision: number,
+    bytes: number,
+    stored: (reply: Reply) => Reply = (same) => same,
+  ): void {
     const client = this.#clients.get(clientId);
     assert(client !== undefined, `a mutation of the unknown client ${clientId} was run`);
     const { replies } = client;
@@ -181,7 +188,7 @@ export class ReplyTable<Reply> {
     );
     const fits = bytes <= this.#replyBytesMax && this.#bytes + bytes <= this.#bytesMax;
     const kept = fits
-      ? { sequence, reply, revision, bytes }
+      ? { sequence, reply: stored(reply), revision, bytes }
       : { sequence, reply: undefined, revision, bytes: 0 };
     this.#bytes += kept.bytes;
     this.#clients.set(clientId, { ...client, replies: replies.toSpliced(position, 0, kept) });

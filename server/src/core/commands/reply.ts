@@ -1,8 +1,8 @@
 import type { Alarm } from '@lockstep/client/protocol';
 import type { AuthRefusal } from '../auth/auth-table.ts';
 import type { RegistrationRefusal } from '../cluster/member-table.ts';
-import { pairsIn } from '../messages/requests.ts';
-import type { DeleteRangeReply, KeyValue, LeaseGrantReply, PutReply, TxnReply } from '../model.ts';
+import { type PairTotals, shownTxn, totalsOf } from '../messages/reply-pairs.ts';
+import type { DeleteRangeReply, LeaseGrantReply, PutReply, TxnReply } from '../model.ts';
 import type { RequestRefusal } from '../mvcc/txn.ts';
 
 /**
@@ -38,6 +38,11 @@ export type Reply =
   | { readonly type: 'register'; readonly refused: RegistrationRefusal | undefined }
   | { readonly type: 'done' };
 
+/** Returns a reply as it is recorded, without the values that its response leaves out. */
+export function storedReply(reply: Reply): Reply {
+  return reply.type === 'txn' ? shownTxn(reply) : reply;
+}
+
 const pairOverheadBytes = 32;
 
 /**
@@ -45,20 +50,18 @@ const pairOverheadBytes = 32;
  * determines which replies are dropped.
  */
 export function replyBytes(reply: Reply): number {
-  if (reply.type !== 'txn') return pairsBytes(pairsIn(reply));
+  if (reply.type !== 'txn') return pairsBytes(totalsOf(reply));
   let bytes = pairOverheadBytes;
   for (const { type, reply: inner } of reply.results) {
     bytes += pairOverheadBytes;
     if (type === 'txn') bytes += replyBytes({ type, ...inner });
     // Count the key-value pairs in the result. A put that returns none skips even the list
     // overhead.
-    else if (type !== 'put' || pairsIn(inner).length > 0) bytes += pairsBytes(pairsIn(inner));
+    else if (type !== 'put' || inner.prevKv !== undefined) bytes += pairsBytes(totalsOf(inner));
   }
   return bytes;
 }
 
-function pairsBytes(kvs: readonly KeyValue[]): number {
-  let bytes = pairOverheadBytes;
-  for (const { key, value } of kvs) bytes += key.length + value.length + pairOverheadBytes;
-  return bytes;
+function pairsBytes({ pairs, shownBytes }: PairTotals): number {
+  return shownBytes + (1 + pairs) * pairOverheadBytes;
 }

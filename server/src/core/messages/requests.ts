@@ -59,7 +59,6 @@ export const rangeMessage = new Message({
 });
 
 export const rangeReplyMessage = new Message({
-  /** The values are empty if `keysOnly` was set. */
   kvs: list<KeyValue>(2, keyValueMessage),
   more: flag(3),
   count: count(4),
@@ -127,11 +126,20 @@ export const operations = {
 export type WatchEvent = Infer<typeof eventMessage>;
 export type WatchRequest = Infer<typeof watchMessage>;
 export type RangeRequest = Infer<typeof rangeMessage>;
-export type RangeReply = Infer<typeof rangeReplyMessage>;
 export type PutRequest = Infer<typeof putMessage>;
 export type PutReply = Infer<typeof putReplyMessage>;
 export type DeleteRangeRequest = Infer<typeof deleteRangeMessage>;
 export type DeleteRangeReply = Infer<typeof deleteRangeReplyMessage>;
+
+export interface RangeReply extends Infer<typeof rangeReplyMessage> {
+  /**
+   * Set if the response must leave out the values of `kvs`. They are the store's own pairs, because
+   * copies without values would take twelve times the memory.
+   */
+  readonly hidesValues?: boolean | undefined;
+  /** Set if `kvs` is empty because a write transaction's earlier ranges left no memory for it. */
+  readonly isOmitted?: boolean | undefined;
+}
 
 /**
  * The keys in [key, rangeEnd). An empty `rangeEnd` means the single key, "\0" all keys from `key`
@@ -204,19 +212,4 @@ export type ReplyTo<Type extends OperationType> = Extract<
 export interface TxnReply {
   readonly succeeded: boolean;
   readonly results: readonly TxnOperationReply[];
-}
-
-/** Returns the keys and values in a reply. */
-export function pairsIn(reply: object): readonly KeyValue[] {
-  if ('kvs' in reply) return (reply as RangeReply).kvs;
-  if ('prevKvs' in reply) return (reply as DeleteRangeReply).prevKvs;
-  const pairs: KeyValue[] = [];
-  if ('results' in reply) {
-    for (const result of (reply as TxnReply).results) {
-      for (const kv of pairsIn(result.reply)) pairs.push(kv);
-    }
-  } else if ('prevKv' in reply && reply.prevKv !== undefined) {
-    pairs.push(reply.prevKv as KeyValue);
-  }
-  return pairs;
 }

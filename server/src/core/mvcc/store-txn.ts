@@ -1,5 +1,5 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
-import { map, type Steps, sort } from '../base/pausable-work.ts';
+import { type Steps, sort } from '../base/pausable-work.ts';
 import {
   type DeleteRangeReply,
   type DeleteRangeRequest,
@@ -9,7 +9,6 @@ import {
   type KeyValue,
   type RangeReply,
   type RangeRequest,
-  withoutValue,
 } from '../model.ts';
 import { liveAt, type Versions } from './key-history.ts';
 import type { SnapshotScan } from './key-scan-types.ts';
@@ -23,6 +22,11 @@ interface TxnStore extends Pick<ViewedStore, 'walk'> {
   freeze(revision: number): SnapshotScan | undefined;
 }
 
+/** A pair's place in a result, including the spare capacity of its list. */
+const referenceBytes = 12;
+/** The lowest limit on results. It exceeds what a recorded reply or a JSON response can hold. */
+export const resultBytesMin = 2 ** 20;
+
 /** The reads and writes of one request. Its reads include its earlier writes. */
 export class StoreTxn {
   readonly #store: TxnStore;
@@ -30,24 +34,30 @@ export class StoreTxn {
   readonly #baseRevision: number;
   readonly #pace: YieldBudget;
   readonly #origin: WriteOrigin | undefined;
+  readonly #resultBytesMax: number;
   /** The number of keys that the request has put or deleted. */
   writes = 0;
   /** Estimated memory that the results of {@link range} take in addition to the store's. */
   resultBytes = 0;
 
-  /** @param before the revision that the request reads. Its writes get the next one. */
+  /**
+   * @param before the revision that the request reads. Its writes get the next one.
+   * @param resultBytesMax once the results exceed this, further ranges are only counted.
+   */
   constructor(
     store: TxnStore,
     mode: 'read' | 'write',
     before: number,
     pace: YieldBudget,
     origin?: WriteOrigin,
+    resultBytesMax = Infinity,
   ) {
     this.#store = store;
     this.#mode = mode;
     this.#baseRevision = before;
     this.#pace = pace;
     this.#origin = origin;
+    this.#resultBytesMax = Math.max(resultBytesMin, resultBytesMax);
   }
 
   /** The revision that this transaction sees: its base revision, plus one once it has written. */
@@ -86,15 +96,18 @@ export class StoreTxn {
 
   /** Reads at the revision of the request, or at the current one if it has none. */
   *range(request: RangeRequest): Steps<RangeReply> {
-    const collector = new RangeCollector(request);
     const before = this.resultBytes;
+    const isOmitted = before > this.#resultBytesMax && !request.countOnly;
+    const collector = new RangeCollector(isOmitted ? { ...request, countOnly: true } : request);
     const take = (kv: KeyValue): boolean => {
       collector.take(kv);
       this.resultBytes = before + collector.bytes;
       return false;
     };
     yield* this.visit(request, take, request.revision || this.revision);
-    return yield* collector.reply();
+    const reply = yield* collector.reply();
+    this.resultBytes = before + reply.kvs.length * referenceBytes;
+    return isOmitted && reply.count > 0 ? { ...reply, more: true, isOmitted } : reply;
   }
 
   /**
@@ -149,29 +162,26 @@ class RangeCollector {
   readonly #kvsMax: number;
   readonly #compare: Comparator | undefined;
   readonly #trimAt: number;
-  readonly #dropsValues: boolean;
   #kvs: KeyValue[] = [];
   #count = 0;
 
   constructor(request: RangeRequest) {
     this.#request = request;
-    const { limit, countOnly, keysOnly, sortTarget } = request;
+    const { limit, countOnly } = request;
     this.#kvsMax = countOnly ? 0 : limit === 0 ? Infinity : limit + 1;
     this.#compare = needsSorting(request) ? comparatorFor(request) : undefined;
     this.#trimAt = 2 * this.#kvsMax <= trimThreshold ? trimThreshold : Infinity;
-    this.#dropsValues = keysOnly && sortTarget !== 'value';
   }
 
-  /** Each pair takes a reference, and a copy if its value is dropped. */
   get bytes(): number {
-    return this.#kvs.length * (this.#request.keysOnly ? 96 : 8);
+    return this.#kvs.length * referenceBytes;
   }
 
   take(kv: KeyValue): void {
     this.#count++;
     if (this.#compare === undefined && this.#kvs.length >= this.#kvsMax) return;
     if (this.#kvsMax === 0 || !this.#passesFilters(kv)) return;
-    this.#kvs.push(this.#dropsValues ? withoutValue(kv) : kv);
+    this.#kvs.push(kv);
     if (this.#compare === undefined || this.#kvs.length < this.#trimAt) return;
     this.#kvs.sort(this.#compare).length = this.#kvsMax;
   }
@@ -191,8 +201,8 @@ class RangeCollector {
     let kvs = this.#compare === undefined ? this.#kvs : yield* sort(this.#kvs, this.#compare);
     const more = !countOnly && limit > 0 && kvs.length > limit;
     if (more) kvs = kvs.slice(0, limit);
-    if (keysOnly && !this.#dropsValues) kvs = yield* map(kvs, withoutValue);
-    return { kvs, more, count: this.#count };
+    const count = this.#count;
+    return keysOnly ? { kvs, more, count, hidesValues: true } : { kvs, more, count };
   }
 }
 

@@ -153,8 +153,8 @@ export class MvccStore {
   }
 
   /** Starts a write transaction for the log entry being applied. */
-  begin(pace: YieldBudget, origin?: WriteOrigin): StoreTxn {
-    return new StoreTxn(this, 'write', this.#writtenRevision, pace, origin);
+  begin(pace: YieldBudget, origin?: WriteOrigin, resultBytesMax?: number): StoreTxn {
+    return new StoreTxn(this, 'write', this.#writtenRevision, pace, origin, resultBytesMax);
   }
 
   /** Ends a write transaction. All its writes share one new revision. */

@@ -1,5 +1,6 @@
 import { errorTable, type MemberId } from '@lockstep/client/internal/protocol';
 import type { LeaseTable } from '../../core/lease/lease-table.ts';
+import { resultBytesMin } from '../../core/mvcc/store-txn.ts';
 import type { Raft } from '../../core/raft/raft.ts';
 import type { MemberOptions } from '../options.ts';
 import type { Links } from '../peers/links.ts';
@@ -133,6 +134,11 @@ export class Quota {
   spareBytes({ stateBytes, retainedBytes }: MemoryUse): number {
     const { stateBytesMax = Infinity } = this.#member.options;
     return stateBytesMax - stateBytes - retainedBytes;
+  }
+
+  /** Returns the memory that the result of one request may take. A single range always fits. */
+  resultBytesMax(use: MemoryUse): number {
+    return Math.max(this.spareBytes(use), use.stateBytes / 4, resultBytesMin);
   }
 
   /** Returns true if the state is within the cluster's quota but exceeds the learner's. */

@@ -52,15 +52,6 @@ export function encodeReplyInChunks<Type extends OperationType>(
   return largeMessage(weight, [headerField(header), ...replyFields[type](reply)]);
 }
 
-/** Encodes a Range response without the values of its pairs. */
-export function encodeKeysInChunks(
-  reply: RangeReply,
-  header: Header,
-  weight: ReplyWeight,
-): IncrementalEncoder {
-  return largeMessage(weight, [headerField(header), ...rangeFields(reply, withoutValue)]);
-}
-
 /** Encodes the response of Election.Leader. */
 export function encodeLeaderInChunks(kv: KeyValue, header: Header): IncrementalEncoder {
   const weight = weightOfList(1, kv.value.length);
@@ -103,9 +94,9 @@ export function encodeLeaseKeysInChunks(
 
 type ShowPair = (kv: KeyValue) => KeyValue;
 
-function rangeFields({ kvs, more, count }: RangeReply, show?: ShowPair): Fields {
+function rangeFields({ kvs, more, count, hidesValues }: RangeReply): Fields {
   return [
-    pairsField(2, 'kvs', kvs, show),
+    pairsField(2, 'kvs', kvs, hidesValues ? withoutValue : undefined),
     flagField(3, 'more', more),
     numberField(4, 'count', count),
   ];

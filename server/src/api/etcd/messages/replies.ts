@@ -1,14 +1,14 @@
 /** Encodes store replies as responses of etcd's KV service. */
-import type { Header } from '@lockstep/client/protocol';
+import { type Header, RequestError } from '@lockstep/client/internal/protocol';
+import { shownRange, totalsOf } from '../../../core/messages/reply-pairs.ts';
 import {
   keyValueMessage,
   type OperationType,
   operations,
   operationTypes,
-  pairsIn,
   type ReplyTo,
+  rangeReplyMessage,
 } from '../../../core/messages/requests.ts';
-import { withoutValue } from '../../../core/model.ts';
 import { writeFields, writeNested } from '../../../etcd/messages/proto-codec.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, RangeReply, TxnReply } from '../../../store.ts';
@@ -16,18 +16,13 @@ import { largeBytes } from '../../send-budget.ts';
 import { pieceBytes } from '../../write-pieces.ts';
 import { EncodedResponse } from '../grpc/encoded-response.ts';
 import { storageVersion } from '../version.ts';
-import {
-  encodeKeysInChunks,
-  encodeLeaderInChunks,
-  encodeReplyInChunks,
-  weightOfList,
-} from './incremental-encoders.ts';
+import { encodeLeaderInChunks, encodeReplyInChunks, weightOfList } from './incremental-encoders.ts';
 import { writeHeader } from './response-header.ts';
 
-/** The memory of a pair that was copied to remove its value. */
-const copyBytes = 96;
-
-/** @param isRead whether the request can't have changed keys. */
+/**
+ * @param isRead whether the request can't have changed keys.
+ * @throws RequestError `answer_too_large` if the store had to omit a range.
+ */
 export function encodeReply<Type extends OperationType>(
   type: Type,
   reply: ReplyTo<Type>,
@@ -35,50 +30,18 @@ export function encodeReply<Type extends OperationType>(
   isRead = type === 'range',
 ): EncodedResponse {
   const write = (): Buffer => encode(header, (writer) => writeReply(writer, type, reply));
-  const { pairs, keyBytes, valueBytes, bare } = totalsOf(reply);
-  if (keyBytes + valueBytes < (type === 'range' ? largeBytes : pieceBytes)) {
-    return new EncodedResponse(write);
+  const { pairs, shownBytes, hiddenBytes, hasOmittedRange } = totalsOf(reply);
+  if (hasOmittedRange) {
+    throw new RequestError(
+      'answer_too_large',
+      `the transaction was applied at revision ${header.revision}, but its response needs more ` +
+        'memory than the member has to spare. Read fewer ranges per transaction',
+    );
   }
-  const list = weightOfList(pairs, keyBytes + valueBytes, isRead);
-  // Any pair without a value may come from a transaction's keys-only range.
-  const weight = type === 'txn' ? { ...list, ownBytes: list.ownBytes + bare * copyBytes } : list;
+  if (shownBytes < (type === 'range' ? largeBytes : pieceBytes)) return new EncodedResponse(write);
+  const list = weightOfList(pairs, shownBytes, isRead);
+  const weight = { ...list, dataBytes: list.dataBytes + hiddenBytes };
   return new EncodedResponse(write, encodeReplyInChunks(type, reply, header, weight));
-}
-
-/** Encodes a keys-only range from pairs that may still have their values. */
-export function encodeKeys(reply: RangeReply, header: Header): EncodedResponse {
-  const { pairs, keyBytes, valueBytes } = totalsOf(reply);
-  if (keyBytes < largeBytes) {
-    return encodeReply('range', { ...reply, kvs: reply.kvs.map(withoutValue) }, header);
-  }
-  const keys = weightOfList(pairs, keyBytes);
-  const weight = { ...keys, dataBytes: keys.dataBytes + valueBytes };
-  return EncodedResponse.large(encodeKeysInChunks(reply, header, weight));
-}
-
-interface Totals {
-  pairs: number;
-  keyBytes: number;
-  valueBytes: number;
-  /** The number of pairs without a value. */
-  bare: number;
-}
-
-function totalsOf(
-  reply: ReplyTo<OperationType>,
-  totals: Totals = { pairs: 0, keyBytes: 0, valueBytes: 0, bare: 0 },
-): Totals {
-  if ('results' in reply) {
-    for (const result of reply.results) totalsOf(result.reply, totals);
-    return totals;
-  }
-  for (const { key, value } of pairsIn(reply)) {
-    totals.pairs++;
-    totals.keyBytes += key.length;
-    totals.valueBytes += value.length;
-    if (value.length === 0) totals.bare++;
-  }
-  return totals;
 }
 
 /** Encodes a part of a streamed range. Only the last part has a header, as in etcd. */
@@ -126,6 +89,8 @@ function encode(header: Header, write: (writer: ProtoWriter) => void): Buffer {
 
 function writeReply(writer: ProtoWriter, type: OperationType, reply: ReplyTo<OperationType>): void {
   if (type === 'txn') writeTxn(writer, reply as TxnReply);
+  else if (type === 'range')
+    writeFields(writer, rangeReplyMessage, shownRange(reply as RangeReply));
   else writeFields<object>(writer, operations[type].reply, reply);
 }
 

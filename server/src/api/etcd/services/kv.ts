@@ -11,7 +11,7 @@ import type { Caller } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import { isReadOnly, type ReadOptions, type ScanReply, type Stamped } from '../../../store.ts';
 import type { Handlers } from '../grpc/method-handlers.ts';
-import { encodeKeys, encodeRangePart, encodeReply } from '../messages/replies.ts';
+import { encodeRangePart, encodeReply } from '../messages/replies.ts';
 import {
   deleteRangeRequestOf,
   isSerializable,
@@ -28,12 +28,8 @@ export function kvHandlers(service: Service): Handlers<typeof KV> {
   return {
     range: async (message, { caller }) => {
       const request = rangeRequestOf(message);
-      // A member's reply can refer to the store's pairs, which saves a copy of each without its value.
-      const read =
-        request.keysOnly && !service.ownsReplies ? { ...request, keysOnly: false } : request;
-      const reply = await service.run('kv.range', caller, read, optionsOf(message));
-      const header = service.header(reply.stamp);
-      return read === request ? encodeReply('range', reply, header) : encodeKeys(reply, header);
+      const reply = await service.run('kv.range', caller, request, optionsOf(message));
+      return encodeReply('range', reply, service.header(reply.stamp));
     },
     rangeStream: (message, { caller }) => rangeChunks(service, caller, message),
     put: async (message, { caller }) => {
