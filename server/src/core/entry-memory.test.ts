@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { crc32c } from './base/crc32c.ts';
 import { encodeCommand } from './commands/command-codec.ts';
 import { deleteRangeMessage, putMessage, rangeMessage } from './messages/requests.ts';
 import { Machine } from './state-machine.ts';
@@ -77,4 +78,53 @@ test('ranges beyond the memory for results are omitted, and the state is the sam
   assert.deepEqual(all, [...Array(12).fill(whole), counted]);
   assert.deepEqual(few, [...Array(9).fill(whole), ...Array(3).fill([0, 10_000, true]), counted]);
   assert.equal(small.machine.hash(), large.machine.hash());
+});
+
+test('writes free compacted history at least as fast as they add data', () => {
+  const rig = new Rig().fill(5_000);
+  const { store } = rig.machine;
+  rig.deleteAll();
+  rig.run({ type: 'compact', revision: store.revision });
+  rig.fill(5_000, undefined, 'new/');
+  assert.equal(store.stateBytes, store.liveBytes);
+});
+
+test('the deletions at the compaction point count as retained until the next compaction', () => {
+  const rig = new Rig().fill(1_000, '', 'k'.repeat(1_000));
+  const { machine } = rig;
+  const compact = () => {
+    rig.run({ type: 'compact', revision: machine.store.revision });
+    machine.store.sweep(Infinity);
+    return [machine.store.stateBytes - machine.store.liveBytes, machine.retainedBytes];
+  };
+  rig.deleteAll();
+  assert.deepEqual(compact(), [0, 1_074_890]);
+  rig.fill(1);
+  assert.deepEqual(compact(), [0, 0]);
+});
+
+test('archiving all history at once holds little more than one copy, and loses nothing', () => {
+  const value = 'v'.repeat(4_000);
+  const [atOnce, inParts] = [0, 1].map(() => {
+    const rig = new Rig().fill(10_000, value).fill(2_000, value);
+    rig.deleteAll();
+    return rig.fill(10);
+  });
+  const { machine } = atOnce;
+  const { revision } = machine.store;
+  const before = machine.stateBytes;
+  const view = machine.image();
+  const hashBefore = machine.hash();
+  let peak = 0;
+  const payload = atOnce.payloadOf({ type: 'advance', revision });
+  for (const _ of machine.applySteps(payload, 100, machine.pace())) {
+    machine.store.sweep(100);
+    peak = Math.max(peak, machine.stateBytes);
+  }
+  assert.ok(peak < 1.15 * before, `${peak} bytes for a state of ${before}`);
+  while (inParts.machine.store.compactRevision < revision)
+    inParts.run({ type: 'archive', revision, stepsMax: 1_000, bytesMax: 2 ** 40 });
+  assert.equal(machine.hash(), inParts.machine.hash());
+  const viewHash = view.chunks().reduce((hash, chunk) => crc32c(chunk, 0, chunk.length, hash), 0);
+  assert.equal(viewHash, hashBefore);
 });

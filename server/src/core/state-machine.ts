@@ -65,6 +65,12 @@ interface RunResult {
   readonly revision?: number;
 }
 
+/**
+ * A write sweeps one compacted event for each this many bytes that it adds. Otherwise a member that
+ * replays a log would refill its store much faster than the background sweep frees it.
+ */
+const bytesPerSweptEvent = 64;
+
 const noEvents: Events = [];
 const schemaCheckRefusal: RunResult = {
   reply: { type: 'refused', code: 'schema_check_old' },
@@ -117,9 +123,9 @@ export class Machine {
     return this.store.liveBytes + this.leases.bytes;
   }
 
-  /** See {@link MvccStore.retainedBytes}. */
+  /** Estimated memory of the compacted versions that are still needed. */
   get retainedBytes(): number {
-    return this.store.retainedBytes;
+    return this.store.retainedBytes + this.store.sweptDeletionBytes;
   }
 
   get clusterVersion(): number {
@@ -173,8 +179,12 @@ export class Machine {
       return { origin, reply, revision: this.store.revision, events: noEvents };
     }
     this.archive.noteTime(envelope.proposedAt, this.store);
+    const { store } = this;
+    const bytesBefore = store.stateBytes;
     const ran = yield* this.#runOnce(envelope, index, pace);
-    const { reply, events, revision = this.store.writtenRevision } = ran;
+    if (store.hasGarbage)
+      yield* store.sweepInSteps(Math.ceil((store.stateBytes - bytesBefore) / bytesPerSweptEvent));
+    const { reply, events, revision = store.writtenRevision } = ran;
     this.#schemas.written(events);
     const time = events.at(0)?.writtenAt ?? 0;
     if (time > this.marks.time && this.#clusterVersion >= epochsVersionMin)

@@ -8,6 +8,7 @@ import { readAlarms, readReply } from './commands/reply-codec.ts';
 import type { ClientRecord } from './commands/reply-table.ts';
 import { readMessage } from './messages/log-codec.ts';
 import { keyValueMessage } from './messages/requests.ts';
+import type { KeyValue } from './model.ts';
 import { archiveCursorsMessage } from './mvcc/archive.ts';
 import { pageMessage } from './mvcc/archive-page.ts';
 import { Machine } from './state-machine.ts';
@@ -22,6 +23,8 @@ import {
 export class MachineRestorer {
   readonly #machine: Machine;
   readonly #clients: ClientRecord<Reply>[] = [];
+  /** One string for all versions by the same user, as before the snapshot. */
+  readonly #authors = new Map<string, string>();
   #header: { revision: number; compactRevision: number; eventCount: number } | undefined;
   #hasArchive = false;
   #ended = false;
@@ -71,10 +74,10 @@ export class MachineRestorer {
         this.#machine.marks = readMessage(reader, watermarksMessage, version);
         return;
       case sections.base:
-        while (!reader.atEnd) store.recordBase(readMessage(reader, keyValueMessage, version));
+        while (!reader.atEnd) store.recordBase(this.#readVersion(reader));
         return;
       case sections.events:
-        while (!reader.atEnd) store.record(readMessage(reader, keyValueMessage, version));
+        while (!reader.atEnd) store.record(this.#readVersion(reader));
         return;
       case sections.archiveMarks:
         this.#hasArchive = true;
@@ -88,6 +91,17 @@ export class MachineRestorer {
       default:
         throw new DecodeError(`unknown snapshot section ${section}`);
     }
+  }
+
+  #readVersion(reader: Reader): KeyValue {
+    const kv = readMessage(reader, keyValueMessage, this.#machine.clusterVersion);
+    if (kv.author !== '') kv.author = this.#sharedAuthor(kv.author);
+    return kv;
+  }
+
+  #sharedAuthor(author: string): string {
+    if (!this.#authors.has(author)) this.#authors.set(author, author);
+    return this.#authors.get(author) as string;
   }
 
   #readHeader(reader: Reader): void {

@@ -188,7 +188,9 @@ export class LeaseTable {
     this.#set(record);
   }
 
-  attach(id: LeaseId, key: ByteString): void {
+  /** @returns the table's copy of the ID, so that all keys of a lease can share one string. */
+  attach(leaseId: LeaseId, key: ByteString): LeaseId {
+    const id = this.#records.get(leaseId)?.id ?? leaseId;
     const keys = this.#keys.get(id);
     if (keys === undefined) this.#keys.set(id, key);
     else if (typeof keys !== 'string') keys.set(key, undefined);
@@ -198,6 +200,7 @@ export class LeaseTable {
       sorted.set(key, undefined);
       this.#keys.set(id, sorted);
     }
+    return id;
   }
 
   detach(id: LeaseId, key: ByteString): void {

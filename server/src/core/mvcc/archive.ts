@@ -75,6 +75,12 @@ const searchesPerStep = 1 / evictedFraction;
 export const bytesPerStep = 1024;
 const bytesPerPause = 1024 * bytesPerStep;
 const keysPerBatch = 256;
+/**
+ * A command without limits moves the whole history, so the store frees its copy whenever the archive
+ * has grown by this fraction of the store, and by this much.
+ */
+const freedFraction = 1 / 16;
+const freedBytesMin = 4 * 2 ** 20;
 const allKeys: KeyRange = { key: '\0' as ByteString, rangeEnd: '\0' as ByteString };
 
 /**
@@ -127,6 +133,8 @@ export class Archive {
     const pending = new Replacements();
     const pendingBytesMax = Math.min(bytesPerPause, bytesMax * shareOfOneKey);
     const end = events.positionOf(request.revision + 1);
+    const isUnlimited = request.stepsMax === Infinity && bytesMax === Infinity;
+    let freedAtBytes = this.#bytes;
     let stepsLeft = request.stepsMax;
     let position = events.positionOf(marks.revision + 1);
     for (; position < end; position++) {
@@ -134,7 +142,7 @@ export class Archive {
       if (kv.modRevision > marks.revision && (stepsLeft < 0 || this.exceeds(bytesMax))) break;
       marks.revision = kv.modRevision;
       stepsLeft--;
-      const prevKv = kv.version === 1 ? undefined : store.before(kv.key, kv.modRevision);
+      const prevKv = kv.version === 1 ? undefined : store.unsweptBefore(kv.key, kv.modRevision);
       if (prevKv !== undefined && (prevKv.lease === noLease || this.#has(kv.key, pending))) {
         pending.add({ kv, prevKv });
         stepsLeft -= prevKv.value.length / bytesPerStep;
@@ -142,6 +150,11 @@ export class Archive {
       if (!pace.visit() && pending.bytes < pendingBytesMax) continue;
       this.#flush(pending, bytesMax);
       yield;
+      const grown = this.#bytes - freedAtBytes;
+      if (!isUnlimited || grown < Math.max(freedBytesMin, freedFraction * store.stateBytes))
+        continue;
+      freedAtBytes = this.#bytes;
+      yield* store.compactEarly(position);
     }
     this.#flush(pending, bytesMax);
     if (position >= end) marks.revision = Math.max(marks.revision, request.revision);

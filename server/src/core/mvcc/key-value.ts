@@ -30,8 +30,7 @@ export function nextVersion(
 ): KeyValue {
   const fresh = previous === undefined || isTombstone(previous);
   return {
-    // Share the existing string, so that the key is stored once.
-    key: previous?.key ?? put.key,
+    key: put.key,
     value: put.value,
     createRevision: fresh ? revision : previous.createRevision,
     modRevision: revision,

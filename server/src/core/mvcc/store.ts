@@ -1,4 +1,5 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
+import type { Steps } from '../base/pausable-work.ts';
 import {
   type Events,
   emptyBytes,
@@ -7,7 +8,7 @@ import {
   type KeyValue,
   noLease,
 } from '../model.ts';
-import { type DeletingWrite, Deletion, type StoredEvent } from './deletion.ts';
+import { type DeletingWrite, Deletion, deletionBytes, type StoredEvent } from './deletion.ts';
 import { EventLog } from './event-log.ts';
 import {
   appendVersion,
@@ -46,7 +47,10 @@ export function revisionRefusal(
   return revision > 0 && revision < readable.compactRevision ? 'compacted' : undefined;
 }
 
-const noLeases: LeaseKeys = { has: () => false, attach: () => {}, detach: () => {} };
+/** How many events are swept between two pauses, which takes under a millisecond. */
+const sweptPerStep = 500;
+
+const noLeases: LeaseKeys = { has: () => false, attach: (id) => id, detach: () => {} };
 
 /**
  * The multi-version key-value store: an ordered index of every key's versions, plus the log of all
@@ -76,6 +80,10 @@ export class MvccStore {
   /** The event log position at which {@link sweep} resumes freeing compacted versions. */
   #sweepPosition = 0;
   #sweptRevision = 0;
+  /** See {@link compactEarly}. */
+  #partlyNeededRevision = Number.POSITIVE_INFINITY;
+  /** See {@link sweptDeletionBytes}. */
+  #sweptDeletions = { revision: 0, bytes: 0 };
   #liveKeyCount = 0;
   #stateBytes = 0;
   #liveBytes = 0;
@@ -128,6 +136,15 @@ export class MvccStore {
     let bytes = 0;
     for (const view of this.views) bytes += view.retainedBytes;
     return bytes;
+  }
+
+  /**
+   * Estimated memory of the deletions at the compaction point, in addition to {@link stateBytes}.
+   * A watch can still start there, so the event log keeps them until a later compaction.
+   */
+  get sweptDeletionBytes(): number {
+    const { revision, bytes } = this.#sweptDeletions;
+    return this.#sweptRevision > revision ? 0 : bytes;
   }
 
   /**
@@ -207,7 +224,11 @@ export class MvccStore {
 
   /** Returns the version that was current before `revision`, unless it is compacted. */
   before(key: ByteString, revision: number): KeyValue | undefined {
-    if (revision <= this.#compactRevision) return undefined;
+    return revision <= this.#compactRevision ? undefined : this.unsweptBefore(key, revision);
+  }
+
+  /** Like {@link before}, for a caller that keeps the version from being swept. */
+  unsweptBefore(key: ByteString, revision: number): KeyValue | undefined {
     const versions = this.#index.get(key);
     return versions === undefined ? undefined : liveAt(versions, revision - 1);
   }
@@ -241,13 +262,17 @@ export class MvccStore {
     this.#addVersion(kv);
   }
 
-  #addVersion(kv: KeyValue): StoredEvent {
+  /** @param kv is new, so its strings can still be replaced by equal ones that are in memory. */
+  #addVersion(kv: { -readonly [Name in keyof KeyValue]: KeyValue[Name] }): StoredEvent {
     const versions = this.#index.get(kv.key);
     const bytes = versionBytes(kv);
     this.#stateBytes += bytes;
     const previous = versions === undefined ? undefined : latestOf(versions);
-    if (versions === undefined) this.#stateBytes += keyBytes(kv.key);
-    else this.#repeatedKeyBytes += kv.key.length;
+    if (previous === undefined) this.#stateBytes += keyBytes(kv.key);
+    else {
+      kv.key = previous.key;
+      this.#repeatedKeyBytes += kv.key.length;
+    }
     const deletion = this.#deletionOf(kv, versions);
     const added = deletion ?? (versions === undefined ? kv : appendVersion(versions, kv));
     this.#index.set(kv.key, added, previous);
@@ -256,7 +281,7 @@ export class MvccStore {
     if (isTombstone(kv)) return deletion ?? kv;
     this.#liveKeyCount++;
     this.#liveBytes += bytes + keyBytes(kv.key);
-    if (kv.lease !== noLease) this.#leases.attach(kv.lease, kv.key);
+    if (kv.lease !== noLease) kv.lease = this.#leases.attach(kv.lease, kv.key);
     return kv;
   }
 
@@ -281,10 +306,26 @@ export class MvccStore {
    * @returns the reason if the compaction is refused.
    */
   compact(revision: number): RevisionRefusal | undefined {
+    this.#partlyNeededRevision = Number.POSITIVE_INFINITY;
     if (revision <= this.#compactRevision) return 'compacted';
     if (revision > this.#revision) return 'future_revision';
     this.#compactRevision = revision;
     return undefined;
+  }
+
+  /**
+   * Compacts at the revision of the event at `position`, but frees only the versions that the events
+   * up to that one replaced. The others stay until the caller ends with {@link compact}.
+   */
+  *compactEarly(position: number): Steps<void> {
+    const revision = this.#events.at(position).modRevision;
+    this.compact(revision);
+    this.#partlyNeededRevision = revision;
+    yield* this.sweepInSteps(Number.POSITIVE_INFINITY);
+    while (this.#sweepPosition <= position && this.pins.lowest >= revision) {
+      this.#sweepKey(this.#events.at(this.#sweepPosition).key, revision);
+      if (++this.#sweepPosition % sweptPerStep === 0) yield;
+    }
   }
 
   /**
@@ -303,7 +344,7 @@ export class MvccStore {
 
   /** The highest revision up to which memory may be freed: pinned revisions are still read. */
   get #sweepTarget(): number {
-    return Math.min(this.#compactRevision, this.pins.lowest);
+    return Math.min(this.#compactRevision, this.pins.lowest, this.#partlyNeededRevision - 1);
   }
 
   get hasGarbage(): boolean {
@@ -339,6 +380,14 @@ export class MvccStore {
     }
   }
 
+  /** Like {@link sweep}, but pausable. */
+  *sweepInSteps(most: number): Steps<void> {
+    for (let left = most; left > 0 && this.hasGarbage; left -= sweptPerStep) {
+      this.sweep(Math.min(left, sweptPerStep));
+      if (left > sweptPerStep) yield;
+    }
+  }
+
   #sweepKey(key: ByteString, revision: number): void {
     const versions = this.#index.get(key);
     if (versions === undefined) return;
@@ -346,6 +395,9 @@ export class MvccStore {
       this.#stateBytes -= versionBytes(version);
       this.#repeatedKeyBytes -= key.length;
       for (const view of this.views) view.swept(version, versions);
+      if (version.modRevision !== revision) return;
+      if (this.#sweptDeletions.revision !== revision) this.#sweptDeletions = { revision, bytes: 0 };
+      this.#sweptDeletions.bytes += deletionBytes(key);
     });
     if (left === versions) return;
     if (left !== undefined) {
@@ -392,6 +444,6 @@ export class MvccStore {
 
 interface LeaseKeys {
   has(id: LeaseId): boolean;
-  attach(id: LeaseId, key: ByteString): void;
+  attach(id: LeaseId, key: ByteString): LeaseId;
   detach(id: LeaseId, key: ByteString): void;
 }

@@ -8,6 +8,7 @@ function compactsAt({ leads = true, liveBytes = 0, leaseBytes = 0, diskBytes = I
     revision: 0,
     compactRevision: 0,
     sweptRevision: 0,
+    sweptDeletionBytes: 0,
     stateBytes: 0,
     liveBytes,
     events: [],

@@ -80,7 +80,7 @@ export class CompactionProposer {
       revision: store.revision,
       compactRevision: store.compactRevision,
       sweptRevision: store.sweptRevision,
-      historyBytes: store.stateBytes - store.liveBytes,
+      historyBytes: store.stateBytes - store.liveBytes + store.sweptDeletionBytes,
       // Disable the size limit if this member can't propose, or the schedule would wait for a
       // compaction that never comes.
       historyBytesMax: this.#events.leads() ? bytesMax : Infinity,
