@@ -106,6 +106,8 @@ export interface PeerLink {
   send(frame: Uint8Array): void;
   /** Returns the number of bytes that are not yet passed to the operating system. */
   queuedBytes(): number;
+  /** Stops or resumes reading, so that the sender has to wait. A few frames may still arrive. */
+  setPaused?(isPaused: boolean): void;
   /**
    * Closes the link immediately. Queued frames are lost, and the handler's `closed` method is not
    * called.

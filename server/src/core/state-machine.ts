@@ -509,6 +509,22 @@ export class Machine {
     return String(id);
   }
 
+  /**
+   * Returns a stand-in at the same revision, with the members, users and alarms, but without the
+   * keys, leases and replies that take the memory.
+   */
+  withoutData(): Machine {
+    const machine = new Machine(this.members.list(), this.build);
+    machine.raiseClusterVersion(this.#clusterVersion);
+    machine.store.restored(this.store.revision, this.store.compactRevision);
+    machine.alarms.restore(this.alarms.list());
+    machine.hashCheck.restore(this.hashCheck.view());
+    machine.auth.restore(this.auth.state);
+    machine.history = this.history;
+    machine.marks = this.marks;
+    return machine;
+  }
+
   /** Returns a point-in-time view of the state for serializing. The caller must release it. */
   image(): MachineImage {
     return new MachineImage(this.tables('once'));

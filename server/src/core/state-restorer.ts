@@ -22,16 +22,22 @@ import {
 
 export class MachineRestorer {
   readonly #machine: Machine;
+  readonly #mode: 'restore' | 'check';
   readonly #clients: ClientRecord<Reply>[] = [];
   /** One string for all versions by the same user, as before the snapshot. */
   readonly #authors = new Map<string, string>();
   #header: { revision: number; compactRevision: number; eventCount: number } | undefined;
+  #eventCount = 0;
   #hasArchive = false;
   #ended = false;
 
-  /** @param machine an empty machine. */
-  constructor(machine = new Machine()) {
+  /**
+   * @param machine an empty machine.
+   * @param mode `check` finds the same errors, but keeps no keys, leases or replies.
+   */
+  constructor(machine = new Machine(), mode: 'restore' | 'check' = 'restore') {
     this.#machine = machine;
+    this.#mode = mode;
   }
 
   /** The snapshot's store revision; undefined before the first chunk. */
@@ -58,13 +64,17 @@ export class MachineRestorer {
       case sections.status:
         return this.#readStatus(reader);
       case sections.leases:
-        while (!reader.atEnd) leases.restore(readMessage(reader, leaseMessage, version));
-        return;
+        return this.#readList(
+          reader,
+          () => readMessage(reader, leaseMessage, version),
+          (lease) => leases.restore(lease),
+        );
       case sections.replies:
-        while (!reader.atEnd) {
-          this.#clients.push(readClient(reader, version));
-        }
-        return;
+        return this.#readList(
+          reader,
+          () => readClient(reader, version),
+          (client) => this.#clients.push(client),
+        );
       case sections.auth:
         return this.#machine.auth.restore(readAuth(reader, version));
       case sections.history:
@@ -74,22 +84,41 @@ export class MachineRestorer {
         this.#machine.marks = readMessage(reader, watermarksMessage, version);
         return;
       case sections.base:
-        while (!reader.atEnd) store.recordBase(this.#readVersion(reader));
-        return;
+        return this.#readList(
+          reader,
+          () => this.#readVersion(reader),
+          (kv) => store.recordBase(kv),
+        );
       case sections.events:
-        while (!reader.atEnd) store.record(this.#readVersion(reader));
-        return;
+        return this.#readList(
+          reader,
+          () => {
+            this.#eventCount++;
+            return this.#readVersion(reader);
+          },
+          (kv) => store.record(kv),
+        );
       case sections.archiveMarks:
         this.#hasArchive = true;
         return archive.restoreMarks(readMessage(reader, archiveCursorsMessage, version));
       case sections.archivePages:
-        while (!reader.atEnd) archive.restorePage(readMessage(reader, pageMessage, version));
-        return;
+        return this.#readList(
+          reader,
+          () => readMessage(reader, pageMessage, version),
+          (page) => archive.restorePage(page),
+        );
       case sections.end:
         this.#ended = true;
         return;
       default:
         throw new DecodeError(`unknown snapshot section ${section}`);
+    }
+  }
+
+  #readList<Item>(reader: Reader, read: () => Item, keep: (item: Item) => void): void {
+    while (!reader.atEnd) {
+      const item = read();
+      if (this.#mode === 'restore') keep(item);
     }
   }
 
@@ -156,8 +185,7 @@ export class MachineRestorer {
     const header = this.#header;
     const { store } = this.#machine;
     if (header !== undefined) store.restored(header.revision, header.compactRevision);
-    const eventCount = store.events.length - store.events.firstPosition;
-    if (!this.#ended || eventCount !== header?.eventCount) {
+    if (!this.#ended || this.#eventCount !== header?.eventCount) {
       throw new DecodeError('the snapshot is truncated');
     }
     if (!this.#hasArchive) this.#machine.archive.clear(store);

@@ -34,6 +34,7 @@ export class TcpPeerLink implements PeerLink {
   #handler: PeerLinkHandler | undefined;
   #ended = false;
   #wasAnswered = false;
+  #isPaused = false;
   #timeout: NodeJS.Timeout | undefined;
   /**
    * The received bytes of an incomplete frame. `#needed` is the size of the header or payload
@@ -102,6 +103,12 @@ export class TcpPeerLink implements PeerLink {
     return this.#ended ? 0 : this.#socket.writableLength;
   }
 
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    if (isPaused) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
   close(): void {
     if (this.#ended) return;
     this.#end();
@@ -142,7 +149,7 @@ export class TcpPeerLink implements PeerLink {
   #yieldToEventLoop(): void {
     this.#receivedSincePause = 0;
     this.#socket.pause();
-    setImmediate(() => this.#socket.resume());
+    setImmediate(() => this.setPaused(this.#isPaused));
   }
 
   #readPrefix(bytes: Uint8Array): void {

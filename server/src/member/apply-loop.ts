@@ -36,15 +36,21 @@ export class ApplyLoop {
   #next = 0;
   #command: RunningCommand | undefined;
   #readIndex = 0;
+  #isSuspended = false;
   #onConsistent: ((error: ErrorCode | undefined) => void)[] = [];
 
   constructor(events: ApplyEvents) {
     this.#events = events;
   }
 
-  /** False while a command is partially applied: the state then belongs to no log index. */
+  /** False while a command or a snapshot is partially applied: the state then has no log index. */
   get isConsistent(): boolean {
-    return this.#command === undefined;
+    return this.#command === undefined && !this.#isSuspended;
+  }
+
+  /** True while a snapshot replaces the state. */
+  get isSuspended(): boolean {
+    return this.#isSuspended;
   }
 
   /** True if a paused command can continue in the next iteration. */
@@ -91,7 +97,7 @@ export class ApplyLoop {
    * Continues the command in progress, then applies all entries up to the next command that pauses.
    */
   run(): void {
-    for (;;) {
+    while (!this.#isSuspended) {
       if (this.#command !== undefined && !this.#continue(this.#command)) return;
       const entry = this.#entries[this.#next];
       if (entry === undefined) return;
@@ -132,12 +138,26 @@ export class ApplyLoop {
     return true;
   }
 
-  /** Discards all entries, because a snapshot has replaced the state or the member stops. */
-  clear(error?: ErrorCode): void {
+  /** Discards all entries, which a snapshot covers. Later ones wait for {@link resume}. */
+  suspend(): void {
+    this.#clear();
+    this.#isSuspended = true;
+  }
+
+  resume(): void {
+    this.#isSuspended = false;
+    this.#notifyConsistent(undefined);
+  }
+
+  close(): void {
+    this.#clear();
+    this.#notifyConsistent('server_stopped');
+  }
+
+  #clear(): void {
     this.#entries = [];
     this.#next = 0;
     this.#command = undefined;
-    this.#notifyConsistent(error);
   }
 
   #notifyConsistent(error: ErrorCode | undefined): void {

@@ -4,7 +4,8 @@ import type { Member } from './member.ts';
 /** Collects the values of the member's metrics. */
 export function readingsOf(member: Member): StoreReadings {
   const { counts } = member.machine;
-  const { saved, sent, installed, saveSeconds } = member.snapshots;
+  const { saved, sent, saveSeconds, receiver } = member.snapshots;
+  const { installed } = receiver;
   return {
     leaderChanges: member.leaderTracker.changes,
     proposalsPending: member.proposals.count,

@@ -55,7 +55,7 @@ export class PeerHandlers {
     if (!member.joined && frame.type === 'inquiry') return;
     if (!member.joined) return link.answer({ type: 'snapshotReply', ok: false });
     if (frame.type === 'changeRequest') return member.membership.requested(link, frame);
-    if (frame.type !== 'inquiry') return member.snapshots.receive(link, frame);
+    if (frame.type !== 'inquiry') return member.snapshots.receiver.receive(link, frame);
     this.#answerInquiry(link);
   }
 

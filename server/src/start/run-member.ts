@@ -3,6 +3,7 @@ import { messageOf } from '@lockstep/client/internal/base';
 import { refuseUnfinished, setAsideForReplacement } from '../backup/replace-member-files.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
 import { stateBytesMax } from '../config/member.ts';
+import { collectGarbage } from '../io/collect-garbage.ts';
 import { type DirectoryLock, lockDirectory } from '../io/directory-lock.ts';
 import type { SystemCredentials } from '../io/passwords-and-tokens.ts';
 import { SystemClock } from '../io/system-clock.ts';
@@ -136,7 +137,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     whyNoPeers,
   };
   const options = memberOptions(config, recovered, individual, lifecycle);
-  const running = new Member(options, { clock, network }, recovered);
+  const running = new Member(options, { clock, network, collectGarbage }, recovered);
   member = running;
   const { memberId } = recovered.identity;
   if (managed !== undefined) trackMembership(managed, running, recovered, lifecycle);

@@ -78,3 +78,10 @@ export function withAdvice(error: Error, name: string, location: string): Error 
 export function asError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
 }
+
+export function snapshotWriteError(cause: Error): Error {
+  const sentence =
+    `failed to write a snapshot to the data directory (${cause.message}). No acknowledged ` +
+    'writes were lost. Free up disk space or check the disk, then restart the member';
+  return new Error(sentence, { cause });
+}

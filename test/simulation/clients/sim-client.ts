@@ -126,6 +126,7 @@ export class SimClient {
 
   #read(ask: RangeOp, host: SimHost, member: Member, answered: (outcome: Outcome) => void): void {
     const read = (): void => {
+      if (member.isLoading) return answered(failed('no_leader'));
       const { store } = member.machine;
       if (!member.applyLoop.isConsistent) {
         this.#coverage.reach('read while a command was partially applied');

@@ -218,11 +218,23 @@ export class DiskSpace {
     const hasGrown =
       wal.appendedBytes - this.#measuredAtLogBytes >= this.#capacity.segmentBytes / 4;
     if (hasGrown || this.#wasReclaiming !== this.#isReclaiming) this.#measure();
-    const remedy = this.#fitsSegments(segmentsLeft.reclaim) ? 'none' : this.#remedy();
+    const remedy = this.#needsSpace ? this.#remedy() : 'none';
     if (remedy === 'removeOlder') this.#removeOlder();
     if (remedy === 'saveSnapshot') this.#saveSnapshot();
     this.#wasReclaiming = this.#isReclaiming;
     if (this.#isLogWaiting && !this.#isReclaiming) wal.resume();
+  }
+
+  get #needsSpace(): boolean {
+    const { freeBytes, totalBytes, segmentBytes } = this.#capacity;
+    // A snapshot from the leader doesn't announce its size.
+    const incoming = this.#member.snapshots.receiver.isReceiving
+      ? totalBytes / snapshotsPerDisk
+      : 0;
+    return (
+      !this.#fitsSegments(segmentsLeft.reclaim) ||
+      freeBytes < incoming + segmentsLeft.reclaim * segmentBytes
+    );
   }
 
   get #isReclaiming(): boolean {

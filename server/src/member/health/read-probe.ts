@@ -28,7 +28,7 @@ export class ReadProbe {
   #term = 0;
   #position = 0;
   #progressAt = 0;
-  #receivedChunks = 0;
+  #snapshotProgress = 0;
   /** Whether a read has succeeded in time since the member started, or last received a snapshot. */
   #hasCaughtUp = false;
 
@@ -66,11 +66,11 @@ export class ReadProbe {
   tick(isLeaderResponsive: boolean): void {
     const { raft, applyLoop, snapshots, appliedIndex } = this.#member;
     this.#tick++;
-    const position = appliedIndex + snapshots.receivedChunks;
+    const position = appliedIndex + snapshots.receiver.progress;
     if (position !== this.#position || applyLoop.isPaused) this.#progressAt = this.#tick;
     this.#position = position;
-    if (snapshots.receivedChunks !== this.#receivedChunks) this.#hasCaughtUp = false;
-    this.#receivedChunks = snapshots.receivedChunks;
+    if (snapshots.receiver.progress !== this.#snapshotProgress) this.#hasCaughtUp = false;
+    this.#snapshotProgress = snapshots.receiver.progress;
     // Waiting for a leader is a different problem. A transfer may crowd out its heartbeats, though.
     const awaitsLeader = raft.term !== this.#term || !(isLeaderResponsive || this.#isProgressing);
     if (awaitsLeader && this.#waitingSince !== undefined) this.#waitingSince = this.#tick;

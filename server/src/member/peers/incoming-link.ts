@@ -56,6 +56,7 @@ export class IncomingLink {
   #silentTicks = 0;
   #ticksSincePong = 0;
   #refused = false;
+  #isPaused = false;
   /** How often part of a frame has arrived, which shows progress within a large one. */
   partialFrames = 0;
 
@@ -96,8 +97,16 @@ export class IncomingLink {
     };
   }
 
+  /** Makes the dialer wait. The link stays open meanwhile, as during one large frame. */
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    this.#link.setPaused?.(isPaused);
+  }
+
   tick(): void {
     this.#ticksSincePong++;
+    if (this.#isPaused) this.#partialFrame();
     if (++this.#silentTicks > silentTicksMax) this.close();
   }
 

@@ -64,8 +64,15 @@ export class Backups {
     }
   }
 
-  #cancel(backup: Backup): void {
-    const { retainedBytes: bytes, stamp } = backup;
+  /** Cancels the backups if there is no memory for their state beside the leader's snapshot. */
+  beforeSnapshot(): void {
+    const { quota, machine } = this.#member;
+    if (quota.spareBytes(machine) >= machine.stateBytes) return;
+    for (const backup of [...this.#open]) this.#cancel(backup, machine.stateBytes);
+  }
+
+  #cancel(backup: Backup, bytes = backup.retainedBytes): void {
+    const { stamp } = backup;
     const message =
       `the backup of revision ${stamp.revision} was canceled because it kept ` +
       `${mebibytes(bytes)} MiB of overwritten data in memory that new writes need; ` +

@@ -2,8 +2,13 @@ import type { SnapshotMeta } from '../../core/raft/types.ts';
 import type { Disk, Done } from '../../io-interfaces.ts';
 import type { StorageIdentity } from '../directory-identity.ts';
 import { CorruptionError } from '../errors.ts';
-import { parseSnapshotName } from './snapshot-format.ts';
-import { readSnapshot, type SnapshotReader, snapshotNamesNewestFirst } from './snapshot-reader.ts';
+import { parseSnapshotName, snapshotName } from './snapshot-format.ts';
+import {
+  chunksOf,
+  readSnapshot,
+  type SnapshotReader,
+  snapshotNamesNewestFirst,
+} from './snapshot-reader.ts';
 import { SnapshotWriter } from './snapshot-writer.ts';
 
 export { chunkBytesMax } from './snapshot-format.ts';
@@ -85,9 +90,15 @@ export class SnapshotFiles {
     else this.#disk.removeAll(removed, done);
   }
 
-  create(meta: SnapshotMeta): SnapshotWriter {
+  /** See {@link SnapshotReader.chunks}. */
+  chunksOf(meta: SnapshotMeta): ReturnType<SnapshotReader['chunks']> {
+    return chunksOf(this.#disk, snapshotName(meta));
+  }
+
+  /** @param tag distinguishes the temporary file from others for the same state. */
+  create(meta: SnapshotMeta, tag = ''): SnapshotWriter {
     const published = (name: string, done: Done) => this.#published(name, done);
-    return new SnapshotWriter(this.#disk, this.#identity, { meta, published });
+    return new SnapshotWriter(this.#disk, this.#identity, { meta, tag, published });
   }
 
   #published(name: string, done: Done): void {

@@ -86,7 +86,7 @@ function metaOf(
   return header.meta;
 }
 
-function* chunksOf(disk: Disk, name: string): Generator<Uint8Array, void, undefined> {
+export function* chunksOf(disk: Disk, name: string): Generator<Uint8Array, void, undefined> {
   const file = disk.open(name, 'read');
   try {
     const frames = new FrameReader(disk, file);

@@ -37,6 +37,7 @@ export class SnapshotWriter {
     identity: StorageIdentity,
     snapshot: {
       readonly meta: SnapshotMeta;
+      readonly tag: string;
       /** Called when the snapshot is durable. */
       readonly published: (name: string, done: Done) => void;
     },
@@ -45,7 +46,7 @@ export class SnapshotWriter {
     this.#disk = disk;
     this.#published = snapshot.published;
     this.#name = snapshotName(meta);
-    this.#temporary = `${this.#name}.tmp`;
+    this.#temporary = `${this.#name}${snapshot.tag}.tmp`;
     this.#frames = new SnapshotEncoder(identity, meta, (length) => this.#reserve(length));
     this.#frames.header();
   }
