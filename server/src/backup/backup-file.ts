@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { messageOf } from '@lockstep/client/internal/base';
+import type { Machine } from '../core/state-machine.ts';
 import { MachineRestorer } from '../core/state-restorer.ts';
 import { isDatabase, type ReadableFile } from '../etcd/file/bbolt-reader.ts';
 import { readEtcdSnapshot } from '../etcd/file/snapshot-reader.ts';
@@ -76,6 +77,13 @@ export function readBackup(file: string, onChunk?: (chunk: Uint8Array) => void):
   }
 }
 
+/** Like {@link readBackup}, but also returns the state. */
+export function loadBackup(file: string): BackupRead & { readonly machine: Machine } {
+  const restorer = new MachineRestorer();
+  const read = readBackup(file, (chunk) => restorer.push(chunk));
+  return { ...read, machine: restorer.finish() };
+}
+
 function openBackupFile(file: string): number {
   try {
     if (!statSync(file).isFile()) throw new Error('it is not a regular file');
@@ -102,9 +110,7 @@ function readableFile(name: string, descriptor: number): ReadableFile {
  * @throws BackupError if the file is corrupt; Error if it cannot be read.
  */
 export function backupStatus(file: string): BackupStatus {
-  const restorer = new MachineRestorer();
-  const { header, hash, bytes } = readBackup(file, (chunk) => restorer.push(chunk));
-  const machine = restorer.finish();
+  const { machine, header, hash, bytes } = loadBackup(file);
   const { clusterId, memberId, meta } = header;
   const { store, leases, members, clusterVersion } = machine;
   return {

@@ -8,7 +8,7 @@ import { emptyMembership } from '../core/raft/membership.ts';
 import type { Entry } from '../core/raft/types.ts';
 import { Machine } from '../core/state-machine.ts';
 import { MachineRestorer } from '../core/state-restorer.ts';
-import { applyWholeLog, NewClusterState, recordsOf, restoredIds } from './new-cluster.ts';
+import { applyWholeLog, recordsOf, restoredIds, startNewCluster } from './new-cluster.ts';
 
 const list = [
   { name: 'a', address: 'a:1' },
@@ -53,13 +53,10 @@ function oldMachine(): Machine {
   return machine;
 }
 
-function restored(revisionBump: number, keepsReplies = false): Machine {
-  const state = new NewClusterState(recordsOf(list, ['11', '12']), {
-    clusterId: '7',
-    keepsReplies,
-  });
-  for (const chunk of oldMachine().image().chunks()) state.push(chunk);
-  return state.finish(revisionBump);
+function restored(bump: number, keepsReplies = false): Machine {
+  const machine = oldMachine();
+  startNewCluster(machine, recordsOf(list, ['11', '12']), { clusterId: '7', keepsReplies, bump });
+  return machine;
 }
 
 test('a restored state names the clusters that it came from, and its history has no id yet', () => {
@@ -69,9 +66,8 @@ test('a restored state names the clusters that it came from, and its history has
   machine.apply(encodeCommand(origin, { type: 'beginHistory' }, undefined, 4), 2);
   const { id } = machine.history;
   assert.notEqual(id, '');
-  const again = new NewClusterState([], { clusterId: '8', keepsReplies: false });
-  for (const chunk of machine.image().chunks()) again.push(chunk);
-  assert.deepEqual(again.finish(0).history, { id: '', formerClusterIds: ['8', '7'], epochs: [] });
+  startNewCluster(machine, [], { clusterId: '8', keepsReplies: false, bump: 0 });
+  assert.deepEqual(machine.history, { id: '', formerClusterIds: ['8', '7'], epochs: [] });
 });
 
 test('a new cluster has the old keys and leases, but not the old members and their alarms', () => {

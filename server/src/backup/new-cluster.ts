@@ -1,11 +1,9 @@
 /** Creates a new cluster with the state of an old cluster that has lost its quorum. */
-import { type Build, historyVersion, thisBuild } from '../core/cluster/cluster-version.ts';
+import { historyVersion } from '../core/cluster/cluster-version.ts';
 import type { MemberRecord } from '../core/cluster/member-table.ts';
 import { restoredHistory } from '../core/cluster/store-lineage.ts';
 import { decodeChange } from '../core/raft/membership.ts';
-import { Machine } from '../core/state-machine.ts';
-import { MachineRestorer } from '../core/state-restorer.ts';
-import { sections } from '../core/state-snapshot.ts';
+import type { Machine } from '../core/state-machine.ts';
 import type { Recovered } from '../member/bootstrap.ts';
 import { termAt, termStepMax } from '../member/cluster-time.ts';
 import {
@@ -96,55 +94,44 @@ export interface NewClusterOptions {
    * they are only valid after a recovery, which continues the old log.
    */
   readonly keepsReplies: boolean;
-  readonly build?: Build;
+  /**
+   * Added to the revision, so that no revision of the old cluster is reused. The history is then
+   * compacted, so that watches and reads of old revisions fail. 0 keeps revision and history.
+   */
+  readonly bump: RevisionBump;
+  readonly wallMs?: number;
 }
 
-/** Restores the state from the chunks of a snapshot, without the data of the old members. */
-export class NewClusterState {
-  readonly #restorer: MachineRestorer;
-  readonly #omitted: ReadonlySet<number>;
-  readonly #clusterId: string;
-
-  constructor(members: readonly MemberRecord[], options: NewClusterOptions) {
-    const { clusterId, keepsReplies, build = thisBuild } = options;
-    this.#clusterId = clusterId;
-    this.#restorer = new MachineRestorer(new Machine(members, build));
-    // Skip the old member table, and the status section with those members' alarms and hashes.
-    const { members: table, status, replies } = sections;
-    this.#omitted = new Set(keepsReplies ? [table, status] : [table, status, replies]);
+/**
+ * Turns the state of an old cluster into that of a new one with other members. It works in place,
+ * because a full store leaves no memory for a copy.
+ * @throws RangeError if the revision becomes too large.
+ */
+export function startNewCluster(
+  machine: Machine,
+  members: readonly MemberRecord[],
+  { clusterId, keepsReplies, bump, wallMs = Date.now() }: NewClusterOptions,
+): void {
+  for (const { memberId } of machine.members.list()) machine.members.remove(memberId);
+  for (const record of members) machine.members.set(record);
+  machine.alarms.restore([]);
+  machine.hashCheck.restore({ check: 0, reports: [] });
+  if (!keepsReplies) machine.replies.restore([]);
+  // Older cluster versions cannot store former cluster IDs.
+  machine.raiseClusterVersion(historyVersion);
+  machine.history = restoredHistory(clusterId, machine.history);
+  // Reset the index of the last erasure, which refers to the old cluster's log.
+  machine.marks = { ...machine.marks, erasedIndex: 0 };
+  if (bump === 0) return;
+  const revisionBump = bump === 'clock' ? bumpToClock(machine.store.revision, wallMs) : bump;
+  const revision = machine.store.revision + revisionBump;
+  if (!Number.isSafeInteger(revision)) {
+    const most = Number.MAX_SAFE_INTEGER - machine.store.revision;
+    throw new RangeError(
+      `cannot bump revision ${machine.store.revision} by ${revisionBump}: the maximum is ${most}`,
+    );
   }
-
-  /** Adds the next snapshot chunk. @throws DecodeError, ClusterVersionError. */
-  push(chunk: Uint8Array): void {
-    if (!this.#omitted.has(chunk[0] ?? 0)) this.#restorer.push(chunk);
-  }
-
-  /**
-   * Returns the new state.
-   * @param bump added to the revision, so that no revision of the old cluster is reused. The
-   * history is then compacted, so that watches and reads of old revisions fail. 0 keeps revision
-   * and history.
-   * @throws DecodeError if chunks are missing; RangeError if the revision becomes too large.
-   */
-  finish(bump: RevisionBump, wallMs = Date.now()): Machine {
-    const machine = this.#restorer.finish();
-    // Older cluster versions cannot store former cluster IDs.
-    machine.raiseClusterVersion(historyVersion);
-    machine.history = restoredHistory(this.#clusterId, machine.history);
-    // Reset the index of the last erasure, which refers to the old cluster's log.
-    machine.marks = { ...machine.marks, erasedIndex: 0 };
-    if (bump === 0) return machine;
-    const revisionBump = bump === 'clock' ? bumpToClock(machine.store.revision, wallMs) : bump;
-    const revision = machine.store.revision + revisionBump;
-    if (!Number.isSafeInteger(revision)) {
-      const most = Number.MAX_SAFE_INTEGER - machine.store.revision;
-      throw new RangeError(
-        `cannot bump revision ${machine.store.revision} by ${revisionBump}: the maximum is ${most}`,
-      );
-    }
-    machine.continueAt(revision);
-    return machine;
-  }
+  machine.continueAt(revision);
 }
 
 /**

@@ -1,6 +1,8 @@
 import { type WireKeyValue, wireFromBytes } from '@lockstep/client/internal/protocol';
 import { isTombstone, type KeyValue } from '../core/model.ts';
 import { decodeChange } from '../core/raft/membership.ts';
+import type { Entry } from '../core/raft/types.ts';
+import type { Machine } from '../core/state-machine.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
 import { SystemDisk } from '../io/system-disk.ts';
 import { buildOf, restoreMachine } from '../member/bootstrap.ts';
@@ -14,7 +16,10 @@ import {
 import { recoverLog } from '../storage/wal/recovery.ts';
 import { existingDirectory } from './recover.ts';
 
-/** The writes of a log entry. */
+/** More than a transaction can write, so only the deletion of a range or a lease has parts. */
+const eventsPerPart = 16_384;
+
+/** The writes of a log entry, or a part of them. */
 export interface LogWrites {
   /** The log index. */
   readonly entry: number;
@@ -23,7 +28,8 @@ export interface LogWrites {
 }
 
 export interface WritesInLog {
-  readonly writes: readonly LogWrites[];
+  /** Replays the log while it is read, so that the writes never need memory all at once. */
+  readonly writes: Iterable<LogWrites>;
   /**
    * The first entry that the log still has. Earlier ones are part of a snapshot, and cannot be
    * listed.
@@ -48,18 +54,26 @@ export async function readLogWrites(dataDir: string, from: number): Promise<Writ
     const snapshot = snapshotBefore(disk, identity, from);
     const machine = restoreMachine(snapshot, buildOf({}));
     const { entries } = recoverLog(disk, identity, snapshot.meta.index);
-    const writes: LogWrites[] = [];
-    for (const { index, kind, payload } of entries) {
-      if (index <= snapshot.meta.index) continue;
-      if (kind === 'membership') machine.applyMembership(decodeChange(payload));
-      if (kind === 'membership' || payload.length === 0) continue;
-      const { revision, events } = machine.apply(payload, index);
-      if (index < from || events.length === 0) continue;
-      writes.push({ entry: index, revision, events: events.slice().map(wireEvent) });
-    }
-    return { writes, firstEntry: snapshot.meta.index + 1 };
+    const firstEntry = snapshot.meta.index + 1;
+    const later = entries.filter(({ index }) => index >= firstEntry);
+    return { writes: writesOf(machine, later, from), firstEntry };
   } finally {
     await lock.release();
+  }
+}
+
+function* writesOf(
+  machine: Machine,
+  entries: readonly Entry[],
+  from: number,
+): Generator<LogWrites> {
+  for (const { index, kind, payload } of entries) {
+    if (kind === 'membership') machine.applyMembership(decodeChange(payload));
+    if (kind === 'membership' || payload.length === 0) continue;
+    const { revision, events } = machine.apply(payload, index);
+    for (let at = 0; index >= from && at < events.length; at += eventsPerPart) {
+      yield { entry: index, revision, events: events.slice(at, at + eventsPerPart).map(wireEvent) };
+    }
   }
 }
 

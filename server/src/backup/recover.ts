@@ -9,10 +9,10 @@ import { openDirectory, type Recovered } from '../member/bootstrap.ts';
 import { type DirectoryIdentity, readDataDirectory } from '../storage/data-directory.ts';
 import {
   applyWholeLog,
-  NewClusterState,
   type RevisionBump,
   recordsOf,
   singleMemberIds,
+  startNewCluster,
 } from './new-cluster.ts';
 import {
   isBeingReplaced,
@@ -105,19 +105,18 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
     const member = { name: identity.name, address: self?.peerAddress ?? '' };
     const { clusterId, memberIds } = singleMemberIds(member, identity.clusterId, directoryId);
     const [memberId] = memberIds;
-    const state = new NewClusterState(recordsOf([member], [memberId]), {
+    startNewCluster(machine, recordsOf([member], [memberId]), {
       clusterId: identity.clusterId,
       keepsReplies: true,
+      bump: revisionBump,
     });
-    for (const chunk of machine.image().chunks()) state.push(chunk);
-    const next = state.finish(revisionBump);
     await replaceMember(disk, {
       identity: { clusterId, memberId, directoryId, name: identity.name, origin: 'recovered' },
-      machine: next,
+      machine,
       snapshot: { index: end.index, term: end.term, membership: membershipOf([memberId]) },
       segmentBytes,
     });
-    const { keys, revision } = next.store;
+    const { keys, revision } = machine.store;
     return { ...summary, clusterId, memberId, keys, revision };
   } finally {
     await lock.release();

@@ -18,14 +18,14 @@ import {
   writeDataDirectory,
 } from '../storage/data-directory.ts';
 import { supersededFile } from '../storage/superseded-marker.ts';
-import { readBackup } from './backup-file.ts';
+import { loadBackup } from './backup-file.ts';
 import {
-  NewClusterState,
   type RevisionBump,
   recordsOf,
   restoredIds,
   revisionBumpDefault,
   singleMemberIds,
+  startNewCluster,
 } from './new-cluster.ts';
 import {
   isBeingReplaced,
@@ -129,8 +129,7 @@ function memberFromBackup(options: RestoreOptions): NewMember {
         'revision. Restore a single member with --config, then add the others',
     );
   }
-  // The file is read twice: the ids depend on its content, and the new state depends on the ids.
-  const { header, hash, chunkBytes } = readBackup(file);
+  const { machine, header, hash, chunkBytes } = loadBackup(file);
   const { index, term } = header.meta;
   const fingerprint = { clusterId: header.clusterId, index, term, hash, chunkBytes };
   const directoryId = randomBytes(12).toString('hex');
@@ -138,16 +137,15 @@ function memberFromBackup(options: RestoreOptions): NewMember {
     inPlace || revisionBump === 'clock'
       ? singleMemberIds(own, header.clusterId, directoryId)
       : restoredIds(members, options.initialClusterToken, { ...fingerprint, revisionBump });
-  const state = new NewClusterState(recordsOf(members, memberIds), {
+  startNewCluster(machine, recordsOf(members, memberIds), {
     // An etcd snapshot has no cluster ID. Fall back to the one in the data directory, so that the
     // old members can detect the restore.
     clusterId: header.clusterId || (inPlace ? clusterIdIn(options.dataDir) : ''),
     keepsReplies: false,
+    bump: revisionBump,
   });
-  readBackup(file, (chunk) => state.push(chunk));
   const memberId = memberIds[members.indexOf(own)] ?? '';
   const origin = inPlace ? 'recovered' : 'restored';
-  const machine = state.finish(revisionBump);
   // Members that are restored separately must share the backup's secret. A sole one need not.
   if (members.length === 1) machine.auth.restore(machine.auth.state.withNewSecret(generateSecret));
   return {

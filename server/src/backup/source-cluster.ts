@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import { fieldsOf } from '../core/base/fields-of.ts';
+import { Machine } from '../core/state-machine.ts';
 import { MachineRestorer } from '../core/state-restorer.ts';
 import { readBackup } from './backup-file.ts';
 
@@ -18,7 +19,7 @@ const heartbeatBytesMax = 1024 * 1024;
 
 /** @throws BackupError if the file is corrupt; Error if it cannot be read. */
 export function sourceClusterOf(file: string): SourceCluster {
-  const restorer = new MachineRestorer();
+  const restorer = new MachineRestorer(new Machine(), 'check');
   const { header } = readBackup(file, (chunk) => restorer.push(chunk));
   const { members, history, auth } = restorer.finish();
   return {

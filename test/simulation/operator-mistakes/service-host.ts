@@ -1,14 +1,15 @@
 import { promisify } from 'node:util';
 import { counterStart } from '@lockstep/client/internal/protocol';
 import {
-  NewClusterState,
   recordsOf,
   singleMemberIds,
+  startNewCluster,
 } from '../../../server/src/backup/new-cluster.ts';
 import { writeMemberFiles } from '../../../server/src/backup/restore.ts';
 import { type MemberConfig, resolveConfig } from '../../../server/src/config/config.ts';
 import type { Random } from '../../../server/src/core/base/random.ts';
 import { membershipOf } from '../../../server/src/core/raft/membership.ts';
+import { buildOf, restoreMachine } from '../../../server/src/member/bootstrap.ts';
 import { Member } from '../../../server/src/member/member.ts';
 import { bootstrapOptions, memberOptions } from '../../../server/src/start/member-options.ts';
 import {
@@ -147,11 +148,13 @@ export class ServiceHost {
   beginFrom({ clusterId: former, chunks, index, term }: Image): Promise<void> {
     const directoryId = String(this.#site.random.next());
     const { clusterId, memberIds } = singleMemberIds(this, former, directoryId);
-    const state = new NewClusterState(recordsOf([this], memberIds), {
+    const machine = restoreMachine({ chunks: () => chunks }, buildOf({}));
+    startNewCluster(machine, recordsOf([this], memberIds), {
       clusterId: former,
       keepsReplies: false,
+      bump: 'clock',
+      wallMs: wallStartMs + this.#site.time.now,
     });
-    for (const chunk of chunks) state.push(chunk);
     this.wipe();
     return writeMemberFiles(this.#disk, {
       identity: {
@@ -161,7 +164,7 @@ export class ServiceHost {
         name: this.name,
         origin: 'recovered',
       },
-      machine: state.finish('clock', wallStartMs + this.#site.time.now),
+      machine,
       snapshot: { index, term, membership: membershipOf(memberIds) },
       segmentBytes,
     });

@@ -4,13 +4,18 @@ import type { Client } from '@lockstep/client';
 import { GuardedWrite, planOf } from '@lockstep/editing';
 import { DocumentFile } from '@lockstep/editing/read';
 import {
-  NewClusterState,
   recordsOf,
   singleMemberIds,
+  startNewCluster,
 } from '../../../server/src/backup/new-cluster.ts';
 import { writeMemberFiles } from '../../../server/src/backup/restore.ts';
 import { membershipOf } from '../../../server/src/core/raft/membership.ts';
-import { genesisIndex, genesisTerm } from '../../../server/src/member/bootstrap.ts';
+import {
+  buildOf,
+  genesisIndex,
+  genesisTerm,
+  restoreMachine,
+} from '../../../server/src/member/bootstrap.ts';
 import { anyone } from '../../../server/src/service/caller.ts';
 import type { Service } from '../../../server/src/service/service.ts';
 import { BackupDecoder } from '../../../server/src/storage/snapshots/backup-decoder.ts';
@@ -89,11 +94,14 @@ export class Store {
     const directoryId = `restore ${++this.#restores}`;
     const { clusterId, memberIds } = singleMemberIds(member, former, directoryId);
     const records = recordsOf([member], memberIds);
-    const state = new NewClusterState(records, { clusterId: former, keepsReplies: false });
-    for (const chunk of chunks) state.push(chunk);
+    const [machine, bump] = [
+      restoreMachine({ chunks: () => chunks }, buildOf({})),
+      this.#restores * 1_000_000,
+    ];
+    startNewCluster(machine, records, { clusterId: former, keepsReplies: false, bump });
     const written = writeMemberFiles(disk, {
       identity: { clusterId, memberId: memberIds[0], directoryId, name, origin: 'recovered' },
-      machine: state.finish(this.#restores * 1_000_000),
+      machine,
       snapshot: { index: genesisIndex, term: genesisTerm, membership: membershipOf(memberIds) },
       segmentBytes: 65_536,
     });
