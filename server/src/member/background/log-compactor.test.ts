@@ -63,3 +63,15 @@ test('the log is not compacted before a tenth of the limit can be removed', () =
   const raft = raftWith(105, 10);
   assert.equal(compact(raft, { entries: 100, bytes: 1 << 20 }), 2);
 });
+
+test('a leader keeps only a few megabytes of the entries that every member has', () => {
+  const raft = raftWith(100, 100_000);
+  compact(raft, { entries: 5_000, bytes: 64 << 20 });
+  assert.equal(raft.lastIndex - raft.firstIndex + 1, 37);
+});
+
+test('a leader keeps the large entries that a follower needs', () => {
+  const raft = raftWith(100, 100_000);
+  raft.progress.set('2', { member: '2', state: 'replicate', match: 10 });
+  assert(compact(raft, { entries: 5_000, bytes: 64 << 20 }) <= 11);
+});

@@ -15,6 +15,11 @@ export interface LogCompactorContext {
 
 /** What an entry's objects take in memory, in addition to its encoded size. */
 const entryObjectBytes = 256;
+/**
+ * How much a leader keeps of the entries that all members have. A follower can't tell which those
+ * are, and keeps more in case it becomes the leader.
+ */
+const replicatedBytesMax = 4 * 2 ** 20;
 
 /**
  * Drops old entries from the in-memory log. A follower that needs them gets a snapshot. Compaction
@@ -46,13 +51,17 @@ export class LogCompactor {
     if (raft.logBytes > bytes) return this.#shrink(recent);
     this.#forgetRecovered();
     const slack = Math.ceil(entries / 10);
-    if (recent - raft.firstIndex < slack) return;
-    let needed = recent;
+    const isLarge = raft.progress !== undefined && raft.logBytes > replicatedBytesMax;
+    if (recent - raft.firstIndex < slack && !isLarge) return;
+    let needed = appliedIndex + 1;
     for (const progress of raft.progress?.values() ?? []) {
       const durable = progress.state === 'snapshot' ? progress.snapshotIndex : progress.match;
       needed = Math.min(needed, durable + 1);
     }
-    if (needed - raft.firstIndex >= slack) raft.compact(needed - 1);
+    const within = isLarge ? raft.firstIndexWithin(0.9 * replicatedBytesMax, needed) : needed;
+    if (within < needed) raft.compact(within - 1);
+    const first = Math.min(recent, needed);
+    if (first - raft.firstIndex >= slack) raft.compact(first - 1);
   }
 
   /**

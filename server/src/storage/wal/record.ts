@@ -93,22 +93,6 @@ export function writeEntry(target: FrameTarget, at: number, entry: Entry, seed: 
 }
 
 /**
- * Decodes a record as a log entry, copying its payload. Returns undefined for other kinds of
- * record.
- */
-export function entryOf(frame: Frame): Entry | undefined {
-  const { index, term } = frame;
-  switch (frame.kind) {
-    case recordKind.command:
-      return { index, term, kind: 'command', payload: frame.payload.slice() };
-    case recordKind.membership:
-      return { index, term, kind: 'membership', payload: frame.payload.slice() };
-    default:
-      return undefined;
-  }
-}
-
-/**
  * Caches the encoded vote. Most writes include a hard state for its commit index, but the vote
  * rarely changes.
  */

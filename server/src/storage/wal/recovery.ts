@@ -4,14 +4,7 @@ import { describeMismatch, type StorageIdentity } from '../directory-identity.ts
 import { CorruptionError, DataDirectoryError, IncompleteDataError } from '../errors.ts';
 import { endOfContent, type Frame } from '../frame.ts';
 import type { LogPoint } from './batch.ts';
-import {
-  checksumSeed,
-  entryOf,
-  hardStateOf,
-  isBefore,
-  type Position,
-  recordKind,
-} from './record.ts';
+import { checksumSeed, hardStateOf, isBefore, type Position, recordKind } from './record.ts';
 import {
   highestDurable,
   readSegmentHeader,
@@ -20,6 +13,8 @@ import {
   segmentName,
   sequenceOf,
 } from './segment.ts';
+
+const sharedBufferBytes = 256 * 1024;
 
 export interface SegmentInfo {
   readonly sequence: number;
@@ -53,14 +48,11 @@ export interface Recovery {
  * highest such position must be valid. After it, the log ends at the first invalid frame: the last
  * batch was still being written, and its pages may have reached the disk in any order or not at
  * all.
+ * @param snapshotIndex the entries up to it are checked, but not returned.
  * @throws CorruptionError if durable data is damaged.
  * @throws DataDirectoryError if there is no log, or the log belongs to another member.
  */
-export function recoverLog(
-  disk: Disk,
-  identity: StorageIdentity,
-  keepPayloadsAfter: number,
-): Recovery {
+export function recoverLog(disk: Disk, identity: StorageIdentity, snapshotIndex: number): Recovery {
   const names = disk.list();
   const leftovers = names.filter((name) => name.startsWith('wal-') && name.endsWith('.tmp'));
   const sequences = names.map(sequenceOf).filter((sequence) => sequence !== undefined);
@@ -73,7 +65,10 @@ export function recoverLog(
       `${disk.location} was initialized for a member, but its log files (wal-*.log) are missing.`,
     );
   }
-  return new LogReader(disk, identity, keepPayloadsAfter).read(run, leftovers);
+  const reader = new LogReader(disk, identity, snapshotIndex);
+  const recovery = reader.read(run, leftovers);
+  reader.close();
+  return recovery;
 }
 
 /**
@@ -92,20 +87,27 @@ class LogReader {
   readonly #disk: Disk;
   readonly #identity: StorageIdentity;
   readonly #seed: number;
-  readonly #keepPayloadsAfter: number;
+  readonly #snapshotIndex: number;
   readonly #segments: SegmentInfo[] = [];
   #base: LogPoint = { index: 0, term: 0 };
   #entries: Entry[] = [];
   #hardState: HardState = { term: 0, vote: '', commit: 0 };
   #buffer = new Uint8Array(0);
+  /** The unused part of the buffer that holds the latest payloads. */
+  #freeSpace = new Uint8Array(0);
   /** Caches the last segment read, because the end of the log is read several times. */
   #lastRead: { readonly sequence: number; readonly bytes: Uint8Array } | undefined;
 
-  constructor(disk: Disk, identity: StorageIdentity, keepPayloadsAfter: number) {
+  constructor(disk: Disk, identity: StorageIdentity, snapshotIndex: number) {
     this.#disk = disk;
     this.#identity = identity;
     this.#seed = checksumSeed(identity);
-    this.#keepPayloadsAfter = keepPayloadsAfter;
+    this.#snapshotIndex = snapshotIndex;
+  }
+
+  /** Frees the buffer now, because an idle member may never collect garbage again. */
+  close(): void {
+    this.#buffer.buffer.transfer(0);
   }
 
   read(run: readonly number[], leftovers: string[]): Recovery {
@@ -220,19 +222,34 @@ class LogReader {
   }
 
   #addEntry(frame: Frame, position: Position): void {
-    const { index } = frame;
+    const { index, term } = frame;
     const last = this.#base.index + this.#entries.length;
     if (index > last + 1) {
       throw this.#corruptionError(position, `entry ${index} follows entry ${last}`);
+    }
+    if (index <= this.#snapshotIndex) {
+      this.#base = { index, term };
+      this.#entries.length = 0;
+      return;
     }
     if (index <= this.#base.index) {
       this.#base = { index: index - 1, term: 0 };
       this.#entries = [];
     } else if (index <= last) this.#entries.length = index - this.#base.index - 1;
-    // Drop the payload of entries that the snapshot covers, since only their term is needed.
-    const kept = index > this.#keepPayloadsAfter ? frame : { ...frame, payload: noPayload };
-    const entry = entryOf(kept);
-    if (entry !== undefined) this.#entries.push(entry);
+    const kind = frame.kind === recordKind.command ? 'command' : 'membership';
+    this.#entries.push({ index, term, kind, payload: this.#copyOf(frame.payload) });
+  }
+
+  /** Small payloads share buffers, since one of their own would double the size of an entry. */
+  #copyOf(payload: Uint8Array): Uint8Array {
+    const { length } = payload;
+    if (length > sharedBufferBytes / 16) return payload.slice();
+    if (length > this.#freeSpace.length)
+      this.#freeSpace = new Uint8Array(Math.min(sharedBufferBytes, this.#buffer.length));
+    const copy = this.#freeSpace.subarray(0, length);
+    this.#freeSpace = this.#freeSpace.subarray(length);
+    copy.set(payload);
+    return copy;
   }
 
   /**
@@ -307,5 +324,3 @@ class LogReader {
     });
   }
 }
-
-const noPayload = new Uint8Array(0);
