@@ -124,6 +124,8 @@ export class MachineRestorer {
 
   #readVersion(reader: Reader): KeyValue {
     const kv = readMessage(reader, keyValueMessage, this.#machine.clusterVersion);
+    // Above 2^31, as after a restore, each revision is an object that both fields can share.
+    if (kv.createRevision === kv.modRevision) kv.createRevision = kv.modRevision;
     if (kv.author !== '') kv.author = this.#sharedAuthor(kv.author);
     return kv;
   }

@@ -35,6 +35,7 @@ import { monitorDataFiles } from './monitor-data-files.ts';
 import type { StartupContext } from './open-data-directory.ts';
 import { listenForPeers, restrictPeerPort } from './peer-port.ts';
 import { openCredentials, refuseEtcdDirectory } from './preflight.ts';
+import { saveShutdownSnapshot } from './shutdown-snapshot.ts';
 
 export interface RunningMember extends AsyncDisposable {
   readonly config: MemberConfig;
@@ -139,7 +140,6 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const options = memberOptions(config, recovered, individual, lifecycle);
   const running = new Member(options, { clock, network, collectGarbage }, recovered);
   member = running;
-  const { memberId } = recovered.identity;
   if (managed !== undefined) trackMembership(managed, running, recovered, lifecycle);
   const closeMember = (): Promise<void> => new Promise((resolve) => running.close(resolve));
   lifecycle.beforeClosing = async (error) => {
@@ -147,6 +147,8 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     return prepareReplacement(error, config, data, addressesKnownTo(running));
   };
   closers.push(closeMember, monitorDataFiles(disk.location, running.health));
+  // Runs after the clients have left, so that it delays none of them.
+  closers.push(() => saveShutdownSnapshot(running, lifecycle.stoppingSinceMs));
   const schemaValidator = new SchemaThread();
   closers.push(() => schemaValidator.close());
   const store = new MemberStore(running);
@@ -164,17 +166,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const { address } = await serveClients(config, tls, served, closers);
   running.start();
   const ready = lifecycle.untilReady((signal) => enableAuth(service, config, signal));
-  const started = `member ${config.name} is serving clients on ${address} and peers on ${peerAddress}`;
-  log.process('started', started, {
-    memberId,
-    clusterId: recovered.identity.clusterId,
-    clientAddress: address,
-    peerAddress,
-    version,
-    index: running.appliedIndex,
-    term: running.raft.term,
-    revision: running.machine.store.revision,
-  });
+  logStarted(log, running, address, peerAddress);
   const close = (): Promise<void> => lifecycle.stop(() => handOver(running));
   return {
     config,
@@ -186,6 +178,21 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     close,
     [Symbol.asyncDispose]: close,
   };
+}
+
+function logStarted(log: Log, member: Member, clientAddress: string, peerAddress: string): void {
+  const { name, memberId, clusterId } = member.options;
+  const started = `member ${name} is serving clients on ${clientAddress} and peers on ${peerAddress}`;
+  log.process('started', started, {
+    memberId,
+    clusterId,
+    clientAddress,
+    peerAddress,
+    version,
+    index: member.appliedIndex,
+    term: member.raft.term,
+    revision: member.machine.store.revision,
+  });
 }
 
 function trackMembership(
@@ -210,6 +217,8 @@ class MemberLifecycle implements MemberEvents {
    */
   beforeClosing: (error: Error) => Promise<boolean> = async () => false;
   onMembersChanged = (): void => {};
+  /** Set once a graceful shutdown has begun. */
+  stoppingSinceMs: number | undefined;
   readonly #log: Log;
   readonly #closers: Closers;
   readonly #leader: Promise<void>;
@@ -267,6 +276,7 @@ class MemberLifecycle implements MemberEvents {
   stop(handOver: () => Promise<void>): Promise<void> {
     if (this.#stopped === undefined) {
       this.#log.process('stopping', 'shutting down gracefully');
+      this.stoppingSinceMs = performance.now();
       this.#stopped = handOver().then(() => closeAll(this.#closers));
     }
     return this.#stopped;

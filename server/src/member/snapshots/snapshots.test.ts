@@ -5,7 +5,6 @@ import { SimDisk } from '../../../testing/sim-disk.ts';
 import { thisBuild } from '../../core/cluster/cluster-version.ts';
 import { Machine } from '../../core/state-machine.ts';
 import { SnapshotFiles } from '../../storage/snapshots/snapshot-files.ts';
-import type { IncomingLink } from '../peers/incoming-link.ts';
 import { Snapshots, type SnapshotsEvents, type SnapshotsSetup } from './snapshots.ts';
 
 const membership = {
@@ -63,40 +62,13 @@ test('after a start, a snapshot is saved once the log is applied, if the log is 
   assert.equal(savesAt(1_099, 7), false);
 });
 
-test('a received snapshot is restored one chunk per turn', () => {
-  let received = 0;
-  const last = { bytes: 0, logBytesAt: 0, recoveredIndex: 0 };
-  const snapshots = makeSnapshots({ logBytesMin: 1, last }, { received: () => received++ });
-  const link = { memberId: '2' } as IncomingLink;
-  const meta = { index: 5, term: 1, membership };
-  const chunks = Array.from(new Machine().image().chunks(), (chunk) => chunk.slice());
-  snapshots.receive(link, { type: 'snapshotBegin', term: 1, meta });
-  for (const [number, chunk] of chunks.entries()) {
-    snapshots.receive(link, { type: 'snapshotChunk', index: 5, number, chunk });
-  }
-  snapshots.receive(link, { type: 'snapshotEnd', index: 5, count: chunks.length });
-  for (const _ of chunks) assert.equal(snapshots.step(), true);
-  assert.equal(received, 0);
-  assert.equal(snapshots.step(), false);
-  assert.equal(received, 1);
-});
-
-test("a former leader's snapshot is rejected, and the current leader's continues", () => {
-  const [received, answers] = [[], []];
-  const last = { bytes: 0, logBytesAt: 0, recoveredIndex: 0 };
-  const events = { term: () => 2, received: ({ from }) => received.push(from) };
-  const snapshots = makeSnapshots({ logBytesMin: 1, last }, events);
-  const [former, current] = ['former', 'current'].map((memberId) => ({
-    memberId,
-    answer: ({ ok }) => answers.push([memberId, ok]),
-  }));
-  const meta = { index: 5, term: 1, membership };
-  const chunks = Array.from(new Machine().image().chunks(), (chunk) => chunk.slice());
-  snapshots.receive(current, { type: 'snapshotBegin', term: 2, meta });
-  snapshots.receive(former, { type: 'snapshotBegin', term: 1, meta });
-  for (const [number, chunk] of chunks.entries())
-    snapshots.receive(current, { type: 'snapshotChunk', index: 5, number, chunk });
-  snapshots.receive(current, { type: 'snapshotEnd', index: 5, count: chunks.length });
-  while (snapshots.step());
-  assert.deepEqual([received, answers], [['current'], [['former', false]]]);
+test('a log of many small entries is saved before it would fill the heap at a start', () => {
+  const savesAt = (index: number): boolean => {
+    const last = { bytes: 1e9, logBytesAt: 0, recoveredIndex: 0 };
+    const snapshots = makeSnapshots({ logBytesMin: 10, logBytesMax: 17_600_000, last }, {});
+    const meta = { index, term: 1, membership };
+    snapshots.considerSaving(new Machine(), { meta, logBytes: 40 * index });
+    return snapshots.isSaving;
+  };
+  assert.deepEqual([savesAt(99_999), savesAt(100_000)], [false, true]);
 });

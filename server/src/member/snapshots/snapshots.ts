@@ -55,6 +55,13 @@ export interface SavedSnapshot {
 /** Bucket limits in seconds: 10 ms to 5 minutes. */
 const saveSeconds = exponentialBuckets(0.01, 16);
 
+/**
+ * The heap that an entry takes at startup, however small it is. `logBytesMax` also limits this
+ * memory, once there are `logEntriesMin` entries.
+ */
+const replayedEntryBytes = 176;
+const logEntriesMin = 50_000;
+
 interface ActiveSave {
   readonly meta: SnapshotMeta;
   readonly image: MachineImage;
@@ -104,12 +111,16 @@ export class Snapshots {
    * Starts a snapshot if the log has grown by the size of the last snapshot. This keeps the disk
    * cost per write constant. After a start, a snapshot waits until the log is applied, so that it
    * covers the log.
+   * @param share the part of that growth that is enough.
    */
-  considerSaving(machine: Machine, now: SavePoint): void {
+  considerSaving(machine: Machine, now: SavePoint, share = 1): void {
     if (this.isBusy || now.meta.index < this.#recoveredIndex) return;
     const grown = now.logBytes - this.#logBytesAt;
     const enough = Math.max(this.#logBytesMin, this.#lastBytes);
-    if (grown >= Math.min(enough, this.#logBytesMax)) this.saveNow(machine, now);
+    const entries = now.meta.index - this.#files.newestIndex;
+    const entriesMax = Math.max(logEntriesMin, this.#logBytesMax / replayedEntryBytes);
+    const growth = Math.max(grown / Math.min(enough, this.#logBytesMax), entries / entriesMax);
+    if (growth >= share) this.saveNow(machine, now);
   }
 
   /** The size of the last snapshot that this member has made. */
@@ -122,8 +133,12 @@ export class Snapshots {
     return this.#saving?.bytes ?? this.receiver.writtenBytes;
   }
 
+  get isSaving(): boolean {
+    return this.#saving !== undefined;
+  }
+
   get isBusy(): boolean {
-    return this.#saving !== undefined || this.receiver.isBusy;
+    return this.isSaving || this.receiver.isBusy;
   }
 
   /** Starts saving a snapshot. Must not be called while {@link isBusy}. */
