@@ -31,6 +31,15 @@ export interface ReplyWeight {
   readonly isRead: boolean;
 }
 
+/** Returns the error for a write whose response the member can't keep in memory. */
+export function droppedResponseError(): RequestError {
+  return new RequestError(
+    'answer_too_large',
+    'the write was applied, but its response needs more memory than the member has to spare. ' +
+      'Request fewer keys in one write',
+  );
+}
+
 export interface KeptReply {
   send(parts: Parts, sink: PartSink): void;
   /** Must be called when the call has failed or its response has closed. Idempotent. */
@@ -74,6 +83,8 @@ export class LargeResponses {
   readonly #lanes: readonly Lane[];
   readonly #ready = new Set<Entry>();
   #ownBytes = 0;
+  /** The size of the lists in the replies to writes. */
+  #writeListBytes = 0;
   #dataBytes = 0;
   #isScheduled = false;
   #checks = 0;
@@ -94,17 +105,21 @@ export class LargeResponses {
    * Counts a reply until it is closed.
    * @param call may be failed until the first part is written.
    * @throws RequestError `too_many_requests` for a read, if other replies leave no room for it.
+   * @throws RequestError `answer_too_large` for a long reply to a write, if others like it do.
    */
   keep(weight: ReplyWeight, call: Entry['call']): KeptReply {
     const own = this.#ownBytesOf(weight);
     if (weight.isRead && this.#ownBytes > 0 && this.#ownBytes + own > this.#bytesMax) {
       throw new RequestError('too_many_requests');
     }
+    if (!weight.isRead && weight.ownBytes > pieceBytes && this.#writeListBytes > this.#bytesMax / 2)
+      throw droppedResponseError();
     const replacedBefore = this.#source.replacedBytes();
     const lane = this.#lanes.find((one) => weight.encodedBytes <= one.responseBytesMax) as Lane;
     const entry = { weight, lane, call, replacedBefore, transfer: undefined, leftBytes: undefined };
     this.#kept.add(entry);
     this.#ownBytes += own;
+    if (!weight.isRead) this.#writeListBytes += weight.ownBytes;
     this.#dataBytes += weight.dataBytes;
     this.#timer ??= setTimeout(this.#check, checkMs).unref();
     return {
@@ -167,6 +182,7 @@ export class LargeResponses {
   #release(entry: Entry): void {
     if (!this.#kept.delete(entry)) return;
     this.#ownBytes -= this.#ownBytesOf(entry.weight);
+    if (!entry.weight.isRead) this.#writeListBytes -= entry.weight.ownBytes;
     this.#dataBytes -= entry.weight.dataBytes;
   }
 

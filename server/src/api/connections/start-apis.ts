@@ -182,7 +182,12 @@ interface Budgets {
 
 /** Returns the limits on the memory that all clients together can take. */
 function createBudgets(service: Service): Budgets {
-  const { heap_size_limit: heapBytesMax } = getHeapStatistics();
+  // In a container with less than 512 MiB, V8's limit is more than the process can have.
+  const memoryBytes = process.constrainedMemory() || Number.POSITIVE_INFINITY;
+  const heapBytesMax = Math.min(
+    getHeapStatistics().heap_size_limit,
+    Math.max(memoryBytes / 2, memoryBytes - 128 * 2 ** 20),
+  );
   const bytesMax = Math.min(limits.unsentBytesPerMemberMax, Math.floor(heapBytesMax / 8));
   return {
     unsent: new SendBudget(bytesMax),

@@ -15,8 +15,11 @@ import type { CallContext } from './methods/method-types.ts';
 export interface ResultBuilder<Reply, Result> {
   /** Whether the request may have changed keys, so that its response cannot be refused any more. */
   readonly isWrite: boolean;
-  /** Returns the estimated size of the result. @throws RequestError if it is too large. */
-  readonly bytes: (reply: Reply) => number;
+  /**
+   * Returns the estimated size of the result, or undefined if it is far smaller than the reply.
+   * @throws RequestError if it is too large.
+   */
+  readonly bytes: (reply: Reply) => number | undefined;
   /** @param values see {@link CallContext.values}. */
   readonly result: (reply: Reply, values?: ByteString[]) => Result;
 }
@@ -32,7 +35,8 @@ export function buildWhenWritable<Reply, Result>(
 ): Promise<Result> {
   return replied.then((reply) => {
     const bytes = answer.bytes(reply);
-    const reserved = context.reserveAnswer?.(bytes, answer.isWrite);
+    const reserved =
+      bytes === undefined ? undefined : context.reserveAnswer?.(bytes, answer.isWrite);
     return reserved === undefined
       ? answer.result(reply, context.values)
       : reserved.then(() => answer.result(reply, context.values));
@@ -57,8 +61,9 @@ export function resultBuilder<Type extends OperationType>(
     isWrite,
     bytes: (reply) => {
       const totals = totalsOf(reply);
-      if (!isWrite && isTooLarge(totals)) throw tooLarge(totals);
-      return Math.min(resultBytes(totals), limits.answerBytesMax);
+      if (!isTooLarge(totals)) return Math.min(resultBytes(totals), limits.answerBytesMax);
+      if (isWrite) return undefined;
+      throw tooLarge(totals);
     },
     result: (reply, values) => {
       // Only deletes and writing transactions need a size check here: an oversized read was already

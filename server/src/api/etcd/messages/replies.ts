@@ -1,5 +1,5 @@
 /** Encodes store replies as responses of etcd's KV service. */
-import { type Header, RequestError } from '@lockstep/client/internal/protocol';
+import type { Header } from '@lockstep/client/protocol';
 import { shownRange, totalsOf } from '../../../core/messages/reply-pairs.ts';
 import {
   keyValueMessage,
@@ -12,6 +12,7 @@ import {
 import { writeFields, writeNested } from '../../../etcd/messages/proto-codec.ts';
 import { ProtoWriter } from '../../../etcd/messages/proto-writer.ts';
 import type { KeyValue, RangeReply, TxnReply } from '../../../store.ts';
+import { droppedResponseError } from '../../large-responses.ts';
 import { largeBytes } from '../../send-budget.ts';
 import { pieceBytes } from '../../write-pieces.ts';
 import { EncodedResponse } from '../grpc/encoded-response.ts';
@@ -31,13 +32,7 @@ export function encodeReply<Type extends OperationType>(
 ): EncodedResponse {
   const write = (): Buffer => encode(header, (writer) => writeReply(writer, type, reply));
   const { pairs, shownBytes, hiddenBytes, hasOmittedRange } = totalsOf(reply);
-  if (hasOmittedRange) {
-    throw new RequestError(
-      'answer_too_large',
-      `the transaction was applied at revision ${header.revision}, but its response needs more ` +
-        'memory than the member has to spare. Read fewer ranges per transaction',
-    );
-  }
+  if (hasOmittedRange) throw droppedResponseError();
   if (shownBytes < (type === 'range' ? largeBytes : pieceBytes)) return new EncodedResponse(write);
   const list = weightOfList(pairs, shownBytes, isRead);
   const weight = { ...list, dataBytes: list.dataBytes + hiddenBytes };
