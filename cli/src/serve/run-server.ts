@@ -46,7 +46,8 @@ export async function runServer({ io }: Context, options: MemberOptions): Promis
   const managed = await managedHostOf(io, given.configFile);
   if (isCheck) return { text: await checkMemberConfig(io, given, managed !== undefined) };
   await createSelfSigned(selfSigned, config);
-  const { runMember } = await import('@lockstep/server/internal/start');
+  const { limitGarbage, runMember } = await import('@lockstep/server/internal/start');
+  limitGarbage();
   return runUntilStopped(io, {
     kind: 'member',
     start: () =>

@@ -5,6 +5,7 @@ import type { Machine } from '../core/state-machine.ts';
 import { MachineRestorer } from '../core/state-restorer.ts';
 import { isDatabase, type ReadableFile } from '../etcd/file/bbolt-reader.ts';
 import { readEtcdSnapshot } from '../etcd/file/snapshot-reader.ts';
+import { limitGarbage } from '../io/limit-garbage.ts';
 import { BackupError } from '../storage/errors.ts';
 import { BackupDecoder, type BackupHeader } from '../storage/snapshots/backup-decoder.ts';
 import { backupBlockBytes, backupDigestBytes } from '../storage/snapshots/snapshot-format.ts';
@@ -79,6 +80,7 @@ export function readBackup(file: string, onChunk?: (chunk: Uint8Array) => void):
 
 /** Like {@link readBackup}, but also returns the state. */
 export function loadBackup(file: string): BackupRead & { readonly machine: Machine } {
+  limitGarbage();
   const restorer = new MachineRestorer();
   const read = readBackup(file, (chunk) => restorer.push(chunk));
   return { ...read, machine: restorer.finish() };

@@ -4,6 +4,7 @@ import { decodeChange } from '../core/raft/membership.ts';
 import type { Entry } from '../core/raft/types.ts';
 import type { Machine } from '../core/state-machine.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
+import { limitGarbage } from '../io/limit-garbage.ts';
 import { SystemDisk } from '../io/system-disk.ts';
 import { buildOf, restoreMachine } from '../member/bootstrap.ts';
 import { readDataDirectory } from '../storage/data-directory.ts';
@@ -16,8 +17,12 @@ import {
 import { recoverLog } from '../storage/wal/recovery.ts';
 import { existingDirectory } from './recover.ts';
 
-/** More than a transaction can write, so only the deletion of a range or a lease has parts. */
-const eventsPerPart = 16_384;
+/**
+ * The size of a part, in keys and overhead. Only an entry that deletes a range or a lease can exceed
+ * it, and that may be the whole store.
+ */
+const partBytes = 5 * 2 ** 20;
+const eventOverheadBytes = 320;
 
 /** The writes of a log entry, or a part of them. */
 export interface LogWrites {
@@ -52,6 +57,7 @@ export async function readLogWrites(dataDir: string, from: number): Promise<Writ
   const lock = await lockDirectory(location);
   try {
     const snapshot = snapshotBefore(disk, identity, from);
+    limitGarbage();
     const machine = restoreMachine(snapshot, buildOf({}));
     const { entries } = recoverLog(disk, identity, snapshot.meta.index);
     const firstEntry = snapshot.meta.index + 1;
@@ -71,8 +77,14 @@ function* writesOf(
     if (kind === 'membership') machine.applyMembership(decodeChange(payload));
     if (kind === 'membership' || payload.length === 0) continue;
     const { revision, events } = machine.apply(payload, index);
-    for (let at = 0; index >= from && at < events.length; at += eventsPerPart) {
-      yield { entry: index, revision, events: events.slice(at, at + eventsPerPart).map(wireEvent) };
+    for (let at = 0; index >= from && at < events.length;) {
+      const part: LogWrites['events'][number][] = [];
+      for (let bytes = 0; bytes < partBytes && at < events.length; at++) {
+        const kv = events.at(at) as KeyValue;
+        bytes += kv.key.length + eventOverheadBytes;
+        part.push(wireEvent(kv));
+      }
+      yield { entry: index, revision, events: part };
     }
   }
 }

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { membershipOf } from '../core/raft/membership.ts';
 import type { Machine } from '../core/state-machine.ts';
 import { lockDirectory } from '../io/directory-lock.ts';
+import { limitGarbage } from '../io/limit-garbage.ts';
 import { SystemDisk } from '../io/system-disk.ts';
 import { openDirectory, type Recovered } from '../member/bootstrap.ts';
 import { type DirectoryIdentity, readDataDirectory } from '../storage/data-directory.ts';
@@ -76,6 +77,7 @@ export async function recoverMember(options: RecoverOptions): Promise<Recovery> 
     }
     const { identity } = found;
     const keptAt = oldDirectoryOf(dataDir);
+    limitGarbage();
     const recovered = await open(disk, identity, segmentBytes);
     const { machine } = recovered;
     const end = applyWholeLog(recovered);
