@@ -17,9 +17,10 @@ export function foundingIndex(): number {
   return counterStart.value + genesisIndex;
 }
 
-/** Moves an empty state to the revision at which a simulated cluster is founded. */
+/** Moves an empty state to a simulated cluster's first revision, with the earlier ones compacted. */
 export function atFoundingRevision(machine: Machine): Machine {
-  machine.store.restored(counterStart.value + machine.store.revision, 0);
+  machine.store.restored(counterStart.value + machine.store.revision, counterStart.value);
+  machine.archive.clear(machine.store);
   return machine;
 }
 
