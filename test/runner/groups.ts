@@ -10,8 +10,8 @@ export interface Group {
   /** Whether its members start from the single executable; see executable.ts. */
   readonly usesExecutable?: true;
   /**
-   * Names of files whose real processes must renew leases of a few seconds. They run last, on an
-   * almost idle machine.
+   * Names of files whose real processes must renew leases of a few seconds, or take all cores. They
+   * run last, on an almost idle machine.
    */
   readonly timed?: readonly string[];
   /**
@@ -73,7 +73,14 @@ export const groups: readonly Group[] = [
     folders: ['test/system'],
     ownProcesses: true,
     usesExecutable: true,
-    timed: ['cli-lock', 'cluster/leases', 'locks/locks', 'session-thread', 'job-thread'],
+    timed: [
+      'cli-lock',
+      'cluster/leases',
+      'locks/locks',
+      'session-thread',
+      'job-thread',
+      'limits/sizing',
+    ],
     onRequest: true,
   },
   // Long tests with other programs and packages, and tests that examine other tests.

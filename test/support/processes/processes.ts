@@ -64,6 +64,8 @@ export interface ProgramOptions {
   readonly variables?: Readonly<Record<string, string>>;
   /** The limit of open files; by default the limit of this process. */
   readonly openFilesMax?: number;
+  /** The directory of the cgroup to run in; see `memoryLimit`. */
+  readonly cgroup?: string;
   /** A redirection for the shell, such as `>/dev/full`. By default the output is kept. */
   readonly redirection?: string;
   /** The number of characters to keep of each output; by default the last 65,536. */
@@ -85,15 +87,16 @@ export class Program {
   #exit: Exit | undefined;
 
   constructor(args: readonly string[], options: ProgramOptions = {}) {
-    const { executable, openFilesMax } = options;
+    const { executable, openFilesMax, cgroup } = options;
     const { outputMax = outputMaxDefault } = options;
     this.#line = [executable ?? 'lockstep', ...args].join(' ');
     // A member stops when the IPC channel to its parent closes, so it is never left behind by a
     // killed test.
     const channel = executable === undefined && args[0] === 'serve' ? (['ipc'] as const) : [];
     const limit = openFilesMax === undefined ? '' : `ulimit -n ${openFilesMax} && `;
-    const script = `${limit}exec "$0" "$@" ${options.redirection ?? ''}`;
-    const needsShell = openFilesMax !== undefined || options.redirection !== undefined;
+    const enter = cgroup === undefined ? '' : `echo $$ >'${cgroup}/cgroup.procs' && `;
+    const script = `${enter}${limit}exec "$0" "$@" ${options.redirection ?? ''}`;
+    const needsShell = `${enter}${limit}` !== '' || options.redirection !== undefined;
     const [program = '', ...words] = [
       ...(needsShell ? ['/bin/sh', '-c', script] : []),
       ...launcherOf(args, options),

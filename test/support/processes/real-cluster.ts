@@ -20,6 +20,7 @@ export interface MemberPlan {
   readonly initialCluster: string;
   readonly flags: readonly string[];
   readonly variables?: Readonly<Record<string, string>>;
+  readonly cgroup?: string;
   /** The Node program to run; by default the built `lockstep` command. */
   readonly command?: string;
 }

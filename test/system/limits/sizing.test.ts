@@ -1,0 +1,4 @@
+import { testSize } from './sizing/steps.ts';
+
+// The release check tests the larger sizes.
+testSize(256);

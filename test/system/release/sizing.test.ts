@@ -1,0 +1,4 @@
+import { testSize } from '../limits/sizing/steps.ts';
+
+testSize(512);
+testSize(1024);
