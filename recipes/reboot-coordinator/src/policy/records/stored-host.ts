@@ -2,7 +2,7 @@
  * Converts between a host and its stored record, whose format all released versions share.
  * Decisions see only a `Phase` and a `Health`, not the record's optional fields. Installations and
  * fallbacks are stored as `draining` and `failed`, because 1.8 rejects an unknown state and would
- * then slotRecord no slots in the whole fleet.
+ * then grant no slots in the whole fleet.
  */
 import {
   drainPhaseOf,
