@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -193,4 +193,17 @@ test('a data directory of another member or token is refused, without advice to 
   await refused({ name: 'b' }, /belongs to member a, but .* as b\./);
   const initialClusterToken = 'another';
   await refused({ initialClusterToken }, /the token lockstep, but .* with another/);
+});
+
+test('a graceful shutdown saves a snapshot only if enough log has accumulated', async (t) => {
+  const options = { ...settings(t), snapshotBytesMin: 8_000_000 };
+  const snapshotsAfter = async (bytes: number): Promise<number> => {
+    {
+      await using member = await startMember(options);
+      await using client = new Client({ endpoints: member.clientAddress });
+      await client.put('key', 'v'.repeat(bytes));
+    }
+    return readdirSync(options.dataDir).filter((name) => name.endsWith('.snap')).length;
+  };
+  assert.deepEqual([await snapshotsAfter(500_000), await snapshotsAfter(600_000)], [1, 2]);
 });
