@@ -97,21 +97,6 @@ test('unsent responses use limited memory, and are dropped when their calls are 
   while (unsent() > 0) await turn();
 });
 
-test('a 100 kB read overtakes a stalled large read on its own connection', async (t) => {
-  const { apis } = await openApis(t);
-  const client = new GrpcClient(apis.address);
-  t.after(() => client.close());
-  await client.call(KV.method.put, { key: Buffer.from('a'), value: Buffer.alloc(100_000) });
-  for (const key of 'bcdef')
-    await client.call(KV.method.put, { key: Buffer.from(key), value: Buffer.alloc(mebibyte) });
-  const session = await connected(t, apis.address, 16_384);
-  const large = call(session, '/etcdserverpb.KV/Range');
-  large.end(Buffer.from('\0\0\0\0\x06\x0a\x01b\x12\x01g'));
-  await once(large, 'response');
-  const [trailers] = await once(askForA(session).resume(), 'trailers');
-  assert.equal(trailers['grpc-status'], '0');
-});
-
 test('when the response budgets are exhausted, only a large read is refused', async (t) => {
   const header = { clusterId: '1', memberId: '2', revision: 3, term: 4 };
   const pairOf = ({ key }) => ({ ...tombstone('a', 1), value: 'x'.repeat(Number(String(key))) });
@@ -135,7 +120,6 @@ test('when the response budgets are exhausted, only a large read is refused', as
       unsent: full,
       sendQuota: new SendQuota(mebibyte),
       smallQuota: new SendQuota(mebibyte),
-      mediumQueue: new SendQuota(mebibyte),
       receiveQuota: new ReceiveQuota({ bytesMax: mebibyte, all: new ByteBudget(mebibyte) }),
       setup: {
         requestBytesMax: mebibyte,

@@ -45,8 +45,6 @@ export interface CallConnection {
   readonly sendQuota: SendQuota;
   /** A separate quota for small responses, so that they can overtake large ones. */
   readonly smallQuota: SendQuota;
-  /** Lets reads of up to a few megabytes overtake larger ones. Their bytes count in `sendQuota`. */
-  readonly mediumQueue: SendQuota;
   readonly receiveQuota: ReceiveQuota;
   readonly commonName: string | undefined;
   readonly calls: OpenCalls<GrpcCall>;

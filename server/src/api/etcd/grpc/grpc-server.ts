@@ -93,7 +93,6 @@ export class GrpcServer {
       unsent,
       sendQuota: new SendQuota(answerBytesMax),
       smallQuota: new SendQuota(answerBytesMax),
-      mediumQueue: new SendQuota(answerBytesMax),
       receiveQuota: new ReceiveQuota({ bytesMax: requestBytesMax, all: unfinished }),
     };
     this.#connections.add(connection);

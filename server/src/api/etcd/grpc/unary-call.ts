@@ -7,16 +7,13 @@ import { type IncrementalEncoder, incrementalOf } from './encoded-response.ts';
 import { type CallConnection, GrpcCall, okTrailers, responseHead } from './grpc-call.ts';
 import type { Method } from './method-handlers.ts';
 
-/** Below this size, a response doesn't wait for the larger ones of its connection. */
+/** Below this size, the response to a write doesn't wait for its connection's large ranges. */
 const urgentBytesMax = 4 * 1024 * 1024;
 
 export class UnaryCall extends GrpcCall {
   /** The deferred write of the response, while it is waiting for send quota. */
   #deferredWrite: (() => void) | undefined;
-  /** Counts the response's unread bytes. */
   #quota = this.host.smallQuota;
-  /** Decides when the response begins. */
-  #queue = this.#quota;
   #kept: KeptReply | undefined;
   #reservedBytes = 0;
 
@@ -39,10 +36,10 @@ export class UnaryCall extends GrpcCall {
   protected override flush(): void {}
 
   protected override release(): void {
-    if (this.#deferredWrite !== undefined) this.#queue.forget(this.#deferredWrite);
+    if (this.#deferredWrite !== undefined) this.#quota.forget(this.#deferredWrite);
     this.#deferredWrite = undefined;
     this.#kept?.close();
-    if (this.#reservedBytes > 0) this.#queue.reserve(-this.#reservedBytes);
+    if (this.#reservedBytes > 0) this.#quota.reserve(-this.#reservedBytes);
     this.#reservedBytes = 0;
   }
 
@@ -61,13 +58,11 @@ export class UnaryCall extends GrpcCall {
       } catch (error) {
         return this.fail(error);
       }
-      const isUrgent = weight.encodedBytes < urgentBytesMax;
-      if (weight.isRead || !isUrgent) this.#quota = this.host.sendQuota;
-      this.#queue = weight.isRead && isUrgent ? this.host.mediumQueue : this.#quota;
+      if (weight.isRead || weight.encodedBytes >= urgentBytesMax) this.#quota = this.host.sendQuota;
     }
-    if (this.#queue.isFree) return this.#write(method, answer);
+    if (this.#quota.isFree) return this.#write(method, answer);
     this.#deferredWrite = () => this.#write(method, answer);
-    this.#queue.whenFree(this.#deferredWrite);
+    this.#quota.whenFree(this.#deferredWrite);
   }
 
   #write(method: Method, answer: unknown): void {
@@ -82,7 +77,7 @@ export class UnaryCall extends GrpcCall {
 
   #writeInParts(answer: IncrementalEncoder): void {
     this.#reservedBytes = answer.weight.encodedBytes;
-    this.#queue.reserve(this.#reservedBytes);
+    this.#quota.reserve(this.#reservedBytes);
     this.#kept?.send(answer.frame(), {
       write: (buffers, taken, isLast) => {
         // From here on, neither the deadline nor a shutdown replaces the response with an error.
