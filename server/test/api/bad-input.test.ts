@@ -145,18 +145,6 @@ test('[W-2] a parameter of a later version is refused by name', async (t) => {
   assert.match(message, /params\.ttl is not a parameter of kv\.put/);
 });
 
-test("[W-23] a longer key from etcd's API can be read and deleted by name", async (t) => {
-  const open = await openApis(t);
-  const client = await connect(t, open);
-  const key = 'k'.repeat(limits.keyBytesMax + 1);
-  const body = JSON.stringify({ key: btoa(key) });
-  assert.ok((await fetch(`${open.url}/v3/kv/put`, { method: 'POST', body })).ok);
-  assert.equal((await client.call('kv.range', { key })).count, 1);
-  assert.equal((await client.call('kv.deleteRange', { key })).deleted, 1);
-  const impossible = { key: 'k'.repeat(limits.requestBytesMax + 1) };
-  assert.equal((await client.refusal('kv.deleteRange', impossible)).data.code, 'request_too_large');
-});
-
 test('[W-8] a client that never reads is disconnected, and the memory for its unsent responses is limited', async (t) => {
   const open = await openApis(t, { limits: { heartbeatMs: 40, stallMs: 400 } });
   const client = await connect(t, open);

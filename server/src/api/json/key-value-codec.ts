@@ -45,14 +45,9 @@ function isAscii(text: string): boolean {
  * Decodes a key of a request. The key may be empty.
  * @throws RequestError `request_too_large`, `invalid_params`.
  */
-export function decodeKey(
-  wire: WireBytes,
-  name: string,
-  path = 'params',
-  bytesMax: number = limits.keyBytesMax,
-): ByteString {
+export function decodeKey(wire: WireBytes, name: string, path = 'params'): ByteString {
   const key = decodeBytes(wire, name, path);
-  if (key.length <= bytesMax) return key;
+  if (key.length <= limits.keyBytesMax) return key;
   throw new RequestError(
     'request_too_large',
     `${path}.${name} is ${key.length} bytes long; the maximum key size is ${limits.keyBytesMax} bytes`,
@@ -69,10 +64,10 @@ export function decodeRange(selector: KeySelector, path = 'params'): KeyRange {
     if (key === undefined) {
       throw new RequestError('invalid_params', `${path}.key or ${path}.prefix is required`);
     }
-    // etcd's APIs can store a key that is as long as a request, and it must remain accessible.
-    if (rangeEnd === undefined)
-      return { key: decodeKey(key, 'key', path, limits.requestBytesMax), rangeEnd: emptyBytes };
-    return { key: decodeKey(key, 'key', path), rangeEnd: decodeKey(rangeEnd, 'rangeEnd', path) };
+    return {
+      key: decodeKey(key, 'key', path),
+      rangeEnd: rangeEnd === undefined ? emptyBytes : decodeKey(rangeEnd, 'rangeEnd', path),
+    };
   }
   if (key !== undefined || rangeEnd !== undefined) {
     const other = key === undefined ? 'rangeEnd' : 'key';
