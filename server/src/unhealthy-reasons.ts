@@ -1,5 +1,5 @@
 import { describeUnhealthy, type UnhealthyReason } from '@lockstep/client/internal/base';
-import { errorTable, RequestError } from '@lockstep/client/internal/protocol';
+import { RequestError } from '@lockstep/client/internal/protocol';
 
 /** Returns true if calls may wait indefinitely on a member that is unhealthy for this reason. */
 export function blocksProgress(reason: string | undefined): boolean {
@@ -23,11 +23,14 @@ export function unavailableError(reason: UnhealthyReason): RequestError {
   return new RequestError('no_leader', `etcdserver: no leader${detail}`);
 }
 
-/** Returns the error for a write to a cluster whose voters have all lost their files. */
+/**
+ * Returns the error for a write to a cluster whose voters have all lost their files. Its code is
+ * also `no_leader`, so that lock waiters and standbys keep trying until the files are back.
+ */
 export function filesMissingError(): RequestError {
   return new RequestError(
-    'unhealthy_cluster',
-    `${errorTable.unhealthy_cluster.text}; writes are rejected because the data directory was ` +
+    'no_leader',
+    'etcdserver: no leader; writes are rejected because the data directory was ' +
       'deleted or moved, and a restart would lose them. Move it back or, if it is gone, run ' +
       '"lockstep snapshot save FILE" before the member stops, and restore that backup',
   );

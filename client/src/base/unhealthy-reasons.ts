@@ -4,7 +4,7 @@ const problems = {
   disk_stalled: 'has a disk that is not completing writes',
   disk_full: 'is almost out of disk space',
   files_missing:
-    'has lost the files in its data directory: move them back, or if they are gone and it is the only member, stop its writers and run "lockstep snapshot save FILE" before it stops',
+    'has lost the files in its data directory: move them back, or if they are gone and it is the only member, run "lockstep snapshot save FILE" before it stops',
   no_data: 'has no data yet',
   no_leader: 'has no leader',
   no_quorum: 'cannot get writes committed by a quorum',

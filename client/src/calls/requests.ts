@@ -73,7 +73,6 @@ const inconclusiveCodes: ReadonlySet<LockstepError['code']> = new Set([
   'client_expired',
   'no_space',
   'corrupt',
-  'unhealthy_cluster',
   'permission_denied',
   'user_name_empty',
   'invalid_auth_token',

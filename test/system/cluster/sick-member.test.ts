@@ -118,11 +118,12 @@ describe('a member that is running but unhealthy', { concurrency: 3 }, () => {
       ['del', 'color'],
       ['lease', 'grant', '60'],
     ]) {
-      const { code, stderr } = await cli(endpoints, ...write);
-      assert.equal(code, 1);
+      const { code, stderr } = await cli(endpoints, ...write, '--timeout', '3s');
+      assert.equal(code, 2);
       assert.match(stderr, /writes are rejected.*lockstep snapshot save FILE/s);
     }
     assert.match((await cli(endpoints, 'get', 'color')).stdout, /blue/);
+    assert.equal((await cli(endpoints, 'role', 'add', 'invitee')).code, 0);
     const saved = await cli(endpoints, 'snapshot', 'save', join(temporaryDirectory(), 'last.snap'));
     assert.match(saved.stdout, /^Saved revision 2 /, saved.stderr);
   });
