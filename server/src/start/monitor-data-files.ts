@@ -25,7 +25,7 @@ export function monitorDataFiles(
   };
 }
 
-async function areFilesMissing(dataDir: string): Promise<boolean> {
+export async function areFilesMissing(dataDir: string): Promise<boolean> {
   try {
     const names = await readdir(dataDir);
     return !names.includes(identityFile) || names.every((name) => sequenceOf(name) === undefined);

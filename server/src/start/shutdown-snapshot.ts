@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../member/member.ts';
+import { areFilesMissing } from './monitor-data-files.ts';
 
-/** The CLI allows 15 s for a shutdown, and the packaged services 20 s. */
-const waitMsMax = 10_000;
+/** Docker allows 10 s for a shutdown by default. */
+const waitMsMax = 8_000;
 const pollMs = 20;
 
 /**
@@ -14,6 +15,6 @@ export async function saveShutdownSnapshot(
   member: Member,
   sinceMs: number | undefined,
 ): Promise<void> {
-  if (sinceMs === undefined) return;
+  if (sinceMs === undefined || (await areFilesMissing(member.wal.location))) return;
   while (performance.now() < sinceMs + waitMsMax && member.saveForRestart()) await sleep(pollMs);
 }

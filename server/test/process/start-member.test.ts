@@ -207,3 +207,17 @@ test('a graceful shutdown saves a snapshot only if enough log has accumulated', 
   };
   assert.deepEqual([await snapshotsAfter(500_000), await snapshotsAfter(600_000)], [1, 2]);
 });
+
+test('a graceful shutdown writes nothing into a directory that has lost its files', async (t) => {
+  const options = { ...settings(t), snapshotBytesMin: 8_000_000 };
+  {
+    await using member = await startMember(options);
+    await using client = new Client({ endpoints: member.clientAddress });
+    await client.put('key', 'v'.repeat(1_100_000));
+    for (const name of readdirSync(options.dataDir)) rmSync(join(options.dataDir, name));
+  }
+  assert.deepEqual(
+    readdirSync(options.dataDir).filter((name) => name.startsWith('snapshot-')),
+    [],
+  );
+});
