@@ -89,13 +89,13 @@ test('writes free compacted history at least as fast as they add data', () => {
   assert.equal(store.stateBytes, store.liveBytes);
 });
 
-test('the deletions at the compaction point count as retained until the next compaction', () => {
+test('the deletions at the compaction point are counted until the next compaction', () => {
   const rig = new Rig().fill(1_000, '', 'k'.repeat(1_000));
   const { machine } = rig;
   const compact = () => {
     rig.run({ type: 'compact', revision: machine.store.revision });
     machine.store.sweep(Infinity);
-    return [machine.store.stateBytes - machine.store.liveBytes, machine.retainedBytes];
+    return [machine.store.stateBytes - machine.store.liveBytes, machine.store.sweptDeletionBytes];
   };
   rig.deleteAll();
   assert.deepEqual(compact(), [0, 1_074_890]);

@@ -123,9 +123,9 @@ export class Machine {
     return this.store.liveBytes + this.leases.bytes;
   }
 
-  /** Estimated memory of the compacted versions that are still needed. */
+  /** See {@link MvccStore.retainedBytes}. */
   get retainedBytes(): number {
-    return this.store.retainedBytes + this.store.sweptDeletionBytes;
+    return this.store.retainedBytes;
   }
 
   get clusterVersion(): number {

@@ -3,12 +3,18 @@ import { test } from 'node:test';
 import { type CompactionEvents, CompactionProposer } from './compaction-proposer.ts';
 
 /** Lets history grow under a quota of 100 bytes, and returns its size at the first compaction. */
-function compactsAt({ leads = true, liveBytes = 0, leaseBytes = 0, diskBytes = Infinity }) {
+function compactsAt({
+  leads = true,
+  sweptDeletionBytes = 0,
+  liveBytes = 0,
+  leaseBytes = 0,
+  diskBytes = Infinity,
+}) {
   const store = {
     revision: 0,
     compactRevision: 0,
     sweptRevision: 0,
-    sweptDeletionBytes: 0,
+    sweptDeletionBytes,
     stateBytes: 0,
     liveBytes,
     events: [],
@@ -53,4 +59,8 @@ test('history is not given up for a quota that is full without it', () => {
 test('only the leader compacts for a lack of disk space', () => {
   assert.equal(compactsAt({ leads: false, diskBytes: 140 }), undefined);
   assert.equal(compactsAt({ diskBytes: 80 }), 41);
+});
+
+test('the deletions at the compaction point count as history', () => {
+  assert.equal(compactsAt({ sweptDeletionBytes: 30 }), 21);
 });

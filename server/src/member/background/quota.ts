@@ -21,7 +21,7 @@ export interface MemoryUse {
   readonly stateBytes: number;
   /** The part of `stateBytes` that no compaction can free: the existing keys and the leases. */
   readonly liveBytes: number;
-  /** Compacted versions that backups, snapshots and watches still need, besides `stateBytes`. */
+  /** Compacted versions that backups and snapshots still need, in addition to `stateBytes`. */
   readonly retainedBytes: number;
 }
 
