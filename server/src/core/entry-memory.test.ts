@@ -65,7 +65,7 @@ test('ranges beyond the memory for results are omitted, and the state is the sam
   large.machine.resultBytesMax = () => Infinity;
   const [few, all] = [small, large].map((rig) => {
     const { clientId } = rig.run({ type: 'registerClient' });
-    const command = txn([...Array(12).fill(list()), list({ countOnly: true }), put('z')]);
+    const command = txn([...Array(17).fill(list()), list({ countOnly: true }), put('z')]);
     const { results } = rig.run(command, { clientId, sequence: 1, ackedBelow: 0 });
     return results
       .slice(0, -1)
@@ -75,8 +75,8 @@ test('ranges beyond the memory for results are omitted, and the state is the sam
     [10_000, 10_000, undefined],
     [0, 10_000, undefined],
   ];
-  assert.deepEqual(all, [...Array(12).fill(whole), counted]);
-  assert.deepEqual(few, [...Array(9).fill(whole), ...Array(3).fill([0, 10_000, true]), counted]);
+  assert.deepEqual(all, [...Array(17).fill(whole), counted]);
+  assert.deepEqual(few, [...Array(14).fill(whole), ...Array(3).fill([0, 10_000, true]), counted]);
   assert.equal(small.machine.hash(), large.machine.hash());
 });
 

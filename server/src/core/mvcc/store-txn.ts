@@ -22,8 +22,8 @@ interface TxnStore extends Pick<ViewedStore, 'walk'> {
   freeze(revision: number): SnapshotScan | undefined;
 }
 
-/** A pair's place in a result, including the spare capacity of its list. */
-const referenceBytes = 12;
+/** The memory of a pair's place in a result. */
+const referenceBytes = 8;
 /** The lowest limit on results. It exceeds what a recorded reply or a JSON response can hold. */
 export const resultBytesMin = 2 ** 20;
 
@@ -151,6 +151,7 @@ type SortOptions = Pick<RangeRequest, 'sortOrder' | 'sortTarget'>;
 
 /** A sorted read with a small limit sorts and trims its buffer whenever it holds this many keys. */
 const trimThreshold = 4_096;
+const exactLengthMin = 256;
 
 /**
  * Builds the reply to a range request as etcd does: the count covers the whole range, filters apply
@@ -200,7 +201,8 @@ class RangeCollector {
     const { limit, keysOnly, countOnly } = this.#request;
     let kvs = this.#compare === undefined ? this.#kvs : yield* sort(this.#kvs, this.#compare);
     const more = !countOnly && limit > 0 && kvs.length > limit;
-    if (more) kvs = kvs.slice(0, limit);
+    // The copy of a long list has no spare capacity.
+    if (more || kvs.length > exactLengthMin) kvs = kvs.slice(0, limit || undefined);
     const count = this.#count;
     return keysOnly ? { kvs, more, count, hidesValues: true } : { kvs, more, count };
   }

@@ -136,9 +136,13 @@ export class Quota {
     return stateBytesMax - stateBytes - retainedBytes;
   }
 
-  /** Returns the memory that the result of one request may take. A single range always fits. */
+  /**
+   * Returns the memory that the result of one request may take. That is more than is spare, because
+   * a result is short-lived, and always enough for a single range.
+   */
   resultBytesMax(use: MemoryUse): number {
-    return Math.max(this.spareBytes(use), use.stateBytes / 4, resultBytesMin);
+    const { stateBytesMax = Infinity } = this.#member.options;
+    return Math.max(this.spareBytes(use) + stateBytesMax / 5, use.stateBytes / 4, resultBytesMin);
   }
 
   /** Returns true if the state is within the cluster's quota but exceeds the learner's. */
