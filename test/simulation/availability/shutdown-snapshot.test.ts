@@ -11,8 +11,9 @@ async function startLeader(t, members) {
   const { member } = world.leader.host;
   const store = new MemberStore(member);
   const put = { key: 'key', value: 'v'.repeat(200_000), lease: '0' };
-  await world.advanceUntil(store.run('kv.put', put));
-  await world.advanceUntil(store.run('lease.grant', { id: '7', ttl: 2 }));
+  const written = [store.run('kv.put', put), store.run('lease.grant', { id: '7', ttl: 2 })];
+  await world.advance(500);
+  await Promise.all(written);
   return { world, member };
 }
 

@@ -32,7 +32,7 @@ export async function stormGateways(
   const gateways = random.pick([2, 3]);
   // Authentication is enabled automatically only at revision 1.
   const password = random.oneIn(3) && counterStart.value === 0 ? 'secret' : undefined;
-  const revision = random.oneIn(2) ? 1 : manyRevisions;
+  const revision = random.oneIn(2) || counterStart.value > 0 ? 1 : manyRevisions;
   const world = await EtcdWorld.start({ seed, trace, members, gateways, revision, password });
   try {
     const scene = new Scene(world, random, kinds);
