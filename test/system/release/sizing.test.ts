@@ -1,4 +1,4 @@
 import { testSize } from '../limits/sizing/steps.ts';
 
-testSize(512);
-testSize(1024);
+for (const mebibytes of [512, 1024])
+  testSize(mebibytes, ['small keys', 'large values', 'keys on one lease']);
