@@ -161,14 +161,14 @@ test('an encoder that throws aborts only its own response', async (t) => {
   assert.deepEqual([broken.failure, other.written, large.unsentBytes], ['broken', 5, 0]);
 });
 
-test('the long lists of unread replies to writes take at most half the limit', async (t) => {
+test('the long lists of unread replies to writes take at most half the limit and one more', async (t) => {
   const { respond, settle } = rig(t);
   const write = (own) => respond(30, { isRead: false, own });
-  const [first] = [write(10), write(10)];
-  assert.throws(() => write(2), { code: 'answer_too_large', message: /the write was applied/ });
+  const [first] = [write(15), write(15)];
+  assert.throws(() => write(15), { code: 'answer_too_large', message: /the write was applied/ });
   const short = write(1);
   await settle();
   assert.ok(short.written > 0);
   await first.readAll();
-  write(9);
+  write(15);
 });

@@ -112,9 +112,7 @@ export class LargeResponses {
     if (weight.isRead && this.#ownBytes > 0 && this.#ownBytes + own > this.#bytesMax) {
       throw new RequestError('too_many_requests');
     }
-    const isLongWrite =
-      !weight.isRead && Math.min(weight.ownBytes, this.#writeListBytes) > pieceBytes;
-    if (isLongWrite && this.#writeListBytes + weight.ownBytes > this.#bytesMax / 2)
+    if (!weight.isRead && weight.ownBytes > pieceBytes && this.#writeListBytes > this.#bytesMax / 2)
       throw droppedResponseError();
     const replacedBefore = this.#source.replacedBytes();
     const lane = this.#lanes.find((one) => weight.encodedBytes <= one.responseBytesMax) as Lane;
