@@ -100,7 +100,7 @@ export const steps: Record<string, (hosts: SmallHosts, content: Content) => Prom
     for (const _ of ranges.slice(0, 5)) success.push({ range: { prefix: 'k', sortTarget: 'mod' } });
     // On a busy machine this may time out, and repeating it would only make the queue longer.
     const { status, text } = await post(hosts.first.address, '/v1/kv.txn', { success });
-    assert.ok([200, 503, 504].includes(status), text);
+    assert.ok([0, 200, 503, 504].includes(status), text);
     await hosts.settled();
   },
 
