@@ -48,7 +48,11 @@ test('a member logs its start, leadership, snapshots, compactions, alarms and st
   await line(member, 'snapshot_saved', { level: 'info' });
   await line(member, 'alarm_raised', { level: 'warn', alarm: 'nospace', of: 'a' });
   assert.deepEqual(await member.stop(), { code: 0, signal: null }, member.describe());
-  assert.equal(linesOf(member).at(-1)?.event, 'stopping');
+  // A sole member may save a snapshot while it shuts down.
+  assert.equal(
+    linesOf(member).findLast(({ event }) => event !== 'snapshot_saved')?.event,
+    'stopping',
+  );
 });
 
 test('members log the leader, and the loss and return of another member', async (t) => {
