@@ -1,4 +1,4 @@
 import { testSize } from './sizing/steps.ts';
 
-// The release check tests the larger sizes.
+// The release check tests the larger sizes, and the other kinds of content.
 testSize(256);

@@ -1,4 +1,5 @@
 import { testSize } from '../limits/sizing/steps.ts';
 
-for (const mebibytes of [512, 1024])
-  testSize(mebibytes, ['small keys', 'large values', 'keys on one lease']);
+testSize(256, ['long keys', 'keys with a lease each']);
+testSize(512);
+testSize(1024);

@@ -11,6 +11,7 @@ import { SmallHosts } from './small-hosts.ts';
 
 /** The sizing table of the manual: the quota for each amount of memory, in MiB. */
 const quotas = { 256: 48, 512: 94, 1024: 256 };
+const mainKinds = ['small keys', 'large values', 'keys on one lease'];
 /** As after a restore. Such a revision takes more memory than a small one. */
 const longRevision = 2_000_000_000_000;
 
@@ -173,7 +174,7 @@ export const steps: Record<string, (hosts: SmallHosts, content: Content) => Prom
 };
 
 /** Defines a test for each kind of content, which reports the peak memory of each step. */
-export function testSize(mebibytes: number, kinds = Object.keys(contents)): void {
+export function testSize(mebibytes: number, kinds = mainKinds): void {
   for (const kind of kinds) {
     const name = `members with ${mebibytes} MiB survive a quota full of ${kind}`;
     test(name, withPrograms('etcdctl'), async (t) => {
