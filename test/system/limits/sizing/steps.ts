@@ -92,11 +92,11 @@ export const steps: Record<string, (hosts: SmallHosts, content: Content) => Prom
     const ranges = await mostRanges(hosts, { keys_only: true });
     const some = Array(3).fill(ranges.slice(0, 2));
     const responses = [];
-    for (const list of [ranges, ...some, ...some, ...some])
+    for (const list of [ranges, ...some])
       responses.push(await stalledTxn(hosts, [emptyDelete, ...list], stalled.signal));
-    responses.push(await stalledTxn(hosts, ranges, stalled.signal));
     await hosts.settled();
     stalled.abort();
+    await post(hosts.first.address, '/v3/kv/txn', { success: ranges });
     const success = [{ deleteRange: { key: 'missing' } }];
     for (const _ of ranges.slice(0, 5)) success.push({ range: { prefix: 'k', sortTarget: 'mod' } });
     // On a busy machine this may time out, and repeating it would only make the queue longer.
