@@ -1,5 +1,6 @@
 /** Internal exports for the CLI and worker threads. They may change in any version. */
 
+export { isOpenToAnyone } from './config/exposure.ts';
 export { answerSchemaJobs, SchemaThread } from './service/schemas/schema-thread.ts';
 export { checkJob, type SchemaJob } from './service/schemas/validate-folder.ts';
 
