@@ -15,6 +15,12 @@ export class AccessControl {
     this.needsAuth = needsAuth;
   }
 
+  /** @throws RequestError `no_leader` while authentication must be enabled first. */
+  requireAdmission(): void {
+    if (!this.needsAuth || this.#store.auth().enabled) return;
+    throw new RequestError('no_leader', 'etcdserver: no leader; authentication is not enabled yet');
+  }
+
   /**
    * Returns the caller with its current permissions.
    * @throws RequestError `user_name_empty` for a caller without an identity; `invalid_auth_token`
@@ -22,13 +28,8 @@ export class AccessControl {
    * authentication must be enabled first.
    */
   withCurrentPermissions(caller: Caller): Caller {
+    this.requireAdmission();
     const view = this.#store.auth();
-    if (!view.enabled && this.needsAuth) {
-      throw new RequestError(
-        'no_leader',
-        'etcdserver: no leader; authentication is not enabled yet',
-      );
-    }
     if (!view.enabled) return caller.authInfo === undefined ? caller : withoutPermissions(caller);
     const { identity } = caller;
     if (identity === undefined || identity.user === '') throw new RequestError('user_name_empty');

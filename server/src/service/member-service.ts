@@ -52,9 +52,14 @@ export class MemberService extends Service {
   constructor(options: MemberServiceOptions) {
     const { store, credentials } = options;
     super(store, options);
-    this.authentication = new MemberAuthenticator({ store, credentials, wallMs: this.wallMs });
     this.#store = store;
     this.#access = new AccessControl(store, this.wallMs, options.needsAuth);
+    this.authentication = new MemberAuthenticator({
+      store,
+      credentials,
+      wallMs: this.wallMs,
+      requireAdmission: () => this.#access.requireAdmission(),
+    });
     this.#shapes = new VisibleShapes(store, this.#access);
     this.#setup = {
       store,
@@ -131,6 +136,11 @@ export class MemberService extends Service {
   /** Ends the wait that `needsAuth` has asked for. */
   admitRequests(): void {
     this.#access.needsAuth = false;
+  }
+
+  override async confirmLeadership(): Promise<void> {
+    await super.confirmLeadership();
+    this.#access.requireAdmission();
   }
 
   override replacedBytes(): number {

@@ -62,7 +62,13 @@ test('a member that must enable authentication refuses all requests before', asy
   const enable = async () => api.call('auth.enable', {}, { caller: anyone });
   await assert.rejects(list(anyone), { code: 'no_leader' });
   await assert.rejects(enable(), { code: 'no_leader' });
+  const root = { name: 'root', password: 'r' };
+  await assert.rejects(async () => api.call('auth.login', root, { caller: anyone }), {
+    code: 'no_leader',
+  });
+  await assert.rejects(service.confirmLeadership(), { code: 'no_leader' });
   assert.equal(await service.enableAuthIfNew('r'), true);
+  await service.confirmLeadership();
   await assert.rejects(list(anyone), { code: 'user_name_empty' });
   const { token } = await api.call(
     'auth.login',

@@ -17,6 +17,8 @@ export interface MemberAuthenticatorOptions {
   readonly store: Store;
   readonly credentials: Credentials | undefined;
   readonly wallMs: () => number;
+  /** Throws while authentication is about to be enabled, so that clients log in again later. */
+  readonly requireAdmission: () => void;
 }
 
 /** Identifies callers by the users in the store. */
@@ -24,12 +26,14 @@ export class MemberAuthenticator implements Authenticator, UserSecrets {
   readonly #store: Store;
   readonly #credentials: Credentials | undefined;
   readonly #wallMs: () => number;
+  readonly #requireAdmission: () => void;
   readonly #passwords: PasswordChecks | undefined;
 
-  constructor({ store, credentials, wallMs }: MemberAuthenticatorOptions) {
+  constructor({ store, credentials, wallMs, requireAdmission }: MemberAuthenticatorOptions) {
     this.#store = store;
     this.#credentials = credentials;
     this.#wallMs = wallMs;
+    this.#requireAdmission = requireAdmission;
     this.#passwords = credentials === undefined ? undefined : new PasswordChecks(credentials);
   }
 
@@ -130,6 +134,7 @@ export class MemberAuthenticator implements Authenticator, UserSecrets {
     const view = this.#store.auth();
     if (view.enabled) return view;
     if (this.#store.status().isAwaitingData) throw unavailableError('no_data');
+    this.#requireAdmission();
     throw new RequestError('auth_not_enabled');
   }
 
