@@ -158,7 +158,7 @@ export class TcpPeerLink implements PeerLink {
     const max = this.#frameBytesMax;
     if (length > max && looksLikeTls(bytes)) {
       this.fail(
-        'the other member has peer TLS enabled but this member does not; use the same setting on all members',
+        'the other member has peer TLS enabled but this member does not; to move a running cluster to it, use --peer-allow-plaintext',
       );
       return;
     }

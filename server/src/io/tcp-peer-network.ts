@@ -1,10 +1,11 @@
 import net from 'node:net';
 import tls from 'node:tls';
-import { parseAddress } from '@lockstep/client/internal/base';
+import { formatAddress, parseAddress } from '@lockstep/client/internal/base';
 import type { PeerLink, PeerLinkHandler, PeerNetwork } from '../io-interfaces.ts';
 import { listenOnAll } from './listen-on-all-addresses.ts';
+import { createMixedServer, TlsFirstLink } from './mixed-peer-connections.ts';
 import { TcpPeerLink } from './tcp-peer-link.ts';
-import { clientRefusal } from './tls/handshake-failure.ts';
+import { clientRefusal, verificationFailure } from './tls/handshake-failure.ts';
 import type { TlsIdentity } from './tls/tls-identity.ts';
 
 export interface TcpPeerNetworkOptions {
@@ -23,6 +24,11 @@ export interface TcpPeerNetworkOptions {
   readonly tls?: TlsIdentity | undefined;
   /** Called when an incoming TLS connection is refused. */
   readonly refused?: ((sentence: string) => void) | undefined;
+  /**
+   * If set, connections that `tls` would refuse are reported here and used anyway, so that a
+   * running cluster can move to TLS.
+   */
+  readonly unverified?: ((sentence: string) => void) | undefined;
 }
 
 const peerNetworkDefaults = {
@@ -31,13 +37,17 @@ const peerNetworkDefaults = {
   frameBytesMax: 64 * 1024 * 1024,
 } as const;
 
-type Settings = TcpPeerNetworkOptions & Required<Omit<TcpPeerNetworkOptions, 'tls' | 'refused'>>;
+const withoutTls = 'the other member does not use TLS';
+
+type Settings = TcpPeerNetworkOptions &
+  Required<Pick<TcpPeerNetworkOptions, keyof typeof peerNetworkDefaults>>;
 
 export class TcpPeerNetwork implements PeerNetwork {
   readonly #options: Settings;
   readonly #links = new Set<TcpPeerLink>();
   /** Includes sockets whose TLS handshake is not complete. */
   readonly #acceptedSockets = new Set<net.Socket>();
+  readonly #unverified = new Set<net.Socket>();
   #servers: readonly net.Server[] = [];
   #incoming = 0;
   #onLink: ((link: PeerLink) => PeerLinkHandler) | undefined;
@@ -45,6 +55,11 @@ export class TcpPeerNetwork implements PeerNetwork {
 
   constructor(options: TcpPeerNetworkOptions = {}) {
     this.#options = { ...peerNetworkDefaults, ...options };
+  }
+
+  /** The number of open connections that were reported as `unverified`. */
+  get unverifiedLinks(): number {
+    return this.#unverified.size;
   }
 
   /**
@@ -65,17 +80,80 @@ export class TcpPeerNetwork implements PeerNetwork {
   }
 
   dial(address: string, handler: PeerLinkHandler, ip?: string): PeerLink {
+    const { tls: identity, unverified } = this.#options;
+    if (unverified === undefined) return this.#dial(address, handler, ip, identity).link;
+    return new TlsFirstLink(
+      {
+        tls: (first) => this.#dial(address, first, ip, identity),
+        plaintext: (second) => {
+          const { link, socket } = this.#dial(address, second, ip, undefined);
+          socket.once('connect', () => this.#admit(socket, `to ${address}`, withoutTls));
+          return link;
+        },
+      },
+      handler,
+    );
+  }
+
+  #dial(
+    address: string,
+    handler: PeerLinkHandler,
+    ip: string | undefined,
+    identity: TlsIdentity | undefined,
+  ): { link: PeerLink; socket: net.Socket } {
     const parsed = parseAddress(address);
     const target = parsed?.port === 0 ? undefined : parsed;
-    const identity = this.#options.tls;
     const canDial = target !== undefined && !this.#closed;
-    const socket = canDial && identity ? dialTls(target, identity, ip) : new net.Socket();
+    const socket = canDial && identity ? this.#dialTls(target, identity, ip) : new net.Socket();
     const link = this.#createLink(socket, address, 'dialed');
     link.start(handler);
     if (this.#closed) link.fail('this member is shutting down');
     else if (target === undefined) link.fail(`"${address}" is not a valid host:port address`);
     else if (identity === undefined) socket.connect(target.port, ip ?? target.host);
-    return link;
+    return { link, socket };
+  }
+
+  /**
+   * Opens a TLS connection with the currently loaded certificate, and checks for a renewed one to
+   * use next time.
+   */
+  #dialTls(
+    target: { host: string; port: number },
+    identity: TlsIdentity,
+    ip: string | undefined,
+  ): tls.TLSSocket {
+    identity.refresh().catch(ignoreRefreshError);
+    const socket: tls.TLSSocket = tls.connect({
+      ...identity.context,
+      host: ip ?? target.host,
+      port: target.port,
+      // Node verifies the certificate against this name, if there is one.
+      servername: net.isIP(target.host) === 0 ? target.host : undefined,
+      rejectUnauthorized: this.#rejectsUnauthorized(identity),
+    });
+    // Runs before other listeners, so that nothing is sent to a member whose certificate is not
+    // allowed.
+    socket.prependListener('secureConnect', () => {
+      const reason = refusalOf(socket, identity);
+      if (!this.#admit(socket, `to ${formatAddress(target)}`, reason))
+        socket.destroy(new Error(reason));
+    });
+    return socket;
+  }
+
+  #rejectsUnauthorized(identity: TlsIdentity): boolean {
+    return identity.requiresCertificate && this.#options.unverified === undefined;
+  }
+
+  /** Returns whether to use a connection. @param reason why it fails verification, if it does. */
+  #admit(socket: net.Socket, peer: string, reason: string | undefined): boolean {
+    const { unverified } = this.#options;
+    if (reason === undefined) return true;
+    if (unverified === undefined) return false;
+    this.#unverified.add(socket);
+    socket.once('close', () => this.#unverified.delete(socket));
+    unverified(`the peer connection ${peer} is unverified: ${reason}`);
+    return true;
   }
 
   accept(onLink: (link: PeerLink) => PeerLinkHandler): void {
@@ -99,21 +177,38 @@ export class TcpPeerNetwork implements PeerNetwork {
   }
 
   #createServer(): net.Server {
-    const { tls: identity, incomingMax, silenceMsMax } = this.#options;
+    const { tls: identity, unverified, silenceMsMax } = this.#options;
     if (identity === undefined) {
       return net.createServer({ noDelay: true }, (socket) => this.#acceptSocket(socket));
     }
+    const secure = this.#createTlsServer(identity);
+    if (unverified === undefined) return secure;
+    const mixed = createMixedServer({
+      silenceMsMax,
+      tls: (socket) => secure.emit('connection', socket),
+      plaintext: (socket) => {
+        this.#admit(socket, `from ${socket.remoteAddress}`, withoutTls);
+        this.#acceptSocket(socket);
+      },
+    });
+    mixed.maxConnections = secure.maxConnections;
+    return mixed;
+  }
+
+  #createTlsServer(identity: TlsIdentity): tls.Server {
+    const { incomingMax, silenceMsMax } = this.#options;
     const server = tls.createServer(
       {
         ...identity.context,
         noDelay: true,
         handshakeTimeout: silenceMsMax,
         requestCert: identity.requiresCertificate,
-        rejectUnauthorized: identity.requiresCertificate,
+        rejectUnauthorized: this.#rejectsUnauthorized(identity),
       },
       (socket) => {
-        const reason = identity.admit(socket);
-        if (reason === undefined) return this.#acceptSocket(socket);
+        const reason = refusalOf(socket, identity);
+        if (this.#admit(socket, `from ${socket.remoteAddress}`, reason))
+          return this.#acceptSocket(socket);
         this.#reportRejection(socket, reason);
         socket.destroy();
       },
@@ -142,7 +237,7 @@ export class TcpPeerNetwork implements PeerNetwork {
     return server;
   }
 
-  #reportRejection({ remoteAddress }: net.Socket, reason: string): void {
+  #reportRejection({ remoteAddress }: net.Socket, reason: string | undefined): void {
     // `remoteAddress` is undefined once the connection is closed.
     const from = remoteAddress === undefined ? '' : ` from ${remoteAddress}`;
     this.#options.refused?.(`rejected a peer connection${from}: ${reason}`);
@@ -172,31 +267,10 @@ export class TcpPeerNetwork implements PeerNetwork {
   }
 }
 
-/**
- * Opens a TLS connection with the currently loaded certificate, and checks for a renewed one to use
- * next time.
- */
-function dialTls(
-  target: { host: string; port: number },
-  identity: TlsIdentity,
-  ip: string | undefined,
-): tls.TLSSocket {
-  identity.refresh().catch(ignoreRefreshError);
-  const socket: tls.TLSSocket = tls.connect({
-    ...identity.context,
-    host: ip ?? target.host,
-    port: target.port,
-    // Node verifies the certificate against this name, if there is one.
-    servername: net.isIP(target.host) === 0 ? target.host : undefined,
-    rejectUnauthorized: identity.requiresCertificate,
-  });
-  // Runs before other listeners, so that nothing is sent to a member whose certificate is not
-  // allowed.
-  socket.prependListener('secureConnect', () => {
-    const reason = identity.admit(socket);
-    if (reason !== undefined) socket.destroy(new Error(reason));
-  });
-  return socket;
+/** Returns why the other member's certificate is not acceptable, if it isn't. */
+function refusalOf(socket: tls.TLSSocket, identity: TlsIdentity): string | undefined {
+  const failure = identity.requiresCertificate ? verificationFailure(socket) : undefined;
+  return failure ?? identity.admit(socket);
 }
 
 /** `refresh` reports errors itself and never rejects. */

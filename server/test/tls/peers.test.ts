@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { describe, type TestContext, test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { Client, Members } from '@lockstep/client';
 import { type RunningMember, startMember } from '@lockstep/server';
@@ -103,6 +103,61 @@ test('a dialing member needs TLS and a certificate of the same CA', async (t) =>
   assert.equal(typeof (await a.dial({})), 'string');
   assert.match(a.refused.join(), /it does not use TLS/);
   assert.deepEqual(a.frames, []);
+});
+
+describe('a member that is moving to TLS', () => {
+  const echo = Uint8Array.of(1, 2, 3);
+
+  async function moving(authority: TestAuthority, kept: Kept) {
+    const reports: string[] = [];
+    const unverified = (sentence: string) => reports.push(sentence);
+    return { reports, options: { ...(await tlsOf(authority, kept)), unverified } };
+  }
+
+  test('works with a plaintext member in both directions, and reports it', async (t) => {
+    const authority = new TestAuthority(t);
+    const { reports, options } = await moving(authority, authority.issue('a'));
+    assert.deepEqual(await (await listening(t, {})).dial(options), echo);
+    assert.deepEqual(await (await listening(t, options)).dial({}), echo);
+    assert.match(reports.join('\n'), /to 127.* does not use TLS\n.*from 127.* does not use TLS$/);
+  });
+
+  test('uses TLS with a member that has it', async (t) => {
+    const authority = new TestAuthority(t);
+    const { reports, options } = await moving(authority, authority.issue('a'));
+    const moved = await tlsOf(authority, authority.issue('b'));
+    assert.deepEqual(await (await listening(t, moved)).dial(options), echo);
+    const listener = await listening(t, options);
+    for (const dialer of [moved, options]) assert.deepEqual(await listener.dial(dialer), echo);
+    assert.deepEqual(reports, []);
+  });
+
+  test('reports a bad certificate on both sides, without cutting its member off', async (t) => {
+    const authority = new TestAuthority(t);
+    const good = await moving(authority, authority.issue('a'));
+    const bad = await moving(authority, new TestAuthority(t).issue('b'));
+    assert.deepEqual(await (await listening(t, bad.options)).dial(good.options), echo);
+    assert.deepEqual(await (await listening(t, good.options)).dial(bad.options), echo);
+    assert.match(good.reports.join('\n'), /to .* trusted CA.*\n.*from .* trusted CA/);
+  });
+
+  test('does not mistake a frame of 790 bytes for a handshake', async (t) => {
+    const authority = new TestAuthority(t);
+    const { port } = await listening(t, (await moving(authority, authority.issue('a'))).options);
+    const network = new TcpPeerNetwork();
+    t.after(() => network.close());
+    const { promise, resolve } = Promise.withResolvers();
+    const frame = new Uint8Array(790);
+    network.dial(`127.0.0.1:${port}`, { ...quiet, frame: resolve, closed: resolve }).send(frame);
+    assert.deepEqual(await promise, frame);
+  });
+
+  test('is the only kind of TLS member that dials plaintext', async (t) => {
+    const authority = new TestAuthority(t);
+    const plain = await listening(t, {});
+    assert.equal(typeof (await plain.dial(await tlsOf(authority, authority.issue('a')))), 'string');
+    assert.deepEqual(plain.frames, []);
+  });
 });
 
 test('an intermediate CA can be the only trusted one', async (t) => {

@@ -5,11 +5,16 @@ import type { TLSSocket } from 'node:tls';
  * scanners do.
  */
 export function clientRefusal(error: NodeJS.ErrnoException, socket: TLSSocket): string | undefined {
-  // The result of the verification is only on the socket. It is a string, although Node's types
-  // declare an Error.
+  const failure = verificationFailure(socket);
+  return failure ?? (error.code === 'ECONNRESET' ? undefined : handshakeFailure(error));
+}
+
+/** Returns why the other side's certificate failed verification, if it did. */
+export function verificationFailure(socket: TLSSocket): string | undefined {
+  // A string, although Node's types declare an Error.
   const code: unknown = socket.authorizationError;
-  if (typeof code === 'string') return handshakeFailure(Object.assign(new Error(code), { code }));
-  return error.code === 'ECONNRESET' ? undefined : handshakeFailure(error);
+  if (typeof code !== 'string') return undefined;
+  return handshakeFailure(Object.assign(new Error(code), { code }));
 }
 
 /**
