@@ -133,6 +133,10 @@ export class MemberService extends Service {
     return enabled || isNew;
   }
 
+  hasRootUser(): boolean {
+    return this.#store.auth().user('root') !== undefined;
+  }
+
   /** Ends the wait that `needsAuth` has asked for. */
   admitRequests(): void {
     this.#access.needsAuth = false;

@@ -7,11 +7,12 @@ import type { MemberService } from '../service/member-service.ts';
  * Enables authentication in a new store if there is a password for root, and retries until the
  * cluster has a quorum.
  * @returns a warning if the password has no effect.
- * @throws Error (rejects) if the password cannot be used, if the store would be open to the network by default, or when the signal aborts.
+ * @throws Error (rejects) if the password cannot be used or would be ignored, if the store would be
+ * open to the network by default, or when the signal aborts.
  */
 export async function enableAuth(
   service: MemberService,
-  { rootPassword, requiresAuth = false, listen }: MemberConfig,
+  { rootPassword, requiresAuth, listen }: MemberConfig,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   if (rootPassword === undefined && !requiresAuth) return undefined;
@@ -26,10 +27,17 @@ export async function enableAuth(
       error instanceof RequestError && (error.kind.retryable || error.code === 'user_name_empty'),
   });
   if (!isEnabled && requiresAuth) throw new Error(openStoreMessage(listen));
+  // The operator of a store with a root user has left it open, as with `auth disable`.
+  if (!isEnabled && !service.hasRootUser()) throw new Error(ignoredPasswordMessage);
   service.admitRequests();
   if (isEnabled) return undefined;
   return 'ETCD_ROOT_PASSWORD has no effect on a store that is already in use without authentication; run "lockstep auth enable" instead';
 }
+
+const ignoredPasswordMessage =
+  'ETCD_ROOT_PASSWORD cannot protect a store that is already in use, because its clients have no ' +
+  'users yet. Start without it, give the clients users, and then run "lockstep user add root" and ' +
+  '"lockstep auth enable"';
 
 function openStoreMessage(listen: string): string {
   return (

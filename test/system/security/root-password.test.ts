@@ -7,6 +7,7 @@ import {
   type MemberPlan,
   planMembers,
   serveArguments,
+  startCluster,
 } from '../../support/processes/real-cluster.ts';
 
 test('with ETCD_ROOT_PASSWORD, the members of a new cluster enable authentication', async (t) => {
@@ -42,6 +43,19 @@ test('with ETCD_ROOT_PASSWORD, the members of a new cluster enable authenticatio
     /ETCD_ROOT_PASSWORD has no effect on a store that is already in use/,
   );
   assert.equal((await lockstep([...put, ...endpoints])).code, 0, 'it stays disabled');
+});
+
+test('a used store without a root user does not start with a password that it would ignore', async (t) => {
+  const member = (await startCluster(t, 1)).member(0);
+  const endpoint = ['--endpoints', member.address];
+  assert.equal((await lockstep(['put', 'a', '1', ...endpoint])).code, 0);
+  await member.stop();
+  const variables = { ETCD_ROOT_PASSWORD: 'secret' };
+  const { code, stderr } = await lockstep(serveArguments(member.plan), { variables });
+  assert.equal(code, 1);
+  assert.match(stderr, /ETCD_ROOT_PASSWORD cannot protect .* "lockstep auth enable"/);
+  await member.run();
+  assert.equal((await lockstep(['get', 'a', ...endpoint])).stdout, 'a\n1\n');
 });
 
 test('a certificate for root replaces a forgotten password, also if clients use none', async (t) => {
