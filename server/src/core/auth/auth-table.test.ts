@@ -187,3 +187,18 @@ test('the encoded auth state does not depend on the order of changes', () => {
   other.do({ action: 'roleAdd', role: 'a' }, { action: 'roleAdd', role: 'c' });
   assert.deepEqual(bytesOf(one), bytesOf(other));
 });
+
+test('authentication that was once enabled is remembered, also through a snapshot', () => {
+  const rig = new Rig().do(user('root'), grantRole('root', 'root'));
+  rig.do({ action: 'roleAdd', role: 'ops' }, permit('ops', 'a'));
+  const answers = () => {
+    const restored = new AuthTable();
+    restored.restore(rig.table.state);
+    return [rig.table.mayHaveBeenEnabled, restored.mayHaveBeenEnabled];
+  };
+  assert.deepEqual(answers(), [false, false]);
+  rig.do(enable);
+  assert.deepEqual(answers(), [true, true]);
+  rig.do(disable, user('ada'));
+  assert.deepEqual(answers(), [true, true]);
+});

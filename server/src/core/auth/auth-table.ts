@@ -27,12 +27,19 @@ type Action<Name extends AuthChange['action']> = Extract<AuthChange, { action: N
  */
 export class AuthTable {
   #state: AuthState = initialAuth;
+  #mayHaveBeenEnabled = false;
 
   get state(): AuthState {
     return this.#state;
   }
 
+  /** False only if authentication has never been enabled. Not part of the replicated state. */
+  get mayHaveBeenEnabled(): boolean {
+    return this.#mayHaveBeenEnabled;
+  }
+
   restore(records: AuthRecords): void {
+    this.#mayHaveBeenEnabled = records.enabled || !hasOnlyGrown(records);
     this.#state = new AuthState(records);
   }
 
@@ -74,6 +81,7 @@ export class AuthTable {
     if (user === undefined) return 'root_user_missing';
     if (!user.roles.includes(root)) return 'root_role_missing';
     const { revision, users, roles } = state;
+    this.#mayHaveBeenEnabled = true;
     this.#state = new AuthState({ enabled: true, secret, revision, users, roles });
     return undefined;
   }
@@ -184,6 +192,17 @@ export class AuthTable {
     const records = { enabled, secret, users, roles, ...changed, revision: this.#nextRevision };
     this.#state = new AuthState(records);
   }
+}
+
+/**
+ * Returns true if additions account for every revision. A snapshot has no other trace of
+ * `authDisable`, which takes a revision and adds nothing.
+ */
+function hasOnlyGrown({ revision, users, roles }: AuthRecords): boolean {
+  let additions = users.size + roles.size;
+  for (const user of users.values()) additions += user.roles.length;
+  for (const role of roles.values()) additions += role.permissions.length;
+  return revision === initialAuth.revision + additions;
 }
 
 function withoutRole(user: AuthUser, role: string): AuthUser {
