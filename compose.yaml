@@ -24,13 +24,14 @@ x-environment: &environment
   # For the CLI under `docker compose exec`.
   LOCKSTEP_ENDPOINTS: lockstep-1:2379,lockstep-2:2379,lockstep-3:2379
 
+# The http:// peer URLs trust Compose's private network, even once the cluster has a password.
 services:
   lockstep-1:
     <<: *member
     environment:
       <<: *environment
       LOCKSTEP_NAME: lockstep-1
-      LOCKSTEP_PEER_ADVERTISE: lockstep-1:2380
+      LOCKSTEP_PEER_ADVERTISE: http://lockstep-1:2380
       LOCKSTEP_ADVERTISE: 127.0.0.1:2379
     ports: ['127.0.0.1:2379:2379']
     volumes: ['data-1:/var/lib/lockstep']
@@ -40,7 +41,7 @@ services:
     environment:
       <<: *environment
       LOCKSTEP_NAME: lockstep-2
-      LOCKSTEP_PEER_ADVERTISE: lockstep-2:2380
+      LOCKSTEP_PEER_ADVERTISE: http://lockstep-2:2380
       LOCKSTEP_ADVERTISE: 127.0.0.1:22379
     ports: ['127.0.0.1:22379:2379']
     volumes: ['data-2:/var/lib/lockstep']
@@ -50,7 +51,7 @@ services:
     environment:
       <<: *environment
       LOCKSTEP_NAME: lockstep-3
-      LOCKSTEP_PEER_ADVERTISE: lockstep-3:2380
+      LOCKSTEP_PEER_ADVERTISE: http://lockstep-3:2380
       LOCKSTEP_ADVERTISE: 127.0.0.1:32379
     ports: ['127.0.0.1:32379:2379']
     volumes: ['data-3:/var/lib/lockstep']

@@ -472,6 +472,13 @@ export interface StatusResult {
    * been detected.
    */
   readonly otherStores?: readonly string[] | undefined;
+  /**
+   * `exposed` if the peer port bypasses the credentials that protect the data, and `trusted` if an
+   * `http://` URL has opened it on purpose. Absent otherwise.
+   */
+  readonly openPeerPort?: 'exposed' | 'trusted' | undefined;
+  /** With `--peer-allow-plaintext`, the number of peer connections that still depend on it. */
+  readonly unverifiedPeerLinks?: number | undefined;
   /** True while the member's files may still contain erased values. Absent otherwise. */
   readonly isErasing?: boolean | undefined;
   /**

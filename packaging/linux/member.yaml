@@ -8,6 +8,7 @@ data-dir: /var/lib/lockstep
 listen: 127.0.0.1:2379
 
 # A cluster of three members. Each host has its own name and addresses, and the same list. Set them before the first start.
+# With a password, the peer port needs TLS or, on a private network, an http:// URL.
 #name: a
 #listen: 10.0.0.1:2379
 #peer-listen: 10.0.0.1:2380

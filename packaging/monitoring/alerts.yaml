@@ -123,6 +123,13 @@ groups:
         annotations:
           summary: 'A certificate on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
 
+      - alert: LockstepPeerPortExposed
+        expr: lockstep_peer_port_exposed == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Anyone who can reach the peer port of {{ $labels.instance }} can bypass authentication.'
+
       # Applies to clusters that are at least two days old (gateways report cluster version 0). A member forgets its last
       # backup time when it restarts, so the rule takes the maximum over two days.
       - alert: LockstepBackup

@@ -421,6 +421,9 @@ export interface StoreStatus {
    * Peer addresses where a different store has its own leader (split brain). See `StatusResult`.
    */
   readonly otherStores?: readonly string[] | undefined;
+  /** See `StatusResult`. */
+  readonly openPeerPort?: 'exposed' | 'trusted' | undefined;
+  readonly unverifiedPeerLinks?: number | undefined;
   /** True while files of this member may hold erased values. */
   readonly isErasing?: boolean | undefined;
   /**

@@ -1,4 +1,4 @@
-import type { Members } from '@lockstep/client';
+import type { Client, Members } from '@lockstep/client';
 import type { MemberInfo } from '@lockstep/client/protocol';
 import {
   type Context,
@@ -73,7 +73,7 @@ lockstep member list --output table`,
       examples: 'lockstep member add d --peer-address 127.0.0.1:4010',
       run(context, { name, peerAddress, learner = false }) {
         checkName(name);
-        return withMembers(context, async (members) => {
+        return withMembers(context, async (members, client) => {
           const existing = (await members.list()).find((member) => member.name === name);
           if (existing !== undefined) {
             throw new UsageError(
@@ -81,6 +81,7 @@ lockstep member list --output table`,
                 `"lockstep member replace ${name}"`,
             );
           }
+          const scheme = await peerSchemeOf(client);
           const result = await members.add({ peerAddress, learner });
           const outcome = learner
             ? `it will remain a learner until you run "lockstep member promote ${name}"`
@@ -88,7 +89,7 @@ lockstep member list --output table`,
           const headline = `member ${name} (${result.member.memberId}) added: ${outcome}`;
           return {
             json: result,
-            text: `${headline}\n${startInstructions(name, result.member, result.members)}`,
+            text: `${headline}\n${startInstructions(name, result.member, result.members, scheme)}`,
           };
         });
       },
@@ -137,7 +138,7 @@ lockstep member list --output table`,
       },
       examples: 'lockstep member replace c --peer-address 127.0.0.1:4014',
       run: (context, { member: target, ...options }) =>
-        withMembers(context, async (members) => {
+        withMembers(context, async (members, client) => {
           const old = findMember(await members.list(), target);
           const { peerAddress = old.peerAddress, name = old.name } = options;
           if (options.name === undefined && name === '') {
@@ -146,12 +147,13 @@ lockstep member list --output table`,
             );
           }
           checkName(name);
+          const scheme = await peerSchemeOf(client);
           const result = await members.replace(old.memberId, peerAddress);
           const others = result.members.filter(({ memberId }) => memberId !== old.memberId);
           const headline = `member ${name} (${result.member.memberId}) added: it will replace ${memberTitle(old)} once it has caught up`;
           return {
             json: result,
-            text: `${headline}\n${startInstructions(name, result.member, others)}`,
+            text: `${headline}\n${startInstructions(name, result.member, others, scheme)}`,
           };
         }),
     }),
@@ -197,10 +199,10 @@ async function dropAdminEndpoint({ io }: Context, { peerAddress }: MemberInfo): 
 
 async function withMembers<Result>(
   context: Context,
-  use: (members: Members) => Promise<Result>,
+  use: (members: Members, client: Client) => Promise<Result>,
 ): Promise<Result> {
   const { Members } = await import('@lockstep/client');
-  return withClient(context, (client) => use(new Members(client)));
+  return withClient(context, (client) => use(new Members(client), client));
 }
 
 /** @param target name, id or peer address. @throws UsageError unless exactly one member matches. */
@@ -258,6 +260,13 @@ function checkName(name: string): void {
   );
 }
 
+/** Returns `http://` if the cluster's peer ports are open on purpose, so that a new one is too. */
+async function peerSchemeOf(client: Client): Promise<string> {
+  const { Maintenance } = await import('@lockstep/client');
+  const { openPeerPort } = await new Maintenance(client).status();
+  return openPeerPort === 'trusted' ? 'http://' : '';
+}
+
 /**
  * Returns the settings to start a new member with. The YAML version is commented out, so that they
  * can be pasted into a shell or an environment file.
@@ -266,6 +275,7 @@ function startInstructions(
   name: string,
   added: MemberInfo,
   members: readonly MemberInfo[],
+  scheme: string,
 ): string {
   const others = members
     .filter((member) => member.memberId !== added.memberId && member.name !== '')
@@ -275,13 +285,13 @@ function startInstructions(
 Start it on its host with an empty data directory and these "lockstep serve" settings:
 
 LOCKSTEP_NAME="${name}"
-LOCKSTEP_PEER_LISTEN="${added.peerAddress}"
+LOCKSTEP_PEER_LISTEN="${scheme}${added.peerAddress}"
 LOCKSTEP_INITIAL_CLUSTER="${list}"
 LOCKSTEP_INITIAL_CLUSTER_STATE="existing"
 
 # Or in member.yaml. A former member at this address can keep its existing settings and files.
 #name: "${name}"
-#peer-listen: "${added.peerAddress}"
+#peer-listen: "${scheme}${added.peerAddress}"
 #initial-cluster: "${list}"
 #initial-cluster-state: existing
 `;

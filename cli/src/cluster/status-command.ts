@@ -69,6 +69,7 @@ async function statusOf(context: Context, checked: CheckTargets): Promise<Answer
       rows.length === 0 ? [] : [{ head, rows: rows.map(statusRow) }, ...rows.flatMap(errorLines)],
     warnings: [
       ...foreignRows.map(({ endpoint }) => `${endpoint}: ${foreignEndpointText(checked)}`),
+      ...rows.flatMap(peerPortWarnings),
       ...splitBrainWarnings(
         rows.map(({ endpoint, status }) => [endpoint, status.header.clusterId]),
       ),
@@ -76,6 +77,23 @@ async function statusOf(context: Context, checked: CheckTargets): Promise<Answer
     notes: absentNotes(checked),
     exitCode,
   };
+}
+
+function peerPortWarnings({ endpoint, status }: EndpointStatus): string[] {
+  const { openPeerPort, unverifiedPeerLinks, unreachable } = status;
+  if (unverifiedPeerLinks !== undefined) {
+    return unverifiedPeerLinks === 0 && unreachable === undefined
+      ? [
+          `${endpoint}: all peer connections use TLS; once no member needs --peer-allow-plaintext, remove it`,
+        ]
+      : [
+          `${endpoint}: still needs --peer-allow-plaintext; its log names the peers without valid TLS`,
+        ];
+  }
+  if (openPeerPort !== 'exposed') return [];
+  return [
+    `${endpoint}: anyone who can reach its peer port can act as a member, without credentials; move to peer TLS or, on a private network, give --peer-listen an http:// URL`,
+  ];
 }
 
 /**

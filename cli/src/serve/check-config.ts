@@ -35,7 +35,7 @@ export async function checkGatewayConfig(io: Io, config: GatewayConfig): Promise
   return `The settings are valid. The gateway would
   serve clients at ${formatListener(clientTls, advertise, [listen, ...alsoListen])}
   forward their requests to ${upstream.join(', ')}
-`;
+${config.whyUsersNeeded === undefined ? '' : '  exit unless that cluster has users, because its callers need no certificate\n'}`;
 }
 
 function describeFirstStart(

@@ -44,6 +44,8 @@ export const serveFlags: Readonly<Record<string, OptionRow>> = {
     '--peer-trusted-ca-file <file>': 'CA certificates that members use to verify each other',
     '--peer-client-cert-auth [yes]':
       'accepted for etcd compatibility; implied by --peer-trusted-ca-file',
+    '--peer-allow-plaintext [yes]':
+      'also work with members that lack peer TLS, while you move a running cluster to it',
     '--peer-crl-file <file>': 'revocation list (CRL) for member certificates',
     '--peer-cert-allowed-cn <list>': 'common names allowed in member certificates (default: any)',
     '--peer-cert-allowed-hostname <list>':
@@ -113,6 +115,8 @@ export const serveFlags: Readonly<Record<string, OptionRow>> = {
     '--upstream-key-file <file>': 'private key for --upstream-cert-file',
     '--upstream-trusted-ca-file <file>':
       'CA certificates for verifying the etcd cluster (default: those built into Node.js)',
+    '--allow-anonymous [yes]':
+      "let callers without credentials use the gateway's certificate if the cluster has no users",
     '--cache-bytes <bytes>':
       'gateway memory for caching serializable reads; 0 disables the cache (default: 0)',
   }),

@@ -46,6 +46,7 @@ test('the default configuration is a single durable member on the default ports'
     join: undefined,
     clientTls: undefined,
     peerTls: undefined,
+    peerPort: { kind: 'closed' },
     warnings: [],
   });
 });

@@ -10,6 +10,7 @@ import {
   wildcardProblem,
 } from './advertise-address.ts';
 import { ConfigError } from './config-error.ts';
+import { whyUpstreamNeedsUsers } from './exposure.ts';
 import type { Diagnostics } from './initial-cluster.ts';
 import type { MemberConfig } from './member.ts';
 import { splitAddress } from './setting-kinds.ts';
@@ -62,6 +63,8 @@ export interface GatewayConfig
   readonly upstream: readonly string[];
   /** Undefined if all connections are plaintext. */
   readonly upstreamTls?: UpstreamTls | undefined;
+  /** Set if the gateway must not serve an upstream cluster that has no users. Says why. */
+  readonly whyUsersNeeded?: string | undefined;
   /** Cache size for replies to serializable reads; 0 disables the cache. */
   readonly cacheBytes: number;
 }
@@ -108,9 +111,13 @@ export function resolveGatewayConfig(
   const { clientTls } = tlsConfig(given, found);
   problems.push(...schemeProblems(own, nameOf));
   const upstream = upstreamOf(given, found);
-  refuseSelfUpstream([given.listen, ...given.alsoListen], upstream.upstream, found);
+  const addresses = [given.listen, ...given.alsoListen];
+  refuseSelfUpstream(addresses, upstream.upstream, found);
   if (problems.length > 0) throw new ConfigError(problems);
   const { name, listen, alsoListen, metricsListen, allowOrigins, hostWhitelist, logLevel } = given;
+  const { upstreamCertFile, allowAnonymous = false } = given;
+  const ports = { addresses, clientTls, upstreamCertFile, allowAnonymous };
+  const whyUsersNeeded = whyUpstreamNeedsUsers(ports, nameOf);
   return {
     name,
     listen,
@@ -125,6 +132,7 @@ export function resolveGatewayConfig(
     warnings,
     clientTls,
     ...upstream,
+    ...(whyUsersNeeded !== undefined && { whyUsersNeeded }),
     cacheBytes: given.cacheBytes ?? 0,
   };
 }

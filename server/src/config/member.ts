@@ -3,8 +3,6 @@ import { limits } from '@lockstep/client/internal/protocol';
 import { schemeProblems, tlsMetricsAddresses } from './address-schemes.ts';
 import {
   hostPart,
-  isImageDefault,
-  isLoopback,
   isWildcard,
   portOf,
   reachableAddress,
@@ -12,8 +10,9 @@ import {
   wildcardProblem,
 } from './advertise-address.ts';
 import { ConfigError } from './config-error.ts';
+import { type MemberExposure, memberExposure } from './exposure.ts';
 import { checkCluster, type Diagnostics, joinAddressesOf } from './initial-cluster.ts';
-import { type ClusterEntry, isSameAddress, splitAddress } from './setting-kinds.ts';
+import { type ClusterEntry, isSameAddress } from './setting-kinds.ts';
 import type { AuthConfig } from './settings.ts';
 import {
   type AutoCompactionMode,
@@ -28,7 +27,7 @@ import {
 import { type TlsConfig, tlsConfig } from './tls.ts';
 import { upstreamKeys } from './upstream-settings.ts';
 
-export interface MemberConfig extends AuthConfig, TlsConfig {
+export interface MemberConfig extends AuthConfig, TlsConfig, MemberExposure {
   /** Unique within the cluster. */
   readonly name: string;
   readonly dataDir: string;
@@ -46,16 +45,8 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
   readonly peerAdvertise: string;
   /** True if a fixed peer address is configured, which other members may already know. */
   readonly hasPeerSetting?: boolean | undefined;
-  /**
-   * True if clients need TLS or a password, and no peer settings are configured. The peer port then
-   * binds to loopback as long as there are no peers.
-   */
-  readonly isPeerPortOnlyForPeers?: boolean | undefined;
-  /**
-   * True if only the container image has put the client port on the network. The member then exits
-   * unless authentication is enabled.
-   */
-  readonly requiresAuth?: boolean | undefined;
+  /** True while the cluster moves to peer TLS, so that members without it can still connect. */
+  readonly peerAllowPlaintext?: boolean | undefined;
   /** The initial members, including this one, sorted by name. Empty when using DNS discovery. */
   readonly initialCluster: readonly ClusterEntry[];
   /** `existing` if this member joins a running cluster. */
@@ -112,8 +103,6 @@ export interface MemberConfig extends AuthConfig, TlsConfig {
 }
 
 type MemorySize = Exclude<keyof MemorySizes, 'quotaBytesMax'> | 'quotaBytes';
-
-const peerKeys = ['peerListen', 'peerAdvertise', 'initialCluster', 'join', 'discoverySrv'] as const;
 
 /** The minimum election timeout in heartbeats, so that losing a few doesn't cause an election. */
 const heartbeatsPerElectionMin = 5;
@@ -186,7 +175,7 @@ export function resolveConfig(
     );
   }
   const tls = tlsConfig(given, diagnostics);
-  const exposure = exposureOf({ ...given, ...tls }, peerListen, diagnostics);
+  const exposure = memberExposure({ ...given, ...tls, peerListen }, raw, diagnostics);
   problems.push(...schemeProblems(raw, nameOf));
   if (problems.length > 0) throw new ConfigError(problems);
   return {
@@ -215,38 +204,6 @@ export function resolveConfig(
     initialCluster: [...initialCluster].sort((a, b) => (a.name < b.name ? -1 : 1)),
     warnings,
   };
-}
-
-/** Decides about ports that are on the network although the user has not asked for that. */
-function exposureOf(
-  given: TlsConfig & { readonly [Key in (typeof peerKeys)[number] | 'rootPassword']?: unknown },
-  peerListen: string,
-  { warnings, nameOf }: Diagnostics,
-): Pick<MemberConfig, 'isPeerPortOnlyForPeers' | 'requiresAuth'> {
-  const { clientTls, peerTls } = given;
-  const isPeerPortOpen = peerTls === undefined && !isLoopback(splitAddress(peerListen).host);
-  const requiresAuth = isImageDefault('listen', nameOf) && clientTls?.caFile === undefined;
-  const guardsClients = clientTls !== undefined || given.rootPassword !== undefined || requiresAuth;
-  const lacksOnlyPeerTls = guardsClients && isPeerPortOpen;
-  const isPeerPortOnlyForPeers =
-    lacksOnlyPeerTls &&
-    // Without TLS, a member at a specific address may have been given peers without any settings.
-    (clientTls !== undefined || isWildcard(peerListen)) &&
-    peerKeys.every((key) => given[key] === undefined || isImageDefault(key, nameOf));
-  if (lacksOnlyPeerTls && !isPeerPortOnlyForPeers)
-    warnings.push(openPeerPortWarning(peerListen, nameOf));
-  return {
-    ...(isPeerPortOnlyForPeers && { isPeerPortOnlyForPeers }),
-    ...(requiresAuth && { requiresAuth }),
-  };
-}
-
-export function openPeerPortWarning(address: string, nameOf: SettingWording = asFlag): string {
-  return (
-    `the peer port ${address} does not use TLS, so anyone who can reach it ` +
-    `can act as a member. Set ${nameOf('peerCertFile')} or, for a single-member ` +
-    `cluster, set ${nameOf('peerListen')} to 127.0.0.1:${portOf(address)}`
-  );
 }
 
 /**

@@ -133,7 +133,10 @@ test('an empty list of allowed names is refused, because it would allow every ce
 
 test('a member with TLS for clients warns if other hosts reach its peer port without TLS', () => {
   const open = { ...pair, listen: '10.0.0.1:2379', peerListen: '10.0.0.1:2380' };
-  assert.match(resolveConfig(open).warnings.join(), /the peer port 10.0.0.1:2380 does not use TLS/);
+  assert.match(
+    resolveConfig(open).warnings.join(),
+    /the peer port 10.0.0.1:2380 can act as a member/,
+  );
   for (const safe of [peer, { peerListen: '127.0.0.1:2380' }]) {
     assert.deepEqual(resolveConfig({ ...open, ...safe }).warnings, []);
   }

@@ -48,6 +48,7 @@ export const tlsSchema = {
   /** Null if members encrypt their connections without verifying each other. */
   peerTrustedCaFile: text.nullable().optional(),
   peerClientCertAuth: yesOrNo.optional(),
+  peerAllowPlaintext: yesOrNo.optional(),
   peerCrlFile: text.optional(),
   peerCertAllowedCn: allowedNames.optional(),
   peerCertAllowedHostname: allowedNames.optional(),
@@ -96,6 +97,11 @@ export function tlsConfig(given: TlsInput, found: Diagnostics): TlsConfig {
     }
   }
   if (peerTls !== undefined) checkPeers(given, found);
+  if (given.peerAllowPlaintext === true && given.peerCertFile === undefined) {
+    problems.push(
+      `${nameOf('peerAllowPlaintext')} is for moving a cluster to peer TLS, so it requires ${nameOf('peerCertFile')}`,
+    );
+  }
   return { clientTls, peerTls };
 }
 

@@ -1,6 +1,6 @@
 /** The settings that only a gateway has. */
 import * as z from 'zod';
-import { bytes, hostPortOf, text } from './setting-kinds.ts';
+import { bytes, hostPortOf, text, yesOrNo } from './setting-kinds.ts';
 
 /** The default port for an endpoint. */
 const etcdPort = 2379;
@@ -42,6 +42,7 @@ export const upstreamSchema = {
   upstreamCertFile: text.optional(),
   upstreamKeyFile: text.optional(),
   upstreamTrustedCaFile: text.optional(),
+  allowAnonymous: yesOrNo.optional(),
   cacheBytes: bytes(0).optional(),
 } as const;
 

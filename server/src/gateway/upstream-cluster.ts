@@ -303,12 +303,14 @@ export class UpstreamCluster implements Upstream {
     }
   }
 
-  async refreshAuth(): Promise<void> {
+  async refreshAuth(): Promise<boolean> {
     try {
       await this.authorize(undefined, [probeKey]);
       this.#isAuthEnabled = false;
+      return false;
     } catch (error) {
       if (!(error instanceof RequestError && error.code === 'user_name_empty')) throw error;
+      return true;
     }
   }
 

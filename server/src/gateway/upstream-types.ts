@@ -63,7 +63,7 @@ export interface Upstream extends UpstreamCalls {
   /** Returns the current revision of the connected member. Concurrent callers share a request. */
   currentRevision(): Promise<number>;
   /** Finds out whether the cluster has authentication enabled, which etcd 3.4 does not report. */
-  refreshAuth(): Promise<void>;
+  refreshAuth(): Promise<unknown>;
   /**
    * Resolves with the result of a linearizable read.
    * @throws RequestError (rejects) without a quorum.

@@ -16,12 +16,15 @@ export interface UserRecords {
   /** Returns the current users and roles, with a linearizable read. */
   read(): Promise<Stamped<{ readonly auth: AuthView }>>;
   change(change: AuthChange, options: RunOptions): Promise<Stamped<object>>;
+  /** @throws RequestError (rejects) if authentication must not be enabled. */
+  checkEnabling(): Promise<void>;
 }
 
 export type UserMethod = Extract<StoreMethod, `auth.${string}`>;
 
 /** Users, roles and permissions (etcd API, Auth). */
-export function storedUserMethods({ read, change }: UserRecords): StoreHandlers<UserMethod> {
+export function storedUserMethods(records: UserRecords): StoreHandlers<UserMethod> {
+  const { read, change, checkEnabling } = records;
   return {
     'auth.status': async () => {
       const { auth, stamp } = await read();
@@ -29,6 +32,7 @@ export function storedUserMethods({ read, change }: UserRecords): StoreHandlers<
     },
     'auth.enable': async ({ secret }, options) => {
       assert(secret !== undefined, 'authentication needs a secret that signs tokens');
+      await checkEnabling();
       return change({ action: 'authEnable', secret }, options);
     },
     'auth.disable': (_request, options) => change({ action: 'authDisable' }, options),

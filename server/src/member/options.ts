@@ -1,4 +1,5 @@
 import type { RaftOptions } from '../core/raft/state.ts';
+import type { StoreStatus } from '../store.ts';
 import type { AutoCompactionOptions } from './background/compaction-schedule.ts';
 import type { MemberEvents } from './log-events.ts';
 
@@ -12,8 +13,7 @@ export interface MemberOptions {
   readonly initialCluster: string;
   readonly peerAddress: string;
   readonly clientAddress: string;
-  /** Set if peers cannot reach this member. Explains what to do before adding a member. */
-  readonly whyNoPeers?: string | undefined;
+  readonly peerPort?: PeerPortState | undefined;
   readonly seed: number;
   /** A number below 2^48 that differs from the numbers of earlier starts of this member. */
   readonly incarnation: number;
@@ -33,6 +33,15 @@ export interface MemberOptions {
   readonly archiveRetentionMs: number;
   readonly hashCheckTicks: number;
   readonly events: MemberEvents;
+}
+
+/** Who can connect to the peer port. It changes when authentication is enabled. */
+export interface PeerPortState {
+  /** Set if peers cannot reach this member. Explains what to do before adding a member. */
+  readonly whyNoPeers: string | undefined;
+  /** Set if the port would bypass authentication. Explains what to do before enabling it. */
+  readonly whyNoAuth: string | undefined;
+  status(): Pick<StoreStatus, 'openPeerPort' | 'unverifiedPeerLinks'>;
 }
 
 interface LogRetention {

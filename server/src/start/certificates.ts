@@ -108,8 +108,11 @@ async function openPort(
 
 const logIntervalMs = 10_000;
 
-/** Returns a function that logs refused handshakes, at most one line every ten seconds. */
-export function refusalLogger(log: Log): (sentence: string) => void {
+/** Returns a function that logs failed handshakes, at most one line every ten seconds. */
+export function refusalLogger(
+  log: Log,
+  event: 'handshake_refused' | 'peer_unverified' = 'handshake_refused',
+): (sentence: string) => void {
   let loggedAt = Number.NEGATIVE_INFINITY;
   let suppressed = 0;
   return (sentence) => {
@@ -121,7 +124,7 @@ export function refusalLogger(log: Log): (sentence: string) => void {
     loggedAt = now;
     const more = suppressed === 0 ? '' : ` (${suppressed} more suppressed since the last message)`;
     suppressed = 0;
-    log.process('handshake_refused', `${sentence}${more}`);
+    log.process(event, `${sentence}${more}`);
   };
 }
 

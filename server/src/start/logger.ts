@@ -65,6 +65,15 @@ export const processEventKinds = {
     level: 'warn',
     meaning: 'A TLS handshake failed. Logged at most once every 10 seconds.',
   },
+  peer_port_exposed: {
+    level: 'error',
+    meaning: 'Clients need credentials, but the peer port accepts anyone on the network.',
+  },
+  peer_unverified: {
+    level: 'warn',
+    meaning:
+      'A connection to another member works only because of `--peer-allow-plaintext`. Logged at most once every 10 seconds.',
+  },
   internal_error: {
     level: 'error',
     meaning: 'A request failed with an unexpected error. `err` contains the stack trace.',

@@ -19,7 +19,7 @@ export interface InstanceOptions {
   readonly seed: number;
   readonly incarnation: number;
   readonly stateBytesMax?: number | undefined;
-  readonly whyNoPeers?: string | undefined;
+  readonly peerPort?: MemberOptions['peerPort'];
 }
 
 const mebibyte = 1024 * 1024;

@@ -3,17 +3,11 @@ import { formatAddress } from '@lockstep/client/internal/base';
 import { describeListenError, isHostError, requireAddress } from '../api/connections/listeners.ts';
 import { isLoopback, isWildcard, portOf } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
-import { openPeerPortWarning } from '../config/member.ts';
 import type { TcpPeerNetwork } from '../io/tcp-peer-network.ts';
 import { latestMembers, type Recovered } from '../member/bootstrap.ts';
+import type { PeerPortState } from '../member/options.ts';
+import type { Store } from '../store.ts';
 import type { Log } from './logger.ts';
-
-export interface PeerPort {
-  /** The address that is bound. */
-  readonly address: string;
-  /** Set if peers cannot reach the port. Explains what to do before adding a member. */
-  readonly whyNoPeers?: string | undefined;
-}
 
 /** Resolves with the address that is bound. */
 export async function listenForPeers(
@@ -36,43 +30,127 @@ export async function listenForPeers(
   }
 }
 
+interface PeerPortHost {
+  readonly network: Pick<TcpPeerNetwork, 'listen' | 'stopListening' | 'unverifiedLinks'>;
+  readonly log: Log;
+}
+
 /**
- * Moves an unconfigured peer port to loopback, unless the member has peers. The port must stay
- * reachable until the data directory is open, because only there can a founding member that lost
- * its disk hear from its cluster.
- * @throws Error (rejects) if the member needs peer settings.
+ * Keeps the peer port from being more open than the data. A member knows whether it has users only
+ * once it has replayed its log or caught up, and they can be enabled at any time.
  */
-export async function restrictPeerPort(
-  config: MemberConfig,
-  host: { readonly network: TcpPeerNetwork; readonly log: Log },
-  opened: { readonly address: string; readonly recovered: Recovered },
-): Promise<PeerPort> {
-  const { network, log } = host;
-  const { address, recovered } = opened;
-  if (config.isPeerPortOnlyForPeers !== true) return { address };
+export class PeerPortGuard implements PeerPortState {
+  /** The address that is bound. */
+  address: string;
+  whyNoPeers: string | undefined;
+  readonly #config: MemberConfig;
+  readonly #host: PeerPortHost;
+  #hasPeers = (): boolean => true;
+  #isExposed = false;
+  #moving: Promise<void> | undefined;
+
+  constructor(config: MemberConfig, host: PeerPortHost, address: string) {
+    this.#config = config;
+    this.#host = host;
+    this.address = address;
+  }
+
+  /**
+   * Applies the rule to a member that is about to start. Until then the port must stay reachable,
+   * because only there can a founding member that lost its disk hear from its cluster.
+   * @throws Error (rejects) if the member needs peer settings.
+   */
+  async prepare(recovered: Recovered): Promise<void> {
+    const hasPeers = latestMembers(recovered).length > 1;
+    this.#hasPeers = () => hasPeers;
+    if (!this.#config.isPeerPortOnlyForPeers) return;
+    requirePeerSetting(this.#config, recovered);
+    if (!hasPeers) await this.#moveToLoopback();
+  }
+
+  /** Applies the rule whenever authentication changes, until the returned function is called. */
+  follow(
+    store: Pick<Store, 'auth' | 'onAuthChange'>,
+    memberCount: () => number,
+  ): () => Promise<void> {
+    // Replaying the log may reach `auth enable` before a later `member add`.
+    const hadPeers = this.#hasPeers();
+    this.#hasPeers = () => hadPeers || memberCount() > 1;
+    const check = (): void =>
+      this.#apply(store.auth().enabled || this.#config.clientTls?.caFile !== undefined);
+    const stop = store.onAuthChange(check);
+    check();
+    return async () => {
+      stop();
+      await this.#moving?.catch(() => {});
+    };
+  }
+
+  get whyNoAuth(): string | undefined {
+    // The root password enables authentication at startup, and must not stop an existing member.
+    if (this.#canMove() || this.#config.rootPassword !== undefined) return undefined;
+    const problem = this.#problem();
+    return problem && `cannot enable authentication, because ${problem}`;
+  }
+
+  status(): ReturnType<PeerPortState['status']> {
+    const { peerPort, peerAllowPlaintext } = this.#config;
+    const trusted = peerPort.kind === 'onPurpose' ? 'trusted' : undefined;
+    return {
+      openPeerPort: this.#isExposed ? 'exposed' : trusted,
+      unverifiedPeerLinks: peerAllowPlaintext ? this.#host.network.unverifiedLinks : undefined,
+    };
+  }
+
+  #apply(isProtected: boolean): void {
+    const { log } = this.#host;
+    if (isProtected && this.#canMove())
+      this.#moveToLoopback().catch((error) => log.internalError(error));
+    const problem = isProtected ? this.#problem() : undefined;
+    if (problem !== undefined && !this.#isExposed) log.process('peer_port_exposed', problem);
+    this.#isExposed = problem !== undefined;
+  }
+
+  #problem(): string | undefined {
+    const { peerPort } = this.#config;
+    return 'problem' in peerPort && this.#moving === undefined ? peerPort.problem : undefined;
+  }
+
+  #canMove(): boolean {
+    return this.#config.peerPort.kind === 'unconfigured' && !this.#hasPeers();
+  }
+
+  #moveToLoopback(): Promise<void> {
+    const { network } = this.#host;
+    const port = portOf(this.address);
+    this.whyNoPeers ??= peerPortAdvice(this.#config, port);
+    this.#moving ??= network
+      .stopListening()
+      // Several members on one host may have the same port at different addresses.
+      .then(() => network.listen('127.0.0.1', port).catch(() => network.listen('127.0.0.1', 0)))
+      .then((bound) => {
+        this.address = formatAddress(bound);
+      });
+    return this.#moving;
+  }
+}
+
+/**
+ * @throws Error if a member on a wildcard address has had peers. After a restore or a rollback of
+ * its disk, it would seem to be alone and close the port, on which its former peers must reach it to
+ * avoid split brain.
+ */
+function requirePeerSetting(config: MemberConfig, recovered: Recovered): void {
+  // A member with client TLS may omit its peer settings, unless the image supplies one.
+  const mayOmit = config.clientTls !== undefined && !config.hasPeerSetting;
+  if (mayOmit || !isWildcard(config.peerListen)) return;
   const members = latestMembers(recovered);
   const own = members.find(({ memberId }) => memberId === recovered.identity.memberId)?.peerAddress;
   const isKnown = own !== undefined && isReachable(own);
-  // A member with client TLS may omit its peer settings, unless the image supplies one.
-  const needsSetting =
-    isWildcard(config.peerListen) && (config.clientTls === undefined || config.hasPeerSetting);
-  // After a restore or a rollback of its disk, it would seem to be alone and close the port, on which
-  // its former peers must reach it to avoid split brain.
-  if (needsSetting && (members.length > 1 || isKnown)) {
-    throw new Error(
-      `member ${config.name} has had peers but has no peer settings; set LOCKSTEP_PEER_ADVERTISE to the address at which they reach it${isKnown ? `, ${own}` : ', as HOST:PORT'}`,
-    );
-  }
-  if (members.length > 1) {
-    log.process('configured', openPeerPortWarning(address));
-    return { address };
-  }
-  await network.stopListening();
-  // Several members on one host may have the same port at different addresses.
-  const bound = await network
-    .listen('127.0.0.1', portOf(address))
-    .catch(() => network.listen('127.0.0.1', 0));
-  return { address: formatAddress(bound), whyNoPeers: peerPortAdvice(config, portOf(address)) };
+  if (members.length === 1 && !isKnown) return;
+  throw new Error(
+    `member ${config.name} has had peers but has no peer settings; set LOCKSTEP_PEER_ADVERTISE to the address at which they reach it${isKnown ? `, ${own}` : ', as HOST:PORT'}`,
+  );
 }
 
 function isReachable(address: string): boolean {
@@ -85,7 +163,8 @@ function peerPortAdvice({ name, peerAdvertise }: MemberConfig, port: number): st
   const update = isKnown ? '' : `, run "lockstep member update ${name} --peer-address ${address}"`;
   return (
     `member ${name} has no peer settings, so its peer port is bound ` +
-    `to loopback. Restart it with --peer-listen ${address}, --peer-cert-file, ` +
-    `--peer-key-file and --peer-trusted-ca-file${update}, and then add the new member`
+    `to loopback. Restart it with --peer-listen ${address}, --peer-cert-file, --peer-key-file and ` +
+    `--peer-trusted-ca-file (on a private network, --peer-listen http://${address} is enough)${update}, ` +
+    'and then add the new member'
   );
 }

@@ -5,6 +5,7 @@
 import { promisify } from 'node:util';
 import { isLoopback } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
+import { whyNoNewCluster } from '../config/exposure.ts';
 import type { Disk } from '../io-interfaces.ts';
 import type { Recovered } from '../member/bootstrap.ts';
 import { type ClusterMember, lookUpCluster } from '../member/membership/cluster-lookup.ts';
@@ -59,9 +60,13 @@ export async function probePeers(
   recovered: Recovered | undefined,
 ): Promise<ClusterMember | undefined> {
   const { disk } = host;
+  const foundingId = foundingIdOf(config);
+  const ownId = recovered?.identity.memberId ?? foundingId;
   const starter = {
     ...startingMemberOf(config, host.bound(config.peerAdvertise), recovered),
     whyNoBootstrap: recovered === undefined ? host.whyNoBootstrap : undefined,
+    // A replacement has its own ID, and may start with the settings of the founder that it replaces.
+    whyNoNewCluster: ownId === foundingId ? whyNoNewCluster(config) : undefined,
   };
   const stayDownReason = readSupersededReason(disk);
   const { verdict, others } = await probeAndDecide(config, host, starter, stayDownReason);
@@ -72,7 +77,6 @@ export async function probePeers(
       host,
       inviting.map(({ address }) => address),
     );
-    const ownId = recovered?.identity.memberId ?? foundingIdOf(config);
     if (place !== undefined && place.memberId !== ownId) return place;
   }
   if (verdict.kind === 'serve') return undefined;

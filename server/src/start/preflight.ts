@@ -5,6 +5,7 @@ import path from 'node:path';
 import { messageOf } from '@lockstep/client/internal/base';
 import { refuseUnfinished } from '../backup/replace-member-files.ts';
 import { ConfigError, type GatewayConfig, type MemberConfig } from '../config/config.ts';
+import { peerPortProblem, whyNoNewCluster } from '../config/exposure.ts';
 import { SystemCredentials } from '../io/passwords-and-tokens.ts';
 import { SystemDisk } from '../io/system-disk.ts';
 import { validityProblem } from '../io/tls/certificate-problems.ts';
@@ -31,6 +32,10 @@ export async function checkMember(config: MemberConfig): Promise<CheckedMember> 
   refuseEtcdDirectory(config.dataDir);
   const disk = new SystemDisk(config.dataDir, 'read');
   const isNew = !existsSync(disk.location) || isUnused(disk, config);
+  const refusal = isNew ? whyNoNewCluster(config) : undefined;
+  if (refusal !== undefined) throw new Error(refusal);
+  const exposure = peerPortProblem(config);
+  if (exposure !== undefined) warnings.push(exposure);
   warnings.push(...(await checkCertificates(config)), ...(await checkPeerAuthority(config)));
   await (await openCredentials(config)).close();
   return { isNew, warnings };

@@ -33,7 +33,7 @@ import {
 } from './member-replacement.ts';
 import { monitorDataFiles } from './monitor-data-files.ts';
 import type { StartupContext } from './open-data-directory.ts';
-import { listenForPeers, restrictPeerPort } from './peer-port.ts';
+import { listenForPeers, PeerPortGuard } from './peer-port.ts';
 import { openCredentials, refuseEtcdDirectory } from './preflight.ts';
 import { saveShutdownSnapshot } from './shutdown-snapshot.ts';
 
@@ -104,7 +104,8 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const tls = await openTls(config, log);
   closers.push(async () => tls.close());
   const refused = refusalLogger(log);
-  const network = new TcpPeerNetwork({ tls: tls.peer, refused });
+  const unverified = config.peerAllowPlaintext ? refusalLogger(log, 'peer_unverified') : undefined;
+  const network = new TcpPeerNetwork({ tls: tls.peer, refused, unverified });
   closers.push(() => network.close());
   const boundPeerAddress = await listenForPeers(network, config);
   let member: Member | undefined;
@@ -120,11 +121,8 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     whyNoBootstrap: managed?.whyNoBootstrap,
   };
   const { recovered, peerAddress: advertised } = await openOrReplaceData(config, data);
-  const { address: peerAddress, whyNoPeers } = await restrictPeerPort(
-    config,
-    { network, log },
-    { address: boundPeerAddress, recovered },
-  );
+  const peerPort = new PeerPortGuard(config, { network, log }, boundPeerAddress);
+  await peerPort.prepare(recovered);
   // Open the port before the member starts, because the member announces its client address.
   const port = await openClientPort(config, tls, refused, closers);
   const clientAddress = withPort(config.advertise, port.address);
@@ -135,7 +133,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
     seed: randomBytes(4).readUInt32LE(),
     incarnation: randomBytes(6).readUIntLE(0, 6),
     stateBytesMax: stateBytesMax(heapBytesMax()),
-    whyNoPeers,
+    peerPort,
   };
   const options = memberOptions(config, recovered, individual, lifecycle);
   const running = new Member(options, { clock, network, collectGarbage }, recovered);
@@ -152,6 +150,7 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const schemaValidator = new SchemaThread();
   closers.push(() => schemaValidator.close());
   const store = new MemberStore(running);
+  closers.push(peerPort.follow(store, () => running.machine.members.list().length));
   serveLocalBackups(host.lock, store, () => credentials.generateSecret());
   const service = new MemberService({
     schemaValidator,
@@ -166,12 +165,12 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   const { address } = await serveClients(config, tls, served, closers);
   running.start();
   const ready = lifecycle.untilReady((signal) => enableAuth(service, config, signal));
-  logStarted(log, running, address, peerAddress);
+  logStarted(log, running, address, peerPort.address);
   const close = (): Promise<void> => lifecycle.stop(() => handOver(running));
   return {
     config,
     clientAddress: address,
-    peerAddress,
+    peerAddress: peerPort.address,
     ready,
     failed: lifecycle.failure,
     reloadCertificates: () => tls.check(),

@@ -14,8 +14,10 @@ export interface StartingMember {
   readonly knownPeers: readonly string[];
   /** The peer addresses in its settings. */
   readonly listed: readonly string[];
-  /** Set if the member must not create a cluster. */
+  /** Set if the member must not create a cluster of its own. */
   readonly whyNoBootstrap?: string | undefined;
+  /** Set if it must not create one with other members either. */
+  readonly whyNoNewCluster?: string | undefined;
 }
 
 export type Verdict =
@@ -34,15 +36,17 @@ export function decideStart(starter: StartingMember, others: readonly PeerInfo[]
 }
 
 /**
- * Decides for a member without data. One with peers may always start, because it can't create a
- * cluster without all of them; see `EmptyDiskVoteGuard`.
+ * Decides for a member without data. One with peers can't cause split brain, because it can't create
+ * a cluster without all of them; see `EmptyDiskVoteGuard`.
  */
 function decideForEmpty(starter: StartingMember, others: readonly PeerInfo[]): Verdict {
-  const { self, isAlone, whyNoBootstrap } = starter;
-  if (!isAlone) return serve;
+  const { self, isAlone, whyNoBootstrap, whyNoNewCluster } = starter;
   const conflict = others.find(hasServed);
-  if (conflict === undefined)
-    return whyNoBootstrap === undefined ? serve : { kind: 'stop', sentence: whyNoBootstrap };
+  if (conflict === undefined) {
+    const sentence = (isAlone ? whyNoBootstrap : undefined) ?? whyNoNewCluster;
+    return sentence === undefined ? serve : { kind: 'stop', sentence };
+  }
+  if (!isAlone) return serve;
   const sentence =
     `${self.name} has no data, and starting it would cause split brain: ${describeMember(conflict)} ` +
     `belongs to a cluster that already has a member at this address. ${joinAdvice(self)}`;

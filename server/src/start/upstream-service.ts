@@ -49,6 +49,8 @@ export interface UpstreamService {
   readonly service: Service;
   /** Resolves when the cluster has a leader. */
   readonly led: Promise<void>;
+  /** Asks the cluster whether authentication is enabled. Rejects if it does not answer. */
+  hasUsers(): Promise<boolean>;
   /** Ends the watches of clients that would not notice that the cluster was replaced. */
   endReplaced(): void;
 }
@@ -158,6 +160,7 @@ export async function openUpstreamService(
       onInternalError: (error) => reports.internalError(error),
     }),
     led: polls.led,
+    hasUsers: () => cluster.refreshAuth(),
     endReplaced: () => watches.endReplaced(),
   };
 }

@@ -10,6 +10,8 @@ tests:
         values: '1x60'
       - series: 'lockstep_alarms{job="prod-lockstep", instance="b", alarm="nospace"}'
         values: '0x20 1x40'
+      - series: 'lockstep_peer_port_exposed{job="prod-lockstep", instance="b"}'
+        values: '1x20 0x40'
       - series: 'lockstep_disk_free_bytes{job="prod-lockstep", instance="b"}'
         values: '900000000x20 209715200x40'
       - series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="prod-lockstep", instance="b"}'
@@ -44,6 +46,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: prod-lockstep, instance: b, alarm: nospace }
             exp_annotations: { summary: The nospace alarm is active. }
+      - eval_time: 10m
+        alertname: LockstepPeerPortExposed
+        exp_alerts:
+          - exp_labels: { severity: warning, job: prod-lockstep, instance: b }
+            exp_annotations: { summary: Anyone who can reach the peer port of b can bypass authentication. }
+      - eval_time: 30m
+        alertname: LockstepPeerPortExposed
       - eval_time: 10m
         alertname: LockstepDiskLoss
       - eval_time: 30m

@@ -21,8 +21,12 @@ export interface Moved {
 
 type Measured = Pick<MeasuredMember, 'scrape' | 'until'>;
 
-/** The lost output and split brain tests change the first metrics. */
-export const covered = new Set(['lockstep_log_lines_lost_total', 'lockstep_other_store_members']);
+/** The lost output, split brain and peer port tests change the first metrics. */
+export const covered = new Set([
+  'lockstep_log_lines_lost_total',
+  'lockstep_other_store_members',
+  'lockstep_peer_port_exposed',
+]);
 export const seen = new Set<string>();
 
 export function note(page: Page): Page {

@@ -81,7 +81,7 @@ test('a container with peers needs a peer setting, which outlasts a rollback of 
   const { serve, assertExits, address } = await openImage(t);
   const port = await freePorts(1);
   const image = { ...password, LOCKSTEP_DEFAULT_PEER_LISTEN: `0.0.0.0:${port}` };
-  const configured = { ...image, LOCKSTEP_PEER_ADVERTISE: `127.0.0.1:${port}` };
+  const configured = { ...image, LOCKSTEP_PEER_ADVERTISE: `http://127.0.0.1:${port}` };
   await serve(configured, async () => {
     const add = ['member', 'add', 'b', '--peer-address', '127.0.0.1:1', '--learner'];
     const { code, stderr } = await lockstep([

@@ -133,6 +133,12 @@ export const lockstepMetrics: readonly Metric[] = [
     read: ({ status }) => status.otherStores?.length ?? 0,
   },
   {
+    name: 'lockstep_peer_port_exposed',
+    type: 'gauge',
+    help: 'Whether the peer port accepts anyone on the network, although clients need credentials and no `http://` peer URL allows it.',
+    read: ({ status }) => Number(status.openPeerPort === 'exposed'),
+  },
+  {
     name: 'lockstep_pending_voters',
     type: 'gauge',
     help: 'Members that were added as voters but have not started or caught up yet.',

@@ -65,6 +65,8 @@ function statusResult(service: Service): StatusResult {
     errors: status.errors,
     unhealthy: status.unhealthy,
     otherStores: status.otherStores?.length === 0 ? undefined : status.otherStores,
+    openPeerPort: status.openPeerPort,
+    unverifiedPeerLinks: status.unverifiedPeerLinks,
     isErasing: status.isErasing || undefined,
     unreachable: status.unreachable?.length === 0 ? undefined : status.unreachable,
     clusterVersion: status.clusterVersion,
