@@ -1,9 +1,11 @@
 /** `lockstep member init --restore`, with whatever survived the loss of a cluster. */
 
 import assert from 'node:assert/strict';
-import { appendFileSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { describe, test } from 'node:test';
+import { decodeInvitation } from '../../../cli/src/cluster/setup/invitation.ts';
 import { lockstep } from '../../support/command.ts';
+import { listsMembers } from '../../support/network/stranger.ts';
 import { write } from '../../support/processes/installed-package.ts';
 import { until } from '../../support/processes/processes.ts';
 import { startCluster } from '../../support/processes/real-cluster.ts';
@@ -56,6 +58,26 @@ describe('init --restore', { concurrency: 2 }, () => {
     assert.equal(readFileSync(next.paths.member, 'utf8'), settings);
     assert.match(await add(next, b), /2 voters/);
     assert.match(await asRoot(a, 'get', 'color', '--endpoints', b.address), /blue/);
+  });
+
+  test('a restore on the same hosts without their secrets locks out a leaked invitation', async (t) => {
+    const [a, b] = [await firstHost(t), await newHost(t)];
+    const { invitation } = await a.invite(b.address);
+    await b.memberJoin(invitation);
+    const { cert, key } = decodeInvitation(invitation).certificate;
+    const [host, port] = a.address.split(':');
+    const thief = { cert, key };
+    assert.equal(await listsMembers(t, Number(port) + 1, host, thief), true);
+    const backup = await backUp(a);
+    for (const one of [a, b]) await one.stop('lockstep.service');
+    for (const { paths } of [a, b]) {
+      for (const folder of [paths.data, paths.settings]) rmSync(folder, { recursive: true });
+      mkdirSync(paths.settings);
+    }
+    await a.memberInit(a.address, backup);
+    assert.match(await add(a, b), /2 voters/);
+    assert.match(await asRoot(a, 'get', 'color', '--endpoints', b.address), /blue/);
+    assert.equal(await listsMembers(t, Number(port) + 1, host, thief), false);
   });
 
   test('a backup whose revision is ahead of the clock is restored', async (t) => {
