@@ -9,6 +9,7 @@ import {
 import { LinkedController, messageOf, processName } from '@lockstep/client/internal';
 import type { CommandRuns } from '@lockstep/election/internal';
 import type { Lock } from '@lockstep/locks';
+import { isQueueEntry, readQueues } from '@lockstep/locks/internal';
 import { printable } from '../framework/index.ts';
 import type { AcquireRequest } from './acquire-options.ts';
 import type { CommandExit } from './locked-command.ts';
@@ -132,7 +133,10 @@ export class OnceWithinGuard {
   async record(lock: Lock): Promise<void> {
     // Ride out an outage for as long as the lock is held.
     const whileHeld = (): CallOptions => ({ timeoutMs: Math.max(1, lock.remainingMs()) });
-    const earlier = await this.#client.get(this.#key, whileHeld());
+    const [earlier] = await Promise.all([
+      this.#client.get(this.#key, whileHeld()),
+      this.#refuseNodeJob(whileHeld()),
+    ]);
     if (!this.#isExpired(earlier)) throw this.#alreadyStarted(earlier);
     if (this.#isLate) await this.#refuseIfStartedMeanwhile(whileHeld());
     const host = this.#identity || processName();
@@ -155,6 +159,16 @@ export class OnceWithinGuard {
     } finally {
       if (!isRecorded) await this.#client.leases.revoke(lease).catch(() => {});
     }
+  }
+
+  /** Throws if a Node job has the same name, because its runs don't wait for this lock. */
+  async #refuseNodeJob(call: CallOptions): Promise<void> {
+    const prefix = `${this.#name}/`;
+    const { kvs } = await readQueues(this.#client, [prefix], call);
+    if (!kvs.some((kv) => isQueueEntry(kv, prefix, 'job'))) return;
+    throw new Error(
+      `the command was not run, because a Node job named ${JSON.stringify(this.#name)} is deployed and could run at the same time; remove one of them, or use another name`,
+    );
   }
 
   /**
