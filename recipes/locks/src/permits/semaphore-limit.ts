@@ -51,8 +51,21 @@ export function validLimitIn(kv: KeyValue | undefined): StoredLimit | undefined 
 export function limitIn(kv: KeyValue): StoredLimit {
   const stored = validLimitIn(kv);
   if (stored !== undefined) return stored;
+  if (!isLimitRecord(kv)) throw foreignKeyError(kv);
   throw invalid(
     `the key ${kv.key} does not contain a valid limit; resize the semaphore to repair it`,
+  );
+}
+
+/** Returns true for a limit, even a damaged one, and false for another program's data. */
+function isLimitRecord(kv: KeyValue): boolean {
+  const fields = Object.keys(objectIn(kv));
+  return fields.includes('limit') && (fields.includes('declared') || fields.length === 1);
+}
+
+function foreignKeyError({ key }: KeyValue): Error {
+  return invalid(
+    `the key ${key} holds something other than a semaphore's limit; choose another name for the semaphore, or delete that key`,
   );
 }
 
@@ -86,6 +99,7 @@ export async function resize(
 ): Promise<void> {
   checkedOptions('resize()', { limit }, { limit: rule.required(limitRules.limit) });
   const resized = (current: KeyValue | undefined): string => {
+    if (current !== undefined && !isLimitRecord(current)) throw foreignKeyError(current);
     const old = current && objectIn(current);
     const declared = isLimit(old?.declared) ? old.declared : limit;
     const had = limitsIn([old?.earlier, old?.limit].flat());
