@@ -12,7 +12,7 @@ export { adoptValue } from './kv/unreadable-field.ts';
 export type { WarningCode } from './options/warning-codes.ts';
 export { warnWithCause } from './options/warnings.ts';
 export * from './recipe-support/client-hooks.ts';
-export { jobOfKey } from './recipe-support/job-keys.ts';
+export { isRecipeRecord, jobOfKey } from './recipe-support/job-keys.ts';
 export { type Turn, Turns } from './recipe-support/lock-queue-calls.ts';
 export { outageOf } from './recipe-support/outage.ts';
 export { readVisibleShape } from './recipe-support/read-shape.ts';

@@ -4,7 +4,7 @@ import { InvalidError, invalid } from '../errors/errors.ts';
 import { KeyValue } from '../kv/key-value.ts';
 import type { PutOptions } from '../kv/options.ts';
 import type { Operation } from '../kv/txn.ts';
-import type { Entry, SpaceRange } from '../space/space-keys.ts';
+import { type Entry, isHiddenKey, type SpaceRange } from '../space/space-keys.ts';
 import type { Space } from '../space/typed-keyspace.ts';
 import { type Dependency, ReadSet } from './read-set.ts';
 
@@ -58,7 +58,8 @@ export class Attempt<Value> implements Transaction<Value> {
 
   async list(range: SpaceRange = { prefix: '' }): Promise<readonly Entry<Value>[]> {
     this.#throwIfEnded();
-    const read = await this.#reads.list(this.#space.selector(range));
+    const all = await this.#reads.list(this.#space.selector(range));
+    const read = all.filter((kv) => !isHiddenKey(kv));
     const own = [...this.#writes].filter(([, { name }]) => includes(range, name));
     if (own.length === 0) return read.map(this.#space.shape);
     const kvs = new Map(read.map((kv) => [bytesFromArray(kv.keyBytes), kv]));

@@ -2,7 +2,7 @@
  * The keys where running programs store their state. They can be mixed in with settings but are not
  * settings themselves.
  */
-import { jobOfKey } from '@lockstep/client/internal';
+import { isRecipeRecord, jobOfKey } from '@lockstep/client/internal';
 import type { WireBytes } from '@lockstep/client/protocol';
 
 /** The default fleet's records and their sibling keys; see `FleetKeys`. */
@@ -22,11 +22,7 @@ export function isProgramRecord(
 ): boolean {
   if (typeof key !== 'string' || key === selected) return false;
   if (defaultFleetKeys.test(key)) return !defaultFleetKeys.test(selected);
-  if (/.\.(?:job-pause|once\/(?:start|runs))$/s.test(key)) return true;
-  // Ordinary settings could also end in `/limit` or `.last-run`, so check the value too.
-  if (typeof value !== 'string') return false;
-  if (key.endsWith('/limit')) return hasFields(value, ['limit', 'declared']);
-  return jobOfKey(key) !== undefined && hasFields(value, ['number', 'startedAt']);
+  return isRecipeRecord(key, value);
 }
 
 /** Returns whether {@link isProgramRecord} can depend on this key's value. */
@@ -59,14 +55,4 @@ export function recordFilter(
       if (key.startsWith(name) && fleetKeySuffix.test(key.slice(name.length))) return true;
     return isProgramRecord(key, value, selected);
   };
-}
-
-/** Returns whether a text is a JSON object with these fields. */
-function hasFields(text: string, names: readonly string[]): boolean {
-  try {
-    const value: object = Object(JSON.parse(text));
-    return names.every((name) => name in value);
-  } catch {
-    return false;
-  }
 }
