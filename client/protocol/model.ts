@@ -152,6 +152,8 @@ export interface DeleteRangeParams extends KeySelector {
 export interface DeleteRangeResult {
   readonly header: Header;
   readonly deleted: number;
+  /** The queue entries of locks, elections and jobs that a range skipped. Absent if none. */
+  readonly kept?: number | undefined;
   readonly prevKvs?: readonly WireKeyValue[] | undefined;
   /** True if `prevKvs` is missing because it would exceed the maximum response size. */
   readonly prevKvsOmitted?: boolean | undefined;

@@ -9,7 +9,7 @@ import {
   warn,
   withClient,
 } from '../framework/index.ts';
-import { deleteLines, truncationNotes } from './format-replies.ts';
+import { deleteLines, keptEntryNotes, truncationNotes } from './format-replies.ts';
 import { delOptions } from './key-options.ts';
 import { noMatchNotes, parseSelector, riskyDeletionOf } from './key-selector.ts';
 
@@ -22,7 +22,8 @@ export const del = defineCommand({
   description:
     'Deletes a key, or the range [key, range_end), and prints the number of keys deleted. On a ' +
     'terminal, deleting a range or the whole store first lists the keys and asks for ' +
-    'confirmation. Without a terminal, it requires --yes.',
+    'confirmation. Without a terminal, it requires --yes. A range skips the queue entries of ' +
+    'locks, elections and jobs.',
   options: { ...delOptions, '--yes': 'delete a range or the whole store without asking' },
   examples: `
 lockstep del hello
@@ -43,7 +44,10 @@ lockstep del config/ --prefix --prev-kv`,
         return exitCodes.refused;
       }
       const reply = await client.delete(selector, { prevKv });
-      const notes = reply.deleted === 0 ? noMatchNotes(io, selector) : truncationNotes([reply]);
+      const notes =
+        reply.deleted === 0 && reply.kept === undefined
+          ? noMatchNotes(io, selector)
+          : [...truncationNotes([reply]), ...keptEntryNotes([reply])];
       return { json: reply, text: () => deleteLines(reply), notes };
     });
   },

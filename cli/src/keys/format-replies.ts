@@ -33,6 +33,13 @@ export function deleteLines(reply: Omit<DeleteReply, 'header'>): Uint8Array {
   return Buffer.concat([lines([String(reply.deleted)]), ...reply.prevKvs.map(pairLines)]);
 }
 
+export function keptEntryNotes(replies: readonly object[]): string[] {
+  const kept = replies.reduce((sum, one) => sum + ((one as DeleteReply).kept ?? 0), 0);
+  if (kept === 0) return [];
+  const entries = kept === 1 ? '1 queue entry' : `${kept} queue entries`;
+  return [`kept ${entries} of locks, elections or jobs; to free one, run "lockstep unlock NAME"`];
+}
+
 export function putLines({ prevKv }: Pick<PutReply, 'prevKv'>): Uint8Array {
   return Buffer.concat([lines(['OK']), ...(prevKv === undefined ? [] : [pairLines(prevKv)])]);
 }

@@ -14,7 +14,13 @@ import {
   UsageError,
   withClient,
 } from '../framework/index.ts';
-import { deleteLines, getLines, putLines, truncationNotes } from './format-replies.ts';
+import {
+  deleteLines,
+  getLines,
+  keptEntryNotes,
+  putLines,
+  truncationNotes,
+} from './format-replies.ts';
 import { parseCompare, parseStep, type TxnStep } from './txn-parser.ts';
 
 /** Reads a transaction from standard input, and sends it. */
@@ -37,7 +43,7 @@ export async function runTransaction(
     const results = steps.map(({ name }, at) => ({ [name]: reply.results[at] }));
     return {
       json: { ...reply, results },
-      notes: truncationNotes(reply.results as readonly object[]),
+      notes: [truncationNotes, keptEntryNotes].flatMap((of) => of(reply.results as object[])),
       text: () =>
         Buffer.concat([
           lines([reply.succeeded ? 'SUCCESS' : 'FAILURE']),

@@ -274,7 +274,8 @@ export class Client implements AsyncDisposable {
   }
 
   /**
-   * Deletes keys and reports how many were deleted.
+   * Deletes keys and reports how many were deleted. A range skips the queue entries of locks,
+   * elections and jobs.
    * @throws ConflictError and AmbiguousError, like {@link put}.
    */
   async delete(selector: Selector, options: DeleteOptions = {}): Promise<DeleteReply> {

@@ -142,7 +142,7 @@ export class Proposals {
     done: (outcome: Outcome) => void,
   ): void {
     const { build, clusterVersion } = this.#machine();
-    const first = build.firstVersionOf(command);
+    const first = build.firstVersionOf(command, clusterVersion);
     const lowest = authInfo === undefined ? first : Math.max(first, authVersion);
     const version = clusterVersion < writeOriginSince ? lowest : Math.max(lowest, writeOriginSince);
     if (version > clusterVersion && version > this.#reachableVersion()) {

@@ -42,7 +42,8 @@ export function putRequest(params: PutParams, path = 'params'): PutRequest {
 
 /** @throws RequestError like {@link decodeRange}. */
 export function deleteRangeRequest(params: DeleteRangeParams, path?: string): DeleteRangeRequest {
-  return deleteRangeMessage.of(params, decodeRange(params, path));
+  const { key, rangeEnd } = decodeRange(params, path);
+  return deleteRangeMessage.of(params, { key, rangeEnd, keepsEntries: rangeEnd !== '' });
 }
 
 /**

@@ -131,6 +131,8 @@ function addReplyFields(
       const pairs = value as readonly KeyValue[];
       if (pairs.length > 0 && !isWhole) result[`${name}Omitted`] = true;
       else if (pairs.length > 0) result[name] = pairs.map(wirePair);
+    } else if (name === 'kept') {
+      if (value !== 0) result[name] = value;
     } else if (kind !== 'message') result[name] = value;
     else if (value !== undefined && isWhole) result[name] = wirePair(value as KeyValue);
   }

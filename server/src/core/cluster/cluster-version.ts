@@ -19,8 +19,9 @@ export interface Build {
   /**
    * Returns the lowest cluster version that permits the command. Depends on the whole command,
    * because a new field of an old command needs a new version too.
+   * @param available the current cluster version, which decides about dispensable fields.
    */
-  firstVersionOf(command: Command): number;
+  firstVersionOf(command: Command, available?: number): number;
   /**
    * How many keys a command processes before it may yield to the event loop. Must be the same for
    * all builds in a cluster.
@@ -67,13 +68,16 @@ export const largeValuesSince = 6;
 /** From this version, advancing the revision archives the history instead of discarding it. */
 export const advanceArchivesSince = 7;
 
+/** Introduced range deletes that keep queue entries. */
+export const keptEntriesSince = 8;
+
 export const thisBuild: Build = {
-  versions: { lowest: 1, highest: advanceArchivesSince },
-  firstVersionOf: (command) => {
+  versions: { lowest: 1, highest: keptEntriesSince },
+  firstVersionOf: (command, available = 1) => {
     const { type } = command;
-    if (type === 'txn') return versionOf({ type, request: command });
+    if (type === 'txn') return versionOf({ type, request: command }, available);
     const { since, message }: CommandKind = commands[type];
-    return Math.max(since, message?.versionOf(command) ?? since);
+    return Math.max(since, message?.versionOf(command, available) ?? since);
   },
   keysPerStep: 500,
 };

@@ -26,12 +26,13 @@ const operators = ['=', '!=', '<', '>'] as const;
 const depthMax = 256;
 
 /** Returns the lowest cluster version that supports all the fields the request uses. */
-export function versionOf({ type, request }: TxnOperation): number {
+export function versionOf({ type, request }: TxnOperation, available: number): number {
   if (type === 'txn') {
-    return Math.max(1, ...[...request.success, ...request.failure].map(versionOf));
+    const all = [...request.success, ...request.failure];
+    return Math.max(1, ...all.map((operation) => versionOf(operation, available)));
   }
   const described: Message<object> = operations[type].request;
-  return described.versionOf(request);
+  return described.versionOf(request, available);
 }
 
 /** @param version the cluster version that the log entry or the snapshot needs. */

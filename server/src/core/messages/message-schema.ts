@@ -28,6 +28,8 @@ export interface Field<Value> {
   readonly inner: Message<object> | undefined;
   /** The cluster version that added the field to the log and snapshots. */
   readonly since: number;
+  /** True if a cluster below that version drops the field instead of rejecting the command. */
+  readonly isDispensable: boolean;
 }
 
 interface NamedField extends Field<unknown> {
@@ -37,7 +39,7 @@ interface NamedField extends Field<unknown> {
 type Fields<Value> = { readonly [Name in keyof Value]: Field<Value[Name]> };
 
 function field<Value>(kind: FieldKind, number: number, empty: Value): Field<Value> {
-  return { kind, number, empty, words: [], inner: undefined, since: 1 };
+  return { kind, number, empty, words: [], inner: undefined, since: 1, isDispensable: false };
 }
 
 export const bytes = (number = 0): Field<ByteString> => field('bytes', number, '' as ByteString);
@@ -96,6 +98,11 @@ export function since<Value>(version: number, added: Field<Value>): Field<Value>
   return { ...added, since: version };
 }
 
+/** Like {@link since}, but a cluster below that version runs the command without the field. */
+export function ignoredBelow<Value>(version: number, added: Field<Value>): Field<Value> {
+  return { ...since(version, added), isDispensable: true };
+}
+
 /** The value type that a {@link Message} describes. */
 export type Infer<Described> = Described extends Message<infer Value> ? Readonly<Value> : never;
 
@@ -151,12 +158,19 @@ export class Message<Value extends object> {
     return fields;
   }
 
-  /** Returns the cluster version that a message needs because of its fields. */
-  versionOf(message: Value): number {
+  /**
+   * Returns the cluster version that a message needs because of its fields.
+   * @param available dispensable fields of later versions need nothing.
+   */
+  versionOf(message: Value, available: number): number {
     if (this.version === 1) return 1;
     const values = message as Readonly<Record<string, unknown>>;
-    const used = this.fields.filter(({ name, empty }) => values[name] !== empty);
-    return Math.max(1, ...used.map((each) => each.since));
+    let version = 1;
+    for (const { name, empty, since: added, isDispensable } of this.fields) {
+      const isDropped = isDispensable && added > available;
+      if (added > version && !isDropped && values[name] !== empty) version = added;
+    }
+    return version;
   }
 
   /**

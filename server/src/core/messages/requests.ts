@@ -7,6 +7,7 @@ import {
   count,
   flag,
   type Infer,
+  ignoredBelow,
   lease,
   list,
   Message,
@@ -77,10 +78,16 @@ export const putMessage = new Message({
 
 export const putReplyMessage = new Message({ prevKv: optional<KeyValue>(2, keyValueMessage) });
 
-export const deleteRangeMessage = new Message({ ...range, prevKv: flag(3) });
+export const deleteRangeMessage = new Message({
+  ...range,
+  prevKv: flag(3),
+  /** Skip the queue entries of locks, elections and jobs. Never set on etcd's API. */
+  keepsEntries: ignoredBelow(8, flag()),
+});
 
 export const deleteRangeReplyMessage = new Message({
   deleted: count(2),
+  kept: since(8, count()),
   prevKvs: list<KeyValue>(3, keyValueMessage),
 });
 

@@ -10,6 +10,7 @@ import {
   type RangeReply,
   type RangeRequest,
 } from '../model.ts';
+import { isKeptEntry } from './kept-entries.ts';
 import { liveAt, type Versions } from './key-history.ts';
 import type { SnapshotScan } from './key-scan-types.ts';
 import { nextVersion, tombstone, type WriteOrigin } from './key-value.ts';
@@ -71,9 +72,10 @@ export class StoreTxn {
     return previous === undefined || isTombstone(previous) ? undefined : previous;
   }
 
-  *deleteRange({ prevKv, ...range }: DeleteRangeRequest): Steps<DeleteRangeReply> {
+  *deleteRange({ prevKv, keepsEntries, ...range }: DeleteRangeRequest): Steps<DeleteRangeReply> {
     const prevKvs: KeyValue[] = [];
     let deleted = 0;
+    let kept = 0;
     let found: KeyValue[] = [];
     const deleteFound = (): void => {
       for (const { key } of found)
@@ -82,6 +84,10 @@ export class StoreTxn {
       found = [];
     };
     const steps = this.visit(range, (kv) => {
+      if (keepsEntries && isKeptEntry(kv)) {
+        kept++;
+        return false;
+      }
       found.push(kv);
       if (prevKv) prevKvs.push(kv);
       return false;
@@ -91,7 +97,7 @@ export class StoreTxn {
       yield;
     }
     deleteFound();
-    return { deleted, prevKvs };
+    return { deleted, kept, prevKvs };
   }
 
   /** Reads at the revision of the request, or at the current one if it has none. */

@@ -1,5 +1,6 @@
 import { type ByteString, type Once, RequestError } from '@lockstep/client/internal/protocol';
 import type {
+  KeyRange,
   KeyValue,
   ReplyOf,
   RequestOf,
@@ -15,6 +16,7 @@ import type {
   TxnRequest,
 } from '../../store.ts';
 import { isReadOnly } from '../../store.ts';
+import { protectedRanges, queueEntryRefusal } from '../protect-queue-entries.ts';
 import type { ClientRecords } from './client-records.ts';
 import { isClientId } from './client-records.ts';
 import { ExactlyOnceWrites } from './exactly-once-writes.ts';
@@ -91,6 +93,7 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
     },
     'kv.deleteRange': async (request, { once }) => {
       const range = userRange(request);
+      if (range.keepsEntries) await this.#protectEntries([range], once);
       if (once === undefined) return this.#store.run('kv.deleteRange', range);
       const { result, stamp } = await this.#write({ type: 'deleteRange', request: range }, once);
       return { stamp, ...replyOf(result, 'deleteRange') };
@@ -102,6 +105,8 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
           'large transactions are not available through a gateway because etcd does not support them',
         );
       const txn = userTxn(request);
+      const ranges = protectedRanges({ type: 'txn', request: txn });
+      if (ranges.length > 0) await this.#protectEntries(ranges, once);
       if (once !== undefined && !isReadOnly(txn)) return this.#writeTxn(txn, once);
       return this.#store.run('kv.txn', txn, { serializable });
     },
@@ -128,6 +133,13 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
     },
     'client.register': () => this.#writes.register(),
   };
+
+  /** @throws RequestError (rejects) if a range contains a queue entry. */
+  async #protectEntries(ranges: readonly KeyRange[], once: Once | undefined): Promise<void> {
+    const refusal = await queueEntryRefusal(this.#store, ranges);
+    // The retry of a write that has run must get its result, even if an entry has appeared since.
+    if (refusal !== undefined && !(once && (await this.#writes.hasRun(once)))) throw refusal;
+  }
 
   async #write(
     operation: TxnOperation,

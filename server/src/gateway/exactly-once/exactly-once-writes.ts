@@ -172,6 +172,12 @@ export class ExactlyOnceWrites {
     return [];
   }
 
+  /** @throws RequestError (rejects) `client_expired`. */
+  async hasRun(once: Once): Promise<boolean> {
+    checkOnce(once);
+    return (await this.#read(once)).receipt !== undefined;
+  }
+
   async #earlierOutcome(once: Once): Promise<WriteOutcome> {
     const { receipt, stamp } = await this.#read(once);
     // A missing receipt means that the client has already acknowledged this write.

@@ -125,7 +125,7 @@ function builderOf(
         read: { ...readAt(range, revision - 1), countOnly: !prevKv },
         reply: ({ kvs, count }, before) => ({
           type: 'deleteRange',
-          reply: { deleted: count, prevKvs: kvs },
+          reply: { deleted: count, kept: 0, prevKvs: kvs },
           revision: count > 0 ? revision : before,
         }),
       };
