@@ -110,6 +110,8 @@ export class Candidacy<Value> {
       );
     }
     const value = this.#encodeOwnValue();
+    // A lost term is still renewed, so this campaign would wait behind it.
+    if (this.#term?.endedBy === 'loss') void this.#term.resign();
     this.#isCampaigning = true;
     try {
       const details = { client, signal: options.signal, kind: this.#keys.kind, name };

@@ -118,7 +118,8 @@ export class Election<Value = string> {
 
   /**
    * Waits until this candidate is elected. Each campaign has its own lease, which is revoked when
-   * the term ends. If the call fails, the candidate leaves the queue.
+   * the term ends. If the call fails, the candidate leaves the queue. It first resigns a lost term,
+   * so call it only after that term's work has finished.
    * @throws DeadlineError after `timeoutMs`.
    * @throws LeaseLostError if the lease expires.
    * @throws LockLostError if the candidate's key is deleted.

@@ -23,8 +23,8 @@ export const lockBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${locks}/lock.ts`,
-        find: 'else this.#renewal?.noteLoss();',
-        replace: 'else this.#renewal?.end();',
+        find: 'this.#renewal?.noteLoss({ hasTask: hasTask(), withdraw: () => withdraw(entries) });',
+        replace: 'this.#renewal?.end();',
       },
     ],
     effect: 'A task that works through a restart of the store overlaps with the next one.',

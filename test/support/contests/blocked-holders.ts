@@ -125,7 +125,8 @@ class BlockedHolders {
           message: `${who} starts at ${this.#cluster.now}, but ${last.who} is still working`,
         }),
       );
-    const isObedient = !isTask || random.oneIn(3);
+    // Released versions renew a lost lock only for a task.
+    const isObedient = (!isTask && process.version !== present) || random.oneIn(3);
     let isOver = false;
     this.#workers.set(name, {
       who,

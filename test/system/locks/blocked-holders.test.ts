@@ -210,12 +210,12 @@ test('a job’s maxMs frees a lock from another copy of the library', async (t) 
   assert.equal(await new Mutex(client, 'db').run(() => 'mine', { timeoutMs: 60_000 }), 'mine');
 });
 
-test('a restart of the store gives a lost lock a new TTL, although a task shares its lease', async (t) => {
+test('a restart of the store gives a lost session’s key a new TTL, although a task shares its lease', async (t) => {
   const cluster = await startCluster(t, 1);
   const source = `
     const client = Client.fromEnv();
-    await new Mutex(client, 'acquired', { ttl: 4 }).acquire();
-    await new Mutex(client, 'task', { ttl: 4 }).run(async ({ lost }) => {
+    await new Mutex(client, 'task', { ttl: 4 }).run(async ({ lost, session }) => {
+      await client.put('service', 'up', { lease: session.leaseId });
       console.log('in');
       lost.onabort = () => setTimeout(console.log, 1_000, 'expired');
       await sleep(600_000);
@@ -228,7 +228,7 @@ test('a restart of the store gives a lost lock a new TTL, although a task shares
   const restartedAt = performance.now();
   member.start();
   await using client = new Client({ endpoints: cluster.endpoints });
-  await new Mutex(client, 'acquired').acquire();
+  await until('the key has expired', async () => (await client.get('service')) === undefined);
   const waitedMs = performance.now() - restartedAt;
   assert.ok(waitedMs >= 3_500, `after ${waitedMs} ms`);
   assert.equal(await new Mutex(client, 'task').tryAcquire(), undefined);

@@ -1,25 +1,35 @@
 import type { Session } from '@lockstep/client';
 import {
   type HoldOptions,
+  inBackground,
   type LeaseHold,
   LinkedController,
   noEntries,
   whenAborted,
+  whenSessionsEnd,
 } from '@lockstep/client/internal';
 import { jobTaskOfCaller, type RunningTask } from '../tasks/job-task-limit.ts';
 
 /**
  * How many TTLs a holder without a time limit can delay its successor if it may have stopped
- * working: a task that was told of its loss, or a leader whose event loop is blocked.
+ * working: one that was told of its loss, or a leader whose event loop is blocked.
  */
 export const overstayTtlsMax = 6;
+
+/** What a holder that was told of its loss may still be doing. */
+interface Loss {
+  /** False for a lock from `acquire` or `campaign`, which may never be released. */
+  readonly hasTask: boolean;
+  /** Deletes the entries once the renewal has run out. */
+  withdraw(): void;
+}
 
 /**
  * Keeps a held lock's entries alive when its session can't, and decides for how long. The lease
  * renewer enforces the limit, because timers can't fire while a task blocks the event loop.
  *
  * A time limit, the holder's own or that of the job whose task took the lock, ends the renewal one
- * TTL later.
+ * TTL later. Without one, a loss ends it after {@link overstayTtlsMax} TTLs.
  */
 export class Renewal {
   readonly #session: Session;
@@ -27,10 +37,14 @@ export class Renewal {
   readonly #isJob: boolean;
   /** The job task that took the lock, until that task ends. */
   #jobTask: RunningTask | undefined;
-  #stopListening: (() => void) | undefined;
+  /** Created on first use, because most locks have nothing to clean up. */
+  #cleanups: (() => void)[] | undefined;
+  #cancelExpiry: (() => void) | undefined;
   /** When the holder reaches its own `maxMs`, by the monotonic clock. */
   #endsAt = Infinity;
-  #isLost = false;
+  #loss: Loss | undefined;
+  /** When the default limit of a lost lock runs out, once it applies. */
+  #overstayEndsAt: number | undefined;
   isOver = false;
 
   constructor(session: Session, token: number, options: HoldOptions = {}) {
@@ -41,10 +55,11 @@ export class Renewal {
     if (this.#jobTask === undefined) return;
     this.#update();
     holdForJobTask(session);
-    this.#stopListening = whenAborted(this.#jobTask.over, () => {
+    const stopListening = whenAborted(this.#jobTask.over, () => {
       this.#jobTask = undefined;
       this.#update();
     });
+    this.whenOver(stopListening);
   }
 
   /** Sets the holder's time limit, counting from now. */
@@ -53,10 +68,21 @@ export class Renewal {
     this.#update();
   }
 
-  /** Called when the holder's task has been told that the lock is lost, but is still running. */
-  noteLoss(): void {
-    this.#isLost = true;
+  /** Called when the holder has been told that the lock is lost, but may still be working. */
+  noteLoss(loss: Loss): void {
+    const { client, endedBy } = this.#session;
+    // Nothing renews the lease of a closed session or client, so no timer may remain.
+    if (endedBy === 'close' && !this.#isJob) return this.end();
+    this.#loss = loss;
     this.#update();
+    if (!this.#isJob) this.whenOver(whenSessionsEnd(client, () => this.end()));
+  }
+
+  /** Calls `run` when the renewal ends, or immediately if it already has. */
+  whenOver(run: () => void): void {
+    if (this.isOver) return run();
+    this.#cleanups ??= [];
+    this.#cleanups.push(run);
   }
 
   /** Returns how long the holder may continue if the event loop stays blocked. */
@@ -71,7 +97,8 @@ export class Renewal {
 
   end(): void {
     this.isOver = true;
-    this.#stopListening?.();
+    this.#cancelExpiry?.();
+    for (const run of this.#cleanups?.splice(0) ?? []) run();
     this.#hold.release();
   }
 
@@ -84,12 +111,32 @@ export class Renewal {
 
   #update(): void {
     const { client, ttlMs, handoverDelayMs } = this.#session;
-    const endsAt = Math.min(this.#endsAt, this.#jobTask?.endsAt ?? Infinity);
-    // A job reports a task that doesn't end, so neither it nor its locks need a default limit.
-    const isInJob = this.#isJob || this.#jobTask !== undefined;
-    const isOverstaying = this.#isLost && endsAt === Infinity && !isInJob;
-    const until = isOverstaying ? client.clock.now() + overstayTtlsMax * ttlMs : endsAt + ttlMs;
-    this.#hold.endAt(until + handoverDelayMs);
+    const limitEndsAt = Math.min(this.#endsAt, this.#jobTask?.endsAt ?? Infinity) + ttlMs;
+    if (this.#isOverstaying())
+      this.#overstayEndsAt ??= client.clock.now() + overstayTtlsMax * ttlMs;
+    const until = Math.min(limitEndsAt, this.#overstayEndsAt ?? Infinity) + handoverDelayMs;
+    this.#hold.endAt(until);
+    // Give the renewer a TTL to delete the entries first.
+    if (this.#loss !== undefined && !this.#isJob) this.#expireAt(until + ttlMs, this.#loss);
+  }
+
+  #isOverstaying(): boolean {
+    if (this.#loss === undefined || this.#endsAt !== Infinity || this.#isJob) return false;
+    // A job reports a task that doesn't end, so the tasks within it need no default limit.
+    return !(this.#jobTask !== undefined && this.#loss.hasTask);
+  }
+
+  /** Frees a lost hold that has run out, because its holder may never release it. */
+  #expireAt(time: number, { withdraw }: Loss): void {
+    this.#cancelExpiry?.();
+    if (this.isOver || time === Infinity) return;
+    const { clock } = this.#session.client;
+    this.#cancelExpiry = inBackground(() =>
+      clock.after(Math.max(0, time - clock.now()), () => {
+        this.end();
+        withdraw();
+      }),
+    );
   }
 }
 
