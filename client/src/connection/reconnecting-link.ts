@@ -9,6 +9,7 @@ import {
   type ClientTls,
   type Dial,
   isSrvEndpoint,
+  type ResolvedHost,
   type TransportEnd,
 } from '../transport/transport.ts';
 import { type ConnectionMachine, checksPerSilence } from './connection-machine.ts';
@@ -87,6 +88,10 @@ export class Link {
 
   get isUp(): boolean {
     return this.#state === 'up';
+  }
+
+  get peer(): ResolvedHost | undefined {
+    return this.#socket?.transport.peer?.();
   }
 
   start(): void {

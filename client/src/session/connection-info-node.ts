@@ -1,11 +1,18 @@
 /** What the renewal thread needs in order to connect as a session's client does. */
 import type { ClientAuth } from '../connection/login.ts';
 import type { Wire } from '../core/client-internals.ts';
-import { type ClientTls, endpointUrl, isSrvEndpoint } from '../transport/transport.ts';
+import {
+  type ClientTls,
+  endpointUrl,
+  isSrvEndpoint,
+  type ResolvedHost,
+} from '../transport/transport.ts';
 
 export interface ConnectionInfo {
   readonly endpoints: readonly string[];
   readonly learnEndpoints: boolean | undefined;
+  /** Where the session is connected, in case the thread can't look the name up. */
+  readonly peer: ResolvedHost | undefined;
   readonly tls: ClientTls | undefined;
   readonly auth: ClientAuth | undefined;
   /** The CAs that the session's thread trusts by default. Each thread has its own list. */
@@ -32,6 +39,7 @@ export async function connectionInfoReader(wire: Wire): Promise<() => Connection
       // The session's member comes first. Another may be frozen, or now belong to another cluster.
       endpoints: [...new Set([wire.endpoint ?? [], wire.endpoints].flat())],
       learnEndpoints: wire.options.learnEndpoints,
+      peer: wire.peer,
       // Leave out other properties, because a function among them couldn't be sent.
       tls: tls && { ca: tls.ca, cert: tls.cert, key: tls.key, serverName: tls.serverName },
       auth,
@@ -42,7 +50,7 @@ export async function connectionInfoReader(wire: Wire): Promise<() => Connection
 
 /** Returns a string that changes whenever the settings may have. */
 export function connectionInfoVersion(wire: Wire): string {
-  return `${wire.credentials.version} ${wire.endpoint} ${wire.endpoints}`;
+  return `${wire.credentials.version} ${wire.endpoint} ${wire.peer?.address} ${wire.endpoints}`;
 }
 
 /** Makes the calling thread trust these CAs by default. */

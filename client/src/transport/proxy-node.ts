@@ -7,12 +7,14 @@ import { BlockList, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { systemClock } from '../base/clock.ts';
 import { startTimeout } from '../base/timeout.ts';
+import { lookupOptionFor } from './known-addresses-node.ts';
 
 type Connect = NonNullable<RequestOptions['createConnection']>;
 
 export interface ProxyRoute {
   /** Opens a tunnel through the proxy. */
   readonly connect: Connect;
+  readonly host: string;
   /** Names the proxy and how to bypass it, for errors. */
   readonly hint: string;
 }
@@ -46,7 +48,7 @@ export function proxyFor(address: string): ProxyRoute | undefined {
   }
   const via = proxyUrl(proxy, name, host);
   const hint = `to bypass the proxy ${via.host}, add ${host} to NO_PROXY`;
-  return { connect: connectViaProxy(via, url, hint), hint };
+  return { connect: connectViaProxy(via, url, hint), host: hostOf(via), hint };
 }
 
 function proxyVariable(name: string): string {
@@ -123,6 +125,7 @@ async function openTunnel(proxy: URL, target: string): Promise<Socket> {
       ...(proxy.username === '' ? {} : { 'proxy-authorization': authorization }),
     },
     agent: false,
+    ...lookupOptionFor(hostOf(proxy)),
   });
   const giveUp = (): void => void asked.destroy(new Error('timeout'));
   const timeout = startTimeout(systemClock, proxyTimeoutMs, giveUp);

@@ -4,6 +4,7 @@ import { WebSocket } from 'ws';
 import { bytesSubprotocol, subprotocol } from '../../protocol/index.ts';
 import { isObject } from '../base/is-object.ts';
 import { encodeTextFrames, parseBinaryMessage } from './frames-node.ts';
+import { lookupOptionFor } from './known-addresses-node.ts';
 import { proxyFor } from './proxy-node.ts';
 import { describeError, faults, secureOptions } from './sockets-node.ts';
 import {
@@ -22,12 +23,14 @@ const frameBytesMax = 128 * 1024 * 1024;
 
 export const dialNode: Dial = (url, handler, tls): OwnTransport => {
   const proxy = proxyFor(url);
+  const host = proxy?.host ?? new URL(url).hostname;
   const socket = new WebSocket(url, [subprotocol, bytesSubprotocol], {
     createConnection: proxy?.connect,
     // Compressing small messages costs more CPU time than it saves.
     perMessageDeflate: false,
     maxPayload: frameBytesMax,
     ...(tls && secureOptions(tls)),
+    ...lookupOptionFor(host),
   });
   // The underlying socket. Stays null in Bun, which replaces `ws` with its own WebSocket.
   let stream: Socket | null = null;
@@ -72,6 +75,7 @@ export const dialNode: Dial = (url, handler, tls): OwnTransport => {
   });
   return {
     timeoutReason: proxy && `the connection attempt timed out; ${proxy.hint}`,
+    peer: () => (stream?.remoteAddress ? { host, address: stream.remoteAddress } : undefined),
     send(frames) {
       // Drop the frames if the socket is closing. The 'close' event reports the failure to all
       // calls in flight.

@@ -47,10 +47,18 @@ export interface Transport {
   close(isCanceled?: boolean): void;
 }
 
+/** The name of a member or its proxy, and the IP address at which it was reached. */
+export interface ResolvedHost {
+  readonly host: string;
+  readonly address: string;
+}
+
 /** What the client's own transports add. */
 export interface OwnTransport extends Transport {
   /** Replaces the message for an attempt that times out. */
   readonly timeoutReason?: string | undefined;
+  /** Returns undefined until the connection is open. */
+  peer?(): ResolvedHost | undefined;
 }
 
 /** Returns true for an endpoint such as `srv://example.com`, whose members are in the DNS. */

@@ -1,5 +1,6 @@
 /** Real processes that block their event loops. They use the built packages, as the thread must. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
@@ -153,6 +154,23 @@ describe('a blocked holder keeps its lock', { concurrency: 3 }, () => {
     await assertStillHeld(program);
     assert.match(program.stdout, /LOCKSTEP_NO_RENEWAL_THREAD/);
   });
+
+  for (const usesTls of [false, true]) {
+    test(`if its member has a name, and the thread pool is full (TLS: ${usesTls})`, async (t) => {
+      const { endpoint, ca } = usesTls ? await tlsMemberOf(t) : { endpoint: await memberOf(t) };
+      const pipe = join(temporaryDirectory(), 'pipe');
+      execFileSync('mkfifo', [pipe]);
+      const source = `
+        const { open, openSync } = await import('node:fs');
+        const tls = ${usesTls ? `{ ca: ${ca} }` : undefined};
+        const client = new Client({ endpoints: process.env.LOCKSTEP_ENDPOINTS, tls });
+        await blockUnderLock(client, () => {
+          for (let at = 0; at < 4; at++) open(${JSON.stringify(pipe)}, () => {});
+        });
+        openSync(${JSON.stringify(pipe)}, 'w');`;
+      await assertStillHeld(start(t, endpoint.replace('127.0.0.1', 'localhost'), source));
+    });
+  }
 
   test('if the date is mocked', async (t) => {
     const source = `
