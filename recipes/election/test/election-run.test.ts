@@ -187,12 +187,15 @@ test('run calls onError for an error of the task after a loss, but not for the l
   assert.deepEqual(told, [failure]);
 });
 
-test('run rejects if the task uses its second parameter as a signal', async (t) => {
+test('a leader’s task gets one argument', async (t) => {
   const cluster = await startCluster(t, 1);
-  const election = new Election(cluster.client(), 'boss');
-  const running = election.run((_term, stop) => untilStopped(stop));
-  await assert.rejects(cluster.advanceUntil(running), /use the signal in the first/);
-  assert.equal(await election.leader(), undefined);
+  const counts: number[] = [];
+  const running = new Election(cluster.client(), 'boss').run((...given) => {
+    counts.push(given.length);
+    return pause(cluster.clock, 2_000);
+  });
+  await cluster.advanceUntil(running);
+  assert.deepEqual(counts, [1]);
 });
 
 test('run without onError emits process warnings', async (t) => {

@@ -75,21 +75,16 @@ test('the job forgets the listeners that finished runs have left on their signal
   assert.deepEqual([told, warnings], [0, []]);
 });
 
-for (const [use, task] of Object.entries({
-  reads: (_, run) => run?.stop,
-  copies: (_, run = {}) => ({ ...run }),
-  forwards: (...given) => given[1].number,
-})) {
-  test(`a task that ${use} its second argument fails, and names the remedy`, async (t) => {
-    const cluster = await startCluster(t, 1);
-    const errors: unknown[] = [];
-    const job = new PeriodicJob(cluster.client(), 'a', { everyMs: 60_000, task });
-    const running = job.run({ onError: (error) => errors.push(error) });
-    await cluster.advance(1_000);
-    await cluster.advanceUntil(Promise.all([job.stop(), running]));
-    assert.match(errors.join(), /use the fields of the first, with signal instead of stop/);
-  });
-}
+test('a task gets one argument, so its default parameters apply', async (t) => {
+  const cluster = await startCluster(t, 1);
+  const seen: unknown[] = [];
+  const task = (_: unknown, dryRun = false): number => seen.push(dryRun);
+  const job = new PeriodicJob(cluster.client(), 'a', { everyMs: 60_000, task });
+  const running = job.run();
+  await cluster.advance(1_000);
+  await cluster.advanceUntil(Promise.all([job.stop(), running]));
+  assert.deepEqual(seen, [false]);
+});
 
 test('a task gets one object that works as the term, and whose spread has the facts of the run', async (t) => {
   const cluster = await startCluster(t, 1);

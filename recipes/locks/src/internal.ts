@@ -29,7 +29,6 @@ export {
   readQueues,
 } from './queue/read-queues.ts';
 export { isCausedByAbort } from './running/abort-reason.ts';
-export { invokeTask } from './running/invoke-task.ts';
 export { withLimit } from './running/run-task.ts';
 export { traceTask } from './running/traced-task.ts';
 export { jobTaskOfCaller, runJobTask } from './tasks/job-task-limit.ts';

@@ -123,29 +123,11 @@ test('a plain close aborts lost before it frees a lock from acquire, and names t
   assert.match(warnings.join(), /is releasing "catalog", which this process still holds/);
 });
 
-test('a task that uses its second parameter as a signal fails, and names the remedy', async () => {
+test('a task gets one argument, so its default parameters apply', async () => {
   await using cluster = await createTestCluster();
-  const client = cluster.client();
-  const mutex = new Mutex(client, 'a');
-  const uses: ((stop: AbortSignal) => unknown)[] = [
-    (stop) => stop.aborted,
-    (stop) => stop.reason,
-    (stop) => stop.throwIfAborted(),
-    (stop) => stop.addEventListener('abort', () => {}),
-    (stop) => Object.assign(stop, { onabort: () => {} }),
-    (stop) => once(new EventTarget(), 'never', { signal: stop }),
-    (stop) => client.get('k', { signal: stop }),
-    // Node's check of a signal, which must fail before `spawn` has started a command.
-    (stop) => 'aborted' in stop,
-  ];
-  for (const use of uses) {
-    const task = (_lock: unknown, stop: AbortSignal): unknown => use(stop);
-    await assert.rejects(mutex.run(task), /use the signal in the first/, String(use));
-    await assert.rejects(mutex.tryRun(task), /use the signal in the first/, String(use));
-    const withDefault = (_lock: unknown, stop = new AbortController().signal): unknown => use(stop);
-    for (const hidden of [withDefault, (...given) => task(...given)])
-      await assert.rejects(mutex.run(hidden), /use the signal in the first/, String(use));
-  }
+  const mutex = new Mutex(cluster.client(), 'a');
+  const task = (_lock: unknown, dryRun = false): boolean => dryRun;
+  assert.deepEqual([await mutex.run(task), await mutex.tryRun(task)], [false, { result: false }]);
 });
 
 test('a task may have unrelated options as its second parameter', async () => {
