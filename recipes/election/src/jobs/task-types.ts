@@ -7,8 +7,9 @@ import type { Term } from '../term.ts';
  *
  * Each call gets its own `signal` and `lost`, which never abort after the task has finished. If
  * `signal` aborts before the work is done, the task must throw, for example with
- * `signal.throwIfAborted()`. A task that returns within `maxMs` counts as successful, except in a
- * job with `retries` after a shutdown or a loss.
+ * `signal.throwIfAborted()`. A task that returns after a shutdown or a loss counts as interrupted if
+ * it saw that `aborted` was true, and as successful if it took only `lost`, which never aborted.
+ * Otherwise it is repeated if the job has `retries`, and counts as successful if not.
  */
 export interface JobContext extends Term {
   /** Aborts when the task should stop: on shutdown, after `maxMs`, or when leadership is lost. */

@@ -242,9 +242,11 @@ class Service {
     if (isObedient && !blocks) stop.throwIfAborted();
     const fails = mood === 'fails slowly' || (mood === 'mixed' && random.oneIn(6));
     const error = fails ? new Error(`attempt ${call.attempt} has failed`) : undefined;
-    const isInterrupted = stop.aborted && this.#ledger.retries > 0;
+    // Reading `aborted` would make the run count as interrupted.
+    const wasStopped = stop.reason !== undefined;
+    const isInterrupted = wasStopped && this.#ledger.retries > 0;
     if (isInterrupted && error === undefined) return;
-    call.end = { at: this.#cluster.now, wasStopped: stop.aborted, error };
+    call.end = { at: this.#cluster.now, wasStopped, error };
     if (error !== undefined) throw error;
   }
 
