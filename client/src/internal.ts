@@ -17,6 +17,7 @@ export { type Turn, Turns } from './recipe-support/lock-queue-calls.ts';
 export { outageOf } from './recipe-support/outage.ts';
 export { readVisibleShape } from './recipe-support/read-shape.ts';
 export { limitsOf } from './recipe-support/server-limits.ts';
+export * from './session/entry-marks.ts';
 export { noEntries } from './session/hold-table.ts';
 export type { HoldOptions, LeaseHold } from './session/renewer-controller.ts';
 export { leaseOptionRules } from './session/session.ts';

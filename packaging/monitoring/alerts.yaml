@@ -168,7 +168,7 @@ groups:
           summary: 'Job {{ $labels.name }} has failed. Run "lockstep jobs --check" for details.'
 
       - alert: LockstepJobLate
-        expr: max without (kind) (lockstep_job_problem{kind!~"failed|interrupted|overlapped"}) > 0
+        expr: max without (kind) (lockstep_job_problem{kind!~"failed|interrupted|overlapped|hung"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -194,6 +194,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Clients are waiting for the lock {{ $labels.name }}, which is not changing hands. Run "lockstep inspect lock" to find its holder.'
+
+      # The series appears after a minute, and not while the process is within a maxMs.
+      - alert: LockstepHolderBlocked
+        expr: lockstep_holder_blocked_seconds
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.holder }} holds {{ $labels.name }}, and its event loop has been blocked for {{ $value | humanizeDuration }}. End that process, or set maxMs if the block is expected.'
 
       - alert: LockstepExporterFailing
         expr: lockstep_exporter_up == 0 or lockstep_exporter_unreadable > 0

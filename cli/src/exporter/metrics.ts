@@ -1,6 +1,7 @@
 import { metricHeader, metricLabels, metricSample } from '@lockstep/client/internal/base';
 import type { JobStatus } from '@lockstep/election';
 import {
+  hungHoldersOf,
   type Observation,
   type ObservedJob,
   problemsOf,
@@ -38,7 +39,7 @@ export const exporterGauges = {
   lockstep_job_paused: { labels: ['name'], help: 'Whether the job is paused.' },
   lockstep_job_problem: {
     labels: ['name', 'kind'],
-    help: 'Present while the job has a problem: failed, interrupted, overlapped, missed, late, overdue, no-process or clock.',
+    help: 'Present while the job has a problem: hung, failed, interrupted, overlapped, missed, late, overdue, no-process or clock.',
   },
   lockstep_election_has_leader: { labels: ['name'], help: 'Whether the election has a leader.' },
   lockstep_election_leader_info: {
@@ -48,6 +49,10 @@ export const exporterGauges = {
   lockstep_election_candidates: {
     labels: ['name'],
     help: 'Candidates in the election, including the leader.',
+  },
+  lockstep_holder_blocked_seconds: {
+    labels: ['name', 'holder'],
+    help: 'How long the event loop of a process that holds a lock, a job or leadership has been blocked. Present after a minute, unless the block is within a maxMs, and only for the five longest. The name is one of those it holds.',
   },
   lockstep_locks: { labels: [], help: 'Locks and semaphores that have a holder or a waiter.' },
   lockstep_locks_stuck: {
@@ -91,6 +96,7 @@ function* samplesOf(reading: Reading): Generator<Sample> {
   for (const [name, named] of Map.groupBy(jobs, (one) => one.name))
     yield* jobSamples(name, named, nowMs);
   yield* electionSamples(reading);
+  yield* hungSamples(reading);
   yield* lockSamples(reading);
 }
 
@@ -131,13 +137,33 @@ function* electionSamples({ all, elections }: Reading): Generator<Sample> {
   }
 }
 
+/** A hung process gets one series, however many locks it holds. */
+function* hungSamples({ all, nowMs }: Reading): Generator<Sample> {
+  const hung = all.flatMap((one) =>
+    hungHoldersOf(one).map(({ holder: { identity, process = '' }, since }) => ({
+      labels: { name: one.name, holder: identity || process },
+      process,
+      seconds: Math.max(0, nowMs - Number(since)) / 1_000,
+    })),
+  );
+  const byProcess = [...Map.groupBy(hung, ({ process }) => process).values()]
+    .flatMap((group) => group.slice(0, 1))
+    .sort((a, b) => b.seconds - a.seconds);
+  // Processes may share an identity, and thus a series.
+  const series = Map.groupBy(byProcess, ({ labels }) => JSON.stringify(labels));
+  for (const [longest] of [...series.values()].slice(0, namedLocksMax))
+    if (longest) yield ['lockstep_holder_blocked_seconds', longest.seconds, longest.labels];
+}
+
 function* lockSamples({ all, nowMs }: Reading): Generator<Sample> {
   const locks = all.filter(({ kind }) => kind !== 'job' && kind !== 'election');
   const queues = locks.flatMap((one) => (one.type === 'queue' ? [one.state.waiting] : []));
   const oldest = queues.reduce((first, one) => Math.min(first, waitingSince(one) ?? nowMs), nowMs);
   const stuck = locks
     .flatMap((one) =>
-      problemsOf(one, nowMs).map(({ since }) => ({ name: one.name, ms: nowMs - Number(since) })),
+      problemsOf(one, nowMs)
+        .filter(({ kind }) => kind === 'stuck')
+        .map(({ since }) => ({ name: one.name, ms: nowMs - Number(since) })),
     )
     .sort((a, b) => b.ms - a.ms);
   // Different kinds of lock can share a name, and thus a series.

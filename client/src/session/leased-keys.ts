@@ -1,8 +1,9 @@
-/** The requests with which a lease renewer reads and deletes its lease's keys. */
+/** The requests with which a lease renewer reads and changes its lease's keys. */
 import { isLockEntry, type LeaseId, limits } from '../../protocol/index.ts';
 import type { Client } from '../core/client.ts';
 import { type Bytes, bytesOf, type KeyValue } from '../kv/key-value.ts';
 import { compare, op } from '../kv/txn.ts';
+import { parseMarkKey } from './entry-marks.ts';
 
 /** Leaves room for the nested operations, which count toward the limit. */
 const groupsPerTxnMax = limits.txnOperationsMax / 4;
@@ -13,7 +14,7 @@ export function lastSegmentOf(key: string): string {
 
 /** Doesn't match `services/<lease in hex>`, under which programs register their addresses. */
 export function isEntry(key: Bytes): key is string {
-  return typeof key === 'string' && isLockEntry(key);
+  return typeof key === 'string' && isLockEntry(key) && parseMarkKey(key) === undefined;
 }
 
 /** @throws DeniedError unless the user may read all of them. */
@@ -52,4 +53,14 @@ export async function deleteKeys(
     }),
   );
   while (deletes.length > 0) await client.txn({ success: deletes.splice(0, groupsPerTxnMax) });
+}
+
+export async function putKeys(
+  client: Client,
+  lease: LeaseId,
+  keys: readonly string[],
+  value: string,
+): Promise<void> {
+  const puts = keys.map((key) => op.put(key, value, { lease }));
+  while (puts.length > 0) await client.txn({ success: puts.splice(0, groupsPerTxnMax) });
 }

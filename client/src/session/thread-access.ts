@@ -8,6 +8,7 @@ import type { RenewerStarter } from './renewer-channel.ts';
 
 export type KeepAlive = 'loop' | 'worker' | undefined;
 
+const renewersByClient = new WeakMap<Client, Set<LeaseRenewer>>();
 const simulatedThreads = new WeakMap<Client, () => Client>();
 
 /**
@@ -41,7 +42,9 @@ export function inThisThread(clientOf: () => Client): RenewerStarter {
   return {
     start(lease, { report }) {
       const client = clientOf();
-      const host = { clock: client.clock, connect: () => client, report };
+      const renewers = renewersByClient.get(client) ?? new Set();
+      renewersByClient.set(client, renewers);
+      const host = { clock: client.clock, renewers, connect: () => client, report };
       const renewer = new LeaseRenewer(host, lease);
       return {
         send: (message) => inBackground(() => renewer.handle(message)),

@@ -55,9 +55,21 @@ export function releaseAction(name: string, holder: LockHolder): Action {
   };
 }
 
-export function lockConcern({ name, state }: ObservedQueue, { kind, since }: Problem): Concern {
+export function lockConcern(queue: ObservedQueue, { kind, since }: Problem): Concern {
+  const { name, state } = queue;
   const { holders, waiting } = state;
   const common = { address: viewAddress('locks', name), since: since?.getTime() };
+  if (kind === 'hung') {
+    const hung = recipes.now?.hungHoldersOf(queue) ?? [];
+    const who = [...new Set(hung.map(({ holder }) => clientText(holder)))].join(' and ');
+    return {
+      level: 'bad',
+      title: `The ${queue.kind === 'election' ? 'leader' : 'holder'} of ${name} may be hung`,
+      detail: `The event loop of ${who} is blocked. End that process, or set maxMs if the block is expected.`,
+      actions: [],
+      ...common,
+    };
+  }
   if (kind === 'no-leader') {
     const detail = `It has ${countOf(waiting.length, 'candidate')}, but the first has not taken over.`;
     return {

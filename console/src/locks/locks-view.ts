@@ -132,9 +132,18 @@ function holderCells(app: ConsoleState, name: string, one: QueueClient): Templat
     : html`<span class="tag good">${isHolder(one) ? 'held' : 'leader'}</span>`;
   return html`
     <td>${clientLink(one)}</td>
-    <td>${tag} ${isExact ? elapsedLabel(app, one, 'for') : elapsedLabel(app, one, '(requested', ' ago)')}</td>
+    <td>${tag} ${isExact ? elapsedLabel(app, one, 'for') : elapsedLabel(app, one, '(requested', ' ago)')} ${blockedTag(app, one)}</td>
     <td>${lease && timeLeft(lease)}</td>
     <td class="end">${isHolder(one) ? actionButtons(app, [releaseAction(name, one)]) : nothing}</td>`;
+}
+
+function blockedTag(
+  { now }: ConsoleState,
+  { blocked }: QueueClient,
+): TemplateResult | typeof nothing {
+  if (blocked === undefined) return nothing;
+  const seconds = Math.max(0, now - blocked.since.getTime()) / 1000;
+  return html`<span class="tag ${blocked.isWithinMaxMs ? '' : 'bad'}">event loop blocked for ${secondsText(seconds)}</span>`;
 }
 
 function waiterCells(

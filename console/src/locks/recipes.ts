@@ -1,6 +1,7 @@
 /** The recipe functions, loaded once a page needs locks or jobs. The CLI calls the same ones. */
 export { pauseJob, removeJob, resumeJob, runJobNow } from '@lockstep/election';
 export {
+  hungHoldersOf,
   jobProblems,
   jobsNamed,
   problemsOf,

@@ -1,5 +1,5 @@
 import type { CallOptions, Client, KeyValue } from '@lockstep/client';
-import { readQueues } from '@lockstep/locks/internal';
+import { blocksIn, readQueues, withMarks } from '@lockstep/locks/internal';
 import {
   type Candidate,
   type CandidateRecord,
@@ -33,14 +33,17 @@ export async function readCandidates(
   const {
     kvs,
     also: [successor, ...others],
-  } = await readQueues(client, [keys.candidates, keys.records], request);
+  } = await readQueues(client, [keys.records, ...withMarks(keys.kind, keys.candidates)], request);
+  const blockOf = blocksIn(kvs);
   const records = new Map(kvs.map((kv) => [keys.recordOf(kv), kv]));
   const recordFor = (id: string): CandidateRecord | undefined => {
     const kv = records.get(id);
     return kv && recordIn(kv);
   };
   return {
-    candidates: kvs.flatMap((kv) => candidateIn(keys, kv, recordFor) ?? []),
+    candidates: kvs
+      .flatMap((kv) => candidateIn(keys, kv, recordFor) ?? [])
+      .map((one) => ({ ...one, ...blockOf(one.kv.key) })),
     successor: typeof successor?.wireValue === 'string' ? successor.wireValue : undefined,
     also: others,
   };

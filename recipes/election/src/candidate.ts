@@ -1,4 +1,5 @@
 import type { KeyValue } from '@lockstep/client';
+import type { LockHolder } from '@lockstep/locks';
 import { holderOf, objectIn } from '@lockstep/locks/internal';
 
 /** A candidate's details, stored in a separate key from its queue entry. */
@@ -18,7 +19,7 @@ export interface CandidateRecord {
   readonly firstToken?: number | undefined;
 }
 
-export interface Candidate {
+export interface Candidate extends Pick<LockHolder, 'blocked'> {
   readonly id: string;
   readonly kv: KeyValue;
   /** Undefined for third-party candidates, such as `etcdctl elect`. */
@@ -26,7 +27,7 @@ export interface Candidate {
 }
 
 /** The leader or a waiting candidate. */
-export interface ElectionCandidate {
+export interface ElectionCandidate extends Pick<LockHolder, 'blocked'> {
   readonly key: string;
   /** The fencing token. It changes if the candidate moves to the end of the queue. */
   readonly token: number;
@@ -79,7 +80,7 @@ export function isInOffice({ record }: Candidate): boolean {
 }
 
 export function publicCandidate(candidate: Candidate, isFirst: boolean): ElectionCandidate {
-  const { kv, record } = candidate;
+  const { kv, record, blocked } = candidate;
   return {
     key: kv.key,
     token: kv.createRevision,
@@ -91,5 +92,6 @@ export function publicCandidate(candidate: Candidate, isFirst: boolean): Electio
     priority: record?.priority ?? 0,
     inOffice: isFirst && isInOffice(candidate),
     since: record === undefined ? undefined : new Date(record.since),
+    ...(blocked && { blocked }),
   };
 }

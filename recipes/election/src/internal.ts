@@ -5,6 +5,7 @@ export { isRun, remarkOn, subjectOf } from './jobs/job-results.ts';
 export { jobExists, jobsNamed } from './jobs/job-status.ts';
 export { claimHolderOf } from './jobs/running-task-claims.ts';
 export {
+  hungHoldersOf,
   type Observation,
   type ObservedJob,
   type ObservedQueue,

@@ -7,7 +7,7 @@ export { workUnder } from './holding/held-locks.ts';
 export { overstayTtlsMax, Renewal } from './holding/renewal.ts';
 export { holderOfMutex } from './mutex.ts';
 export { Refusals } from './queue/denied-writes.ts';
-export { holderOf, holderRules, objectIn } from './queue/holder-info.ts';
+export { blocksIn, holderOf, holderRules, objectIn } from './queue/holder-info.ts';
 export { type FoundQueue, LockQueues } from './queue/lock-queues.ts';
 export {
   checkedName,
@@ -27,6 +27,7 @@ export { type QueueRules, waitsBehind } from './queue/queue-rules.ts';
 export {
   noNewKeys,
   readQueues,
+  withMarks,
 } from './queue/read-queues.ts';
 export { isCausedByAbort } from './running/abort-reason.ts';
 export { withLimit } from './running/run-task.ts';

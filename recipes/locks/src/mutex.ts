@@ -5,6 +5,7 @@ import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable } from './lockable.ts';
 import {
+  blocksIn,
   holderOf,
   holderRecord,
   type LockHolder,
@@ -14,7 +15,7 @@ import {
 } from './queue/holder-info.ts';
 import { checkedName, isQueueEntry } from './queue/name.ts';
 import { waitsBehind } from './queue/queue-rules.ts';
-import { conditionsIfFree, readQueues } from './queue/read-queues.ts';
+import { conditionsIfFree, readQueues, withMarks } from './queue/read-queues.ts';
 import { staleEntriesOf } from './queue/stale-entry.ts';
 
 const kind = 'mutex';
@@ -84,7 +85,7 @@ export class Mutex extends Lockable {
 export async function inspectMutex(client: Client, name: string): Promise<LockQueue> {
   checkedClient('inspectMutex()', client);
   const prefix = `${checkedName(name)}/`;
-  const { kvs } = await readQueues(client, [prefix]);
+  const { kvs } = await readQueues(client, withMarks(kind, prefix));
   const entries = kvs.filter((kv) => isQueueEntry(kv, prefix, kind));
   // After an early handoff, the previous holder's entry may still be there.
   const own = HeldLocks.keysOf(client, prefix);
@@ -92,7 +93,10 @@ export async function inspectMutex(client: Client, name: string): Promise<LockQu
     0,
     entries.findLastIndex(({ key }) => own.includes(key)),
   );
-  const [holder, ...waiting] = entries.slice(first).map(holderOf);
+  const blockOf = blocksIn(kvs);
+  const [holder, ...waiting] = entries
+    .slice(first)
+    .map((kv) => ({ ...holderOf(kv), ...blockOf(kv.key) }));
   return { holder, waiting };
 }
 

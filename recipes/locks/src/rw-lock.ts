@@ -5,6 +5,7 @@ import { Lock, type Ownership } from './lock.ts';
 import { type LockSpec, lockSpecsOf } from './lock-spec.ts';
 import { Lockable } from './lockable.ts';
 import {
+  blocksIn,
   holderOf,
   holderRecord,
   type LockHolder,
@@ -15,7 +16,7 @@ import {
 import { checkedName, isQueueEntry } from './queue/name.ts';
 import { abandon } from './queue/queue-entry.ts';
 import { waitsBehind } from './queue/queue-rules.ts';
-import { conditionsIfFree, readQueues } from './queue/read-queues.ts';
+import { conditionsIfFree, readQueues, withMarks } from './queue/read-queues.ts';
 import { sessionSource } from './queue/session-source.ts';
 import { staleEntriesOf } from './queue/stale-entry.ts';
 
@@ -74,11 +75,13 @@ export class RwLock {
 export async function inspectRwLock(client: Client, name: string): Promise<RwLockQueue> {
   checkedClient('inspectRwLock()', client);
   const { reads, writes } = prefixesOf(checkedName(name));
-  const { kvs } = await readQueues(client, [reads, writes]);
+  const { kvs } = await readQueues(client, withMarks(kind, reads, writes));
+  const blockOf = blocksIn(kvs);
   const all = kvs.flatMap((kv): readonly RwLockHolder[] => {
     const isWrite = isQueueEntry(kv, writes, kind);
     if (!isWrite && !isQueueEntry(kv, reads, kind)) return [];
-    return [{ ...holderOf(kv), mode: isWrite && !isDowngraded(kv) ? 'write' : 'read' }];
+    const mode = isWrite && !isDowngraded(kv) ? 'write' : 'read';
+    return [{ ...holderOf(kv), ...blockOf(kv.key), mode }];
   });
   const firstWrite = all.findIndex(({ mode }) => mode === 'write');
   const held = firstWrite === 0 ? 1 : firstWrite === -1 ? all.length : firstWrite;

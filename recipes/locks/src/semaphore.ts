@@ -12,9 +12,15 @@ import { Lockable, type TryOptions } from './lockable.ts';
 import { kind, PermitSpec } from './permit-spec.ts';
 import { permitIn, permitsPrefix, weightOf } from './permits/permit-queue.ts';
 import { limitIn, limitKey, limitRules, resize } from './permits/semaphore-limit.ts';
-import { holderOf, type LockHolder, type LockOptions, lockRules } from './queue/holder-info.ts';
+import {
+  blocksIn,
+  holderOf,
+  type LockHolder,
+  type LockOptions,
+  lockRules,
+} from './queue/holder-info.ts';
 import { checkedName, isQueueEntry } from './queue/name.ts';
-import { readQueues } from './queue/read-queues.ts';
+import { readQueues, withMarks } from './queue/read-queues.ts';
 import { staleEntriesOf } from './queue/stale-entry.ts';
 
 // `undefined` is a separate member because option values are listed only from string unions.
@@ -135,12 +141,15 @@ export class Semaphore extends Lockable<Lock, WeightOption> {
 export async function inspectSemaphore(client: Client, name: string): Promise<SemaphoreState> {
   checkedClient('inspectSemaphore()', client);
   const permits = permitsPrefix(checkedName(name));
-  const { kvs, also } = await readQueues(client, [permits], { also: [limitKey(name)] });
+  const { kvs, also } = await readQueues(client, withMarks(kind, permits), {
+    also: [limitKey(name)],
+  });
   if (also[0] === undefined) throw new NoLimitError(name);
   const stored = limitIn(also[0]);
   const entries = kvs.filter((kv) => isQueueEntry(kv, permits, kind));
+  const blockOf = blocksIn(kvs);
   const shown = (some: readonly KeyValue[]): readonly PermitHolder[] =>
-    some.map((kv) => ({ ...holderOf(kv), weight: weightOf([kv]) }));
+    some.map((kv) => ({ ...holderOf(kv), ...blockOf(kv.key), weight: weightOf([kv]) }));
   const holders = entries.filter(isHeld);
   return {
     limit: stored.limit,

@@ -5,6 +5,7 @@ import type { JobRunStatus, JobSchedule } from './job-status.ts';
 /** A reason why a job needs attention. */
 export interface JobProblem {
   readonly kind:
+    | 'hung'
     | 'overdue'
     | 'failed'
     | 'interrupted'
@@ -24,13 +25,19 @@ export interface JobProblem {
 export interface JobFacts {
   readonly nextAt: Date | undefined;
   readonly lastRun: RunFacts | undefined;
-  readonly leader: object | undefined;
+  readonly leader: LeaderFacts | undefined;
   readonly blockedBy?: string | undefined;
   readonly lastMissedAt?: Date | undefined;
   readonly pause?: object | undefined;
   readonly schedule?: JobSchedule | undefined;
   readonly setback?: JobResult | undefined;
   readonly history?: readonly JobResult[] | undefined;
+}
+
+interface LeaderFacts {
+  readonly identity?: string | undefined;
+  readonly process?: string | undefined;
+  readonly blocked?: { readonly since: Date; readonly isWithinMaxMs: boolean } | undefined;
 }
 
 interface RunFacts {
@@ -56,9 +63,27 @@ export function jobProblems(job: JobFacts, nowMs: number = Date.now()): readonly
   const setback = job.setback && resultProblem(job.setback);
   // If the job is late or blocked, report that instead of the missed runs that it causes.
   const first = setback?.kind === 'missed' ? [delay ?? setback] : [setback, delay];
-  return [...first, overlapProblem(job), noProcessProblem(job), clockProblem(job, nowMs)].filter(
-    (one) => one !== undefined,
-  );
+  return [
+    hungProblem(job, nowMs),
+    ...first,
+    overlapProblem(job),
+    noProcessProblem(job),
+    clockProblem(job, nowMs),
+  ].filter((one) => one !== undefined);
+}
+
+/** Returns since when a holder has been blocked, unless a `maxMs` allows for that. */
+export function hungSince({ blocked }: Pick<LeaderFacts, 'blocked'>): Date | undefined {
+  return blocked?.isWithinMaxMs === false ? blocked.since : undefined;
+}
+
+function hungProblem({ leader }: JobFacts, nowMs: number): JobProblem | undefined {
+  const since = leader && hungSince(leader);
+  if (since === undefined) return undefined;
+  const who = leader?.identity || leader?.process;
+  const seconds = Math.max(0, Math.round((nowMs - since.getTime()) / 1_000));
+  const detail = `the event loop of ${who} has been blocked for ${seconds} s; end that process, or set maxMs if the block is expected`;
+  return { kind: 'hung', summary: 'may be hung', detail, since };
 }
 
 function resultProblem(result: JobResult): JobProblem {

@@ -1,8 +1,14 @@
 /** Decides which jobs, elections and locks need attention. */
 import type { FoundQueue } from '@lockstep/locks/internal';
-import { type JobFacts, type JobProblem, jobProblems, toleranceMs } from '../jobs/job-problems.ts';
+import {
+  hungSince,
+  type JobFacts,
+  type JobProblem,
+  jobProblems,
+  toleranceMs,
+} from '../jobs/job-problems.ts';
 import type { JobStatus } from '../jobs/job-status.ts';
-import type { QueueState } from './queue-state.ts';
+import type { QueueClient, QueueState } from './queue-state.ts';
 
 /** What is known about a job, an election or a lock. */
 export type Observation = ObservedJob | ObservedQueue | UnreadQueue;
@@ -29,7 +35,14 @@ interface Stall {
 type UnreadQueue = FoundQueue &
   ({ readonly type: 'uncontended' } | { readonly type: 'unreadable'; readonly error: Error });
 
-export type Problem = JobProblem | { readonly kind: 'stuck' | 'no-leader'; readonly since: Date };
+export type Problem =
+  JobProblem | { readonly kind: 'hung' | 'stuck' | 'no-leader'; readonly since: Date };
+
+/** A holder whose event loop has been blocked for longer than any `maxMs` allows. */
+export interface HungHolder {
+  readonly holder: QueueClient;
+  readonly since: Date;
+}
 
 /** The fields of an {@link Observation} that are needed to diagnose problems. */
 type Facts =
@@ -37,6 +50,7 @@ type Facts =
   | {
       readonly type: 'queue';
       readonly kind: string | undefined;
+      readonly state: Pick<QueueState, 'holders'>;
       readonly stall: Stall | undefined;
     }
   | { readonly type: 'uncontended' | 'unreadable' };
@@ -49,10 +63,33 @@ const retryGapMs = 2 * 60_000;
 /** Returns the reasons why a job, an election or a lock needs attention, most urgent first. */
 export function problemsOf(one: Facts, nowMs: number): readonly Problem[] {
   if (one.type === 'job') return jobProblems(one.job, nowMs);
-  if (one.type !== 'queue' || one.stall === undefined) return [];
-  const { since, idleSince } = one.stall;
+  if (one.type !== 'queue') return [];
+  const [hung] = hungAmong(one.state.holders);
+  return [
+    ...(hung ? [{ kind: 'hung', since: hung.since } as const] : []),
+    ...(one.stall ? stallProblems(one.kind, one.stall, nowMs) : []),
+  ];
+}
+
+export function hungHoldersOf(one: Observation): readonly HungHolder[] {
+  if (one.type === 'job') return hungAmong(one.job.leader ? [one.job.leader] : []);
+  return one.type === 'queue' ? hungAmong(one.state.holders) : [];
+}
+
+function hungAmong(holders: readonly QueueClient[]): readonly HungHolder[] {
+  return holders.flatMap((holder) => {
+    const since = hungSince(holder);
+    return since === undefined ? [] : [{ holder, since }];
+  });
+}
+
+function stallProblems(
+  queueKind: string | undefined,
+  { since, idleSince }: Stall,
+  nowMs: number,
+): readonly Problem[] {
   const [kind, afterMs] =
-    one.kind === 'election'
+    queueKind === 'election'
       ? (['no-leader', toleranceMs] as const)
       : (['stuck', stuckAfterMs] as const);
   return idleSince === undefined && nowMs - since > afterMs

@@ -145,7 +145,7 @@ export class QueueMonitor {
         ?.find((one): one is ObservedQueue => one.type === 'queue' && one.kind === kind);
       // A semaphore's only client may be waiting, and an election's may not be leading.
       const isHeld = clients === 1 && kind !== 'semaphore' && kind !== 'election';
-      if (isHeld && !isWanted && before?.stall === undefined)
+      if (isHeld && !isWanted && !queue.hasBlockedClient && before?.stall === undefined)
         return [{ type: 'uncontended', ...queue }];
       const state = await readQueueState(this.#client, queue);
       if (state.holders.length + state.waiting.length === 0) return [];

@@ -1,12 +1,15 @@
 /** Small reads that show why an entry is still waiting. */
 import { type KeyValue, type Operation, op, type RangeOptions } from '@lockstep/client';
+import { marksPrefix } from '@lockstep/client/internal';
 import type { LockSpec } from '../lock-spec.ts';
 import { permitIn } from '../permits/permit-queue.ts';
-import { holderOf } from '../queue/holder-info.ts';
+import { holderOf, type LockHolder } from '../queue/holder-info.ts';
 import { queueOfEntry } from '../queue/name.ts';
 import type { QueueEntry } from '../queue/queue-entry.ts';
 
 export type KeyRead = Operation<readonly KeyValue[]>;
+
+const marksMax = 64;
 
 /**
  * Returns a read of the keys older than an entry. It fetches a few, because unrelated keys may be
@@ -46,7 +49,22 @@ export function holderAmong(
   return kv === undefined || (kind === 'semaphore' && !permitIn(kv).isHeld) ? undefined : kv;
 }
 
-export function describeHolder({ name, kind }: LockSpec, kv: KeyValue, wallMs: number): string {
+/** Returns reads of the marks that say which of a lock's holders are blocked. */
+export function blockMarks({ kind, name, scope }: LockSpec): readonly KeyRead[] {
+  const queues = kind === 'rwlock' ? [`${name}/read/`, `${name}/write/`] : [scope];
+  return queues.map((queue) =>
+    op
+      .range({ prefix: marksPrefix('blocked', queue, kind ?? 'mutex') }, { limit: marksMax })
+      .map(({ kvs }) => kvs),
+  );
+}
+
+export function describeHolder(
+  { name, kind }: LockSpec,
+  kv: KeyValue,
+  { blocked }: Pick<LockHolder, 'blocked'>,
+  wallMs: number,
+): string {
   const isPermit = kind === 'semaphore';
   const { identity, process, lease, since } = holderOf(kv);
   const details = [...(identity && process ? [JSON.stringify(process)] : []), `lease ${lease}`];
@@ -55,7 +73,12 @@ export function describeHolder({ name, kind }: LockSpec, kv: KeyValue, wallMs: n
   // Only a permit records when it was granted. Other entries record when they were requested.
   const duration = heldMs >= 0 ? ` for ${isPermit ? '' : 'up to '}${formatDuration(heldMs)}` : '';
   const held = `${isPermit ? 'a permit of ' : ''}${JSON.stringify(name)}`;
-  return `${who} (${details.join(', ')}) had held ${held}${duration}`;
+  const blockedMs = blocked && Math.max(0, wallMs - blocked.since.getTime());
+  const block =
+    blockedMs === undefined
+      ? ''
+      : `, and its event loop had been blocked for ${formatDuration(blockedMs)}`;
+  return `${who} (${details.join(', ')}) had held ${held}${duration}${block}`;
 }
 
 function formatDuration(ms: number): string {

@@ -4,9 +4,11 @@
  */
 import type { Client } from '@lockstep/client';
 import type { LockSpec } from '../lock-spec.ts';
+import { blocksIn } from '../queue/holder-info.ts';
 import { type QueueEntry, withdraw } from '../queue/queue-entry.ts';
 import { Contention } from './contention.ts';
 import {
+  blockMarks,
   describeHolder,
   holderAmong,
   type KeyRead,
@@ -84,13 +86,18 @@ async function sample(
   // An entry that leaves with nothing ahead of it has had its turn.
   const isLeaving = entry !== undefined && removals.length > 0 && watchedFront === undefined;
   const reads = [oldestKeys(spec, entry), ...(isLeaving ? [nearestKeys(spec, entry)] : [])];
+  const marks = blockMarks(spec);
   lock.nextSampleAt = Infinity;
   try {
-    const { results } = await client.txn({ success: [...reads, ...removals] }, { signal });
-    const [oldest = [], nearest = []] = results;
+    const { results } = await client.txn(
+      { success: [...marks, ...reads, ...removals] },
+      { signal },
+    );
+    const blockOf = blocksIn(results.slice(0, marks.length).flat());
+    const [oldest = [], nearest = []] = results.slice(marks.length);
     const holder = holderAmong(spec, oldest);
     if (holder !== undefined)
-      lock.holder = { text: describeHolder(spec, holder, clock.wall()), at };
+      lock.holder = { text: describeHolder(spec, holder, blockOf(holder.key), clock.wall()), at };
     const hadTurn = isLeaving && !nearest.some((kv) => spec.judge(kv) === 'blocks');
     const front = hadTurn ? entry.token : Math.max(holder?.createRevision ?? 0, watchedFront ?? 0);
     lock.policy.roundTripMs = clock.now() - at;

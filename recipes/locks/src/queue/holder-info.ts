@@ -1,5 +1,10 @@
 import type { Client, KeyValue } from '@lockstep/client';
-import { type OptionRules, processName, optionRule as rule } from '@lockstep/client/internal';
+import {
+  type OptionRules,
+  parseMarkKey,
+  processName,
+  optionRule as rule,
+} from '@lockstep/client/internal';
 import type { LockLeaseOptions } from './session-source.ts';
 
 /** Stored in the client's queue entries and returned by `inspect`. */
@@ -50,6 +55,11 @@ export interface LockHolder {
    * this is when it was granted. Undefined for third-party clients and older Lockstep versions.
    */
   readonly since?: Date | undefined;
+  /**
+   * Present once the client's event loop has been blocked for a minute. `since` is by its own clock.
+   * Unless a `maxMs` in that process has yet to run out, the process may hang.
+   */
+  readonly blocked?: { readonly since: Date; readonly isWithinMaxMs: boolean } | undefined;
 }
 
 export interface LockQueue {
@@ -81,6 +91,20 @@ export function holderOf(kv: KeyValue): LockHolder {
     ...(typeof process === 'string' ? { process } : {}),
     ...(typeof since === 'number' ? { since: new Date(since) } : {}),
   };
+}
+
+/** Returns a function that gives the `blocked` field for an entry, from the marks among `kvs`. */
+export function blocksIn(kvs: readonly KeyValue[]): (key: string) => Pick<LockHolder, 'blocked'> {
+  const blocks = new Map<string, Pick<LockHolder, 'blocked'>>();
+  for (const kv of kvs) {
+    const mark = parseMarkKey(kv.wireKey);
+    if (mark?.type !== 'blocked') continue;
+    const { since, isWithinMaxMs } = objectIn(kv);
+    if (typeof since !== 'number') continue;
+    const blocked = { since: new Date(since), isWithinMaxMs: isWithinMaxMs === true };
+    blocks.set(mark.entry, { blocked });
+  }
+  return (key) => blocks.get(key) ?? {};
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { KeyValue, WatchEvent } from '@lockstep/client';
-import { jobOfKey } from '@lockstep/client/internal';
+import { jobOfKey, parseMarkKey } from '@lockstep/client/internal';
 import { type QueueId, queueOfEntry, recordsSuffix } from './name.ts';
 
 type WireBytes = KeyValue['wireKey'];
@@ -8,11 +8,13 @@ type WireBytes = KeyValue['wireKey'];
 export interface FoundQueue extends QueueId {
   /** The number of holders and waiters, or of candidates. */
   readonly clients: number;
+  /** Present if one of them has a blocked event loop. */
+  readonly hasBlockedClient?: true;
 }
 
 interface FoundKey {
   readonly kind: string | undefined;
-  readonly isClient: boolean;
+  readonly role: 'client' | 'block mark' | 'record';
 }
 
 /**
@@ -26,13 +28,16 @@ export class LockQueues {
 
   add(kv: KeyValue): string | undefined {
     const { wireKey } = kv;
-    const entry = queueOfEntry(kv);
+    const mark = parseMarkKey(wireKey);
+    const marked = mark?.type === 'blocked' ? { wireKey: mark.entry, lease: kv.lease } : undefined;
+    const entry = queueOfEntry(marked ?? kv);
     const name = entry?.name ?? jobOfKey(wireKey) ?? jobOfClaim(kv);
     if (name === undefined) return undefined;
     const isClient = entry !== undefined && !kv.key.startsWith(name + recordsSuffix);
+    const role = marked ? 'block mark' : isClient ? 'client' : 'record';
     this.#names.set(wireKey, name);
     const keys = this.#keys.get(name) ?? new Map<WireBytes, FoundKey>();
-    this.#keys.set(name, keys.set(wireKey, { kind: entry ? entry.kind : 'job', isClient }));
+    this.#keys.set(name, keys.set(wireKey, { kind: entry ? entry.kind : 'job', role }));
     return name;
   }
 
@@ -68,13 +73,17 @@ export class LockQueues {
     // Avoid listing an election twice. Candidates from early 0.1 have no kind, but their records do.
     if (kinds.has('election') || kinds.has('job')) kinds.delete(undefined);
     // Those records look like an election's even if they belong to a job.
-    const hasCandidate = keys.some(({ kind, isClient }) => isClient && kind === 'election');
+    const hasCandidate = keys.some(({ kind, role }) => role === 'client' && kind === 'election');
     if (kinds.has('job') && !hasCandidate) kinds.delete('election');
     return [...kinds].map((kind) => ({
       name,
       kind,
       // An entry without a kind waits in the same queue as the others.
-      clients: keys.filter((key) => key.isClient && (key.kind === kind || !key.kind)).length,
+      clients: keys.filter((key) => key.role === 'client' && (key.kind === kind || !key.kind))
+        .length,
+      ...(keys.some((key) => key.role === 'block mark' && key.kind === kind) && {
+        hasBlockedClient: true,
+      }),
     }));
   }
 

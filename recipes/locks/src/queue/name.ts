@@ -3,7 +3,13 @@
  * point, so that the console can recognize queues without loading the lock code.
  */
 import type { KeyValue, LeaseId } from '@lockstep/client';
-import { invalid, isQueueKeyOf, kindInQueueKey, leaseInHex } from '@lockstep/client/internal';
+import {
+  invalid,
+  isQueueKeyOf,
+  kindInQueueKey,
+  leaseInHex,
+  parseMarkKey,
+} from '@lockstep/client/internal';
 import { nanoid } from 'nanoid';
 
 export const noLease = '0';
@@ -102,7 +108,7 @@ export function queueOfEntry({
   if (typeof wireKey !== 'string' || lease === noLease) return undefined;
   const end = wireKey.lastIndexOf('/');
   const last = wireKey.slice(end + 1);
-  if (end <= 0 || !isQueueKeyOf(lease, last)) return undefined;
+  if (end <= 0 || !isQueueKeyOf(lease, last) || parseMarkKey(wireKey)) return undefined;
   const path = wireKey.slice(0, end);
   const kind = kindInQueueKey(last);
   const branch = queueSuffixes.find(

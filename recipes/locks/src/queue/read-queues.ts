@@ -12,7 +12,8 @@ import {
   type WatchEvent,
   type WatchRequest,
 } from '@lockstep/client';
-import { noLease } from './name.ts';
+import { marksPrefix } from '@lockstep/client/internal';
+import { noLease, type QueueKind } from './name.ts';
 
 export interface QueuesRequest extends CallOptions {
   /** Single keys to read at the same revision. */
@@ -48,6 +49,11 @@ export async function readQueues(
       if (!(error instanceof CompactedError)) throw error;
     }
   }
+}
+
+/** Adds the prefixes of the queues' `blocked` marks, which {@link readQueues} could leave out. */
+export function withMarks(kind: QueueKind, ...queues: readonly string[]): readonly string[] {
+  return [...queues, ...queues.map((queue) => marksPrefix('blocked', queue, kind))];
 }
 
 async function readOnce(
