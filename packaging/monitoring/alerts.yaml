@@ -187,6 +187,12 @@ groups:
         annotations:
           summary: 'Election {{ $labels.name }} has no leader. Start its replicas, or silence this alert for a day if you retired it.'
 
+      - alert: LockstepLeadersFailing
+        expr: lockstep_election_failing_seconds > 300
+        labels: { severity: warning }
+        annotations:
+          summary: 'The leaders of {{ $labels.name }} keep failing. Check the logs of its replicas.'
+
       # The range bridges the pauses of waiters that time out and retry.
       - alert: LockstepLockStuck
         expr: max_over_time(lockstep_lock_stuck_seconds[2m]) > 0

@@ -71,7 +71,8 @@ export class Collector {
     for (const { name, kind } of all) if (kind === 'election') this.#elections.set(name, nowMs);
     for (const [name, seenAt] of this.#elections)
       if (nowMs - seenAt > electionMemoryMs) this.#elections.delete(name);
-    this.#reading = { all, elections: [...this.#elections.keys()], nowMs };
+    const failingMs = this.#monitor.failingLeaders.durations(nowMs);
+    this.#reading = { all, elections: [...this.#elections.keys()], failingMs, nowMs };
     this.#isUp = true;
     const unread = all.find((one) => one.type === 'unreadable');
     this.#warn(unread && `cannot read ${unread.name}: ${unread.error.message}`);

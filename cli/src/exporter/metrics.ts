@@ -12,6 +12,8 @@ export interface Reading {
   readonly all: readonly Observation[];
   /** The names of the elections, including those that have recently lost all candidates. */
   readonly elections: readonly string[];
+  /** For how long each election's leaders have kept failing. */
+  readonly failingMs: ReadonlyMap<string, number>;
   readonly nowMs: number;
 }
 
@@ -49,6 +51,10 @@ export const exporterGauges = {
   lockstep_election_candidates: {
     labels: ['name'],
     help: 'Candidates in the election, including the leader.',
+  },
+  lockstep_election_failing_seconds: {
+    labels: ['name'],
+    help: "The time from the first to the latest failure of the election's leaders. Present until three minutes pass without one.",
   },
   lockstep_holder_blocked_seconds: {
     labels: ['name', 'holder'],
@@ -118,7 +124,9 @@ function lastSuccessMs({ history = [] }: JobStatus): number {
   return Math.max(0, ...history.map((one) => (one.state === 'succeeded' ? +one.endedAt : 0)));
 }
 
-function* electionSamples({ all, elections }: Reading): Generator<Sample> {
+function* electionSamples({ all, elections, failingMs }: Reading): Generator<Sample> {
+  for (const [name, ms] of failingMs)
+    yield ['lockstep_election_failing_seconds', ms / 1_000, { name }];
   const found = new Map(
     all.filter(({ kind }) => kind === 'election').map((one) => [one.name, one]),
   );

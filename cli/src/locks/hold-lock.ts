@@ -41,6 +41,8 @@ export interface HeldLock {
   readonly key: string;
   /** Returns why the lease has ended; undefined while it is valid. */
   leaseEnd(): string | undefined;
+  /** Called before the release if the command failed without having been asked to stop. */
+  readonly onFailure?: (() => void) | undefined;
   /** Records the run. Set only with --once-within. */
   readonly firstStart?: OnceWithinGuard | undefined;
 }
@@ -206,6 +208,9 @@ async function runUnderLock(
     }
     guardian.setWork({ kind: 'nothing' }).catch(() => {});
     if (failure !== undefined) warn(io, `the command could not be run: ${failure}`);
+    // A supervisor may signal the command before it signals this process.
+    const wasStopped = end.wasStopped || stopSignals.map(signalExitCode).includes(exitCode);
+    if (exitCode !== 0 && !wasStopped) held.onFailure?.();
     await held.firstStart?.ended(lock, end);
     // If the lease ended while the result was being recorded, keep the exit code: the lock was held
     // for the command's whole run.

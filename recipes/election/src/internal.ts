@@ -1,4 +1,5 @@
 /** Job and monitoring internals for the CLI and the console. They may change in any release. */
+export { markFailure } from './failure-mark.ts';
 export { CommandRuns } from './jobs/crontab-runs.ts';
 export { claimText, type JobProblem, jobProblems } from './jobs/job-problems.ts';
 export { isRun, remarkOn, subjectOf } from './jobs/job-results.ts';

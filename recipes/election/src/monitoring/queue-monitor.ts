@@ -4,6 +4,7 @@ import { type FoundQueue, LockQueues } from '@lockstep/locks/internal';
 import { isJobName } from '../jobs/job-list.ts';
 import { jobExists, jobsNamed } from '../jobs/job-status.ts';
 import { type Observation, type ObservedQueue, stallOf } from './attention.ts';
+import { FailingLeaders } from './failing-leaders.ts';
 import { affectsOneQueue, readQueueState } from './queue-state.ts';
 
 const concurrency = 50;
@@ -27,6 +28,7 @@ type Discovery =
  * values, so a refresh reads only what has changed.
  */
 export class QueueMonitor {
+  readonly failingLeaders = new FailingLeaders();
   readonly #client: Client;
   readonly #options: QueueMonitorOptions;
   #following: { readonly ranges: string; readonly stop: LinkedController } | undefined;
@@ -82,7 +84,7 @@ export class QueueMonitor {
   }
 
   async #watch(ranges: readonly WatchSelector[], signal: AbortSignal): Promise<void> {
-    const { changed } = this.#options;
+    const { changed, now } = this.#options;
     let queues = new LockQueues();
     const scan: KeySource = async () => {
       if (this.#discovery.phase === 'watching') this.#discovery = { phase: 'scanning' };
@@ -105,6 +107,7 @@ export class QueueMonitor {
     };
     const options = { signal, keysOnly: true, retryAfter };
     for await (const { events, isFirst } of follow(this.#client, scan, options)) {
+      for (const event of events) this.failingLeaders.apply(event, now());
       const names = events.flatMap((event) => queues.apply(event) ?? []);
       for (const name of names) {
         // Forget a lock that came and went between two refreshes, or the set would grow forever
