@@ -75,6 +75,11 @@ export class DeadlineError extends LockstepError {
    * - `others`: other processes did not act in time, for example at a barrier.
    */
   readonly waitedFor: 'store' | 'lock' | 'task' | 'others';
+  /**
+   * After the `timeoutMs` of a lock or a campaign, its `name`. Compare it to tell your own request's
+   * timeout from that of a lock which your task requested.
+   */
+  declare readonly lockName?: string;
   constructor(message: string, cause?: unknown, waitedFor: DeadlineError['waitedFor'] = 'store') {
     const ambiguous = waitedFor === 'task';
     super('deadline_exceeded', message, { retryable: !ambiguous, ambiguous, cause });

@@ -139,6 +139,7 @@ export class Candidacy<Value> {
       signal,
       timeoutMs: timeoutMs === undefined ? undefined : Math.max(1, Math.ceil(timeoutMs - spent)),
       what: `leadership of ${JSON.stringify(this.name)}`,
+      lockName: this.name,
       outlastsClosing,
     });
     let last: QueueEntry | undefined;

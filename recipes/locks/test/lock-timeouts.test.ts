@@ -116,3 +116,16 @@ test('a backlog on one lock does not delay another kind of lock with the same na
   const run = permit(client).run(() => 'ran', { timeoutMs: 1_000 });
   assert.equal(await cluster.advanceUntil(run), 'ran');
 });
+
+test('a timeout names its lock, so that a caller can tell it from a nested one', async () => {
+  await using cluster = await createTestCluster();
+  await new Mutex(cluster.client(), 'taken').acquire();
+  const client = cluster.client();
+  const wait = { timeoutMs: 1_000 };
+  const inner = (): Promise<void> => new Mutex(client, 'taken').run(() => {}, wait);
+  await assert.rejects(cluster.advanceUntil(new Mutex(client, 'free').run(inner, wait)), {
+    name: 'DeadlineError',
+    waitedFor: 'lock',
+    lockName: 'taken',
+  });
+});

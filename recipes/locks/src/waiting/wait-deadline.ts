@@ -26,6 +26,8 @@ export interface WaitEnds {
   readonly beganAt?: number | undefined;
   /** What is being waited for, as named in the timeout error. */
   readonly what: string;
+  /** The `lockName` of the timeout error. */
+  readonly lockName?: string | undefined;
   /** Returns what a timeout reports now. Default: `lock` after {@link WaitDeadline.queued}. */
   readonly waitedFor?: (() => 'store' | 'lock') | undefined;
   /** Describes the lock's holder for the timeout error, if it is known. */
@@ -72,7 +74,9 @@ export class WaitDeadline {
         waitedFor === 'lock' ? ends.holder?.() : (outage ?? 'the cluster did not respond in time');
       this.#hasTimedOut = true;
       const message = `${what} could not be acquired within ${timeoutMs} ms${why ? `: ${why}` : ''}`;
-      this.end(new DeadlineError(message, undefined, waitedFor));
+      const { lockName } = ends;
+      const error = new DeadlineError(message, undefined, waitedFor);
+      this.end(lockName === undefined ? error : Object.assign(error, { lockName }));
     };
     const { clock } = client;
     const passedMs = ends.beganAt === undefined ? 0 : clock.now() - ends.beganAt;
