@@ -35,8 +35,8 @@ async function modulesOf(library, copy) {
   const files = await bundle({
     entryPoints,
     outdir: copy,
-    // nanoid has no CommonJS build. Its build for browsers works in Node too.
-    external: external.filter((name) => name !== 'nanoid'),
+    // These have no CommonJS build. nanoid's build for browsers works in Node too.
+    external: external.filter((name) => name !== 'nanoid' && name !== 'p-retry'),
     alias: { ...alias, nanoid: join(root, 'node_modules/nanoid/index.browser.js') },
   });
   return Promise.all(

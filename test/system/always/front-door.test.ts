@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -78,4 +78,14 @@ test('lockstep loads neither the server nor the reboot recipe', async () => {
     'recipes/locks',
     'recipes/redis',
   ]);
+});
+
+test('every entry point loads without ECMAScript modules, as in Jest', async () => {
+  const files = globSync('**/*.cjs', { cwd: join(root, 'dist') });
+  const names = files.map((file) => `lockstep/${file}`.replace(/(\/index)?\.cjs$/, ''));
+  assert.ok(names.includes('lockstep/server'));
+  const program = `for (const name of ${JSON.stringify(names)}) require(name);`;
+  const flags = ['--no-experimental-require-module', '--input-type=commonjs'];
+  const { stderr } = await run(process.execPath, [...flags, '--eval', program], { cwd: root });
+  assert.equal(stderr, '');
 });
