@@ -3,6 +3,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { Election, inspectElection } from '@lockstep/election';
 import { rawCandidate } from '../../recipes/election/test/support/elections.ts';
 import { startLockstep } from '../../test/support/command.ts';
+import { deleteEach } from '../../test/support/delete-each.ts';
 import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 
 describe('elect and inspect election', () => {
@@ -61,7 +62,7 @@ describe('elect and inspect election', () => {
       [late.stderr, late.exitCode],
       [`lockstep: not elected leader of "${name}" within 50ms\n`, 121],
     );
-    await member.client.delete({ prefix: `${name}/` });
+    await deleteEach(member.client, `${name}/`);
     const { stderr, exitCode } = await leading.done;
     assert.match(stderr, / was deleted/);
     assert.equal(exitCode, 122);

@@ -144,6 +144,20 @@ describe('jobs', () => {
     assert.match(await show('backup'), /^no jobs found/);
   });
 
+  test('lock --once-within refuses the name of a Node job while that has a candidate', async () => {
+    const job = new PeriodicJob(member.client, 'moved', { cron: '@yearly', task: () => {} });
+    const running = job.run();
+    while ((await job.status()).leader === undefined);
+    const cron = ['lock', 'moved', '--once-within', '1m', '--', 'sh', '-c', 'exit 3'];
+    const refused = await member.at(...cron);
+    assert.equal(refused.exitCode, 125);
+    assert.match(refused.stderr, /a Node job named "moved" is deployed/);
+    await job.stop();
+    await running;
+    assert.equal((await member.at(...cron)).exitCode, 3);
+    await member.client.delete({ prefix: 'moved.' });
+  });
+
   test('jobs tells users who cannot read all keys to add a prefix', async () => {
     await member.client.put('mail/send.last-run', JSON.stringify({ number: 1, startedAt: 0 }));
     const auth = new Auth(member.client);

@@ -4,6 +4,7 @@ import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { before, describe, type TestContext, test } from 'node:test';
 import { lockstep, type Outcome, startLockstep } from '../../test/support/command.ts';
+import { deleteEach } from '../../test/support/delete-each.ts';
 import { connect } from '../../test/support/members/clients.ts';
 import { FakeMember } from '../../test/support/members/fake-member.ts';
 import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
@@ -265,7 +266,7 @@ describe('lock and inspect lock', () => {
     const name = newName();
     const holding = startLockstep(['lock', name], { env: member.env });
     await holding.seen('\n');
-    await member.client.delete({ prefix: `${name}/` });
+    await deleteEach(member.client, `${name}/`);
     const { stderr, exitCode } = await holding.done;
     assert.match(stderr, /^lockstep: the lock was lost: .+ was deleted\n$/);
     assert.equal(exitCode, 122);
@@ -317,7 +318,7 @@ describe('lock and inspect lock', () => {
     );
     assert.equal(waiting[0].identity, 'bob\nbuilder');
 
-    await member.client.delete({ prefix: `${name}/` });
+    await deleteEach(member.client, `${name}/`);
     // A key without a lease, which the queue ignores.
     await member.client.put(`${name}/c`, '{"identity":"stuck"}');
     assert.equal(await show(), `the lock "${name}" is free\n`);

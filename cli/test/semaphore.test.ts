@@ -3,6 +3,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { Session } from '@lockstep/client';
 import { inspectRwLock, inspectSemaphore, RwLock, Semaphore } from '@lockstep/locks';
 import { lockstep, type Outcome, type Running, startLockstep } from '../../test/support/command.ts';
+import { deleteEach } from '../../test/support/delete-each.ts';
 import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
 import { assertEnds, rowsOf } from './support/outcomes.ts';
 
@@ -164,7 +165,7 @@ describe('semaphore, inspect semaphore and inspect rwlock', () => {
     await untilWaiting(name, 1);
     waiting.stop('SIGTERM');
     assertEnds(await waiting.done, 143, /^$/);
-    await member.client.delete({ prefix: `${name}/permits/` });
+    await deleteEach(member.client, `${name}/permits/`);
     const { stderr, exitCode } = await first.done;
     assert.match(stderr, / was deleted/);
     assert.equal(exitCode, 122);

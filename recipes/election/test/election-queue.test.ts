@@ -5,6 +5,7 @@ import { Election, inspectElection, type Term, TransferError } from '@lockstep/e
 import { LockLostError } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
 import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
+import { deleteEach } from '../../../test/support/delete-each.ts';
 import { Observer, rawCandidate } from './support/elections.ts';
 
 /** Starts campaigns in this order, and collects the terms. */
@@ -279,7 +280,7 @@ test('a candidate without a record is treated like a candidate of another progra
     ['a', 0],
     ['b', 1],
   ]);
-  await client.delete({ prefix: 'boss.candidates/' });
+  await deleteEach(client, 'boss.candidates/');
   assert.equal((await new Election(client, 'boss').leader())?.value, 'a');
   await terms.get('a')?.resign();
   await cluster.advance(200);

@@ -65,7 +65,7 @@ test('a slow release reports a key that was deleted in the meantime', async () =
   const released = held.release();
   await cluster.advance(1_000);
   const other = cluster.client({ endpoints: cluster.leader.address });
-  assert.equal((await cluster.advanceUntil(other.delete({ prefix: 'a/' }))).deleted, 1);
+  assert.equal((await cluster.advanceUntil(other.delete(held.key))).deleted, 1);
   cluster.resume(slow.name);
   assert.equal(await cluster.advanceUntil(released), false);
 });
@@ -73,7 +73,7 @@ test('a slow release reports a key that was deleted in the meantime', async () =
 test('a release reports a key that was deleted just before', async () => {
   await using cluster = await createTestCluster({ members: 1 });
   const held = await mutexOf(cluster.client()).acquire();
-  await cluster.client().delete({ prefix: 'a/' });
+  await cluster.client().delete(held.key);
   assert.equal(await held.release(), false);
 });
 

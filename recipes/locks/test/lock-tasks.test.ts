@@ -5,6 +5,7 @@ import { inspect } from 'node:util';
 import { ClosedError, DeadlineError, op, pause, Session } from '@lockstep/client';
 import { acquireAll, LockLostError, Mutex, RwLock, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
+import { deleteEach } from '../../../test/support/delete-each.ts';
 
 function warningsOf(t: TestContext): readonly string[] {
   const warnings: string[] = [];
@@ -19,7 +20,7 @@ test('a task can take signal, token, txn and assertHeld out of its lock', async 
     await txn()
       .do(op.put('by', `${token}`))
       .commit();
-    await client.delete({ prefix: 'a/' });
+    await deleteEach(client, 'a/');
     await pause(client.clock, 60_000, signal);
     assert.throws(assertHeld, LockLostError);
     await assert.rejects(txn().do(op.put('by', 'late')).commit(), LockLostError);

@@ -6,6 +6,7 @@ import { inspectMutex } from '@lockstep/locks';
 import { Operator } from '@lockstep/reboot-coordinator';
 import { FleetKeys } from '@lockstep/reboot-coordinator/internal/policy';
 import type { Page } from 'playwright-core';
+import { deleteEach } from '../../support/delete-each.ts';
 import { noBrowser } from '../../support/processes/browser.ts';
 import { until } from '../../support/processes/processes.ts';
 import { button, ConsoleSuite, confirm, logIn, shows } from '../support/console-page.ts';
@@ -44,7 +45,7 @@ describe('the actions of the console', { skip: noBrowser }, () => {
   });
   after(() => root?.close());
   beforeEach(async () => {
-    await root.delete({ prefix: '' });
+    await deleteEach(root, '');
     await stageFleet(root);
   });
 

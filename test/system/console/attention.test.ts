@@ -5,6 +5,7 @@ import { op, Session } from '@lockstep/client';
 import { PeriodicJob } from '@lockstep/election';
 import { CommandRuns } from '@lockstep/election/internal';
 import { inspectMutex, Mutex } from '@lockstep/locks';
+import { deleteEach } from '../../support/delete-each.ts';
 import { noBrowser } from '../../support/processes/browser.ts';
 import { hostOf, registerHosts } from '../support/console-fleet.ts';
 import { button, ConsoleSuite, confirm, keyPanel, shows } from '../support/console-page.ts';
@@ -17,7 +18,7 @@ describe('many jobs and locks in the console', { skip: noBrowser }, () => {
 
   beforeEach(async () => {
     await suite.started;
-    await suite.client.delete({ prefix: '' });
+    await deleteEach(suite.client, '');
   });
 
   async function runCommand(name: string, error?: string): Promise<void> {
@@ -215,7 +216,7 @@ describe('many jobs and locks in the console', { skip: noBrowser }, () => {
     await page.keyboard.press('Escape');
     await page.getByRole('link', { name: '3 more waiting' }).click();
     await page.locator('.waiter').nth(10).waitFor();
-    await client.delete({ prefix: 'backup/' });
+    await deleteEach(client, 'backup/');
     await page.getByRole('link', { name: 'Jobs', exact: true }).click();
     await shows(page.locator('[data-label="Last run"] .tag'), ['interrupted']);
   });

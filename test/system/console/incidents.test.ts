@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, test } from 'node:test';
 import type { HostRecord } from '@lockstep/reboot-coordinator';
 import type { Locator, Page } from 'playwright-core';
+import { deleteEach } from '../../support/delete-each.ts';
 import { noBrowser } from '../../support/processes/browser.ts';
 import { details, group, hostOf, keys, registerHosts } from '../support/console-fleet.ts';
 import { button, ConsoleSuite, confirm, shows } from '../support/console-page.ts';
@@ -17,7 +18,7 @@ describe("a fleet's incidents in the console", { skip: noBrowser }, () => {
   const failed = { state: 'failed', version: '6.2', request, grant, failure } as const;
   const updated = { state: 'done', version: '6.2' } as const;
 
-  beforeEach(() => suite.client.delete({ prefix: '' }));
+  beforeEach(() => deleteEach(suite.client, ''));
 
   const register = (...hosts: HostRecord[]) => registerHosts(suite.client, hosts);
   const put = (key: string, value: object) => suite.client.put(key, JSON.stringify(value));

@@ -146,7 +146,13 @@ describe('lockstep lock', { concurrency: 3 }, () => {
     const removed = startLock(cluster, ['removed', '--grace', '300ms', '--', 'sh', '-c', stubborn]);
     const pid = await pidOf(removed);
     const variables = { LOCKSTEP_ENDPOINTS: cluster.endpoints.join(',') };
-    await lockstep(['del', 'removed/', '--prefix'], { variables });
+    const cleared = await lockstep(['del', 'removed/', '--prefix'], { variables });
+    assert.deepEqual([cleared.code, cleared.stdout], [0, '0\n']);
+    assert.match(cleared.stderr, /kept 1 queue entry .* "lockstep unlock NAME"/);
+    const { stdout } = await lockstep(['get', 'removed/', '--prefix', '--keys-only'], {
+      variables,
+    });
+    await lockstep(['del', stdout.trim()], { variables });
     assert.equal((await removed.ended()).code, 122, removed.describe());
     assert.match(removed.stderr, /removed\/.+ was deleted; terminating the command/);
     assert.match(removed.stdout, /signaled/);

@@ -97,7 +97,7 @@ async function upgrade(
   first: 'members' | 'clients',
 ): Promise<void> {
   const command = await releasedCommand();
-  const cluster = await startCluster(t, 3, [], command);
+  const cluster = await startCluster(t, 3, ['--cluster-version-max', '7'], command);
   const { endpoints } = cluster;
   const group = ['web', '--limit', '1', '--soak', '1s', '--boots-max', '100', '--no-canary'];
   const options = { command, variables: { LOCKSTEP_ENDPOINTS: endpoints.join() } };

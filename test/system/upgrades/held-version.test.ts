@@ -12,7 +12,7 @@ test('one member with --cluster-version-max keeps the cluster version, so that m
   const plans = await planMembers(3);
   const [first, ...others] = plans;
   assert.ok(first !== undefined);
-  const limit = ['--cluster-version-max', '6'];
+  const limit = ['--cluster-version-max', '7'];
   const flags = [...first.flags, ...limit];
   const held = new MemberProcess({ ...first, flags });
   const cluster = new RealCluster([held, ...others.map((plan) => new MemberProcess(plan))]);
@@ -28,28 +28,23 @@ test('one member with --cluster-version-max keeps the cluster version, so that m
       },
       cluster,
     );
-  await reaches(6);
-  // The flag makes the release a build that refuses to start with a higher cluster version.
+  await reaches(7);
   await c.stop();
-  const older = new MemberProcess({
-    ...c.plan,
-    flags: [...c.plan.flags, ...limit],
-    command: released,
-  });
+  const older = new MemberProcess({ ...c.plan, command: released });
   t.after(() => older.kill());
   await older.run();
   await older.stop();
   c.start();
-  await reaches(6);
+  await reaches(7);
 
   await held.stop();
   const free = new MemberProcess(first);
   free.start();
   t.after(() => free.kill());
   await free.ready();
-  await until('the cluster version is 7', async () => (await b.status()).clusterVersion === 7);
+  await until('the cluster version is 8', async () => (await b.status()).clusterVersion === 8);
   await free.stop();
   held.start();
   assert.equal((await held.program.ended()).code, 1);
-  assert.match(held.describe(), /version 7, .* do not set a lower --cluster-version-max/);
+  assert.match(held.describe(), /version 8, .* do not set a lower --cluster-version-max/);
 });

@@ -22,7 +22,8 @@ const command = noHistory ? undefined : await releasedCommand();
 
 describe(`members of ${latestRelease}`, { skip: noHistory }, () => {
   test('are upgraded one by one under load, and can be downgraded again', async (t) => {
-    const cluster = await startCluster(t, 3, smallFiles, command);
+    const flags = [...smallFiles, '--cluster-version-max', '7'];
+    const cluster = await startCluster(t, 3, flags, command);
     const [a, b, c] = [cluster.member(0), cluster.member(1), cluster.member(2)];
     const versionBefore = await highestVersion(cluster);
     const load = await startMixedLoad(t, cluster);
@@ -36,16 +37,9 @@ describe(`members of ${latestRelease}`, { skip: noHistory }, () => {
   });
 
   test('keep a lower cluster version until the last one is upgraded, and refuse to start after it has risen', async (t) => {
-    const lower = 6;
+    const lower = 7;
     const plans = await planMembers(3, smallFiles);
-    const limited = plans.map(
-      (plan) =>
-        new MemberProcess({
-          ...plan,
-          command,
-          flags: [...plan.flags, '--cluster-version-max', String(lower)],
-        }),
-    );
+    const limited = plans.map((plan) => new MemberProcess({ ...plan, command }));
     const before = new RealCluster(limited);
     const after = new RealCluster(plans);
     t.after(() => Promise.all([before.kill(), after.kill()]));
@@ -68,10 +62,51 @@ describe(`members of ${latestRelease}`, { skip: noHistory }, () => {
     // written the commit index.
     assert.match(
       downgraded.describe(),
-      /the cluster is at version 7, but (this build|the build running on b) supports only versions 1 to 6/,
+      /the cluster is at version 8, but (this build|the build running on b) supports only versions 1 to 7/,
     );
     await after.member(1).run();
     await checkLoad(load, after);
+  });
+
+  test('agree about range deletes throughout an upgrade, also after a replay', async (t) => {
+    const cluster = await startCluster(t, 3, smallFiles, command);
+    await highestVersion(cluster);
+    await using caller = new client.Client({ endpoints: cluster.endpoints, callTimeoutMs: 30_000 });
+    const { id: lease } = await caller.leases.grant({ ttl: 600 });
+    const entry = `cache/${'a'.repeat(16)}.mutex-${'b'.repeat(21)}`;
+    const range = { prefix: 'cache/' };
+    const kept = [];
+    let isOver = false;
+    const deleting = (async () => {
+      while (!isOver || kept.at(-1) === 0) {
+        await caller.txn({
+          success: [client.op.put(entry, '', { lease }), client.op.put('cache/a', '')],
+        });
+        const reply = await (kept.length % 2 === 0
+          ? caller.delete(range)
+          : caller.txn({ success: [client.op.delete(range)] }).then(({ results }) => results[0]));
+        assert.equal(reply.deleted + (reply.kept ?? 0), 2);
+        kept.push(reply.kept ?? 0);
+      }
+    })();
+    for (const member of cluster.members) {
+      assert.ok(!kept.includes(1), 'a mixed cluster behaves like the release');
+      await member.stop();
+      await member.run();
+    }
+    await highestVersion(cluster);
+    isOver = true;
+    await deleting;
+    assert.equal(kept[0], 0);
+    await cluster.member(0).kill();
+    await cluster.member(0).run();
+    await cluster.caughtUp();
+    const hashes = cluster.endpoints.map(async (endpoints) => {
+      await using one = new client.Client({ endpoints, learnEndpoints: false });
+      return (await new client.Maintenance(one).hashKv()).hash;
+    });
+    assert.equal(new Set(await Promise.all(hashes)).size, 1);
+    t.diagnostic(`${kept.length} range deletes`);
   });
 
   test('exchange snapshots with this version when a member was down for a long time', async (t) => {
