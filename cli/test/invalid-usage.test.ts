@@ -229,6 +229,7 @@ const invalidArguments: Readonly<Record<string, readonly InvalidUsage[]>> = {
     ["'' -- true", 'the name "" is empty'],
     ['a sleep 5', 'unexpected argument "sleep"; put "--" before a command'],
     ['-- echo hi', /the name is missing; put it before "--":\n {2}lockstep lock NAME -- COMMAND\n/],
+    ['-- ./backup.sh', 'the name is missing; put it before "--":'],
     ['-- -name sleep 5', 'unexpected argument "sleep"; put "--" before a command'],
     ['a --', 'a command must follow "--"'],
     ["a -- ''", 'a command must follow "--"'],

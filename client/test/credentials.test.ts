@@ -151,7 +151,7 @@ test('Client.fromEnv() prefers its options, and rejects incomplete environment v
     assert.throws(() => fromEnv(t, env), { code: 'invalid_params', message });
 });
 
-test('a misspelled LOCKSTEP_ENDPOINTS causes a warning only if the default endpoint is used', async (t) => {
+test('a misspelled LOCKSTEP_ENDPOINTS is reported only if the default endpoint is used', async (t) => {
   const warnings = warningsOf(t);
   const { address } = await startMember(t);
   for (const name of ['LOCKSTEP_ENDPOINT', 'LOCKSTEP_URL']) {
@@ -169,6 +169,11 @@ test('a misspelled LOCKSTEP_ENDPOINTS causes a warning only if the default endpo
   const advice = 'and using the default endpoint; set LOCKSTEP_ENDPOINTS instead';
   assert.throws(() => fromEnv(t, misspelled('LOCKSTEP_URL')), /cannot read/);
   assert.deepEqual(warnings, [`Client.fromEnv() is ignoring LOCKSTEP_URL ${advice}`]);
+  const refusal = /LOCKSTEP_ENDPOINT is not a setting.* set LOCKSTEP_ENDPOINTS/;
+  assert.throws(() => fromEnv(t, misspelled('LOCKSTEP_ENDPOINT')), refusal);
   const { stderr } = await lockstep(['get', 'a'], { env: misspelled('LOCKSTEP_ENDPOINT') });
-  assert.equal(stderr.split('\n')[0], `lockstep: ignoring LOCKSTEP_ENDPOINT ${advice}`);
+  assert.match(stderr, refusal);
+  const same = { ...misspelled('LOCKSTEP_ENDPOINT'), LOCKSTEP_ENDPOINT: 'localhost:2379' };
+  const warned = await lockstep(['get', 'a'], { env: same });
+  assert.equal(warned.stderr.split('\n')[0], `lockstep: ignoring LOCKSTEP_ENDPOINT ${advice}`);
 });

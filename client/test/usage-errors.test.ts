@@ -142,6 +142,5 @@ test('watching a folder as if it were a key explains how to watch a prefix', asy
   for (const keys of ['config', { key: 'config/' }, { prefix: 'config/' }])
     client.watch(keys).close();
   assert.deepEqual(warnings, []);
-  client.watch('config/', { initial: true }).close();
-  assert.match(`${warnings}`, /^watch\("config\/"\) watches a single key; pass \{ prefix/);
+  assert.throws(() => client.watch('config/', { initial: true }), /is ambiguous; pass \{ prefix/);
 });

@@ -1,7 +1,8 @@
 import type { Client } from '@lockstep/client';
-import { misspelledEndpointsWarning } from '@lockstep/client/internal/base';
+import { misspelledEndpoints } from '@lockstep/client/internal/base';
 import type { Context } from './context.ts';
 import { usesDefaultEndpoint } from './default-endpoint.ts';
+import { UsageError } from './failure.ts';
 import { type Io, warn } from './io.ts';
 import { withPassword } from './password.ts';
 
@@ -35,9 +36,10 @@ export async function withClient<Result>(
 ): Promise<Result> {
   const { io, timeoutMs, endpoints } = context;
   const misspelled = usesDefaultEndpoint(endpoints, context.endpointsFrom)
-    ? misspelledEndpointsWarning(io.env)
+    ? misspelledEndpoints(io.env)
     : undefined;
-  if (misspelled !== undefined) warnOnce(io, misspelled);
+  if (misspelled?.isError) throw new UsageError(misspelled.text);
+  if (misspelled !== undefined) warnOnce(io, misspelled.text);
   const { Client } = await import('@lockstep/client');
   const tls = context.tls();
   const auth = await withPassword(io, context.auth);

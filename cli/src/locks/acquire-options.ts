@@ -71,14 +71,14 @@ export async function checkedOperands(
 ): Promise<Operands> {
   const words = operandsOf(command);
   const extra = words.operands[operandsMax];
-  if (extra !== undefined) {
-    // A name that begins with "-" also follows "--".
-    if (childCommandOf(command)?.[0]?.startsWith('-') === false) {
-      const usage = `lockstep ${pathOf(command).join(' ')} NAME -- COMMAND`;
-      throw new UsageError(`the name is missing; put it before "--":\n  ${usage}`);
-    }
-    throw new UsageError(`unexpected argument "${extra}"; put "--" before a command`);
+  const mayLackName = extra !== undefined || (operandsMax === 1 && words.command === undefined);
+  // A name that begins with "-" also follows "--".
+  if (mayLackName && childCommandOf(command)?.[0]?.startsWith('-') === false) {
+    const usage = `lockstep ${pathOf(command).join(' ')} NAME -- COMMAND`;
+    throw new UsageError(`the name is missing; put it before "--":\n  ${usage}`);
   }
+  if (extra !== undefined)
+    throw new UsageError(`unexpected argument "${extra}"; put "--" before a command`);
   const { checkedName } = await import('@lockstep/locks/internal/name');
   checkedName(words.operands[0] ?? '');
   if (words.command !== undefined && context.output !== 'simple') {

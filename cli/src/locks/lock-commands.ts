@@ -1,4 +1,4 @@
-import { defineCommand, durationMs, rawArgsOf, UsageError, warn } from '../framework/index.ts';
+import { defineCommand, durationMs, UsageError, warn } from '../framework/index.ts';
 import {
   type AcquireRequest,
   acquireOptions,
@@ -71,12 +71,7 @@ lockstep lock nightly`,
   async parse(options, command, context) {
     const words = await checkedOperands(context, command);
     const [name = ''] = words.operands;
-    if (words.command === undefined && rawArgsOf(command).includes('--') && !name.startsWith('-'))
-      warn(
-        context.io,
-        `holding a lock named "${name}"; if you meant to run it as a command, put a lock name before "--"`,
-      );
-    else if (words.command === undefined && /^(list|ls)$/.test(name))
+    if (words.command === undefined && /^(list|ls)$/.test(name))
       warn(
         context.io,
         `acquiring a lock named "${name}"; to list locks, press Ctrl-C and run: lockstep inspect lock`,

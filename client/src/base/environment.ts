@@ -30,14 +30,21 @@ export function endpointsIn(
 }
 
 /**
- * Returns a warning if a common misspelling of LOCKSTEP_ENDPOINTS is set. Call it only when falling
- * back to the default endpoint, because a program may read such a variable itself.
+ * Returns the problem if a common misspelling of LOCKSTEP_ENDPOINTS is set. Call it only when
+ * falling back to the default endpoint, because a program may read such a variable itself.
  */
-export function misspelledEndpointsWarning(env: EnvVariables): string | undefined {
+export function misspelledEndpoints(
+  env: EnvVariables,
+): { readonly text: string; readonly isError: boolean } | undefined {
   const given = firstSet(env, ['LOCKSTEP_ENDPOINT', 'LOCKSTEP_URL']);
-  return (
-    given && `ignoring ${given.from} and using the default endpoint; set LOCKSTEP_ENDPOINTS instead`
-  );
+  if (given === undefined) return undefined;
+  const namesDefault = /^(http:\/\/)?(127\.0\.0\.1|localhost)(:2379)?\/?$/.test(given.value);
+  // LOCKSTEP_URL may be meant for something else, such as a link to the console.
+  const isError = given.from === 'LOCKSTEP_ENDPOINT' && !namesDefault;
+  const problem = isError
+    ? `${given.from} is not a setting, so the default endpoint would be used`
+    : `ignoring ${given.from} and using the default endpoint`;
+  return { text: `${problem}; set LOCKSTEP_ENDPOINTS instead`, isError };
 }
 
 /** Returns the path of a TLS file. LOCKSTEP_ variables take precedence over ETCDCTL_ variables. */

@@ -12,7 +12,7 @@ export {
   type Given,
   inDns,
   loginIn,
-  misspelledEndpointsWarning,
+  misspelledEndpoints,
   type TlsFileName,
   tlsFileIn,
 } from './environment.ts';

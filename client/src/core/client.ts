@@ -12,7 +12,7 @@ import type { ConnectionStatus } from '../connection/connection-status.ts';
 import { ClosedError, invalid, misuse } from '../errors/errors.ts';
 import * as changes from '../kv/conditional-writes.ts';
 import { type Bytes, type KeyValue, type Selector, wireSelector } from '../kv/key-value.ts';
-import { checkKeyOptions } from '../kv/option-names.ts';
+import { checkKeyOptions, refuseTwoSelectors } from '../kv/option-names.ts';
 import type {
   CompactOptions,
   DeleteOptions,
@@ -367,5 +367,6 @@ export class Client implements AsyncDisposable {
 function rangesOf(request: WatchRequest): ReturnType<typeof wireSelector>[] {
   const selectors = 'ranges' in request ? request.ranges : [request];
   if (!Array.isArray(selectors)) throw misuse("watch({ ranges: ['a', { prefix: 'b/' }] })");
+  for (const one of selectors) if (one?.constructor === Object) refuseTwoSelectors('watch()', one);
   return selectors.map(wireSelector);
 }

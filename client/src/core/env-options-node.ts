@@ -4,7 +4,7 @@ import {
   endpointsIn,
   type Given,
   loginIn,
-  misspelledEndpointsWarning,
+  misspelledEndpoints,
   tlsFileIn,
 } from '../base/environment.ts';
 import { messageOf } from '../base/error-message.ts';
@@ -21,9 +21,14 @@ export function withEnvOptions(options: ClientOptions): ClientOptions {
   const { env } = process;
   const given: ClientOptions = options;
   const endpoints = given.endpoints ?? endpointsIn(env)?.value;
-  const misspelled = endpoints === undefined ? misspelledEndpointsWarning(env) : undefined;
+  const misspelled = endpoints === undefined ? misspelledEndpoints(env) : undefined;
+  if (misspelled?.isError) throw invalid(misspelled.text);
   if (misspelled !== undefined)
-    warnOnce('endpoints variable', `Client.fromEnv() is ${misspelled}`, 'LOCKSTEP_IGNORED_OPTION');
+    warnOnce(
+      'endpoints variable',
+      `Client.fromEnv() is ${misspelled.text}`,
+      'LOCKSTEP_IGNORED_OPTION',
+    );
   return {
     ...given,
     endpoints,

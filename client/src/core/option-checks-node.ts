@@ -7,6 +7,8 @@ import { isObject } from '../base/is-object.ts';
 import type { CallOptions } from '../calls/call.ts';
 import type { ConnectionSettings } from '../connection/connection-machine.ts';
 import {
+  callRules,
+  checkedCall,
   checkedOptions,
   checkedValues,
   type OptionRule,
@@ -65,12 +67,10 @@ export function checkedCloseOptions(options: CloseOptions): CloseOptions {
   return checkedOptions('close()', options, closeRules);
 }
 
-const callRules: OptionRules<CallOptions> = { timeoutMs: rule.ms, signal: rule.signal };
-
 /** Returns an error if the call's options are invalid. */
 export function callFault(method: string, options: CallOptions): unknown {
   try {
-    checkedValues(method, options, callRules);
+    checkedCall(method, options);
     return undefined;
   } catch (error) {
     return error;

@@ -110,7 +110,11 @@ export function checkKeyOptions(
   // misplaced options.
   if (keys.constructor !== Object) return;
   checkOptionNames(`the selector passed to ${what}`, keys, selector);
-  if (what !== 'delete()' && what !== 'op.delete()') return;
+  refuseTwoSelectors(what, keys);
+}
+
+/** @throws InvalidError if a selector has fields that another of its fields would override. */
+export function refuseTwoSelectors(what: string, keys: object): void {
   const { key, rangeEnd, fromKey } = keys as Record<string, unknown>;
   const isOpen = 'prefix' in keys || 'fromKey' in keys;
   if ((isOpen && (key || rangeEnd)) || ('prefix' in keys && fromKey))

@@ -1,7 +1,8 @@
 /** Shared option validation. Each function that takes options describes them in a rule table. */
 import { isObject } from '../base/is-object.ts';
+import type { CallOptions } from '../calls/call.ts';
 import { invalid } from '../errors/errors.ts';
-import { checkOptionNames } from './option-warnings.ts';
+import { checkOptionNames, requireOptionsObject } from './option-warnings.ts';
 import { warnOnce } from './warnings.ts';
 
 export interface OptionRule {
@@ -113,7 +114,8 @@ export function checkedValues<Options extends object>(
   options: Options,
   rules: OptionRules,
 ): Options {
-  if (typeof options !== 'object' || options === null) return {} as Options;
+  if (options === undefined || options === null) return {} as Options;
+  requireOptionsObject(what, options, rules);
   let checked = options;
   for (const name in options) {
     const [value, one] = [options[name], rules[name]];
@@ -124,6 +126,13 @@ export function checkedValues<Options extends object>(
     };
   }
   return checked;
+}
+
+export const callRules: OptionRules<CallOptions> = { timeoutMs: rule.ms, signal: rule.signal };
+
+/** Checks `{ timeoutMs, signal }` under the name of the method that was called. */
+export function checkedCall<Options extends object>(what: string, options: Options): Options {
+  return checkedValues(what, options, callRules);
 }
 
 function convertValue(what: string, name: string, value: unknown, one: OptionRule): unknown {

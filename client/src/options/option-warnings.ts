@@ -2,6 +2,21 @@ import { nearest } from '../../protocol/index.ts';
 import { invalid } from '../errors/errors.ts';
 import { warnOnce } from './warnings.ts';
 
+/** Also recognizes a signal from another realm, as in Jest. */
+export function isSignal(value: object): boolean {
+  return 'throwIfAborted' in value;
+}
+
+/** @throws InvalidError for a number, a signal or the like in place of the options. */
+export function requireOptionsObject(what: string, options: object, known: object): void {
+  if (typeof options === 'object' && !isSignal(options)) return;
+  const kind = typeof options === 'object' ? 'signal' : typeof options;
+  const names = Object.keys(known).join(', ');
+  throw invalid(
+    `${what} expected an options object but received a ${kind}; valid options are ${names}`,
+  );
+}
+
 /**
  * @param hints what to use instead of option names familiar from other stores.
  * @throws InvalidError for an unknown option, or if the options are not an object.
@@ -12,12 +27,7 @@ export function checkOptionNames(
   known: object,
   hints: Readonly<Record<string, string>> = {},
 ): void {
-  if (typeof options !== 'object') {
-    const names = Object.keys(known).join(', ');
-    throw invalid(
-      `${what} expected an options object but received a ${typeof options}; valid options are ${names}`,
-    );
-  }
+  requireOptionsObject(what, options, known);
   for (const name of Object.keys(options)) {
     if (Object.hasOwn(known, name) || options[name as keyof object] === undefined) continue;
     const names = Object.keys(known);

@@ -1,8 +1,8 @@
 import { isObject } from '../base/is-object.ts';
-import { misuse } from '../errors/errors.ts';
+import { invalid, misuse } from '../errors/errors.ts';
 import { KeyValue } from '../kv/key-value.ts';
 import { checkKeyOptions } from '../kv/option-names.ts';
-import { warnOnce } from '../options/warnings.ts';
+import { isSignal } from '../options/option-warnings.ts';
 
 /** Combines the two arguments of `watch(keys, options)`. */
 export function watchRequest(keys: unknown, options: object | undefined): object {
@@ -15,10 +15,11 @@ export function watchRequest(keys: unknown, options: object | undefined): object
     throw misuse("watch({ prefix: 'a/' }) to watch a prefix");
   if (typeof keys === 'string' && keys.endsWith('/') && !Object(options).rangeEnd) {
     const name = JSON.stringify(keys);
-    const text = `watch(${name}) watches a single key; pass { prefix: ${name} } for the folder, or { key: ${name} } for that key`;
-    warnOnce(text, text, 'LOCKSTEP_FOLDER_AS_KEY');
+    throw invalid(
+      `watch(${name}) is ambiguous; pass { prefix: ${name} } for the folder, or { key: ${name} } for that key`,
+    );
   }
-  if (isObject(options)) return { ...request, ...options };
+  if (isObject(options) && !isSignal(options)) return { ...request, ...options };
   checkKeyOptions('watch()', options ?? {});
   return request;
 }

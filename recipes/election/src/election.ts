@@ -8,6 +8,7 @@ import {
   Space,
 } from '@lockstep/client';
 import {
+  checkedCall,
   checkedClient,
   checkedOptions,
   checkedValues,
@@ -152,9 +153,9 @@ export class Election<Value = string> {
     given: RunOptions = {},
   ): Promise<void> {
     const options = checkedOptions('election.run()', given, runRules);
-    if (typeof task !== 'function' && typeof task?.onElected !== 'function') {
-      throw invalid('the task must be a function or { onElected, onEnded }');
-    }
+    const functions = typeof task === 'function' ? [task] : [task?.onElected, task?.onEnded];
+    if (functions.some((one) => typeof one !== 'function'))
+      throw invalid('the task must be a function or { onElected, onEnded }, with both functions');
     if (options.restartOnError && options.restart === 'never')
       throw invalid("restartOnError and restart: 'never' cannot be used together");
     await leadElection(this.#candidacy, task, options);
@@ -162,6 +163,7 @@ export class Election<Value = string> {
 
   /** Returns the leader, or undefined if there is none. */
   async leader(call: CallOptions = {}): Promise<Leader<Value> | undefined> {
+    checkedCall('election.leader()', call);
     for (;;) {
       const first = await this.#readFirstCandidate(call);
       if (first === undefined) return undefined;
@@ -232,6 +234,7 @@ export class Election<Value = string> {
 
   /** Returns the leader and the waiting candidates, in queue order. */
   async candidates(call: CallOptions = {}): Promise<readonly ElectionCandidate[]> {
+    checkedCall('election.candidates()', call);
     const { candidates } = await readCandidates(this.#client, this.#keys, call);
     return candidates.map((candidate, at) => publicCandidate(candidate, at === 0));
   }

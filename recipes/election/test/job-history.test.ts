@@ -15,7 +15,6 @@ import { Mutex } from '@lockstep/locks';
 import type { TestCluster } from '@lockstep/server/testing';
 import { cuttableClient, startCluster } from '../../../test/support/contests/contenders.ts';
 import { NodeProcess } from '../../../test/support/contests/node-process.ts';
-import { warningsOf } from '../../../test/support/warnings.ts';
 import type { ContextTask } from '../src/jobs/task-types.ts';
 import { gate } from './support/elections.ts';
 
@@ -267,15 +266,13 @@ test('the warning for a failed run shows the stack of the task and the causes', 
   assert.match(detail, /at sendMail .*caused by Error: connect ECONNREFUSED/s);
 });
 
-test('a second job of one name on one client gets a warning, unless the first is stopping', async (t) => {
-  const warnings = warningsOf(t);
+test('a second job of one name on one client is rejected, unless the first is stopping', async (t) => {
   const client = (await startCluster(t, 1)).client();
   const options = { ...daily, task: nothing };
   void start(client, options).stop();
   start(client, options);
-  assert.deepEqual(warnings, []);
-  start(client, options);
-  assert.match(warnings.join(), /this client is already running a job named "job"/);
+  const second = new PeriodicJob(client, 'job', options);
+  await assert.rejects(second.run(), /this client is already running a job named "job"/);
 });
 
 test('only an expression that a crontab reads differently is rejected', async (t) => {

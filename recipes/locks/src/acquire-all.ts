@@ -63,5 +63,6 @@ export async function acquireAll(
   locks: readonly Lockable[],
   options: AcquireOptions = {},
 ): Promise<Lock> {
-  return await new AllOf(locks).acquire(options);
+  const all = new AllOf(locks);
+  return await all.acquire(Lockable.checkedAcquireOptions(all, 'acquireAll()', options));
 }

@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, InvalidError } from '@lockstep/client';
-import { checkedClient } from '@lockstep/client/internal';
+import { checkedCall, checkedClient } from '@lockstep/client/internal';
 import { LockQueues } from '@lockstep/locks/internal';
 import { ElectionKeys } from '../keys.ts';
 import { type JobStatus, jobExists, jobsNamed } from './job-status.ts';
@@ -18,6 +18,7 @@ export async function listJobs(
   options: CallOptions & { readonly prefix?: string | undefined } = {},
 ): Promise<readonly JobStatus[]> {
   checkedClient('listJobs()', client);
+  checkedCall('listJobs()', options);
   const { prefix = '', ...call } = options ?? {};
   const queues = new LockQueues();
   for await (const chunk of client.scan({ prefix }, { keysOnly: true, ...call }).chunks())

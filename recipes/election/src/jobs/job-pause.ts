@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, compare, type KeyValue, op } from '@lockstep/client';
-import { checkedClient, invalid, processName } from '@lockstep/client/internal';
+import { checkedCall, checkedClient, invalid, processName } from '@lockstep/client/internal';
 import { objectIn } from '@lockstep/locks/internal';
 import { readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
@@ -37,6 +37,7 @@ export async function pauseJob(
   } = {},
 ): Promise<JobPause> {
   checkedClient('pauseJob()', client);
+  checkedCall('pauseJob()', options);
   const { by = processName(), reason, ...call } = options ?? {};
   await requireJob(client, name, call);
   const key = name + pauseSuffix;
@@ -64,6 +65,7 @@ export async function resumeJob(
   call: CallOptions = {},
 ): Promise<boolean> {
   checkedClient('resumeJob()', client);
+  checkedCall('resumeJob()', call);
   await requireJob(client, name, call);
   const [pauseKey, recordKey] = [name + pauseSuffix, name + recordSuffix];
   for (;;) {

@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, op } from '@lockstep/client';
-import { checkedClient, invalid } from '@lockstep/client/internal';
+import { checkedCall, checkedClient, invalid } from '@lockstep/client/internal';
 import { noNewKeys } from '@lockstep/locks/internal';
 import { readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
@@ -21,6 +21,7 @@ export async function removeJob(
   call: CallOptions = {},
 ): Promise<void> {
   checkedClient('removeJob()', client);
+  checkedCall('removeJob()', call);
   const keys = new ElectionKeys(name, 'job');
   const shown = JSON.stringify(name);
   for (;;) {

@@ -1,5 +1,5 @@
 import { type CallOptions, type Client, DeniedError } from '@lockstep/client';
-import { checkedClient } from '@lockstep/client/internal';
+import { checkedCall, checkedClient } from '@lockstep/client/internal';
 import type { ElectionCandidate } from '../candidate.ts';
 import { electionStateOf, readCandidates } from '../candidate-queue.ts';
 import { ElectionKeys } from '../keys.ts';
@@ -100,6 +100,7 @@ export async function inspectJob(
   call: CallOptions = {},
 ): Promise<JobStatus> {
   checkedClient('inspectJob()', client);
+  checkedCall('inspectJob()', call);
   const [job, command] = await jobsNamed(client, name, call);
   if (command === undefined || job.leader !== undefined) return job;
   return lastStartOf(command) >= lastStartOf(job) ? command : job;
