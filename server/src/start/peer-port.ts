@@ -66,6 +66,8 @@ export class PeerPortGuard implements PeerPortState {
     if (!this.#config.isPeerPortOnlyForPeers) return;
     requirePeerSetting(this.#config, recovered);
     if (!hasPeers) await this.#moveToLoopback();
+    const problem = this.#problem();
+    if (problem !== undefined) this.#host.log.process('configured', problem);
   }
 
   /** Applies the rule whenever authentication changes, until the returned function is called. */

@@ -120,7 +120,7 @@ for (const kind of ['new', 'restored']) {
     if (kind === 'restored') await restore();
     await using _member = await start();
     assert.equal(await isOnNetwork(), false);
-    assert.doesNotMatch(warnings.join(), /does not use TLS/);
+    assert.doesNotMatch(warnings.join(), /can act as a member/);
     await using client = open();
     const members = new Members(client);
     await assert.rejects(members.add({ peerAddress: otherPeer }), /Restart it with --peer-listen/);
@@ -134,7 +134,7 @@ test('a member with TLS and with peers keeps its peer port on the network', limi
   warnings.length = 0;
   await using _member = await start();
   assert.equal(await isOnNetwork(), true);
-  assert.match(warnings.join(), /the peer port 0\.0\.0\.0:\d+ does not use TLS/);
+  assert.match(warnings.join(), /the peer port 0\.0\.0\.0:\d+ can act as a member/);
   await using client = open();
   await client.put('needs', 'both');
 });
