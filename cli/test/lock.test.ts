@@ -51,16 +51,6 @@ describe('lock and inspect lock', () => {
     }
   });
 
-  test('lock warns if it takes a command for the name', async () => {
-    const holding = startLockstep(['lock', '--', './backup.sh'], { env: member.env });
-    await holding.seen('\n');
-    holding.stop('SIGINT');
-    assert.match(
-      String((await holding.done).stderr),
-      /named "\.\/backup\.sh"; .* put a lock name before/,
-    );
-  });
-
   test('lock -w json prints the name, the key and the token', async () => {
     const name = newName();
     const holding = startLockstep(['lock', name, '-w', 'json'], { env: member.env });

@@ -7,6 +7,7 @@ import {
   op,
 } from '@lockstep/client';
 import { LinkedController, messageOf, processName } from '@lockstep/client/internal';
+import { kindInQueueKey } from '@lockstep/client/internal/protocol';
 import type { CommandRuns } from '@lockstep/election/internal';
 import type { Lock } from '@lockstep/locks';
 import { isQueueEntry, readQueues } from '@lockstep/locks/internal';
@@ -165,9 +166,11 @@ export class OnceWithinGuard {
   async #refuseNodeJob(call: CallOptions): Promise<void> {
     const prefix = `${this.#name}/`;
     const { kvs } = await readQueues(this.#client, [prefix], call);
-    if (!kvs.some((kv) => isQueueEntry(kv, prefix, 'job'))) return;
+    const isJobEntry = ({ key }: KeyValue): boolean =>
+      kindInQueueKey(key.slice(prefix.length)) === 'job';
+    if (!kvs.some((kv) => isQueueEntry(kv, prefix) && isJobEntry(kv))) return;
     throw new Error(
-      `the command was not run, because a Node job named ${JSON.stringify(this.#name)} is deployed and could run at the same time; remove one of them, or use another name`,
+      `a Node job named ${JSON.stringify(this.#name)} is deployed and could run at the same time; remove one of them, or use another name`,
     );
   }
 
