@@ -1,4 +1,5 @@
-import type { WireBytes } from '@lockstep/client/protocol';
+/** Recognizes the records that jobs and semaphores keep among an application's keys. */
+import type { WireBytes } from '../../protocol/index.ts';
 
 /** Returns the job's name if this could be a job's record or pause key. */
 export function jobOfKey(key: WireBytes): string | undefined {

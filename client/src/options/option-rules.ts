@@ -1,6 +1,5 @@
 /** Shared option validation. Each function that takes options describes them in a rule table. */
 import { isObject } from '../base/is-object.ts';
-import type { CallOptions } from '../calls/call.ts';
 import { invalid } from '../errors/errors.ts';
 import { checkOptionNames, requireOptionsObject } from './option-warnings.ts';
 import { warnOnce } from './warnings.ts';
@@ -128,7 +127,7 @@ export function checkedValues<Options extends object>(
   return checked;
 }
 
-export const callRules: OptionRules<CallOptions> = { timeoutMs: rule.ms, signal: rule.signal };
+export const callRules: OptionRules = { timeoutMs: rule.ms, signal: rule.signal };
 
 /** Checks `{ timeoutMs, signal }` under the name of the method that was called. */
 export function checkedCall<Options extends object>(what: string, options: Options): Options {

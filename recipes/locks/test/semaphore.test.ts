@@ -178,7 +178,7 @@ test('a semaphore refuses invalid limits, invalid weights and weights above the 
   await client.put('bad/limit', 'three');
   await assert.rejects(
     new Semaphore(session, 'bad').acquire(),
-    /bad\/limit does not contain a valid limit/,
+    /bad\/limit holds something other than a semaphore's limit/,
   );
   // After the resize, the permit of the first client is larger than the limit, so the client leaves
   // the queue.

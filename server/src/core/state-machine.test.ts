@@ -76,7 +76,10 @@ test('a command is unchanged after encoding and decoding', () => {
   const operations: TxnOperation[] = [
     { type: 'range', request: { ...range, sortOrder: 'descend', sortTarget: 'mod', limit: 3 } },
     { type: 'put', request: { ...requestOf(put('k\xff', 'v')), ignoreLease: true } },
-    { type: 'deleteRange', request: { key: bytes('d'), rangeEnd: bytes('e'), prevKv: true } },
+    {
+      type: 'deleteRange',
+      request: { key: bytes('d'), rangeEnd: bytes('e'), prevKv: true, keepsEntries: false },
+    },
   ];
   const once = { clientId: '-9223372036854775808', sequence: 2 ** 40, ackedBelow: 3 };
   const permitted = { key: bytes('\0'), rangeEnd: bytes('\xff') };
@@ -96,7 +99,13 @@ test('a command is unchanged after encoding and decoding', () => {
   ];
   const commands: Command[] = [
     put('a', '1', '-42'),
-    { type: 'deleteRange', key: bytes('a'), rangeEnd: bytes('\0'), prevKv: true },
+    {
+      type: 'deleteRange',
+      key: bytes('a'),
+      rangeEnd: bytes('\0'),
+      prevKv: true,
+      keepsEntries: false,
+    },
     txn({
       compares: [
         { key: bytes('a'), rangeEnd: emptyBytes, target: 'mod', operator: '!=', operand: 5 },

@@ -159,7 +159,11 @@ const result: fc.Arbitrary<TxnOperationReply> = fc.oneof(
   }),
   fc.record({
     type: fc.constant('deleteRange' as const),
-    reply: fc.record({ deleted: count, prevKvs: fc.array(pair, { maxLength: 3 }) }),
+    reply: fc.record({
+      deleted: count,
+      kept: fc.constant(0),
+      prevKvs: fc.array(pair, { maxLength: 3 }),
+    }),
     revision: fc.integer({ min: 1 }),
   }),
 );

@@ -1,6 +1,6 @@
 /** etcd can't skip queue entries in a range delete, so a gateway rejects a range that has one. */
 import { RequestError } from '@lockstep/client/internal/protocol';
-import { isKeptEntry } from '../core/mvcc/kept-entries.ts';
+import { isKeptEntry } from '../core/messages/kept-entries.ts';
 import { scanAll } from '../service/scan-all.ts';
 import type { KeyRange, KeyValue, Store, TxnOperation } from '../store.ts';
 import { isDenied } from './errors.ts';
@@ -33,6 +33,6 @@ export async function queueEntryRefusal(
   return new RequestError(
     'unsupported',
     `nothing was deleted: the range contains ${JSON.stringify(entry.key)}, the queue entry of a ` +
-      'lock, election or job, which etcd cannot skip. Delete the other keys by name, or free it first with "lockstep unlock"',
+      'lock, election or job, which etcd cannot skip. Delete the other keys by name, or free it first with "lockstep unlock NAME"',
   );
 }

@@ -165,7 +165,10 @@ test('txnRequest converts all fields of a transaction', () => {
     maxCreateRevision: 0,
   };
   assert.deepEqual(failure, [
-    { type: 'deleteRange', request: { key: 'k', rangeEnd: '\0', prevKv: true } },
+    {
+      type: 'deleteRange',
+      request: { key: 'k', rangeEnd: '\0', prevKv: true, keepsEntries: true },
+    },
     { type: 'range', request: range },
   ]);
 });

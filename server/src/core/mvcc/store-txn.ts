@@ -1,5 +1,6 @@
 import type { ByteString, LeaseId } from '@lockstep/client/protocol';
 import { type Steps, sort } from '../base/pausable-work.ts';
+import { isKeptEntry } from '../messages/kept-entries.ts';
 import {
   type DeleteRangeReply,
   type DeleteRangeRequest,
@@ -10,7 +11,6 @@ import {
   type RangeReply,
   type RangeRequest,
 } from '../model.ts';
-import { isKeptEntry } from './kept-entries.ts';
 import { liveAt, type Versions } from './key-history.ts';
 import type { SnapshotScan } from './key-scan-types.ts';
 import { nextVersion, tombstone, type WriteOrigin } from './key-value.ts';

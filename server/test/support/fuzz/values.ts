@@ -71,7 +71,7 @@ const rangeRequest: fc.Arbitrary<RangeRequest> = record({
   maxCreateRevision: number,
 });
 
-const deleteRange = record({ ...range, prevKv: flag });
+const deleteRange = record({ ...range, prevKv: flag, keepsEntries: flag });
 const operator = fc.constantFrom('=' as const, '!=' as const, '<' as const, '>' as const);
 
 const compare: fc.Arbitrary<Compare> = fc.oneof(
@@ -231,7 +231,7 @@ const replyTrees = fc.letrec<{ txn: TxnReply; operation: TxnOperationReply }>((t
     }),
     record({
       type: fc.constant('deleteRange' as const),
-      reply: record({ deleted: number, prevKvs: pairs }),
+      reply: record({ deleted: number, kept: number, prevKvs: pairs }),
       revision: number,
     }),
     record({ type: fc.constant('txn' as const), reply: tie('txn'), revision: number }),
@@ -240,7 +240,7 @@ const replyTrees = fc.letrec<{ txn: TxnReply; operation: TxnOperationReply }>((t
 
 export const replies: fc.Arbitrary<Reply> = fc.oneof(
   tagged('put', prevKv),
-  tagged('deleteRange', record({ deleted: number, prevKvs: pairs })),
+  tagged('deleteRange', record({ deleted: number, kept: number, prevKvs: pairs })),
   { weight: 3, arbitrary: tagged('txn', replyTrees.txn) },
   tagged('leaseGrant', record({ id: leaseId, ttl: number })),
   tagged('leaseRenew', record({ ttls: fc.array(number, { maxLength: 4 }) })),
