@@ -183,3 +183,24 @@ test('an empty password, as from an unset variable, is refused', async () => {
     assert.match(stderr, /password for \w+ is empty/);
   }
 });
+
+test('grant-permission from an empty key needs --yes or a confirmation', async (t) => {
+  const at = await start(t);
+  await at('role add ops');
+  const granted = async (): Promise<number> =>
+    JSON.parse((await at('role get ops --output json')).stdout.toString()).permissions.length;
+  // Each double space is an empty argument.
+  const grant = 'role grant-permission ops read  ';
+  for (const rest of ['--prefix', '--from-key'])
+    assertEnds(await at(grant + rest), 1, /nothing was granted: .* all keys.*add --yes/);
+  const terminal = { inputIsTerminal: true, columns: 80 };
+  const declined = await at(`${grant}--prefix`, { ...terminal, input: 'n\n' });
+  assert.match(declined.stderr, /Grant read access to all keys\? .*nothing was granted/s);
+  assert.deepEqual([declined.exitCode, await granted()], [1, 0]);
+
+  assert.equal((await at(`${grant}--prefix`, { ...terminal, input: 'y\n' })).exitCode, 0);
+  assert.equal(await granted(), 1);
+  assertWarns(await at(`${grant}--from-key --yes`), 'Role ops updated\n');
+  assertWarns(await at('role grant-permission ops read x --from-key'), 'Role ops updated\n');
+  assert.equal(await granted(), 2);
+});

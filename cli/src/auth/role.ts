@@ -1,5 +1,14 @@
 import type { Permission, PermissionKind } from '@lockstep/client';
-import { defineCommand, group, printableText, UsageError, warn } from '../framework/index.ts';
+import {
+  defineCommand,
+  exitCodes,
+  group,
+  type Io,
+  printableText,
+  UsageError,
+  warn,
+} from '../framework/index.ts';
+import { askYesNo } from '../framework/prompt.ts';
 import { parseSelector, selectionOptions } from '../keys/key-selector.ts';
 import { changePermissions, withAuth } from './auth.ts';
 
@@ -24,11 +33,16 @@ export const role = group({
     defineCommand({
       usage: 'grant-permission <role> <kind> <key> [end]',
       summary: 'grant read or write access to keys',
-      description: 'Grants read, write or readwrite access to a key, or to the range [key, end).',
-      options: selectionOptions,
+      description:
+        'Grants read, write or readwrite access to a key, or to the range [key, end). An empty key ' +
+        'with --prefix or --from-key means all keys, and needs confirmation or --yes.',
+      options: {
+        ...selectionOptions,
+        '--yes': 'grant access to all keys without asking',
+      },
       examples: 'lockstep role grant-permission ops readwrite config/ --prefix',
       table: 'as text',
-      run(context, { role, kind, key, end, ...options }) {
+      async run(context, { role, kind, key, end, yes, ...options }) {
         const permission = permissionKinds.find((known) => known === kind);
         if (permission === undefined) {
           throw new UsageError(
@@ -36,8 +50,12 @@ export const role = group({
           );
         }
         const keys = parseSelector(key, end, options);
-        if (key === '' && options.prefix === true)
-          warn(context.io, 'the prefix is empty, so this permission applies to all keys');
+        // An empty key is often an unset variable.
+        const isForAllKeys = key === '' && !('key' in keys);
+        if (isForAllKeys && yes !== true && !(await isConfirmed(context.io, permission))) {
+          warn(context.io, 'nothing was granted');
+          return exitCodes.refused;
+        }
         const text = `Role ${role} updated\n`;
         return changePermissions(
           context,
@@ -98,6 +116,15 @@ export const role = group({
     }),
   ],
 });
+
+/** Asks before a grant for all keys. @throws UsageError without a terminal. */
+function isConfirmed(io: Io, kind: PermissionKind): Promise<boolean> {
+  const access = `${kind} access to all keys`;
+  if (io.stdin.isTTY === true && io.stdout.isTTY === true) return askYesNo(io, `Grant ${access}?`);
+  throw new UsageError(
+    `nothing was granted: the key is empty, so this would grant ${access}; if that is what you want, add --yes`,
+  );
+}
 
 function permissionLines(permissions: readonly Permission[]): string[] {
   const rows = (action: PermissionKind): string[] =>
