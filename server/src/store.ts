@@ -473,6 +473,12 @@ export interface StoreStatus {
   readonly clusterVersions: { readonly lowest: number; readonly highest: number };
 }
 
+export interface LeaseOwnership {
+  /** The user who granted the lease; empty if it was granted without authentication. */
+  readonly owner: string;
+  readonly isEmpty: boolean;
+}
+
 /** Lets a lock change hands before its release has committed [W-48]. */
 export interface Handoffs {
   /** Tells all members that the holder of this entry is done, having seen up to `revision`. */
@@ -499,6 +505,8 @@ export interface Store {
   ): Promise<Stamped<ReplyOf<Name>>>;
   /** Returns whether a user may write all keys of a lease, in the applied state of this member. */
   mayUseLease(user: string, id: LeaseId): boolean;
+  /** Looks up a lease in the applied state of this member. */
+  leaseOwnership(id: LeaseId): LeaseOwnership | undefined;
   /** Returns the users and roles in the applied state of this member. */
   auth(): AuthView;
   /** Calls back when {@link auth} has changed. The returned function removes the callback. */

@@ -4,7 +4,6 @@ import {
   type ReplyOf,
   type RequestOf,
   type RoleRequest,
-  type Store,
   type StoreMethod,
   type UserRequest,
 } from '../store.ts';
@@ -19,10 +18,13 @@ import {
 } from './auth/prepare-auth-requests.ts';
 import { authorize, authorizeLeaseKeys, type Caller, requireAdministrator } from './caller.ts';
 import {
+  type AuthLookup,
   authorizeDelete,
   authorizeLease,
   authorizeLeasedPut,
+  authorizeRevoke,
   authorizeTxn,
+  mayBeOthersLease,
 } from './request-permissions.ts';
 import {
   checkCompaction,
@@ -49,16 +51,16 @@ export type ReauthMode = 'read' | 'change' | 'confirmed' | 'once';
 /** Limit of attempts when permissions change repeatedly while a request is in progress. */
 export const attemptsMax = 8;
 
-/**
- * What a rule may look up while authorizing. `auth` is optional because a gateway doesn't know its
- * cluster's users.
- */
-type AuthLookup = Pick<Store, 'mayUseLease'> & Partial<Pick<Store, 'auth'>>;
-
 export interface AccessRule<Name extends StoreMethod> {
   readonly kind: ReauthMode | ((request: RequestOf<Name>) => ReauthMode);
   /** Validates the request before the caller is authorized. @throws RequestError */
   readonly check?: (request: RequestOf<Name>, allowed: RequestLimits) => void;
+  /** Whether the member must apply all acknowledged changes before it authorizes the request. */
+  readonly needsLatestState?: (
+    caller: Caller,
+    request: RequestOf<Name>,
+    store: AuthLookup,
+  ) => boolean;
   /** @throws RequestError if the caller lacks a permission that the request needs. */
   readonly authorize: (caller: Caller, request: RequestOf<Name>, store: AuthLookup) => void;
   /**
@@ -93,7 +95,11 @@ export const accessRules: { readonly [Name in StoreMethod]: AccessRule<Name> } =
   },
   'kv.compact': { kind: 'change', check: checkCompaction, authorize: requireAdministrator },
   'lease.grant': { kind: 'change', check: checkLeaseGrant, authorize: anyCaller },
-  'lease.revoke': { kind: 'change', authorize: authorizeLease },
+  'lease.revoke': {
+    kind: 'change',
+    needsLatestState: mayBeOthersLease,
+    authorize: authorizeRevoke,
+  },
   'lease.keepAlive': { kind: 'once', authorize: authorizeLease },
   'lease.timeToLive': {
     kind: 'once',

@@ -54,6 +54,8 @@ export class AuthorizedStore implements CallerStore {
     let prepared = request;
     if (rule.kind === 'confirmed') await this.#confirmAdministrator();
     rule.check?.(request, this.#setup.limits);
+    if (rule.needsLatestState?.(caller, request, this.#store))
+      await this.#store.confirmLeadership();
     const kind = typeof rule.kind === 'function' ? rule.kind(request) : rule.kind;
     if (rule.prepare !== undefined) {
       rule.authorize(caller, request, this.#store);

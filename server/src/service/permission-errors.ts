@@ -21,6 +21,12 @@ export function leaseDenied(id: LeaseId, action: 'read' | 'write' = 'write'): Re
   return permissionDenied(`permission to ${action} all keys attached to lease ${id}`);
 }
 
+export function emptyLeaseDenied(id: LeaseId): RequestError {
+  return permissionDenied(
+    `the root role, which it needs to revoke another user's empty lease ${id}`,
+  );
+}
+
 export function rootDenied(): RequestError {
   return permissionDenied('the root role');
 }

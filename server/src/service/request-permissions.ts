@@ -2,7 +2,7 @@
 import { noLease } from '@lockstep/client/internal/protocol';
 import type { DeleteRangeRequest, LeaseRequest, PutRequest, Store, TxnRequest } from '../store.ts';
 import { authorize, authorizePut, type Caller } from './caller.ts';
-import { leaseDenied } from './permission-errors.ts';
+import { emptyLeaseDenied, leaseDenied } from './permission-errors.ts';
 
 /**
  * Authorizes a put. Attaching a key to a lease also needs the permission to write the other keys of
@@ -29,6 +29,32 @@ export function authorizeLease(
   store: Pick<Store, 'mayUseLease'>,
 ): void {
   if (caller.permits !== undefined && !store.mayUseLease(caller.name, id)) throw leaseDenied(id);
+}
+
+/**
+ * What a rule may look up while authorizing. A gateway doesn't know its cluster's users, or who owns
+ * a lease.
+ */
+export type AuthLookup = Pick<Store, 'mayUseLease'> &
+  Partial<Pick<Store, 'auth' | 'leaseOwnership'>>;
+
+/**
+ * A lease without keys has no permissions to protect it, so only its owner or root may revoke it.
+ * This is never checked when the log is applied, where it would change acknowledged history.
+ * @throws RequestError `permission_denied`.
+ */
+export function authorizeRevoke(caller: Caller, request: LeaseRequest, store: AuthLookup): void {
+  authorizeLease(caller, request, store);
+  if (!mayBeOthersLease(caller, request, store)) return;
+  const lease = store.leaseOwnership?.(request.id);
+  if (lease?.isEmpty === true && lease.owner !== '') throw emptyLeaseDenied(request.id);
+}
+
+/** Returns false for root and for the lease's owner, and while authentication is disabled. */
+export function mayBeOthersLease(caller: Caller, { id }: LeaseRequest, store: AuthLookup): boolean {
+  if (caller.permits === undefined || store.auth?.().permissionsOf(caller.name).isRoot)
+    return false;
+  return store.leaseOwnership?.(id)?.owner !== caller.name;
 }
 
 /** @throws RequestError `permission_denied`. */

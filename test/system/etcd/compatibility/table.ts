@@ -33,6 +33,9 @@ export const exceptions: Readonly<Record<string, Exception>> = {
   'KV.Put value': differs(
     'Lockstep applies the 1.5 MiB limit to the combined size of the key and value, or of all keys and values in a transaction. etcd applies it to the log entry, which is slightly larger',
   ),
+  'Lease.LeaseRevoke': differs(
+    'if authentication is enabled, only root and the user who granted a lease can revoke it while it has no keys. In etcd, any user can',
+  ),
   'Lease.LeaseKeepAlive': differs(
     'if authentication is enabled, the call requires an auth token for a user with write permission on every key attached to the lease. Expired tokens are accepted. etcd does not require a token',
   ),
