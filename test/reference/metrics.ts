@@ -46,7 +46,7 @@ export function logEventsPage(): string {
       'each event. The fields `of`, `to`, `peer` and `leader` hold a member name, and `ofId`, `toId`, `peerId` and `leaderId`',
       'hold the corresponding member ID.',
       '',
-      '`--log-level` sets the minimum level to log. Individual requests are not logged. If standard output is a',
+      '`--log-level` sets the minimum level to log. Reads and writes of keys are not logged. If standard output is a',
       'terminal, the member prints only the time and the message. To see the JSON in a terminal, run `lockstep serve | cat`.',
     ].join('\n'),
     table(

@@ -63,9 +63,17 @@ export interface Caller {
   readonly authInfo?: AuthInfo | undefined;
   /** On a gateway, the user that requests are forwarded as. */
   readonly upstreamUser?: UpstreamUser | undefined;
+  /** The IP address that the request came from, for the audit log. */
+  readonly address?: string | undefined;
 }
 
 export const anyone: Caller = { name: 'anyone', permits: undefined };
+
+/** Adds the address to a caller that an authenticator has identified. */
+export function callerAt(address: string | undefined, caller: Caller): Caller {
+  const { name, identity, permits, upstreamUser } = caller;
+  return { name, identity, permits, upstreamUser, address };
+}
 
 /**
  * Returns the caller with an identity that does not expire. A password change or the deletion of

@@ -1,7 +1,8 @@
 import { emptyBytes, type ParamsOf, RequestError } from '@lockstep/client/internal/protocol';
 import type { Place, QueuePosition } from '../core/queue-position.ts';
 import type { Credentials } from '../io-interfaces.ts';
-import type { Stamped, Store, WatchSink } from '../store.ts';
+import type { RequestOf, Stamped, Store, StoreMethod, WatchSink } from '../store.ts';
+import { localCaller } from './audit/audit-log.ts';
 import { MemberAuthenticator } from './auth/member-authenticator.ts';
 import { AuthorizedStore, type AuthorizedStoreSetup } from './authorized-store.ts';
 import { anyone, authorize, type Caller, withoutExpiry } from './caller.ts';
@@ -81,6 +82,10 @@ export class MemberService extends Service {
     return new AuthorizedStore(this.#setup, authenticated);
   }
 
+  protected override knowsUser(name: string): boolean {
+    return this.#store.auth().user(name) !== undefined;
+  }
+
   override visibleShape(params: ParamsOf<'kv.shape'>, caller: Caller): Promise<ShapeReply> {
     return this.#shapes.read(params, caller);
   }
@@ -122,13 +127,17 @@ export class MemberService extends Service {
     const { enabled, stamp } = await store.run('auth.status', {});
     const isNew = stamp.revision === 1 && rootPassword !== undefined;
     if (!enabled && isNew) {
+      const change = <Name extends StoreMethod>(
+        name: Name,
+        request: RequestOf<Name>,
+      ): Promise<object> => this.audited(name, localCaller, request, store.run(name, request));
       const root = { name: 'root', role: 'root' };
       const user = { name: root.name, password: { password: rootPassword } };
-      await store.run('auth.userAdd', user).catch((error: unknown) => {
+      await change('auth.userAdd', user).catch((error: unknown) => {
         if (!(error instanceof RequestError && error.code === 'user_exists')) throw error;
       });
-      await store.run('auth.userGrantRole', root);
-      await store.run('auth.enable', {});
+      await change('auth.userGrantRole', root);
+      await change('auth.enable', {});
     }
     return enabled || isNew;
   }

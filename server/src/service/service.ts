@@ -23,8 +23,10 @@ import type {
   StoreStatus,
   WatchSink,
 } from '../store.ts';
-import type { Authenticator } from './auth/authenticator.ts';
-import type { Caller } from './caller.ts';
+import type { AuditLog } from './audit/audit-log.ts';
+import { isAudited } from './audit/audited-requests.ts';
+import type { Authenticator, CallerCredentials } from './auth/authenticator.ts';
+import { type Caller, callerAt } from './caller.ts';
 import { type CountedMethod, RequestCounts } from './request-counts.ts';
 import { RequestRates } from './request-rates.ts';
 import { defaultLimits, frameBytesFor, type RequestLimits } from './request-validation.ts';
@@ -39,6 +41,7 @@ export interface ServiceOptions {
   /** Clock for request durations; `performance.now()` by default. */
   readonly monotonicMs?: () => number;
   readonly limits?: RequestLimits;
+  readonly audit?: AuditLog | undefined;
   /** Clock for status and token expiry, in milliseconds since 1970; `Date.now()` by default. */
   readonly wallMs?: () => number;
 }
@@ -96,6 +99,7 @@ export abstract class Service {
   abstract readonly authentication: Authenticator;
   readonly wallMs: () => number;
   readonly requests: RequestCounts;
+  readonly audit: AuditLog | undefined;
   readonly limits: RequestLimits;
   readonly frameBytesMax: number;
   /**
@@ -122,6 +126,7 @@ export abstract class Service {
     this.limits = options.limits ?? defaultLimits;
     this.frameBytesMax = frameBytesFor(this.limits);
     this.#store = store;
+    this.audit = options.audit;
     this.requests = new RequestCounts(options.monotonicMs ?? (() => performance.now()));
     this.#onInternalError = options.onInternalError;
   }
@@ -138,13 +143,56 @@ export abstract class Service {
   ): Promise<Stamped<ReplyOf<Name>>> {
     const sinceMs = this.requests.now();
     try {
-      const reply = await this.storeFor(name, caller).run(name, request, options);
+      const running = this.storeFor(name, caller).run(name, request, options);
+      const reply = await this.audited(name, caller, request, running);
       this.requests.succeeded(name, sinceMs);
       return reply;
     } catch (error) {
       this.requests.failed(name, sinceMs, error);
       throw error;
     }
+  }
+
+  /** Passes a request to the audit log, if that records its method. */
+  protected audited<Reply extends object>(
+    name: StoreMethod,
+    caller: Caller,
+    request: object,
+    running: Promise<Reply>,
+  ): Promise<Reply> {
+    if (this.audit === undefined || !isAudited(name)) return running;
+    return this.audit.request(name, caller, request, running);
+  }
+
+  /** See {@link Authenticator.identify}. Also logs a wrong password. */
+  identify(presented: CallerCredentials, address: string | undefined): Caller | Promise<Caller> {
+    const caller = this.authentication.identify(presented);
+    if (!(caller instanceof Promise)) return callerAt(address, caller);
+    const checked = this.auditLogin(presented.basic?.name, address, caller);
+    return checked.then((known) => callerAt(address, known));
+  }
+
+  /** Logs a login if its password turns out to be wrong. An expired token is routine. */
+  async auditLogin<Outcome>(
+    name: string | undefined,
+    address: string | undefined,
+    running: Outcome | Promise<Outcome>,
+  ): Promise<Outcome> {
+    try {
+      return await running;
+    } catch (error) {
+      if (error instanceof RequestError && error.code === 'auth_failed')
+        this.audit?.loginFailed(
+          name !== undefined && this.knowsUser(name) ? name : undefined,
+          address,
+        );
+      throw error;
+    }
+  }
+
+  /** A gateway doesn't know its cluster's users. */
+  protected knowsUser(_name: string): boolean {
+    return false;
   }
 
   /**
@@ -170,9 +218,10 @@ export abstract class Service {
     format?: 'etcd',
   ): Promise<SnapshotStream> {
     const name = 'maintenance.snapshot';
-    return this.requests.run(name, () =>
-      this.storeFor(name, caller).snapshot({ ...options, minRevision: 0 }, format),
-    );
+    return this.requests.run(name, () => {
+      const opening = this.storeFor(name, caller).snapshot({ ...options, minRevision: 0 }, format);
+      return this.audit?.request(name, caller, {}, opening) ?? opening;
+    });
   }
 
   /**

@@ -7,17 +7,20 @@ import { pipeline } from 'node:stream/promises';
 import { messageOf } from '@lockstep/client/internal/base';
 import { localBackupHeaders } from '../backup/local-backup.ts';
 import type { DirectoryLock } from '../io/directory-lock.ts';
+import { type AuditLog, localCaller } from '../service/audit/audit-log.ts';
 import type { SnapshotStream, Store } from '../store.ts';
 
 export function serveLocalBackups(
   lock: DirectoryLock,
   store: Store,
   generateSecret: () => string,
+  audit: AuditLog,
 ): void {
   const server = createServer((_request, response) => {
     // Every member has its own backups, which matter most when there is no quorum.
-    store
-      .snapshot({ serializable: true, minRevision: 0, generateSecret })
+    const opening = store.snapshot({ serializable: true, minRevision: 0, generateSecret });
+    audit
+      .request('maintenance.snapshot', localCaller, {}, opening)
       .then((stream) => send(response, stream, store.status().stateBytes))
       .catch((error: unknown) => {
         if (response.headersSent) response.destroy();

@@ -74,6 +74,16 @@ export const processEventKinds = {
     meaning:
       'A connection to another member works only because of `--peer-allow-plaintext`. Logged at most once every 10 seconds.',
   },
+  login_failed: {
+    level: 'warn',
+    meaning:
+      'A client sent a wrong username or password. Fields: `address`, `count`, and `user` if that user exists (never on a gateway). Repeats are added up in one line per minute. Beyond 50 pairs of user and address in a minute, the rest share a line with only `count`.',
+  },
+  audit: {
+    level: 'info',
+    meaning:
+      'A client changed users, roles, authentication or membership, erased or compacted history, or started a backup. Fields: `action` (the protocol method), `user` (absent for an anonymous caller), `address` (`local` for a local backup or `ETCD_ROOT_PASSWORD`), `outcome` (`ok`, or `unknown` after an error such as a timeout) and, where they apply, `targetUser`, `role`, `permission`, `key`, `rangeEnd`, `memberId`, `peerAddress` and `revision`. A gateway logs `claimedUser` instead of `user` if another gateway issued the token. Rejected requests are not logged.',
+  },
   internal_error: {
     level: 'error',
     meaning: 'A request failed with an unexpected error. `err` contains the stack trace.',
@@ -116,7 +126,7 @@ export const processEventKinds = {
 type ProcessEventName = keyof typeof processEventKinds;
 type Fields = Readonly<Record<string, string | number>>;
 
-/** Writes a line for each important event. Single requests are not logged. */
+/** Writes a line for each important event. Ordinary requests are not logged. */
 export interface Log {
   member(event: MemberEvent): void;
   process(name: ProcessEventName, sentence: string, fields?: Fields): void;

@@ -32,6 +32,7 @@ import {
   SuccessorError,
 } from './member-replacement.ts';
 import { monitorDataFiles } from './monitor-data-files.ts';
+import { openAuditLog } from './open-audit-log.ts';
 import type { StartupContext } from './open-data-directory.ts';
 import { listenForPeers, PeerPortGuard } from './peer-port.ts';
 import { openCredentials, refuseEtcdDirectory } from './preflight.ts';
@@ -151,8 +152,10 @@ async function serveMember(config: MemberConfig, host: MemberHost): Promise<Runn
   closers.push(() => schemaValidator.close());
   const store = new MemberStore(running);
   closers.push(peerPort.follow(store, () => running.machine.members.list().length));
-  serveLocalBackups(host.lock, store, () => credentials.generateSecret());
+  const audit = openAuditLog(log, clock, closers);
+  serveLocalBackups(host.lock, store, () => credentials.generateSecret(), audit);
   const service = new MemberService({
+    audit,
     schemaValidator,
     limits: requestLimitsOf(config),
     store,

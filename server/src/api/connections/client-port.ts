@@ -42,6 +42,9 @@ export async function openPort(
   const server = tlsServer?.server ?? createServer(settings);
   server.maxConnections = allowed.connectionsMax;
   server.timeout = allowed.stallMs;
+  // Node caches the address once it has been read, but can't look it up after the client has left.
+  // A client could otherwise keep its address out of the audit log by disconnecting early.
+  server.on(readyEvent(server), (socket: Socket) => void socket.remoteAddress);
   const http2 = new SocketQueue();
   const early = new EarlyRequests(server);
   const firstRequests = new FirstRequestTimers(server);

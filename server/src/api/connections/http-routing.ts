@@ -69,10 +69,8 @@ export function attachHandlers(server: Server, wiring: Wiring): HttpHandlers {
       guard.check(incoming, true);
       if (gateway.serves(incoming.url)) return gateway.upgrade(incoming, socket, head);
       const presented = parseAuthorization(incoming.headers.authorization);
-      const caller = service.authentication.identify({
-        ...presented,
-        commonName: commonNameOf?.(socket),
-      });
+      const commonName = commonNameOf?.(socket);
+      const caller = service.identify({ ...presented, commonName }, incoming.socket.remoteAddress);
       if (!(caller instanceof Promise)) return upgrade(caller);
       // No other listener handles the socket's errors while the credentials are checked.
       socket.on('error', () => socket.destroy());

@@ -4,6 +4,7 @@ import { limits, RequestError } from '@lockstep/client/internal/protocol';
 import { Auth, Watch } from '../../etcd/gen/rpc_pb.ts';
 import type { Http2Stream } from '../../etcd/http2/http2-stream.ts';
 import { grpcErrorOf } from '../../etcd/messages/grpc-status.ts';
+import { callerAt } from '../../service/caller.ts';
 import type { Service } from '../../service/service.ts';
 import type { ByteBudget } from '../byte-budget.ts';
 import type { LargeResponses } from '../large-responses.ts';
@@ -68,7 +69,10 @@ export class EtcdApi {
       if (leaderId === undefined || mayMissChanges) throw new RequestError('no_leader');
     };
     const callerOf: GrpcCallSetup['callerOf'] = (call, commonName, verification) =>
-      service.authentication.identifyByToken({ token: tokenOf(call), commonName }, verification);
+      callerAt(
+        call.address,
+        service.authentication.identifyByToken({ token: tokenOf(call), commonName }, verification),
+      );
     this.#server = new GrpcServer({
       methods,
       streamsMax,

@@ -8,6 +8,7 @@ import {
 } from '@lockstep/client/internal/protocol';
 import type { Forward, Service } from '../../service/service.ts';
 import { SendBudget } from '../send-budget.ts';
+import { withAudit } from './audited-methods.ts';
 import { deriveMethods } from './methods/admin-methods.ts';
 import { authMethods } from './methods/auth.ts';
 import { kvMethods } from './methods/kv.ts';
@@ -34,7 +35,7 @@ export class JsonApi {
     };
     const all = service.forward === undefined ? methods : withForwarding(methods, service.forward);
     this.#methods = {
-      ...all,
+      ...withAudit(all, service),
       'kv.put': withTurns(all['kv.put']),
       'kv.deleteRange': withHandoff(all['kv.deleteRange'], service),
     };

@@ -47,6 +47,7 @@ export interface CallConnection {
   readonly smallQuota: SendQuota;
   readonly receiveQuota: ReceiveQuota;
   readonly commonName: string | undefined;
+  readonly address: string | undefined;
   readonly calls: OpenCalls<GrpcCall>;
   readonly order: CallOrder;
 }
@@ -95,6 +96,10 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
   get caller(): Caller {
     this.#caller ??= this.host.setup.callerOf(this, this.host.commonName, this.#verification);
     return this.#caller;
+  }
+
+  get address(): string | undefined {
+    return this.host.address;
   }
 
   get signal(): AbortSignal {

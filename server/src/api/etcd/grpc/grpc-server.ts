@@ -86,6 +86,7 @@ export class GrpcServer {
       calls: this.#calls,
       order: new CallOrder(),
       commonName: this.#options.commonNameOf?.(socket),
+      address: socket.remoteAddress,
       socket,
       http2,
       first: new FirstRequestTimer(http2, socket, begunAt, firstRequestMs),

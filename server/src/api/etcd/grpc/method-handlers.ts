@@ -12,6 +12,8 @@ import type { EncodedResponse } from './encoded-response.ts';
 export interface Call {
   /** The caller, identified on first access. @throws RequestError `invalid_auth_token`. */
   readonly caller: Caller;
+  /** The client's IP address. */
+  readonly address: string | undefined;
   /** Aborts when the client cancels or disconnects, or at the deadline. */
   readonly signal: AbortSignal;
   /** Returns the value of a gRPC metadata field, if present. `name` must be lowercase. */

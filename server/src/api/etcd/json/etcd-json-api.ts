@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import { limits, RequestError } from '@lockstep/client/internal/protocol';
 import { WebSocketServer } from 'ws';
 import { GrpcError, grpcCodes, grpcErrorOf } from '../../../etcd/messages/grpc-status.ts';
+import { callerAt } from '../../../service/caller.ts';
 import type { Service } from '../../../service/service.ts';
 import { closeAfterwards } from '../../http-headers.ts';
 import type { LargeResponses } from '../../large-responses.ts';
@@ -157,7 +158,11 @@ export class EtcdJsonApi {
     return {
       verify: (call) => service.authentication.verifyToken?.(call.metadata('token')),
       callerOf: (call, verification) =>
-        service.authentication.identifyByToken({ token: call.metadata('token') }, verification),
+        callerAt(
+          call.address,
+          service.authentication.identifyByToken({ token: call.metadata('token') }, verification),
+        ),
+      address: request.socket.remoteAddress,
       metadata: metadataOf(request.headers, token ?? request.headers.authorization),
       failure: this.#failure,
       counts: this.#options.counts,

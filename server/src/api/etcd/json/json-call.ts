@@ -36,6 +36,7 @@ export interface JsonCallSetup {
   /** Identifies the caller. @throws RequestError for an invalid token. */
   callerOf(call: Call, verification: Verification | undefined): Caller;
   readonly metadata: (name: string) => string | undefined;
+  readonly address: string | undefined;
   failure(thrown: unknown): GrpcError;
   readonly counts: CallCounts;
 }
@@ -74,6 +75,10 @@ export class JsonCall implements Call {
   get caller(): Caller {
     this.#caller ??= this.#setup.callerOf(this, this.#verification);
     return this.#caller;
+  }
+
+  get address(): string | undefined {
+    return this.#setup.address;
   }
 
   get isOver(): boolean {

@@ -19,9 +19,9 @@ export function authHandlers(service: Service): CustomHandlers<typeof Auth> {
       return { ...changed(status), enabled: status.enabled, authRevision: BigInt(status.revision) };
     },
     // Ignore the call's token, since a client that logs in again may send an expired one.
-    authenticate: async ({ name, password }) => {
+    authenticate: async ({ name, password }, { address }) => {
       const { token } = await service.count('auth.login', () =>
-        service.authentication.login(name, password),
+        service.auditLogin(name, address, service.authentication.login(name, password)),
       );
       return { header: headerOf(service.header()), token };
     },

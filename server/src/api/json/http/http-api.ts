@@ -205,7 +205,7 @@ export class HttpApi {
   async #callerOf(request: IncomingMessage): Promise<Caller> {
     const presented = parseAuthorization(request.headers.authorization);
     const commonName = this.#commonNameOf?.(request.socket);
-    return this.#service.authentication.identify({ ...presented, commonName });
+    return this.#service.identify({ ...presented, commonName }, request.socket.remoteAddress);
   }
 
   async #snapshot(

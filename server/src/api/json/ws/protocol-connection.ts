@@ -20,7 +20,7 @@ import {
   type UnaryMethodName,
   type WatchEndParams,
 } from '@lockstep/client/internal/protocol';
-import { afterLogin, anyone, type Caller } from '../../../service/caller.ts';
+import { afterLogin, anyone, type Caller, callerAt } from '../../../service/caller.ts';
 import { unavailableError } from '../../../unhealthy-reasons.ts';
 import { longResultJson } from '../incremental-json.ts';
 import type { JsonApi } from '../json-api.ts';
@@ -217,12 +217,13 @@ export class ProtocolConnection {
   /** Protocol [W-104]: calls after the login run as the new user. */
   #logIn(call: ClientCall, params: ParamsOf<'auth.login'>): void {
     this.#loggingIn = true;
+    const { address } = this.#caller;
     // A login attempt drops the certificate identity, even if it fails.
-    if (this.#caller.identity?.revision === undefined) this.#caller = anyone;
+    if (this.#caller.identity?.revision === undefined) this.#caller = callerAt(address, anyone);
     const entered = (async () => {
       const result = await this.#api.call('auth.login', params, { caller: this.#caller });
       const { token } = result;
-      const caller = await this.#api.service.authentication.identify({ token });
+      const caller = await this.#api.service.identify({ token }, address);
       this.#caller = afterLogin(this.#caller, caller);
       return result;
     })();
