@@ -226,6 +226,7 @@ groups:
           or label_replace(lockstep_reboot_incidents{kind=~"failed|overdue"} > 0, "reason", "a failed reboot", "", "")
           or label_replace(lockstep_reboot_incidents{kind="version-stopped"} > 0, "reason", "a failed update", "", "")
           or label_replace(lockstep_reboot_incidents{kind="undeclared"} > 0, "reason", "an undeclared group", "", "")
+          or label_replace(lockstep_reboot_incidents{kind="needs-token"} > 0, "reason", "a missing FleetLock token", "", "")
           or label_replace(lockstep_reboot_incidents{kind="unreadable"} > 0, "reason", "an invalid record", "", "")
         for: 5m
         labels: { severity: warning }

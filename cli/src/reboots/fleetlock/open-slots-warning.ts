@@ -6,24 +6,25 @@ const retryMs = 2_000;
 const groupsShown = 5;
 
 /**
- * Returns a warning if other machines can take slots through FleetLock without a token. Retries
- * until the store answers or the signal aborts. Never rejects.
- * @param address where the server listens, as host:port.
+ * Returns a warning about the groups without a token, for a port that anyone can reach. If the server
+ * logs in to the store, their hosts get no slots; otherwise anyone can take them. Retries until the
+ * store answers or the signal aborts. Never rejects.
  */
 export async function openSlotsWarning(
   client: Client,
-  address: string,
+  { address, logsIn }: { readonly address: string; readonly logsIn: boolean },
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  if (/^(127\.|\[::1\]|\[::ffff:127\.)/.test(address)) return undefined;
   const open = await groupsWithoutToken(client, signal);
   if (open.length === 0) return undefined;
   const more = open.length > groupsShown ? ` and ${open.length - groupsShown} more` : '';
+  const problem = logsIn
+    ? 'FleetLock grants no slots in these groups, because they have no token'
+    : `anyone who can reach ${address} can take the slots of these groups through FleetLock`;
   return (
-    `anyone who can reach ${address} can take the slots of these groups through FleetLock: ` +
-    `${open.slice(0, groupsShown).join(', ')}${more}. If you don't use FleetLock, add ` +
-    '--no-fleetlock. Otherwise, use --client-ca, or run "lockstep reboot groups set GROUP ' +
-    '--token-file FILE"'
+    `${problem}: ${open.slice(0, groupsShown).join(', ')}${more}. If you don't use FleetLock, add ` +
+    '--no-fleetlock. Otherwise, use --client-ca or --allow-anonymous, or give the hosts a token and ' +
+    'then run "lockstep reboot groups set GROUP --token-file FILE"'
   );
 }
 

@@ -7,6 +7,7 @@ import {
   type RebootServerOptions,
   type RebootServerTls,
 } from '@lockstep/reboot-coordinator/internal/node';
+import { isOpenToAnyone } from '@lockstep/server/internal';
 import {
   type Context,
   defaultIdentity,
@@ -29,18 +30,26 @@ const historyRetryMs = 2_000;
 /** The interval at which renewed certificates are read, also without SIGHUP. */
 const reloadMs = 60 * 60_000;
 
+interface ServerSettings
+  extends Omit<RebootServerOptions, 'identity' | 'isProtectedAt' | 'tls' | 'onTrouble'> {
+  readonly allowAnonymous: boolean;
+}
+
 /**
  * Runs `lockstep reboot serve` until it is stopped, and returns the exit code.
  * @param readTls reads the certificates; it is called again to renew them.
  */
 export async function runServer(
   context: Context,
-  settings: Omit<RebootServerOptions, 'identity' | 'tls' | 'onTrouble'>,
+  { allowAnonymous, ...settings }: ServerSettings,
   readTls: () => Promise<RebootServerTls | undefined>,
 ): Promise<number> {
   const { io } = context;
   const tls = await readTls();
   const { basePath = '', coordinates, fleetLock } = settings;
+  const logsIn = context.auth !== undefined || context.tls()?.cert !== undefined;
+  const port = { authenticates: tls?.clientCa !== undefined, isOnPurpose: allowAnonymous };
+  const isOpen = (address: string): boolean => isOpenToAnyone({ addresses: [address], ...port });
   const stopping = new AbortController();
   const release = io.onStop(() => {
     if (stopping.signal.aborted) process.exit(130);
@@ -57,6 +66,7 @@ export async function runServer(
     const server = await RebootServer.start(client, {
       ...settings,
       identity: defaultIdentity(),
+      isProtectedAt: (address) => logsIn && isOpen(address),
       tls,
       onTrouble: deduplicateLog((message) => {
         hasTrouble = true;
@@ -80,8 +90,8 @@ export async function runServer(
     const service = fleetLock ? `FleetLock at ${base}${basePath}` : `metrics at ${base}/metrics`;
     await print(io, `Lockstep ${role} ${service}\n`);
     systemd.ready();
-    if (fleetLock && tls?.clientCa === undefined)
-      void openSlotsWarning(client, server.address, stopping.signal).then(
+    if (fleetLock && isOpen(server.address))
+      void openSlotsWarning(client, { address: server.address, logsIn }, stopping.signal).then(
         (warning) => warning && warn(io, printableText(warning)),
       );
     const log = followHistory(context, client, stopping.signal);

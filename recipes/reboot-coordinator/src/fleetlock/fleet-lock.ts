@@ -55,6 +55,11 @@ export interface FleetLockCall {
   readonly admits?:
     | ((policy: GroupPolicy, group: string) => FleetLockAnswer | undefined)
     | undefined;
+  /**
+   * Set if only a token can authenticate this client. In a group without one, it can then release a
+   * slot, but not add or move a host.
+   */
+  readonly needsToken?: boolean | undefined;
 }
 
 const permitted: FleetLockAnswer = { status: 200, kind: '', value: '' };
@@ -113,12 +118,14 @@ export class FleetLock {
    * a slot of another group, because the request may come from another host with the same ID.
    */
   steadyState(call: FleetLockCall): Promise<FleetLockAnswer> {
-    return this.#answer(call, () => this.#unlock(call));
+    return this.#answer(call, ({ tokenSha256 }) =>
+      this.#unlock(call, call.needsToken === true && tokenSha256 === undefined),
+    );
   }
 
   async #answer(
     { id, group, admits }: FleetLockCall,
-    run: () => Promise<FleetLockAnswer>,
+    run: (policy: GroupPolicy) => Promise<FleetLockAnswer>,
   ): Promise<FleetLockAnswer> {
     try {
       const wrong =
@@ -132,7 +139,7 @@ export class FleetLock {
         return { status: 400, kind: 'unknown_group', value };
       }
       const policy = readGroup(kv.value);
-      return admits?.(policy, group) ?? (await run());
+      return admits?.(policy, group) ?? (await run(policy));
     } catch (error) {
       if (error instanceof PolicyError) return unreadableAnswer(error);
       if (!(error instanceof LockstepError)) throw error;
@@ -319,7 +326,7 @@ export class FleetLock {
    * Releases the slot that the host held when the request arrived, but not one that is granted
    * later. Withdraws the request of a waiting host.
    */
-  async #unlock(call: FleetLockCall): Promise<FleetLockAnswer> {
+  async #unlock(call: FleetLockCall, releasesOnly: boolean): Promise<FleetLockAnswer> {
     const { id, group, signal } = call;
     let held: string | undefined;
     for (let isFirst = true; ; isFirst = false) {
@@ -336,6 +343,7 @@ export class FleetLock {
         const next = `send steady-state for ${host.group}, or run: lockstep reboot release ${id} --reason WHY`;
         return heldInOtherGroup(host, next);
       }
+      if (releasesOnly && host?.group !== group) return permitted;
       const step = this.#steadyStep(host, held, { id, group });
       if (step === undefined) return permitted;
       await this.#store.write(stored, step, { by: 'fleetlock' });

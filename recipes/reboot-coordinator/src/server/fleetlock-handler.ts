@@ -4,6 +4,7 @@ import type { TLSSocket } from 'node:tls';
 import { LinkedController } from '@lockstep/client/internal';
 import type { FleetLock, FleetLockAnswer, FleetLockCall } from '../fleetlock/fleet-lock.ts';
 import type { GroupPolicy } from '../policy/records/policy-settings.ts';
+import type { TokenRejection } from '../policy/records/record-types.ts';
 import {
   bodyBytesMax,
   type FleetLockEndpoint,
@@ -38,6 +39,12 @@ export interface FleetLockHandlerOptions {
    * client certificates.
    */
   readonly certificateGroups?: boolean | undefined;
+  /** Returns whether every client needs a token or a trusted certificate for a slot. */
+  readonly isProtected?: (() => boolean) | undefined;
+  /** Called when a protected server rejects a client of a declared group over its token. */
+  readonly onRejected?:
+    | ((group: string, rejection: Omit<TokenRejection, 'since'>) => void)
+    | undefined;
   /**
    * Returns whether this client needs a token or a trusted certificate for a slot in the group;
    * undefined if that isn't known yet.
@@ -154,17 +161,18 @@ async function respond(fleetLock: FleetLock, context: CallContext): Promise<Flee
   const params = parseParams(body.value);
   if ('refusal' in params) return params.refusal;
   const { id, group } = params.value;
+  const needsToken = options.isProtected?.() === true && !hasCertificate(request);
   const call: FleetLockCall = {
     id,
     group,
+    needsToken,
     signal: new LinkedController(gone, options.signal).signal,
     admits: (policy, of) =>
       (options.certificateGroups === true ? certificateRefusal(request, of) : undefined) ??
-      tokenRefusal(request, of, policy) ??
-      // A client may always release its slot, which it may have had since before the first agent.
-      (endpoint === 'pre-reboot'
-        ? anonymousRefusal(context, { id, group: of }, policy)
-        : undefined),
+      (needsToken
+        ? protectedRefusal(context, of, policy)
+        : (tokenRefusal(request, of, policy) ??
+          anonymousRefusal(context, { id, group: of }, policy))),
   };
   let answer = await fleetLock[endpoint === 'pre-reboot' ? 'preReboot' : 'steadyState'](call);
   if (answer === fleetUnread) {
@@ -205,17 +213,42 @@ function send(
   response.once('close', () => clearTimeout(timer));
 }
 
+function hasCertificate({ socket }: IncomingMessage): boolean {
+  return 'authorized' in socket && socket.authorized === true;
+}
+
+/** Checks a client that only a token can authenticate, and reports its rejection. */
+function protectedRefusal(
+  { request, endpoint, options }: CallContext,
+  group: string,
+  policy: GroupPolicy,
+): FleetLockAnswer | undefined {
+  const groupHasToken = policy.tokenSha256 !== undefined;
+  // A client may release its slot, which it may have had since before the server was protected.
+  if (!groupHasToken && endpoint === 'steady-state') return undefined;
+  const value = `group ${group} needs a token, because the store requires credentials; give the hosts a token first, then run: lockstep reboot groups set ${group} --token-file FILE. On a trusted network, you can start the server with --allow-anonymous instead`;
+  const refusal = groupHasToken
+    ? tokenRefusal(request, group, policy)
+    : { status: 401, kind: 'unauthorized', value };
+  if (refusal?.status === 401 || refusal?.status === 403) {
+    const from = request.socket.remoteAddress ?? 'an unknown address';
+    options.onRejected?.(group, { from, groupHasToken });
+  }
+  return refusal;
+}
+
 function anonymousRefusal(
-  { request: { socket }, options: { needsLogin } }: CallContext,
+  { request, endpoint, options: { needsLogin } }: CallContext,
   { id, group }: { readonly id: string; readonly group: string },
   { tokenSha256 }: GroupPolicy,
 ): FleetLockAnswer | undefined {
-  const hasCertificate = 'authorized' in socket && socket.authorized === true;
-  if (needsLogin === undefined || tokenSha256 !== undefined || hasCertificate) return undefined;
-  const isProtected = needsLogin(group, id);
-  if (isProtected === undefined) return fleetUnread;
+  // A client may always release its slot, which it may have had since before the first agent.
+  if (endpoint !== 'pre-reboot' || needsLogin === undefined) return undefined;
+  if (tokenSha256 !== undefined || hasCertificate(request)) return undefined;
+  const isRequired = needsLogin(group, id);
+  if (isRequired === undefined) return fleetUnread;
   const value = `group ${group} has agents, so it requires a token; run: lockstep reboot groups set ${group} --token-file FILE`;
-  return isProtected ? { status: 401, kind: 'unauthorized', value } : undefined;
+  return isRequired ? { status: 401, kind: 'unauthorized', value } : undefined;
 }
 
 /** Checks the client's token. Returns the response that refuses the client, or undefined. */

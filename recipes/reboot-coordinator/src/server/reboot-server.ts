@@ -16,6 +16,7 @@ import { coordinate } from '../coordinator/coordinate.ts';
 import { CoordinatorMonitor } from '../coordinator/coordinator-monitor.ts';
 import { isAuthError } from '../coordinator/while-elected.ts';
 import { FleetLock } from '../fleetlock/fleet-lock.ts';
+import { RejectionRecorder } from '../fleetlock/rejection-recorder.ts';
 import { FleetView } from '../store/fleet-view.ts';
 import { Notifier } from '../webhooks/notifier.ts';
 import { totalCounts } from '../webhooks/webhook.ts';
@@ -33,6 +34,11 @@ export interface RebootServerOptions {
    * its group has a token or agents. Default true.
    */
   readonly fleetLock?: boolean | undefined;
+  /**
+   * Returns whether a slot needs a token or a client certificate in every group, given the address
+   * on which the server listens. By default it doesn't.
+   */
+  readonly isProtectedAt?: ((address: string) => boolean) | undefined;
   /** The time for which a FleetLock request waits for a slot. Default 10 s. */
   readonly holdMs?: number | undefined;
   /** The path below which FleetLock's `/v1/...` is served. Default: the root. */
@@ -94,6 +100,7 @@ export class RebootServer {
   readonly #over = new AbortController();
   readonly #work: Promise<unknown>;
   #stopped: Promise<void> | undefined;
+  #isProtected = true;
   /** When the store last denied this process access as a coordinator or webhook sender. */
   #refusedAt = Number.NEGATIVE_INFINITY;
 
@@ -107,6 +114,7 @@ export class RebootServer {
     const made = new RebootServer(client, server, options);
     try {
       await listen(server, { ...address, host: await ipv4First(address.host) });
+      made.#isProtected = options.isProtectedAt?.(made.address) ?? false;
     } catch (error) {
       await made.stop();
       throw error;
@@ -136,10 +144,17 @@ export class RebootServer {
         : new Notifier(client, { fleet, identity, onTrouble, urls: notify });
     this.#messenger = new Messenger(client, { fleet, identity, onTrouble });
     const { basePath, tls, runsStoreCommands } = options;
+    const rejections = new RejectionRecorder(client, {
+      fleet,
+      onTrouble,
+      now: () => this.#view.circumstances.now,
+    });
     const handleFleetLock = fleetLockHandler(fleetLock, {
       onTrouble,
       basePath,
       certificateGroups: tls?.clientCertGroups === true,
+      isProtected: () => this.#isProtected,
+      onRejected: (group, rejection) => void rejections.record(group, rejection),
       needsLogin: (group, id) => {
         const { fleet: known } = this.#view;
         if (known === undefined) return undefined;

@@ -140,6 +140,7 @@ class RootCauses {
     const { kind, waitKind, host, version, blockedBy: downHost } = problem;
     if (waitKind === 'halted') return this.#haltCause(group);
     if (kind === 'undeclared' || waitKind === 'undeclared_group') return ['undeclared', group];
+    if (kind === 'needs-token') return [kind, group];
     if (waitKind === 'quarantined') return [waitKind, host];
     if (version !== undefined) return ['version', version];
     if (downHost !== undefined) return this.#outageCause(downHost);

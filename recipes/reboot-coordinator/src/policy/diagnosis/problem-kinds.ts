@@ -51,6 +51,7 @@ export const problemTraits: Readonly<Record<ProblemKind, ProblemTraits>> = {
   // Groups and the fleet
   halted: { rank: 4, alert: 'breaker open', isAnnounced: true },
   undeclared: { rank: 4, alert: 'unknown group' },
+  'needs-token': { rank: 4, alert: 'stands still' },
   'version-blocked': { rank: 5, alert: 'version blocked', isAnnounced: true },
   'stands-still': { rank: 6, alert: 'stands still' },
   'unseen-balancer': { rank: last, alert: undefined },

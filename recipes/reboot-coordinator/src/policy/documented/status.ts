@@ -102,7 +102,9 @@ export interface WaitCause {
 }
 
 export interface GroupProblem
-  extends Problem<'breaker-open' | 'stands-still' | 'undeclared' | 'unseen-balancer'>,
+  extends Problem<
+      'breaker-open' | 'needs-token' | 'stands-still' | 'undeclared' | 'unseen-balancer'
+    >,
     WaitCause {
   /** The ID and name of the host that this problem has delayed the longest. */
   readonly host?: string | undefined;

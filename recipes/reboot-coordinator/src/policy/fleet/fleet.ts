@@ -20,6 +20,7 @@ import {
   readOperatorRequest,
   readPace,
   readPasses,
+  readRejection,
   readUndelivered,
   readUnmet,
   readVersionPause,
@@ -210,6 +211,10 @@ export class Fleet {
         break;
       case 'conditions':
         group.unmet = value === undefined ? undefined : readUnmet(value);
+        break;
+      case 'rejection':
+        // This record only raises an incident, so reboots continue if it is unreadable.
+        group.rejection = value === undefined ? undefined : ifValid(() => readRejection(value));
         break;
       case 'halt':
         group.halt = value === undefined ? undefined : parseHalt(value);

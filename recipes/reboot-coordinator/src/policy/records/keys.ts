@@ -1,7 +1,14 @@
 export type FleetKey =
   | { readonly kind: 'fleet' | 'guard' }
   | {
-      readonly kind: 'group' | 'groupPause' | 'pace' | 'passes' | 'halt' | 'conditions';
+      readonly kind:
+        | 'group'
+        | 'groupPause'
+        | 'pace'
+        | 'passes'
+        | 'halt'
+        | 'conditions'
+        | 'rejection';
       readonly group: string;
     }
   | { readonly kind: 'host' | 'alive' | 'hostPause' | 'now'; readonly host: string }
@@ -130,6 +137,13 @@ export class FleetKeys {
   conditions(group: string): string {
     return `${this.root}conditions/groups/${encodePart(group)}`;
   }
+  /**
+   * Exists while FleetLock clients of the group lack its token. It is among the conditions, which
+   * the roles that earlier versions created may write.
+   */
+  rejection(group: string): string {
+    return `${this.root}conditions/tokens/${encodePart(group)}`;
+  }
   get halts(): string {
     return `${this.root}breakers/`;
   }
@@ -178,6 +192,7 @@ export class FleetKeys {
     if (first === 'paces' && second === 'groups') return { kind: 'pace', group: third };
     if (first === 'paces' && second === 'passes') return { kind: 'passes', group: third };
     if (first === 'conditions' && second === 'groups') return { kind: 'conditions', group: third };
+    if (first === 'conditions' && second === 'tokens') return { kind: 'rejection', group: third };
     return undefined;
   }
 }

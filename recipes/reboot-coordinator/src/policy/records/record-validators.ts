@@ -44,6 +44,7 @@ import {
   type Recheck,
   type RefusedMachine,
   type SharedBackend,
+  type TokenRejection,
   type UnmetCondition,
   type VersionPauseRecord,
 } from './record-types.ts';
@@ -306,6 +307,9 @@ const undelivered: FieldsOf<DeliveryFailure> = {
   isDropped: flag,
 };
 export const readUndelivered: Reader<DeliveryFailure> = reader('webhook state', undelivered);
+
+const rejection: FieldsOf<TokenRejection> = { since: time, from: text, groupHasToken: flag };
+export const readRejection: Reader<TokenRejection> = reader('FleetLock rejection', rejection);
 
 const entry: FieldsOf<HistoryEntry> = {
   kind: openEnum(),
