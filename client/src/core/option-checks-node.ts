@@ -77,7 +77,7 @@ export function callFault(method: string, options: CallOptions): unknown {
   }
 }
 
-const readyRules: OptionRules<CallOptions> = { ...callRules, timeoutMs: amount };
+const readyRules: OptionRules = { ...callRules, timeoutMs: amount };
 
 export function checkedReadyOptions(options: CallOptions): CallOptions {
   return checkedValues('ready()', options, readyRules);
