@@ -50,7 +50,7 @@ export function isWildcard(checked: string): boolean {
 }
 
 export function isLoopback(host: string): boolean {
-  return /^(::1|localhost|127\..*)$/.test(host);
+  return /^(::1|localhost|(::ffff:)?127(\.\d+){1,3})$/.test(host);
 }
 
 /**
