@@ -12,6 +12,7 @@ const files = [
   'packaging/linux/lockstep.service',
   'packaging/linux/lockstep-backup.service',
   'packaging/linux/lockstep-backup.timer',
+  'packaging/linux/lockstep-exporter.service',
   'packaging/linux/member.yaml',
   'packaging/linux/reboot-agent.env',
   'recipes/reboot-coordinator/systemd/lockstep-nginx.service',

@@ -17,6 +17,7 @@ export async function writeTree(tree, executable, repository) {
     ['packaging/linux/lockstep.service', `${units}/lockstep.service`, 0o644],
     ['packaging/linux/lockstep-backup.service', `${units}/lockstep-backup.service`, 0o644],
     ['packaging/linux/lockstep-backup.timer', `${units}/lockstep-backup.timer`, 0o644],
+    ['packaging/linux/lockstep-exporter.service', `${units}/lockstep-exporter.service`, 0o644],
     [`recipes/reboot-coordinator/systemd/${agentUnit}`, `${units}/${agentUnit}`, 0o644],
     [`recipes/reboot-coordinator/systemd/${nginxUnit}`, `${units}/${nginxUnit}`, 0o644],
     [`${kubernetes}/kubernetes-check.sh`, 'usr/share/lockstep/kubernetes-check.sh', 0o755],

@@ -25,6 +25,7 @@ cp -a %{tree}/. %{buildroot}
 /usr/lib/systemd/system/lockstep.service
 /usr/lib/systemd/system/lockstep-backup.service
 /usr/lib/systemd/system/lockstep-backup.timer
+/usr/lib/systemd/system/lockstep-exporter.service
 /usr/lib/systemd/system/lockstep-reboot-agent.service
 /usr/lib/systemd/system/lockstep-nginx.service
 /usr/share/lockstep
@@ -50,7 +51,7 @@ if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
   # The reboot agent keeps running, see packaging/deb/postinst.
   if [ "$1" -gt 1 ]; then systemctl try-restart lockstep.service; fi
-  if [ "$1" -gt 1 ]; then systemctl try-restart --no-block lockstep-nginx.service; fi
+  if [ "$1" -gt 1 ]; then systemctl try-restart --no-block lockstep-nginx.service lockstep-exporter.service; fi
 fi
 if [ "$1" -eq 1 ]; then
   echo 'To set up a secure cluster, run this on one host: lockstep member init'
@@ -63,7 +64,7 @@ if [ "$1" -eq 0 ] && [ -d /run/systemd/system ]; then
     echo 'The fleet will treat this host as down until you run this on another host:'
     echo "  lockstep reboot decommission $(uname -n)"
   fi
-  systemctl disable --now lockstep-backup.timer lockstep.service lockstep-reboot-agent.service lockstep-nginx.service
+  systemctl disable --now lockstep-backup.timer lockstep.service lockstep-reboot-agent.service lockstep-nginx.service lockstep-exporter.service
 fi
 
 %postun

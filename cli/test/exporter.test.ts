@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { Auth, Client } from '@lockstep/client';
+import { markKeyOf } from '@lockstep/client/internal';
 import { Election, inspectJob, PeriodicJob } from '@lockstep/election';
 import { startLockstep } from '../../test/support/command.ts';
 import { MemberWithCli } from '../../test/support/members/member-with-cli.ts';
@@ -19,13 +20,14 @@ describe('exporter', () => {
       assert.equal((await running.done).exitCode, 0);
     });
     await running.seen(url);
-    return async (expected: string): Promise<string[]> => {
+    const scrapeUntil = async (expected: string): Promise<string[]> => {
       for (let tries = 0; ; tries++) {
         const lines = (await (await fetch(url)).text()).split('\n');
         if (lines.includes(expected)) return lines.filter((line) => line.startsWith('lockstep_'));
         assert.ok(tries < 2_000, `no line ${expected} in:\n${lines.join('\n')}`);
       }
     };
+    return Object.assign(scrapeUntil, { running });
   }
 
   test("reports a job's last success and problems, with its name escaped", async (t) => {
@@ -59,6 +61,38 @@ describe('exporter', () => {
     const lines = await (await start(t))('lockstep_job_paused{name="sync"} 0');
     await term.resign();
     assert.ok(lines.includes('lockstep_election_has_leader{name="sync"} 1'));
+  });
+
+  test('reports a hung process once, and not as a stuck lock', async (t) => {
+    const { client } = member;
+    const { id: lease } = await client.leases.grant({ id: '8', ttl: 600 });
+    const stage = async (name: string, process: string, isWithinMaxMs: boolean): Promise<void> => {
+      const entry = `${name}/8.mutex-a`;
+      const block = { since: Date.now() - 1_000_000, isWithinMaxMs };
+      await client.put(entry, JSON.stringify({ process }), { lease });
+      await client.put(markKeyOf('blocked', entry), JSON.stringify(block), { lease });
+    };
+    for (const name of ['a', 'b']) await stage(name, 'web pid 1', false);
+    await stage('nightly', 'web pid 2', true);
+    const lines = await (await start(t))('lockstep_locks 3');
+    const shown = [await member.at('inspect', 'lock', 'a'), await member.at('inspect', 'lock')];
+    await client.leases.revoke(lease);
+    assert.match(
+      lines.filter((line) => line.includes('{') && /blocked|stuck/.test(line)).join(),
+      /^lockstep_holder_blocked_seconds\{name="a",holder="web pid 1"\} 1\d{3}(\.\d+)?$/,
+    );
+    assert.match(shown[0].stdout, /held by web pid 1 \(event loop blocked for 1\d{3} s\)/);
+    assert.match(shown[1].stdout, /nightly \(mutex\): held by web pid 2 \(.* s, within maxMs\)/);
+  });
+
+  test('counts a failed command of lockstep elect as a failure, but not one that succeeds', async (t) => {
+    const scrapeUntil = await start(t);
+    await scrapeUntil('lockstep_exporter_up 1');
+    await scrapeUntil.running.seen('following all keys\n');
+    for (const name of ['true', 'false'])
+      await startLockstep(['elect', name, 'value', '--', name], member).done;
+    const lines = await scrapeUntil('lockstep_election_failing_seconds{name="false"} 0');
+    assert.equal(lines.filter((line) => line.includes('_failing_')).length, 1);
   });
 
   test('counts locks, and names only the five that have been stuck the longest', async (t) => {
@@ -105,8 +139,10 @@ describe('exporter', () => {
     const scrapeUntil = await start(t, '--user', 'metrics:pw');
     const lines = await scrapeUntil('lockstep_job_paused{name="mail/send"} 0');
     assert.doesNotMatch(lines.join(), /payroll/);
+    await scrapeUntil.running.seen('following the prefix "mail/", the prefix "mail/s"\n');
     await auth.grantPermission('metrics', 'read', 'payroll/run.last-run');
     await scrapeUntil('lockstep_exporter_unreadable 1');
+    await scrapeUntil.running.seen('the key "payroll/run.last-run"');
     await new Election(root, 'payroll/leader').campaign();
     await auth.grantPermission('metrics', 'read', { prefix: 'payroll/leader/' });
     const unread = await scrapeUntil('lockstep_election_candidates{name="payroll/leader"} 1');

@@ -98,6 +98,13 @@ put_settings 600 reboot-agent.env /etc/lockstep/reboot-agent.env
 for unit in lockstep.service lockstep-backup.service lockstep-backup.timer; do
   sed "s|/usr/bin/|$prefix/bin/|" "$unit" | put 644 - "/etc/systemd/system/$unit"
 done
+# Keep an exporter unit that the operator wrote.
+exporter=/etc/systemd/system/lockstep-exporter.service
+if [ -e "$exporter" ] && ! grep -q LOCKSTEP_EXPORTER_OPTIONS "$exporter"; then
+  echo "kept $exporter"
+else
+  sed "s|/usr/bin/|$prefix/bin/|" lockstep-exporter.service | put 644 - "$exporter"
+fi
 put_service lockstep-reboot-agent.service
 put_service lockstep-nginx.service
 for script in kubernetes-check.sh kubernetes-drain.sh kubernetes-undrain.sh; do
@@ -117,7 +124,7 @@ if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
   # Restarts each service only if it is running.
   systemctl try-restart lockstep.service
-  systemctl try-restart --no-block lockstep-nginx.service
+  systemctl try-restart --no-block lockstep-nginx.service lockstep-exporter.service
 fi
 echo
 case "$prefix:$PATH:" in

@@ -157,18 +157,30 @@ groups:
   # "exporter" in its name, so that LockstepMemberDown covers it and LockstepMajorityDown doesn't.
   # The delays outlast a rolling deploy. Each rule keeps the target's labels, so that clusters and
   # exporters don't affect each other.
+  #
+  # The last lines of each expression keep an alert firing while its exporter is down or has not read
+  # the store yet, which is when lockstep_locks is missing. Unlike keep_firing_for, this covers an
+  # outage of any length, and doesn't delay a real resolution.
   - name: lockstep-jobs
     rules:
       # Failing for more than five of the last eight minutes. With "for", each occasional success
-      # would restart the delay.
+      # would restart the delay. Once it fires, it stays while the job fails, even if the range has gaps.
       - alert: LockstepJobFailed
-        expr: count_over_time((max without (kind) (lockstep_job_problem{kind=~"failed|interrupted|overlapped"}))[8m:15s]) > 20
+        expr: >-
+          count_over_time((max without (kind) (lockstep_job_problem{kind=~"failed|interrupted|overlapped"}))[8m:15s]) > 20
+          or max without (alertname, alertstate, severity) (ALERTS{alertname="LockstepJobFailed", alertstate="firing"})
+          and on (job, instance, name) lockstep_job_problem{kind=~"failed|interrupted|overlapped"}
+          or max without (alertname, alertstate, severity) (ALERTS{alertname="LockstepJobFailed", alertstate="firing"})
+          and on (job, instance) up unless on (job, instance) lockstep_locks
         labels: { severity: warning }
         annotations:
           summary: 'Job {{ $labels.name }} has failed. Run "lockstep jobs --check" for details.'
 
       - alert: LockstepJobLate
-        expr: max without (kind) (lockstep_job_problem{kind!~"failed|interrupted|overlapped|hung"}) > 0
+        expr: >-
+          max without (kind) (lockstep_job_problem{kind!~"failed|interrupted|overlapped|hung"}) > 0
+          or max without (alertname, alertstate, severity) (ALERTS{alertname="LockstepJobLate", alertstate="firing"})
+          and on (job, instance) up unless on (job, instance) lockstep_locks
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -182,20 +194,28 @@ groups:
           lockstep_election_has_leader == 0
           or (max_over_time(lockstep_election_candidates[1d]) > 0 unless lockstep_election_candidates)
           and ignoring (name) lockstep_locks
+          or max without (alertname, alertstate, severity) (ALERTS{alertname="LockstepElectionLeaderless", alertstate="firing"})
+          and on (job, instance) up unless on (job, instance) lockstep_locks
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: 'Election {{ $labels.name }} has no leader. Start its replicas, or silence this alert for a day if you retired it.'
 
       - alert: LockstepLeadersFailing
-        expr: lockstep_election_failing_seconds > 300
+        expr: >-
+          lockstep_election_failing_seconds > 300
+          or max without (alertname, alertstate, severity) (ALERTS{alertname="LockstepLeadersFailing", alertstate="firing"})
+          and on (job, instance) up unless on (job, instance) lockstep_locks
         labels: { severity: warning }
         annotations:
           summary: 'The leaders of {{ $labels.name }} keep failing. Check the logs of its replicas.'
 
       # The range bridges the pauses of waiters that time out and retry.
       - alert: LockstepLockStuck
-        expr: max_over_time(lockstep_lock_stuck_seconds[2m]) > 0
+        expr: >-
+          max_over_time(lockstep_lock_stuck_seconds[2m]) > 0
+          or max without (alertname, alertstate, severity) (ALERTS{alertname="LockstepLockStuck", alertstate="firing"})
+          and on (job, instance) up unless on (job, instance) lockstep_locks
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -203,13 +223,20 @@ groups:
 
       # The series appears after a minute, and not while the process is within a maxMs.
       - alert: LockstepHolderBlocked
-        expr: lockstep_holder_blocked_seconds
+        expr: >-
+          lockstep_holder_blocked_seconds
+          or max_over_time(lockstep_holder_blocked_seconds[1d])
+          and ignoring (alertname, alertstate, severity) ALERTS{alertname="LockstepHolderBlocked", alertstate="firing"}
+          and on (job, instance) up unless on (job, instance) lockstep_locks
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.holder }} holds {{ $labels.name }}, and its event loop has been blocked for {{ $value | humanizeDuration }}. End that process, or set maxMs if the block is expected.'
 
       - alert: LockstepExporterFailing
-        expr: lockstep_exporter_up == 0 or lockstep_exporter_unreadable > 0
+        expr: >-
+          lockstep_exporter_up == 0 or lockstep_exporter_unreadable > 0
+          or max without (alertname, alertstate, severity) (ALERTS{alertname="LockstepExporterFailing", alertstate="firing"})
+          and on (job, instance) up unless on (job, instance) lockstep_locks
         for: 5m
         labels: { severity: warning }
         annotations:

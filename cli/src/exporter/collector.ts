@@ -2,7 +2,8 @@ import { type Client, DeniedError, pause, type WatchSelector } from '@lockstep/c
 import { messageOf, waitAtMost } from '@lockstep/client/internal';
 import { QueueMonitor } from '@lockstep/election/internal';
 import { readableRanges } from '../auth/readable-ranges.ts';
-import { type Context, printableText, warn } from '../framework/index.ts';
+import { type Context, print, printableText, warn } from '../framework/index.ts';
+import { describeRanges } from './describe-ranges.ts';
 import { exporterMetrics, type Reading } from './metrics.ts';
 
 const scanPollMs = 50;
@@ -24,6 +25,7 @@ export class Collector {
   #isUp = false;
   #collecting: Promise<void> | undefined;
   #lastWarning: string | undefined;
+  #following: string | undefined;
 
   constructor(context: Context, client: Client, signal: AbortSignal) {
     this.#context = context;
@@ -60,7 +62,7 @@ export class Collector {
 
   async #read(): Promise<void> {
     const { clock } = this.#client;
-    this.#monitor.follow(await this.#ranges());
+    this.#follow(await this.#ranges());
     let all = await this.#monitor.refresh();
     for (; all === undefined; all = await this.#monitor.refresh()) {
       this.#isUp = false;
@@ -76,6 +78,15 @@ export class Collector {
     this.#isUp = true;
     const unread = all.find((one) => one.type === 'unreadable');
     this.#warn(unread && `cannot read ${unread.name}: ${unread.error.message}`);
+  }
+
+  /** Logs the ranges, because jobs and locks outside them raise no alerts. */
+  #follow(ranges: readonly WatchSelector[]): void {
+    const text = describeRanges(ranges);
+    // A closed stdout must not keep the metrics from being collected.
+    if (text !== this.#following) print(this.#context.io, `following ${text}\n`).catch(() => {});
+    this.#following = text;
+    this.#monitor.follow(ranges);
   }
 
   /** Returns the keys that the user may read. This also proves that the store has a quorum. */

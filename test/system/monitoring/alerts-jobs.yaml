@@ -154,3 +154,67 @@ tests:
         eval_time: 25m
         exp_samples:
           - { labels: '{name="billing"}', value: 1 }
+
+  - name: failed scrapes and a restart of the exporter resolve no alert, but a fix does
+    interval: 1m
+    input_series:
+      - series: 'up{job="lockstep-exporter", instance="a"}'
+        values: '1x9 0x17 1x30'
+      - series: 'lockstep_locks{job="lockstep-exporter", instance="a"}'
+        values: '0x9 stale _x19 0x30'
+      - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="mail", kind="failed"}'
+        values: '1x9 stale _x19 1x1 stale'
+      - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="sync", kind="late"}'
+        values: '1x9 stale _x19 1x1 stale'
+      - series: 'lockstep_election_has_leader{job="lockstep-exporter", instance="a", name="billing"}'
+        values: '0x9 stale _x19 0x1 stale'
+      - series: 'lockstep_election_failing_seconds{job="lockstep-exporter", instance="a", name="search"}'
+        values: '400x9 stale _x19 400x1 stale'
+      - series: 'lockstep_lock_stuck_seconds{job="lockstep-exporter", instance="a", name="deploy"}'
+        values: '400x9 stale _x19 400x1 stale'
+      - series: 'lockstep_holder_blocked_seconds{job="lockstep-exporter", instance="a", name="db", holder="web-1"}'
+        values: '120x9 stale _x19 120x1 stale'
+      - series: 'lockstep_exporter_unreadable{job="lockstep-exporter", instance="a"}'
+        values: '1x9 stale _x19 1x1 stale'
+    promql_expr_test:
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing", alertname!="LockstepMemberDown"})
+        eval_time: 10m
+        exp_samples: &all
+          - { labels: '{alertname="LockstepJobFailed", name="mail"}', value: 1 }
+          - { labels: '{alertname="LockstepJobLate", name="sync"}', value: 1 }
+          - { labels: '{alertname="LockstepElectionLeaderless", name="billing"}', value: 1 }
+          - { labels: '{alertname="LockstepLeadersFailing", name="search"}', value: 1 }
+          - { labels: '{alertname="LockstepLockStuck", name="deploy"}', value: 1 }
+          - { labels: '{alertname="LockstepHolderBlocked", name="db"}', value: 1 }
+          - { labels: '{alertname="LockstepExporterFailing"}', value: 1 }
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing", alertname!="LockstepMemberDown"})
+        eval_time: 28m
+        exp_samples: *all
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing", alertname!="LockstepMemberDown"})
+        eval_time: 30m
+        exp_samples: *all
+      - expr: count(ALERTS)
+        eval_time: 40m
+        exp_samples: []
+    alert_rule_test:
+      - alertname: LockstepHolderBlocked
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: lockstep-exporter, instance: a, name: db, holder: web-1, severity: warning }
+            exp_annotations:
+              summary: 'web-1 holds db, and its event loop has been blocked for 2m 0s. End that process, or set maxMs if the block is expected.'
+
+  - name: a short streak of failures is silent, and a hung job raises one alert
+    interval: 1m
+    input_series:
+      - series: 'lockstep_election_failing_seconds{job="lockstep-exporter", instance="a", name="billing"}'
+        values: '0+60x4 240x2 stale'
+      - series: 'lockstep_job_problem{job="lockstep-exporter", instance="a", name="sync", kind="hung"}'
+        values: '1x10'
+      - series: 'lockstep_holder_blocked_seconds{job="lockstep-exporter", instance="a", name="sync", holder="web-1"}'
+        values: '60+60x10'
+    promql_expr_test:
+      - expr: count by (alertname) (max_over_time(ALERTS[1h]))
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="LockstepHolderBlocked"}', value: 1 }

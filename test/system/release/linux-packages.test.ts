@@ -146,6 +146,7 @@ exit 1
     assert.deepEqual(names, [
       'lockstep-backup.service',
       'lockstep-backup.timer',
+      'lockstep-exporter.service',
       'lockstep-nginx.service',
       'lockstep-reboot-agent.service',
       'lockstep.service',
@@ -227,6 +228,7 @@ exit 1
       'lockstep',
       'lockstep-backup.service',
       'lockstep-backup.timer',
+      'lockstep-exporter.service',
       'lockstep-nginx.service',
       'lockstep-reboot-agent.service',
       'lockstep.service',
