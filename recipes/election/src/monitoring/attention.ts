@@ -1,4 +1,5 @@
 /** Decides which jobs, elections and locks need attention. */
+import type { LockHolder } from '@lockstep/locks';
 import type { FoundQueue } from '@lockstep/locks/internal';
 import {
   hungSince,
@@ -8,7 +9,7 @@ import {
   toleranceMs,
 } from '../jobs/job-problems.ts';
 import type { JobStatus } from '../jobs/job-status.ts';
-import type { QueueClient, QueueState } from './queue-state.ts';
+import type { QueueState } from './queue-state.ts';
 
 /** What is known about a job, an election or a lock. */
 export type Observation = ObservedJob | ObservedQueue | UnreadQueue;
@@ -38,9 +39,17 @@ type UnreadQueue = FoundQueue &
 export type Problem =
   JobProblem | { readonly kind: 'hung' | 'stuck' | 'no-leader'; readonly since: Date };
 
+type HolderFacts = Pick<LockHolder, 'identity' | 'process' | 'lease' | 'blocked'>;
+
+/** The fields of an {@link Observation} that name its holders. */
+type Holders =
+  | { readonly type: 'job'; readonly job: { readonly leader: HolderFacts | undefined } }
+  | { readonly type: 'queue'; readonly state: { readonly holders: readonly HolderFacts[] } }
+  | { readonly type: 'uncontended' | 'unreadable' };
+
 /** A holder whose event loop has been blocked for longer than any `maxMs` allows. */
 export interface HungHolder {
-  readonly holder: QueueClient;
+  readonly holder: HolderFacts;
   readonly since: Date;
 }
 
@@ -50,7 +59,7 @@ type Facts =
   | {
       readonly type: 'queue';
       readonly kind: string | undefined;
-      readonly state: Pick<QueueState, 'holders'>;
+      readonly state: { readonly holders: readonly HolderFacts[] };
       readonly stall: Stall | undefined;
     }
   | { readonly type: 'uncontended' | 'unreadable' };
@@ -71,12 +80,12 @@ export function problemsOf(one: Facts, nowMs: number): readonly Problem[] {
   ];
 }
 
-export function hungHoldersOf(one: Observation): readonly HungHolder[] {
+export function hungHoldersOf(one: Holders): readonly HungHolder[] {
   if (one.type === 'job') return hungAmong(one.job.leader ? [one.job.leader] : []);
   return one.type === 'queue' ? hungAmong(one.state.holders) : [];
 }
 
-function hungAmong(holders: readonly QueueClient[]): readonly HungHolder[] {
+function hungAmong(holders: readonly HolderFacts[]): readonly HungHolder[] {
   return holders.flatMap((holder) => {
     const since = hungSince(holder);
     return since === undefined ? [] : [{ holder, since }];
