@@ -81,8 +81,11 @@ describe('exporter', () => {
       lines.filter((line) => line.includes('{') && /blocked|stuck/.test(line)).join(),
       /^lockstep_holder_blocked_seconds\{name="a",holder="web pid 1"\} 1\d{3}(\.\d+)?$/,
     );
-    assert.match(shown[0].stdout, /held by web pid 1 \(event loop blocked for 1\d{3} s\)/);
-    assert.match(shown[1].stdout, /nightly \(mutex\): held by web pid 2 \(.* s, within maxMs\)/);
+    assert.match(String(shown[0].stdout), /held by web pid 1 \(event loop blocked for 1\d{3} s\)/);
+    assert.match(
+      String(shown[1].stdout),
+      /nightly \(mutex\): held by web pid 2 \(.* s, within maxMs\)/,
+    );
   });
 
   test('counts a failed command of lockstep elect as a failure, but not one that succeeds', async (t) => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { op, Session } from '@lockstep/client';
+import { markKeyOf } from '@lockstep/client/internal';
 import { PeriodicJob } from '@lockstep/election';
 import { CommandRuns } from '@lockstep/election/internal';
 import { inspectMutex, Mutex } from '@lockstep/locks';
@@ -47,6 +48,20 @@ describe('many jobs and locks in the console', { skip: noBrowser }, () => {
     await page.getByText('Connected', { exact: true }).waitFor();
     return { page, received };
   }
+
+  test('names a holder whose event loop is blocked, although nobody waits', async (t) => {
+    const { leaseId: lease } = await holdLocks(t, ['import']);
+    const { holder } = await inspectMutex(suite.client, 'import');
+    const block = { since: Date.now() - 600_000, isWithinMaxMs: false };
+    const mark = markKeyOf('blocked', holder?.key ?? '');
+    await suite.client.put(mark, JSON.stringify(block), { lease });
+    const page = await suite.open(t, '');
+    await shows(page.locator('.concern h3 a'), ['The holder of import may be hung']);
+    await page.getByText('The event loop of worker is blocked.').waitFor();
+    await page.getByRole('link', { name: 'Locks', exact: true }).click();
+    await shows(page.locator('tbody th a'), ['import']);
+    await page.getByText(/event loop blocked for 10/).waitFor();
+  });
 
   test('checks all of them, lists problems first, and finds the others by name', async (t) => {
     await Promise.all(
