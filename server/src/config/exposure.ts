@@ -3,7 +3,7 @@
  * authenticates its callers, stays on loopback, or is open on purpose.
  */
 import { plaintextUrl } from './address-schemes.ts';
-import { isImageDefault, isLoopback } from './advertise-address.ts';
+import { isImageDefault, isLoopback, portOf } from './advertise-address.ts';
 import type { Diagnostics } from './initial-cluster.ts';
 import { splitAddress } from './setting-kinds.ts';
 import type { RawConfig, SettingWording } from './settings.ts';
@@ -101,10 +101,10 @@ function peerPortAccess(
   const isConfigured = peerKeys.some(
     (key) => raw[key] !== undefined && !isImageDefault(key, nameOf),
   );
-  return {
-    kind: isConfigured ? 'open' : 'unconfigured',
-    problem: `${danger}. Use peer TLS (${nameOf('peerCertFile')}) or, on a private network, set ${setting} to http://${peerListen}`,
-  };
+  const problem = `${danger}. Use peer TLS (${nameOf('peerCertFile')}) or, on a private network, set ${setting} to http://${peerListen}`;
+  if (isConfigured) return { kind: 'open', problem };
+  const loopback = `127.0.0.1:${portOf(peerListen)}`;
+  return { kind: 'unconfigured', problem: `${problem}. For a sole member, ${loopback} works too` };
 }
 
 type Protection = MemberExposure & Credentials;

@@ -1,5 +1,6 @@
 /** Opens the peer port of a member. */
 import { formatAddress } from '@lockstep/client/internal/base';
+import pRetry from 'p-retry';
 import { describeListenError, isHostError, requireAddress } from '../api/connections/listeners.ts';
 import { isLoopback, isWildcard, portOf } from '../config/advertise-address.ts';
 import { type MemberConfig, splitAddress } from '../config/config.ts';
@@ -29,6 +30,8 @@ export async function listenForPeers(
     throw new Error(describeListenError(failure, address, setting), { cause: error });
   }
 }
+
+type FollowedStore = Pick<Store, 'auth' | 'onAuthChange' | 'confirmLeadership'>;
 
 interface PeerPortHost {
   readonly network: Pick<TcpPeerNetwork, 'listen' | 'stopListening' | 'unverifiedLinks'>;
@@ -61,7 +64,7 @@ export class PeerPortGuard implements PeerPortState {
    * @throws Error (rejects) if the member needs peer settings.
    */
   async prepare(recovered: Recovered): Promise<void> {
-    const hasPeers = latestMembers(recovered).length > 1;
+    const hasPeers = mayHavePeers(this.#config, recovered);
     this.#hasPeers = () => hasPeers;
     if (!this.#config.isPeerPortOnlyForPeers) return;
     requirePeerSetting(this.#config, recovered);
@@ -71,19 +74,28 @@ export class PeerPortGuard implements PeerPortState {
   }
 
   /** Applies the rule whenever authentication changes, until the returned function is called. */
-  follow(
-    store: Pick<Store, 'auth' | 'onAuthChange'>,
-    memberCount: () => number,
-  ): () => Promise<void> {
-    // Replaying the log may reach `auth enable` before a later `member add`.
+  follow(store: FollowedStore, memberCount: () => number): () => Promise<void> {
     const hadPeers = this.#hasPeers();
     this.#hasPeers = () => hadPeers || memberCount() > 1;
-    const check = (): void =>
-      this.#apply(store.auth().enabled || this.#config.clientTls?.caFile !== undefined);
+    const closing = new AbortController();
+    const isProtected = (): boolean =>
+      store.auth().enabled || this.#config.clientTls?.caFile !== undefined;
+    const move = async (): Promise<void> => {
+      // Finish replaying the log first, which may go on to `auth disable`.
+      const retries = { retries: Infinity, minTimeout: 50, maxTimeout: 1_000 };
+      await pRetry(() => store.confirmLeadership(), { ...retries, signal: closing.signal });
+      if (isProtected() && this.#canMove() && !closing.signal.aborted) await this.#moveToLoopback();
+      this.#report(isProtected());
+    };
+    const check = (): void => {
+      if (!isProtected() || !this.#canMove()) return this.#report(isProtected());
+      move().catch((error) => closing.signal.aborted || this.#host.log.internalError(error));
+    };
     const stop = store.onAuthChange(check);
     check();
     return async () => {
       stop();
+      closing.abort();
       await this.#moving?.catch(() => {});
     };
   }
@@ -104,10 +116,8 @@ export class PeerPortGuard implements PeerPortState {
     };
   }
 
-  #apply(isProtected: boolean): void {
+  #report(isProtected: boolean): void {
     const { log } = this.#host;
-    if (isProtected && this.#canMove())
-      this.#moveToLoopback().catch((error) => log.internalError(error));
     const problem = isProtected ? this.#problem() : undefined;
     if (problem !== undefined && !this.#isExposed) log.process('peer_port_exposed', problem);
     this.#isExposed = problem !== undefined;
@@ -135,6 +145,17 @@ export class PeerPortGuard implements PeerPortState {
       });
     return this.#moving;
   }
+}
+
+/**
+ * The former peers of a restored member must reach its port, or they would go on as a second
+ * cluster. That is so unless its settings have kept the port on loopback all along.
+ */
+function mayHavePeers(config: MemberConfig, recovered: Recovered): boolean {
+  const { isPeerPortOnlyForPeers, clientTls, peerListen } = config;
+  const wasClosed = isPeerPortOnlyForPeers && (clientTls !== undefined || isWildcard(peerListen));
+  const isRestored = recovered.identity.origin !== undefined;
+  return latestMembers(recovered).length > 1 || (isRestored && !wasClosed);
 }
 
 /**

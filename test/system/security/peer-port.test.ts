@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, rmSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { listsMembers } from '../../support/network/stranger.ts';
-import { http, lockstep } from '../../support/processes/processes.ts';
+import { http, lockstep, until } from '../../support/processes/processes.ts';
 import {
   MemberProcess,
   planMembers,
@@ -104,6 +104,27 @@ describe('an open peer port', { concurrency: 2 }, () => {
     assert.deepEqual([await isAlerting(joined), await isAlerting(first)], [true, false]);
   });
 
+  test('without a setting, stays open after auth disable, and for the former peers of a restored member', async (t) => {
+    const [{ clientAddress: address, peerAddress, dataDir }] = await planMembers(1);
+    const port = Number(peerAddress.split(':')[1]);
+    const args = ['serve', '--data-dir', dataDir, '--listen', `0.0.0.0:${port - 1}`];
+    const member = new Server({ name: 'a', address, args });
+    t.after(() => member.kill());
+    await member.run();
+    await succeeds(member, 'user add root', 'secret');
+    for (const line of ['auth enable', `snapshot save ${dataDir}.snap`, 'auth disable'])
+      await succeeds(member, line);
+    await member.kill();
+    await member.run();
+    assert.deepEqual([await listsMembers(t, port), await isAlerting(member)], [true, false]);
+    await member.kill();
+    rmSync(dataDir, { recursive: true });
+    const restore = ['snapshot', 'restore', `${dataDir}.snap`, '--data-dir', dataDir];
+    assert.equal((await lockstep(restore)).code, 0);
+    await member.run();
+    assert.deepEqual([await listsMembers(t, port), await isAlerting(member)], [true, true]);
+  });
+
   test('without a setting, stays open for the peers that the log adds after auth enable', async (t) => {
     const [{ clientAddress: address, peerAddress, dataDir }] = await planMembers(1);
     const port = Number(peerAddress.split(':')[1]);
@@ -122,7 +143,8 @@ describe('an open peer port', { concurrency: 2 }, () => {
     assert.match((await cli(alone, add)).stderr, /bound to loopback.* --peer-listen http:\/\//);
     await alone.kill();
     await alone.run();
-    assert.deepEqual([await listsMembers(t, port), await isAlerting(alone)], [false, false]);
+    await until('the port closes', async () => !(await listsMembers(t, port)));
+    assert.equal(await isAlerting(alone), false);
     await alone.kill();
 
     const founder = await serve('--peer-listen', `http://0.0.0.0:${port}`);
