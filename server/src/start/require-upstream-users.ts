@@ -14,11 +14,12 @@ interface Dependencies {
 }
 
 /**
- * Resolves once the upstream cluster has answered that it has users, and keeps asking.
+ * Resolves once the upstream cluster has answered that it has users, and then follows the gateway's
+ * regular polls.
  * @throws Error (rejects) with `reason` if it has none.
  */
 export async function requireUpstreamUsers(
-  upstream: Pick<UpstreamService, 'hasUsers'>,
+  upstream: Pick<UpstreamService, 'hasUsers' | 'service'>,
   reason: string,
   { clock, closers, fail }: Dependencies,
 ): Promise<void> {
@@ -27,10 +28,8 @@ export async function requireUpstreamUsers(
   const retries = { retries: Infinity, minTimeout: 100, maxTimeout: checkMs };
   if (!(await pRetry(upstream.hasUsers, { ...retries, signal: closing.signal })))
     throw new Error(reason);
-  const stop = clock.every(checkMs, async () => {
-    // Without an answer, the cluster serves nobody either.
-    const hasUsers = await upstream.hasUsers().catch(() => true);
-    if (!hasUsers && !closing.signal.aborted) fail(new Error(reason));
+  const stop = clock.every(checkMs, () => {
+    if (!upstream.service.authentication.isEnabled) fail(new Error(reason));
   });
   closers.push(async () => stop());
 }
