@@ -21,7 +21,7 @@ export async function checkMemberConfig(
   ${isNew ? describeFirstStart(config, isManaged) : `resume from the data in ${resolve(config.dataDir)}`}
   serve clients at ${formatListener(config.clientTls, config.advertise, [config.listen, ...config.alsoListen])}
   serve other members at ${formatListener(config.peerTls, config.peerAdvertise, [config.peerListen])}${config.isPeerPortOnlyForPeers ? ' (loopback only until it has peers)' : ''}
-${config.rootPassword === undefined ? '' : '  enable authentication\n'}${config.requiresAuth ? '  exit unless authentication is enabled, because LOCKSTEP_LISTEN is not set\n' : ''}`;
+${config.rootPassword === undefined ? '' : describePassword(isNew)}${config.requiresAuth ? '  exit unless authentication is enabled, because LOCKSTEP_LISTEN is not set\n' : ''}`;
 }
 
 /**
@@ -36,6 +36,12 @@ export async function checkGatewayConfig(io: Io, config: GatewayConfig): Promise
   serve clients at ${formatListener(clientTls, advertise, [listen, ...alsoListen])}
   forward their requests to ${upstream.join(', ')}
 ${config.whyUsersNeeded === undefined ? '' : '  exit unless that cluster has users, because its callers need no certificate\n'}`;
+}
+
+function describePassword(isNew: boolean): string {
+  return isNew
+    ? '  enable authentication\n'
+    : '  exit if the store is in use without a root user, because ETCD_ROOT_PASSWORD is set\n';
 }
 
 function describeFirstStart(
