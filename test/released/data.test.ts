@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Client, Maintenance, pause } from '@lockstep/client';
 import { systemClock } from '@lockstep/client/internal';
+import { thisBuild } from '../../server/src/core/cluster/cluster-version.ts';
 import { differencesOfCall } from './data/answers.ts';
 import { holdPort } from './data/port-lock.ts';
 import {
@@ -20,7 +21,7 @@ import {
 } from './data/stored-member.ts';
 import { clusterLockPort, peerAddresses, users } from './data/stored-values.ts';
 import { hasOldAgents, upgradeAgents } from './data/upgraded-agents.ts';
-import { clusterVersions, latestRelease, releases } from './releases.ts';
+import { clusterVersions, releases } from './releases.ts';
 
 async function statusOf({ clientAddress }: { readonly clientAddress: string }) {
   await using client = new Client({ endpoints: clientAddress, learnEndpoints: false });
@@ -136,7 +137,7 @@ for (const release of releases) {
           await pause(systemClock, 20, t.signal);
           status = await statusOf(member);
         }
-        assert.equal(status.clusterVersion, clusterVersions[latestRelease]);
+        assert.equal(status.clusterVersion, thisBuild.versions.highest);
       }
     });
 
