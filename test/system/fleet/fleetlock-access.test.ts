@@ -30,6 +30,12 @@ const everything = 'take release register monitor';
 const table: readonly (readonly [what: string, Setup, in20: string, now: string])[] = [
   ['a store without credentials', { login: 'none', options: network }, everything, everything],
   [
+    'a password that the store does not need yet',
+    { login: 'none', options: `${network} --user root:pw` },
+    everything,
+    everything,
+  ],
+  [
     'the default address',
     { login: 'password', options: '--listen localhost:0' },
     everything,

@@ -25,6 +25,7 @@ import { SystemdNotifications } from '../../systemd/notifications.ts';
 import { closeIfUnreachable } from '../close-if-unreachable.ts';
 import { deduplicateLog } from '../deduplicate-log.ts';
 import { openSlotsWarning } from './open-slots-warning.ts';
+import { StoreCredentials } from './store-credentials.ts';
 
 const historyRetryMs = 2_000;
 /** The interval at which renewed certificates are read, also without SIGHUP. */
@@ -47,7 +48,6 @@ export async function runServer(
   const { io } = context;
   const tls = await readTls();
   const { basePath = '', coordinates, fleetLock } = settings;
-  const logsIn = context.auth !== undefined || context.tls()?.cert !== undefined;
   const port = { authenticates: tls?.clientCa !== undefined, isOnPurpose: allowAnonymous };
   const isOpen = (address: string): boolean => isOpenToAnyone({ addresses: [address], ...port });
   const stopping = new AbortController();
@@ -63,10 +63,11 @@ export async function runServer(
   const reloads = setInterval(() => reload(), reloadMs);
   let hasTrouble = false;
   const serve = async (client: Client): Promise<number> => {
+    const credentials = new StoreCredentials(context, client, stopping.signal);
     const server = await RebootServer.start(client, {
       ...settings,
       identity: defaultIdentity(),
-      isProtectedAt: (address) => logsIn && isOpen(address),
+      isProtectedAt: (address) => credentials.areRequired && isOpen(address),
       tls,
       onTrouble: deduplicateLog((message) => {
         hasTrouble = true;
@@ -91,9 +92,11 @@ export async function runServer(
     await print(io, `Lockstep ${role} ${service}\n`);
     systemd.ready();
     if (fleetLock && isOpen(server.address))
-      void openSlotsWarning(client, { address: server.address, logsIn }, stopping.signal).then(
-        (warning) => warning && warn(io, printableText(warning)),
-      );
+      void credentials.known.then(async () => {
+        const port = { address: server.address, logsIn: credentials.areRequired };
+        const warning = await openSlotsWarning(client, port, stopping.signal);
+        if (warning !== undefined) warn(io, printableText(warning));
+      });
     const log = followHistory(context, client, stopping.signal);
     const late = setTimeout(() => {
       if (server.contactAgeMs !== undefined || hasTrouble) return;

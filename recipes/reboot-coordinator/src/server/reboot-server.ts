@@ -100,7 +100,8 @@ export class RebootServer {
   readonly #over = new AbortController();
   readonly #work: Promise<unknown>;
   #stopped: Promise<void> | undefined;
-  #isProtected = true;
+  /** Outlasts the listener, for the requests that are still in progress. */
+  #boundAddress = '';
   /** When the store last denied this process access as a coordinator or webhook sender. */
   #refusedAt = Number.NEGATIVE_INFINITY;
 
@@ -114,7 +115,7 @@ export class RebootServer {
     const made = new RebootServer(client, server, options);
     try {
       await listen(server, { ...address, host: await ipv4First(address.host) });
-      made.#isProtected = options.isProtectedAt?.(made.address) ?? false;
+      made.#boundAddress = made.address;
     } catch (error) {
       await made.stop();
       throw error;
@@ -153,7 +154,7 @@ export class RebootServer {
       onTrouble,
       basePath,
       certificateGroups: tls?.clientCertGroups === true,
-      isProtected: () => this.#isProtected,
+      isProtected: () => options.isProtectedAt?.(this.#boundAddress) ?? false,
       onRejected: (group, rejection) => void rejections.record(group, rejection),
       needsLogin: (group, id) => {
         const { fleet: known } = this.#view;
