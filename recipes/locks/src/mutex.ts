@@ -94,9 +94,8 @@ export async function inspectMutex(client: Client, name: string): Promise<LockQu
     entries.findLastIndex(({ key }) => own.includes(key)),
   );
   const blockOf = blocksIn(kvs);
-  const [holder, ...waiting] = entries
-    .slice(first)
-    .map((kv) => ({ ...holderOf(kv), ...blockOf(kv.key) }));
+  const shown = (kv: KeyValue): LockHolder => ({ ...holderOf(kv), ...blockOf(kv.key) });
+  const [holder, ...waiting] = entries.slice(first).map(shown);
   return { holder, waiting };
 }
 
