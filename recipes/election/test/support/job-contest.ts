@@ -124,8 +124,10 @@ class JobContest {
     }
     const ms = random.oneIn(5) ? random.below(longestMs) : random.below(2_000);
     const isObedient = random.oneIn(2);
-    await pause(process, ms, isObedient ? run.signal : undefined);
-    if (isObedient && run.signal.aborted && random.oneIn(2)) {
+    // Reading `aborted` as true would make a run that then finishes count as interrupted.
+    const mustStop = (): boolean => isObedient && run.signal.reason !== undefined;
+    await (mustStop() ? undefined : pause(process, ms, isObedient ? run.signal : undefined));
+    if (mustStop() && random.oneIn(2)) {
       monitor.ended(observed, 'interrupted');
       throw run.signal.reason;
     }
