@@ -7,8 +7,11 @@ import { isIP, type LookupFunction } from 'node:net';
 import { systemClock } from '../base/clock.ts';
 import type { ResolvedHost } from './transport.ts';
 
-/** A prompt answer from the DNS wins, because a restarted member may have a new address. */
-const headStartMs = 100;
+/**
+ * An answer from the DNS wins if it comes this soon, because a restarted member may have a new
+ * address. Even with the shortest TTL, that leaves time for a renewal.
+ */
+const headStartMs = 750;
 
 const addresses = new Map<string, string>();
 /** At most one lookup for each host, so that retries don't pile up in a busy pool. */
@@ -38,12 +41,17 @@ export function lookupOptionFor(host: string): { readonly lookup: LookupFunction
   };
 }
 
-/** Resolves with undefined if the lookup fails. */
+/** Resolves with undefined if the lookup fails. A late answer still serves the next connection. */
 function resolve(host: string): Promise<LookupAddress[] | undefined> {
   const answer =
     pending.get(host) ??
     new Promise<LookupAddress[] | undefined>((settle) =>
-      lookup(host, { all: true }, (error, found) => settle(error ? undefined : found)),
+      lookup(host, { all: true }, (error, found) => {
+        const [first] = error ? [] : found;
+        const hasMoved = first && !found.some(({ address }) => address === addresses.get(host));
+        if (hasMoved) addresses.set(host, first.address);
+        settle(error ? undefined : found);
+      }),
     ).finally(() => pending.delete(host));
   pending.set(host, answer);
   return answer;

@@ -7,14 +7,13 @@ import type { CallerStore } from './service.ts';
  * @param revision 0 for the current revision.
  */
 export async function scanAll(
-  store: Pick<CallerStore, 'run'>,
+  store: CallerStore,
   { key, rangeEnd }: KeyRange,
   revision: number,
   take: (kv: KeyValue) => void,
-  keysOnly = false,
 ): Promise<Stamp> {
   const bytesMax = limits.requestBytesMax;
-  let request = { key, rangeEnd, revision, after: emptyBytes, limit: 0, bytesMax, keysOnly };
+  let request = { key, rangeEnd, revision, after: emptyBytes, limit: 0, bytesMax, keysOnly: false };
   for (;;) {
     const chunk = await store.run('kv.scan', request);
     for (const kv of chunk.kvs) take(kv);
