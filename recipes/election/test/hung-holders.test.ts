@@ -155,3 +155,18 @@ test('a long rolling deploy is no failure, whatever the stopped tasks throw', as
   }
   assert.deepEqual([terms, monitor.failingLeaders.durations(cluster.clock.wall()).size], [5, 0]);
 });
+
+test("a failing leader writes no key that etcd's observers would take for a leader", async (t) => {
+  const client = (await startCluster(t, 1)).client();
+  await using watch = client.watch({ prefix: 'el' }, { noDelete: true });
+  await watch.ready();
+  await assert.rejects(
+    new Election(client, 'el').run(() => assert.fail('broken')),
+    /broken/,
+  );
+  await client.put('el.end', '');
+  const keys = [];
+  for await (const { key } of watch) if (keys.push(key) && key === 'el.end') break;
+  assert.equal(keys.filter((key) => key.startsWith('el/')).length, 1);
+  assert.equal(keys.filter((key) => key.includes('failed')).length, 1);
+});
