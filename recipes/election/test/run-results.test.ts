@@ -1,6 +1,7 @@
 /** What is recorded for a task that returns after a shutdown or a loss. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 import { type Client, pause } from '@lockstep/client';
 import { inspectJob, type JobContext, PeriodicJob } from '@lockstep/election';
 import { Mutex } from '@lockstep/locks';
@@ -42,6 +43,24 @@ const rows: Readonly<Record<string, Row>> = {
   },
   'stops on the signal of an inner mutex': {
     task: (_, { client, work }) => new Mutex(client, 'db').run(({ signal }) => work(signal)),
+    expected: ['succeeded', 'repeated'],
+  },
+  'follows only lost, inside a mutex and with writes': {
+    task: ({ lost }, { client, work }) =>
+      new Mutex(client, 'db').run(() => work(lost).then(() => client.put('sent', ''))),
+    expected: ['succeeded', 'once'],
+  },
+  'takes lost, but stops on the signal of an inner mutex': {
+    task: ({ lost }, { client, work }) =>
+      new Mutex(client, 'db').run(({ signal }) => work(signal).then(() => lost)),
+    expected: ['succeeded', 'repeated'],
+  },
+  'takes lost, but stops because the client is closing': {
+    task: ({ lost }, { client, work }) => work(lost).then(() => client.closing.aborted),
+    expected: ['succeeded', 'repeated'],
+  },
+  'finishes, and then prints its argument': {
+    task: (context, { work }) => work().then(() => inspect(context)),
     expected: ['succeeded', 'repeated'],
   },
   'returns because lost has aborted': {

@@ -1,4 +1,5 @@
 /** The argument of a job's task, and what the task's use of it says about its result. */
+import { jobTaskOfCaller } from '@lockstep/locks/internal';
 import type { Term } from '../term.ts';
 import type { JobContext } from './task-types.ts';
 
@@ -9,8 +10,9 @@ export interface WatchedContext {
   readonly context: JobContext;
   /** Returns whether the task has read `aborted` as true, as in `if (signal.aborted) return`. */
   hasSeenAbort(): boolean;
-  /** Returns whether the task took `lost` but not `signal`, so it means to outlast a shutdown. */
+  /** Returns whether the task took `lost` and no other signal, so it means to outlast a shutdown. */
   followsOnlyLost(): boolean;
+  noteOtherSignal(): void;
 }
 
 /**
@@ -31,18 +33,36 @@ export function watchedContext(term: Term, own: PerCallFields): WatchedContext {
   let hasSeenAbort = false;
   // Taking a signal proves nothing, because destructuring and wrappers do that too.
   for (const signal of [own.signal, own.lost]) {
-    const get = (): boolean => {
-      const aborted = isAborted(signal);
-      hasSeenAbort ||= aborted;
-      return aborted;
-    };
-    Object.defineProperty(signal, 'aborted', { get, configurable: true });
+    onSeenAborted(signal, () => {
+      hasSeenAbort = true;
+    });
   }
+  const { closing } = term.session.client;
+  if (!Object.hasOwn(closing, 'aborted')) onSeenAborted(closing, noteOtherSignalOfCaller);
   return {
     context,
     hasSeenAbort: () => hasSeenAbort,
     followsOnlyLost: () => taken.has('lost') && !taken.has('signal'),
+    noteOtherSignal: () => taken.add('signal'),
   };
+}
+
+function noteOtherSignalOfCaller(): void {
+  jobTaskOfCaller()?.noteOtherSignal?.();
+}
+
+/** Calls `seen` whenever `aborted` is read as true, except to print the signal. */
+function onSeenAborted(signal: AbortSignal, seen: () => void): void {
+  const get = (): boolean => {
+    const aborted = isAborted(signal);
+    if (aborted) seen();
+    return aborted;
+  };
+  const print = (): string => `AbortSignal { aborted: ${isAborted(signal)} }`;
+  Object.defineProperties(signal, {
+    aborted: { get, configurable: true },
+    [Symbol.for('nodejs.util.inspect.custom')]: { value: print, configurable: true },
+  });
 }
 
 /** Reads `aborted` without counting as the task's read. */

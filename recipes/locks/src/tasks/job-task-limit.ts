@@ -11,6 +11,8 @@ export interface JobTask {
   readonly late: AbortSignal;
   /** Aborts when the task has returned or thrown. */
   readonly over: AbortSignal;
+  /** Called when the task turns to another signal than its own that a shutdown aborts. */
+  readonly noteOtherSignal?: (() => void) | undefined;
 }
 
 export interface RunningTask extends JobTask {
