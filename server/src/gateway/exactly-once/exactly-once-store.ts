@@ -1,6 +1,5 @@
 import { type ByteString, type Once, RequestError } from '@lockstep/client/internal/protocol';
 import type {
-  KeyRange,
   KeyValue,
   ReplyOf,
   RequestOf,
@@ -16,7 +15,7 @@ import type {
   TxnRequest,
 } from '../../store.ts';
 import { isReadOnly } from '../../store.ts';
-import { protectedRanges, queueEntryRefusal } from '../protect-queue-entries.ts';
+import { mustKeepEntries, queueEntryRefusal } from '../protect-queue-entries.ts';
 import type { ClientRecords } from './client-records.ts';
 import { isClientId } from './client-records.ts';
 import { ExactlyOnceWrites } from './exactly-once-writes.ts';
@@ -93,7 +92,8 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
     },
     'kv.deleteRange': async (request, { once }) => {
       const range = userRange(request);
-      if (range.keepsEntries) await this.#protectEntries([range], once);
+      if (range.keepsEntries)
+        await this.#protectEntries({ type: 'deleteRange', request: range }, once);
       if (once === undefined) return this.#store.run('kv.deleteRange', range);
       const { result, stamp } = await this.#write({ type: 'deleteRange', request: range }, once);
       return { stamp, ...replyOf(result, 'deleteRange') };
@@ -105,8 +105,8 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
           'large transactions are not available through a gateway because etcd does not support them',
         );
       const txn = userTxn(request);
-      const ranges = protectedRanges({ type: 'txn', request: txn });
-      if (ranges.length > 0) await this.#protectEntries(ranges, once);
+      const operation = { type: 'txn', request: txn } as const;
+      if (mustKeepEntries(operation)) await this.#protectEntries(operation, once);
       if (once !== undefined && !isReadOnly(txn)) return this.#writeTxn(txn, once);
       return this.#store.run('kv.txn', txn, { serializable });
     },
@@ -134,9 +134,9 @@ export class ExactlyOnceStore implements Pick<Store, 'run'> {
     'client.register': () => this.#writes.register(),
   };
 
-  /** @throws RequestError (rejects) if a range contains a queue entry. */
-  async #protectEntries(ranges: readonly KeyRange[], once: Once | undefined): Promise<void> {
-    const refusal = await queueEntryRefusal(this.#store, ranges);
+  /** @throws RequestError (rejects) if the operation would delete a queue entry. */
+  async #protectEntries(operation: TxnOperation, once: Once | undefined): Promise<void> {
+    const refusal = await queueEntryRefusal(this.#store, operation);
     // The retry of a write that has run must get its result, even if an entry has appeared since.
     if (refusal !== undefined && !(once && (await this.#writes.hasRun(once)))) throw refusal;
   }
