@@ -115,8 +115,8 @@ export function checkKeyOptions(
 
 /** @throws InvalidError if a selector has fields that another of its fields would override. */
 export function refuseTwoSelectors(what: string, keys: object): void {
-  const { key, rangeEnd, fromKey } = keys as Record<string, unknown>;
+  const { key, rangeEnd, fromKey, from, to } = keys as Record<string, unknown>;
   const isOpen = 'prefix' in keys || 'fromKey' in keys;
-  if ((isOpen && (key || rangeEnd)) || ('prefix' in keys && fromKey))
+  if ((isOpen && (key || rangeEnd || from || to)) || ('prefix' in keys && fromKey))
     throw invalid(`${what} takes only one of { key, rangeEnd }, { prefix } and { fromKey }`);
 }

@@ -97,7 +97,7 @@ export function checkedOptions<Options extends object>(
   options: Options,
   rules: OptionRules,
 ): Options {
-  checkOptionNames(what, options ?? {}, rules);
+  if (!isOmitted(options)) checkOptionNames(what, options, rules);
   const checked = checkedValues(what, options, rules);
   for (const name in rules) {
     const one = rules[name];
@@ -113,7 +113,7 @@ export function checkedValues<Options extends object>(
   options: Options,
   rules: OptionRules,
 ): Options {
-  if (options === undefined || options === null) return {} as Options;
+  if (isOmitted(options)) return {} as Options;
   requireOptionsObject(what, options, rules);
   let checked = options;
   for (const name in options) {
@@ -132,6 +132,11 @@ export const callRules: OptionRules = { timeoutMs: rule.ms, signal: rule.signal 
 /** Checks `{ timeoutMs, signal }` under the name of the method that was called. */
 export function checkedCall<Options extends object>(what: string, options: Options): Options {
   return checkedValues(what, options, callRules);
+}
+
+/** Also true for the result of `condition && { ... }`, which has nothing that could be dropped. */
+function isOmitted(options: unknown): boolean {
+  return options === undefined || options === null || options === false || options === '';
 }
 
 function convertValue(what: string, name: string, value: unknown, one: OptionRule): unknown {

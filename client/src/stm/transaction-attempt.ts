@@ -53,7 +53,7 @@ export class Attempt<Value> implements Transaction<Value> {
     const key = this.#key(name);
     const write = this.#writes.get(key);
     const kv = write === undefined ? await this.#reads.get(key) : readOwnWrite(key, write);
-    return kv === undefined ? undefined : this.#space.shape(kv).value;
+    return kv === undefined || isHiddenKey(kv) ? undefined : this.#space.shape(kv).value;
   }
 
   async list(range: SpaceRange = { prefix: '' }): Promise<readonly Entry<Value>[]> {

@@ -63,6 +63,11 @@ test('bound methods still ignore extra arguments', async (t) => {
   assert.equal(await release(5_000), true);
 });
 
+test('false in place of options counts as none', async (t) => {
+  const { client } = await open(t);
+  assert.equal(await new Mutex(client, 'a').run(() => 1, false), 1);
+});
+
 test('callbacks need onEnded, but may have other fields', async (t) => {
   const { client } = await open(t);
   const election = new Election(client, 'a');
@@ -81,6 +86,8 @@ test('no field of a selector is ignored, unless it is undefined beside another',
   await assert.rejects(space.list(both), /either prefix, or from and to/);
   await assert.rejects(LiveCache.open(space, both), /either prefix, or from and to/);
   await assert.rejects(client.range({ prefix: 'a', rangeEnd: 'b' }), /only one of/);
+  await assert.rejects(LiveCache.open(client, both), /only one of/);
+  assert.throws(() => space.watch({ key: 'a', prefix: 'b' }), /either key, or a range/);
   assert.throws(() => client.watch({ prefix: 'a', key: 'b' }), /only one of/);
   assert.throws(() => space.watch('a/'), /\{ prefix: "a\/" \}.*\{ key: "a\/" \}/);
   space.watch({ key: undefined, prefix: 'a' }).close();

@@ -1,7 +1,7 @@
 /** A lock is not data: clearing or listing the keys around it leaves it alone. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { codecs, LiveCache, op, Space } from '@lockstep/client';
+import { codecs, compare, LiveCache, op, Space } from '@lockstep/client';
 import { Mutex, Semaphore } from '@lockstep/locks';
 import { createTestCluster } from '@lockstep/server/testing';
 import { createTestCluster as createGateways } from '../../../test/support/gateways/gateway-clusters.ts';
@@ -45,6 +45,19 @@ for (const [name, clear] of Object.entries(clears)) {
   });
 }
 
+test('a gateway judges only the branch that runs, and accepts other leased keys', async () => {
+  await using cluster = await createGateways();
+  const client = cluster.client();
+  const lock = await new Mutex(client, 'cache').acquire();
+  const clearUnless = (key) =>
+    client.txn().if(compare.missing(key)).do(op.put('a', '')).else(op.delete(range)).commit();
+  assert.equal((await clearUnless('a')).succeeded, true);
+  await assert.rejects(clearUnless('a'), { code: 'unsupported' });
+  await client.put('cache/session', '', { lease: lock.session.leaseId });
+  await lock.release();
+  assert.equal((await clearUnless('a')).results[0].deleted, 1);
+});
+
 test('a range delete removes limits, and unleased keys that are named like entries', async () => {
   await using cluster = await createTestCluster();
   const client = cluster.client();
@@ -73,6 +86,8 @@ test('spaces and caches hide limits and job records, but not settings with simil
   assert.deepEqual(keysOf(cache.entries()), visible);
   assert.equal((await watch[Symbol.asyncIterator]().next()).value.key, 'app/limit');
   assert.equal(await shop.get('gpu/limit'), undefined);
+  await cache.waitFor((await shop.put('sync.last-run', '{"number":1,"startedAt":0}')).revision);
+  assert.deepEqual(keysOf(cache.entries()), ['app/limit']);
   await assert.rejects(shop.put('x.job-pause', ''), /the record of a job/);
 });
 
