@@ -49,6 +49,7 @@ export class PeerPortGuard implements PeerPortState {
   readonly #config: MemberConfig;
   readonly #host: PeerPortHost;
   #hasPeers = (): boolean => true;
+  #memberCount = (): number => 1;
   #isExposed = false;
   #moving: Promise<void> | undefined;
 
@@ -75,6 +76,7 @@ export class PeerPortGuard implements PeerPortState {
 
   /** Applies the rule whenever authentication changes, until the returned function is called. */
   follow(store: FollowedStore, memberCount: () => number): () => Promise<void> {
+    this.#memberCount = memberCount;
     const hadPeers = this.#hasPeers();
     this.#hasPeers = () => hadPeers || memberCount() > 1;
     const closing = new AbortController();
@@ -101,8 +103,10 @@ export class PeerPortGuard implements PeerPortState {
   }
 
   get whyNoAuth(): string | undefined {
+    const { peerPort, rootPassword } = this.#config;
+    if (peerPort.kind === 'unconfigured' && this.#memberCount() === 1) return undefined;
     // The root password enables authentication at startup, and must not stop an existing member.
-    if (this.#canMove() || this.#config.rootPassword !== undefined) return undefined;
+    if (rootPassword !== undefined) return undefined;
     const problem = this.#problem();
     return problem && `cannot enable authentication, because ${problem}`;
   }

@@ -112,7 +112,7 @@ describe('an open peer port', { concurrency: 2 }, () => {
     t.after(() => member.kill());
     await member.run();
     await succeeds(member, 'user add root', 'secret');
-    for (const line of ['auth enable', `snapshot save ${dataDir}.snap`, 'auth disable'])
+    for (const line of [`snapshot save ${dataDir}.snap`, 'auth enable', 'auth disable'])
       await succeeds(member, line);
     await member.kill();
     await member.run();
@@ -122,6 +122,7 @@ describe('an open peer port', { concurrency: 2 }, () => {
     const restore = ['snapshot', 'restore', `${dataDir}.snap`, '--data-dir', dataDir];
     assert.equal((await lockstep(restore)).code, 0);
     await member.run();
+    await succeeds(member, 'auth enable');
     assert.deepEqual([await listsMembers(t, port), await isAlerting(member)], [true, true]);
   });
 
