@@ -10,6 +10,14 @@ export { invalid, misuse } from './errors/errors.ts';
 export { keyId, toWireBytes, wireSelector } from './kv/key-value.ts';
 export { isRecipeRecord, jobOfKey } from './kv/recipe-records.ts';
 export { adoptValue } from './kv/unreadable-field.ts';
+export {
+  checkedCall,
+  checkedOptions,
+  checkedValues,
+  type OptionRule,
+  type OptionRules,
+  rule as optionRule,
+} from './options/option-rules.ts';
 export type { WarningCode } from './options/warning-codes.ts';
 export { warnWithCause } from './options/warnings.ts';
 export * from './recipe-support/client-hooks.ts';
