@@ -9,7 +9,7 @@ import { planOf } from './plan.ts';
 import { simulate } from './simulate.ts';
 
 /** The first seed of each group. Together, these seeds reach all situations but the rare ones. */
-const groups = [41, 56, 71, 86, 101, 116];
+const groups = [41, 56, 71, 86, 101, 116, 131];
 const seedsPerGroup = seedsToRun([...Array(15).keys()], 5).length;
 
 /** Situations that the fixed seeds may miss; longer runs must reach them. */
