@@ -53,6 +53,7 @@ test(`${latestRelease} starts with the files of this version's init`, {
   skip: noHistory,
 }, async (t) => {
   const host = new SetupHost(t, 'a');
+  host.memberVariables.LOCKSTEP_CLUSTER_VERSION_MAX = '7';
   await host.memberInit(`127.0.0.1:${await freePortRun(2)}`, undefined, ['a.example']);
   await host.stop(memberUnit);
   const command = await releasedCommand();
