@@ -81,7 +81,8 @@ test('lockstep loads neither the server nor the reboot recipe', async () => {
 });
 
 test('every entry point loads without ECMAScript modules, as in Jest', async () => {
-  const files = globSync('**/*.cjs', { cwd: join(root, 'dist') });
+  // The single executable's parts aren't in the package.
+  const files = globSync('**/*.cjs', { cwd: join(root, 'dist'), exclude: ['executable/**'] });
   const names = files.map((file) => `lockstep/${file}`.replace(/(\/index)?\.cjs$/, ''));
   assert.ok(names.includes('lockstep/server'));
   const program = `for (const name of ${JSON.stringify(names)}) require(name);`;
