@@ -143,7 +143,7 @@ export class MemberService extends Service {
   }
 
   hasRootUser(): boolean {
-    return this.#store.auth().user('root') !== undefined;
+    return this.knowsUser('root');
   }
 
   /** Ends the wait that `needsAuth` has asked for. */
