@@ -164,7 +164,7 @@ test('a long ID keeps its digits unless the schema asks for a number', async (t)
   assert.equal(await read(repaired), digits);
 });
 
-test("z.string() gets an untyped key's text, until an import makes it a number", async (t) => {
+test("z.string() gets an untyped key's text, also after an import that leaves it unchanged", async (t) => {
   warningsOf(t);
   const { client, load, settled } = await start(t);
   await client.put('app/version', '2.10');
@@ -174,7 +174,56 @@ test("z.string() gets an untyped key's text, until an import makes it a number",
   await client.put('app/version', '3');
   assert.deepEqual([await settled(live), live.staleReason], [{ version: '3' }, undefined]);
   await load('app', { version: 3, other: 1 });
+  assert.deepEqual([await settled(live), live.staleReason], [{ version: '3' }, undefined]);
+  await load('app', { version: 4, other: 1, more: 2 });
   assert.deepEqual([await settled(live), live.staleReason], [{ version: '3' }, 'invalid']);
+});
+
+test('a .env import keeps the text of a hotfixed number, except as the first import', async (t) => {
+  const { client, run, settled } = await start(t);
+  const load = async (file) => {
+    await run(['import', '-', 'app', '--format=env', '--merge', '--yes'], file);
+    await run(['import', '-', 'app', '--format=env', '--merge', '--check'], file);
+    return settled(live);
+  };
+  await client.put('app/RATE', '0.25');
+  await client.put('app/OLD', '2.9');
+  await using live = await LiveDocument.open(client, 'app');
+  assert.deepEqual(await load('RATE=0.50\nOLD=2.9\nA=x'), { RATE: 0.5, OLD: 2.9, A: 'x' });
+  await client.put('app/OLD', '2.10');
+  await client.put('app/NEW', '1.10');
+  assert.deepEqual(await load('OLD=2.10'), { RATE: 0.5, OLD: '2.10', A: 'x', NEW: 1.1 });
+  assert.deepEqual(await load('NEW=1.10'), { RATE: 0.5, OLD: '2.10', A: 'x', NEW: '1.10' });
+});
+
+test('only --delete removes entries of a map that is stored in one key', async (t) => {
+  const { client, env, load } = await start(t);
+  const stored = async () => (await client.range({ prefix: 'app/b' })).kvs.map((kv) => kv.value);
+  const run = (file, ...flags) =>
+    lockstep(['import', '-', 'app', '--format=json', '--yes', ...flags], { env, input: file });
+  await load('app', { blocked: {} });
+  await client.put('app/blocked', '{"t1":true,"t2":{"a":[1],"b":2}}');
+  await client.txn({ success: [op.put('app/blocked/t1', 'hidden')] });
+  const smaller = '{"blocked":{"t2":{"a":[]},"t3":true}}';
+  assert.match(
+    (await run(smaller)).stderr,
+    /lacks:\n {2}app\/blocked\/t1\n {2}app\/blocked\/t2\/b\n/,
+  );
+  assert.match((await run('{"blocked":false}', '--merge')).stderr, /add --delete/);
+  await run(smaller, '--merge');
+  assert.deepEqual(await stored(), ['{"t1":true,"t2":{"a":[],"b":2},"t3":true}', 'hidden']);
+  await run(smaller, '--delete');
+  assert.deepEqual(await stored(), ['{"t2":{"a":[]},"t3":true}']);
+});
+
+test('a map that is emptied again after a hotfix shows no drift', async (t) => {
+  const { client, run, load } = await start(t);
+  const empty = { blocked: {}, limit: 1 };
+  await load('app', empty);
+  await client.put('app/blocked/t1', 'true');
+  await load('app', { blocked: { t1: true, t2: true }, limit: 1 });
+  await load('app', empty);
+  await run(['import', '-', 'app', '--format=json', '--delete', '--check'], JSON.stringify(empty));
 });
 
 for (const [what, folder, imported, document, value, isStale] of [

@@ -1,18 +1,11 @@
 /** Finds the entries of a folder after an import. Unchanged values keep their bytes. */
 
-import { isJsonObject, jsonText } from '@lockstep/client/internal';
-import { describedFolder } from '@lockstep/client/internal/protocol';
+import { isJsonObject } from '@lockstep/client/internal';
 import {
-  DocumentError,
   type DocumentObject,
   type DocumentValue,
-  isAlwaysText,
-  isChangedAsNumber,
   isSame,
-  kindOf,
-  storedText,
   stringIn,
-  unknownKind,
   valueIn,
 } from '@lockstep/config/internal';
 import {
@@ -23,20 +16,16 @@ import {
   type FileStyle,
   type FolderContent,
   filterEntries,
+  isNonEmptyObject,
+  isPlaceholder,
   isSameKind,
   sectionsOf,
   typedValue,
 } from '../entries/entries.ts';
 import { mergeEntries, reorderedSections } from '../entries/entry-order.ts';
 import type { Folder } from '../entries/read-entries.ts';
-import type { DocumentFormat } from './formats.ts';
+import { entriesOf, type ImportRequest, sectionError } from './imported-entries.ts';
 import type { FileContent } from './read-document.ts';
-
-export interface ImportRequest {
-  readonly content: FileContent;
-  readonly format: DocumentFormat;
-  readonly deletes: boolean;
-}
 
 export interface ImportPlan extends FolderContent {
   /** The entries that the file has. */
@@ -47,15 +36,19 @@ export interface ImportPlan extends FolderContent {
   readonly leftovers: readonly string[];
 }
 
-/** @throws DocumentError */
+/**
+ * @param isHotfix whether a key was written after the folder's type metadata.
+ * @throws DocumentError
+ */
 export function planImport(
   request: ImportRequest,
   now: Folder,
   createRevisionOf: (name: string) => number,
+  isHotfix: (name: string) => boolean,
 ): ImportPlan {
   const { format, deletes } = request;
   const { exported } = now;
-  const { imported, equal } = entriesOf(request, now);
+  const { imported, equal, keptFields } = entriesOf(request, now, isHotfix);
   const changed = [...imported.values()].filter(({ name }) => !equal.has(name));
   const sections = new Set([...imported.keys()].flatMap(sectionsOf));
   const changedSections = new Set(
@@ -69,13 +62,14 @@ export function planImport(
   const unseen = filterEntries(now.entries, (entry) => {
     const { name } = entry;
     if (exported.has(name) || imported.has(name)) return false;
-    if (sections.has(name)) return isPlaceholder(entry) || !changedSections.has(name);
+    if (sections.has(name)) return isPlaceholder(typedValue(entry)) || !changedSections.has(name);
     // An entry that is older than the value above it is left over from a replaced section.
     const age = createRevisionOf(name);
     return sectionsOf(name).some((one) => goesOnHiding(one) && createRevisionOf(one) <= age);
   });
   const staying = filterEntries(now.entries, ({ name }) => {
     if (imported.has(name) || unseen.has(name)) return true;
+    if (!deletes && !exported.has(name)) return true;
     // When an object stored as a single key changes, it absorbs the keys below it.
     const whole = sectionsOf(name).find(
       (one) => imported.has(one) && isNonEmptyObject(exported.get(one)),
@@ -84,20 +78,22 @@ export function planImport(
   });
   const isLeftover = (old: Entry): boolean => {
     if (imported.has(old.name)) return false;
-    if (sections.has(old.name) && isPlaceholder(old)) return false;
+    if (sections.has(old.name) && isPlaceholder(typedValue(old))) return false;
     const above = sectionsOf(old.name).flatMap((name) => imported.get(name) ?? []);
     if (above.some(({ name }) => equal.has(name))) return false;
     // A hidden entry appears when the value above it becomes an object.
-    return exported.has(old.name) || above.some((one) => canHaveFields(typedValue(one)));
+    return exported.has(old.name) || above.some((one) => hasPlaceFor(one, old.name));
   };
-  const leftovers = [...filterEntries(staying, isLeftover).keys()];
-  // An imported value displaces the keys that `put` created below it, but not imported ones.
-  const listed = leftovers.filter((name) => staying.get(name)?.document !== undefined);
-  for (const name of listed.flatMap(sectionsOf)) {
-    const entry = imported.get(name);
-    if (entry && now.entries.has(name) && !canHaveFields(typedValue(entry)))
-      throw new DocumentError(`${name} would be both a value and a section; add --delete`);
+  const keptKeys = [...filterEntries(staying, isLeftover).values()];
+  for (const { name, path } of keptKeys) {
+    // A value would hide the entries below it.
+    const hiding = path
+      .slice(1)
+      .map((_, at) => imported.get(path.slice(0, at + 1).join('/')))
+      .find((entry) => entry !== undefined && !hasPlaceFor(entry, name));
+    if (hiding !== undefined) throw sectionError(hiding.name);
   }
+  const leftovers = [...new Set([...keptKeys.map(({ name }) => name), ...keptFields])];
   const reshapes = changesStructure(request, now, imported);
   const needsKind = ({ name, kind }: Entry): boolean =>
     now.hidden.length > 0 || !isSameKind(now.entries.get(name)?.kind ?? kind, kind);
@@ -119,58 +115,15 @@ export function planImport(
   return { entries: mergeEntries(staying, ordered), forms, imported, unseen, leftovers };
 }
 
-/**
- * Returns an entry for each leaf value, and the names of the unchanged ones. A list counts as one
- * value, because users edit it as a whole, as does an object that is already stored as a single
- * key.
- */
-function entriesOf(
-  { content, format }: ImportRequest,
-  now: Folder,
-): { readonly imported: Entries; readonly equal: ReadonlySet<string> } {
-  const { exported } = now;
-  const imported = new Map<string, Entry>();
-  const equal = new Set<string>();
-  const entryOf = (name: string, path: readonly string[], value: DocumentValue): Entry => {
-    const entry = { name, path, text: storedText(value), kind: kindOf(value), document: '' };
-    const [old, shown] = [now.entries.get(name), exported.get(name)];
-    if (old === undefined) return entry;
-    if (format === 'env') {
-      // A `.env` file has no types, so it changes none. But among strings, a key that `put` created
-      // must not turn a new `2.10` into 2.1.
-      const isHotfix = old.kind === unknownKind && now.form?.isFlat === true;
-      const isText = isHotfix && entry.text !== old.text && isChangedAsNumber(entry.text);
-      return isText ? entry : { ...entry, kind: old.kind };
-    }
-    if (shown === undefined || !isEqualIn(format, shown, value)) return entry;
-    equal.add(name);
-    // The file may be an export in which this user got the wrong type.
-    const isGuess = old.kind === unknownKind && now.hidden.length > 0 && !isAlwaysText(old.text);
-    const takesKind = !isGuess && isSame(valueIn(old.text, entry.kind), shown);
-    return { ...entry, text: old.text, kind: takesKind ? entry.kind : old.kind };
-  };
-  const add = (object: DocumentObject, before: readonly string[]): void => {
-    for (const [last, value] of object) {
-      const path = [...before, last];
-      const name = path.join('/');
-      if (isNonEmptyObject(value) && !isNonEmptyObject(exported.get(name))) add(value, path);
-      else if (imported.has(name))
-        throw new DocumentError(`two values map to the same key, ${name}`);
-      else if (describedFolder(name) !== undefined)
-        throw new DocumentError(`the name ${name} is reserved`);
-      else imported.set(name, entryOf(name, path, value));
-    }
-  };
-  add(content.value, []);
-  return { imported, equal };
-}
-
-/**
- * Compares two values as the format sees them. Only YAML distinguishes quoted from unquoted
- * strings.
- */
-function isEqualIn(format: DocumentFormat, one: DocumentValue, other: DocumentValue): boolean {
-  return format === 'yaml' ? isSame(one, other) : jsonText(one) === jsonText(other);
+/** Returns whether a key below an entry would become one of its fields. */
+function hasPlaceFor(entry: Entry, name: string): boolean {
+  let value: DocumentValue | undefined = typedValue(entry);
+  for (const field of name.slice(entry.name.length + 1).split('/')) {
+    if (!canHaveFields(value)) return false;
+    value = isJsonObject(value) ? value.get(field) : undefined;
+    if (value === undefined) return true;
+  }
+  return false;
 }
 
 /**
@@ -178,13 +131,14 @@ function isEqualIn(format: DocumentFormat, one: DocumentValue, other: DocumentVa
  * order.
  */
 function changesStructure(
-  { content, format }: ImportRequest,
+  { content, format, deletes }: ImportRequest,
   now: Folder,
   imported: Entries,
 ): boolean {
   for (const entry of imported.values()) {
     const old = now.entries.get(entry.name);
-    if (old === undefined) return true;
+    // A hidden `{}` that reappears has no place in the type metadata yet.
+    if (old === undefined || (deletes && !now.exported.has(entry.name))) return true;
     if (isSameKind(old.kind, entry.kind)) continue;
     if (!isSame(valueIn(entry.text, old.kind), typedValue(entry))) return true;
   }
@@ -225,15 +179,6 @@ function styleAfterImport(
  */
 function isFlatList(document: DocumentObject): boolean {
   return [...document.values()].every((value) => stringIn(value) !== undefined);
-}
-
-function isPlaceholder(entry: Entry): boolean {
-  const value = typedValue(entry);
-  return canHaveFields(value) && !isNonEmptyObject(value);
-}
-
-function isNonEmptyObject(value: DocumentValue | undefined): value is DocumentObject {
-  return value !== undefined && isJsonObject(value) && value.size > 0;
 }
 
 /** Returns whether an export would leave the same names unquoted as the file does. */

@@ -4,6 +4,7 @@
 
 import { isJsonObject, jsonText } from '@lockstep/client/internal';
 import {
+  type DocumentObject,
   type DocumentValue,
   foldersAbove,
   jsonKind,
@@ -74,6 +75,15 @@ export function sectionsOf(name: string): string[] {
 /** Returns true if child keys can add fields to this value. */
 export function canHaveFields(value: DocumentValue): boolean {
   return isJsonObject(value) || value === 'null';
+}
+
+/** Returns true for `{}` and null, which stand for a section that is filled in elsewhere. */
+export function isPlaceholder(value: DocumentValue): boolean {
+  return isJsonObject(value) ? value.size === 0 : value === 'null';
+}
+
+export function isNonEmptyObject(value: DocumentValue | undefined): value is DocumentObject {
+  return value !== undefined && isJsonObject(value) && value.size > 0;
 }
 
 /**

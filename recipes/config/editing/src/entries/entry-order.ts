@@ -49,7 +49,7 @@ function mergeSection(old: readonly Entry[], recent: readonly Entry[], depth: nu
  * Fills the positions of the names that both lists have with the names in `recent`, in their order.
  * A new name stays in front of the name that follows it: `a b c d` and `c x a y` give `c b x a d y`.
  */
-function mergeOrders<Name>(old: readonly Name[], recent: readonly Name[]): Name[] {
+export function mergeOrders<Name>(old: readonly Name[], recent: readonly Name[]): Name[] {
   const shared = new Set(old).intersection(new Set(recent));
   // Each run ends with a shared name, except the last one.
   const runs: Name[][] = [[]];
