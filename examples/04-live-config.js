@@ -15,7 +15,7 @@ const file = '{"db": {"host": "db-1", "port": 5432}, "payments": false}';
 lockstep(['import', '-', 'example-app/', '--format', 'json', '--yes'], file);
 
 const schema = z.object({
-  db: z.object({ host: z.string(), port: z.number() }),
+  db: z.object({ host: z.string(), port: z.number().max(65535) }),
   payments: z.boolean().default(true),
 });
 const client = Client.fromEnv();
@@ -32,8 +32,9 @@ async function show(label) {
 await client.put('example-app/db/host', 'db-2');
 await show('changed:');
 
+// The store rejects a number that isn't JSON, such as 543z, but only the service knows the range.
 // The document keeps its last valid value, and emits a warning that names the key.
-const typo = await client.put('example-app/db/port', '543z');
+const typo = await client.put('example-app/db/port', '543222');
 await show('after a typo:');
 
 lockstep(['revert', 'example-app/', '--change', `${typo.header.revision}`, '--yes']);

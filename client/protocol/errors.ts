@@ -102,6 +102,7 @@ export const errorTable = {
     'concurrent writes kept changing the keys during schema validation',
     { retryable: true },
   ),
+  document_conflict: kind(-32092, 422, 3, 'the put conflicts with an imported document'),
   member_not_found: kind(-32060, 404, 5, 'etcdserver: member not found'),
   member_exists: kind(-32061, 409, 9, 'etcdserver: member ID already exist'),
   peer_address_exists: kind(-32062, 409, 9, 'etcdserver: Peer URLs already exists'),

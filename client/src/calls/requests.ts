@@ -79,6 +79,7 @@ const inconclusiveCodes: ReadonlySet<LockstepError['code']> = new Set([
   'auth_failed',
   'auth_revision_old',
   'schema_violation',
+  'document_conflict',
   'request_too_large',
 ]);
 

@@ -270,6 +270,7 @@ const classes: { readonly [Code in ErrorCode]?: ErrorClass } = {
   lease_ttl_too_large: InvalidError,
   invalid_peer_address: InvalidError,
   schema_violation: InvalidError,
+  document_conflict: InvalidError,
   request_too_large: TooLargeError,
   answer_too_large: TooLargeError,
   key_not_found: KeyNotFoundError,

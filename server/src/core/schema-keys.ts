@@ -12,7 +12,7 @@ import type { KeyRange, TxnOperation, TxnRequest } from './model.ts';
 
 export const schemaKeyStart: typeof protocolStart = '.lockstep-schema/';
 
-const metadataKeyName: typeof protocolName = '.lockstep-document';
+export const metadataKeyName: typeof protocolName = '.lockstep-document';
 /**
  * The longest prefix that can have a schema. This bounds the parent folders that validation reads.
  */

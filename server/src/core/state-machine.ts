@@ -9,6 +9,7 @@ import {
   archiveSince,
   type Build,
   checkSupported,
+  documentChecksSince,
   epochsVersionMin,
   leaseUserSince,
   longCommandsSince,
@@ -22,6 +23,7 @@ import { type MemberRecord, MemberTable } from './cluster/member-table.ts';
 import { newHistory, withTerm } from './cluster/store-lineage.ts';
 import { type Command, type Envelope, needsSpace, type Origin } from './commands/command.ts';
 import { decodeCommand, versionOf } from './commands/command-codec.ts';
+import { needsDocumentCheck } from './commands/document-guard.ts';
 import { leaseRefusal, mayRead, staleAuthRefusal } from './commands/permission-recheck.ts';
 import { type Refusal, type Reply, replyBytes, storedReply } from './commands/reply.ts';
 import { ReplyTable } from './commands/reply-table.ts';
@@ -243,6 +245,8 @@ export class Machine {
       case 'deleteRange':
       case 'txn': {
         if (this.#clusterVersion >= schemasSince && this.#schemas.needsCheck(envelope))
+          return schemaCheckRefusal;
+        if (this.#clusterVersion >= documentChecksSince && needsDocumentCheck(this.store, envelope))
           return schemaCheckRefusal;
         const txn = this.store.begin(pace, this.#originOf(envelope), this.resultBytesMax());
         const reply = yield* this.#write(command, txn);

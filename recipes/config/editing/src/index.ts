@@ -29,5 +29,11 @@ export {
   namedValue,
   typeWarning,
 } from './documents/named-value.ts';
+export {
+  keysNear,
+  type NearbyKey,
+  type PutConflict,
+  putConflict,
+} from './documents/put-conflict.ts';
 export { visibleShape } from './entries/visible-shape.ts';
 export { shortList } from './printable.ts';

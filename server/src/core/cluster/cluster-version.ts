@@ -71,6 +71,9 @@ export const advanceArchivesSince = 7;
 /** Introduced range deletes that keep queue entries. */
 export const keptEntriesSince = 8;
 
+/** Introduced the rejection of puts that conflict with an imported document. */
+export const documentChecksSince = 8;
+
 export const thisBuild: Build = {
   versions: { lowest: 1, highest: keptEntriesSince },
   firstVersionOf: (command, available = 1) => {

@@ -10,6 +10,7 @@ import {
 } from '../model.ts';
 import { type DeletingWrite, Deletion, deletionBytes, type StoredEvent } from './deletion.ts';
 import { EventLog } from './event-log.ts';
+import { ImportedFolders } from './imported-folders.ts';
 import {
   appendVersion,
   compactVersions,
@@ -68,6 +69,7 @@ export class MvccStore {
   readonly #index = new KeyIndex();
   readonly #events = new EventLog();
   readonly #leases: LeaseKeys;
+  readonly importedFolders = new ImportedFolders();
   readonly pins = new RevisionPins();
   /** The views that have not been released. */
   readonly views = new Set<StoreView>();
@@ -276,6 +278,7 @@ export class MvccStore {
     const deletion = this.#deletionOf(kv, versions);
     const added = deletion ?? (versions === undefined ? kv : appendVersion(versions, kv));
     this.#index.set(kv.key, added, previous);
+    this.importedFolders.written(kv);
     this.#newest = Math.max(this.#newest, kv.modRevision);
     if (previous !== undefined && !isTombstone(previous)) this.#removeLatest(previous);
     if (isTombstone(kv)) return deletion ?? kv;

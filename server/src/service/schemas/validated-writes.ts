@@ -15,6 +15,7 @@ import {
 } from '../../core/schema-keys.ts';
 import type { RequestOf, Store, StoreMethod, TxnOperation } from '../../store.ts';
 import type { Caller } from '../caller.ts';
+import { checkPut } from './check-put.ts';
 import { FolderQueue, overloadError } from './folder-queue.ts';
 import { type AsyncSchemaValidator, checkJob, type SchemaJob } from './validate-folder.ts';
 import { previewWrite } from './write-preview.ts';
@@ -37,8 +38,9 @@ export function needsSchemaCheck(error: unknown): boolean {
 }
 
 /**
- * Runs writes that the state machine rejected because they need schema validation. This way other
- * writes pay nothing, and a member that has not yet applied a new schema cannot skip it.
+ * Runs writes that the state machine rejected because they need a check against a schema or an
+ * imported document. This way other writes pay nothing, and a member that has not yet applied a new
+ * schema or import cannot skip it.
  */
 export class ValidatedWrites {
   readonly #store: Store;
@@ -63,7 +65,7 @@ export class ValidatedWrites {
 
   /**
    * Checks a write against the present keys, and proposes it with their revision.
-   * @throws RequestError (rejects) `schema_violation`, and the errors of `propose`.
+   * @throws RequestError (rejects) `schema_violation`, `document_conflict`, and the errors of `propose`.
    */
   async run<Name extends StoreMethod, Reply>(
     name: Name,
@@ -99,10 +101,13 @@ export class ValidatedWrites {
     caller: Caller,
     propose: (checkedRevision: number) => Promise<Reply>,
   ): Promise<Reply> {
-    this.#validator ??= new (await import('./schema-validator.ts')).SchemaValidator();
     for (let triesLeft = attemptsMax; ; triesLeft--) {
-      const { revision, folders } = await previewWrite(this.#store, write);
-      for await (const job of folders) await checkJob(this.#validator, job, visibleTo(caller, job));
+      const { revision, folders, hasSchema } = await previewWrite(this.#store, write);
+      if (write.type === 'put') await checkPut(this.#store, write.request, caller, hasSchema);
+      for await (const job of folders) {
+        this.#validator ??= new (await import('./schema-validator.ts')).SchemaValidator();
+        await checkJob(this.#validator, job, visibleTo(caller, job));
+      }
       try {
         return await propose(revision);
       } catch (error) {

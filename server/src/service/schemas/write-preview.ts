@@ -22,6 +22,7 @@ import { type SchemaJob, tooLarge } from './validate-folder.ts';
 export interface WritePreview {
   /** The keys were read at this revision or later. */
   readonly revision: number;
+  readonly hasSchema: boolean;
   /** Folders are read lazily, one at a time. */
   readonly folders: AsyncIterable<SchemaJob>;
 }
@@ -54,8 +55,9 @@ export async function previewWrite(store: Store, write: TxnOperation): Promise<W
     );
   }
   const texts = new Set(stored.values());
+  const prefixes = prefixesToCheck(writes, schemaPrefixes) as Set<ByteString>;
   async function* folders(): AsyncGenerator<SchemaJob> {
-    for (const start of prefixesToCheck(writes, schemaPrefixes) as Set<ByteString>) {
+    for (const start of prefixes) {
       const key = (schemaKeyStart + start) as ByteString;
       const schema = schemas.get(key);
       if (schema === undefined) continue;
@@ -76,7 +78,7 @@ export async function previewWrite(store: Store, write: TxnOperation): Promise<W
       yield { prefix, schema, isNewSchema: stored.get(key) !== schema, values, written };
     }
   }
-  return { revision: stamp.revision, folders: folders() };
+  return { revision: stamp.revision, hasSchema: prefixes.size > 0, folders: folders() };
 }
 
 /**

@@ -18,7 +18,7 @@ import { type Comparison, startOf } from './diff.ts';
  */
 export async function readSchemas(
   client: Client,
-  { selectors }: Comparison,
+  { selectors }: Pick<Comparison, 'selectors'>,
 ): Promise<{ schemas: KeyValue[]; areAll: boolean }> {
   const starts = selectors.map(startOf).filter((start) => !start.startsWith(schemaKeyStart));
   const above = new Set(starts.flatMap(foldersAbove).filter((folder) => folder !== ''));
