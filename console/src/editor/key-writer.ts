@@ -6,10 +6,16 @@ import {
   LockstepError,
   op,
 } from '@lockstep/client';
-import { arrayFromBytes, type ByteString, noLease } from '@lockstep/client/internal/protocol';
+import {
+  arrayFromBytes,
+  type ByteString,
+  noLease,
+  textFromBytes,
+} from '@lockstep/client/internal/protocol';
 import { bytesOf, failureText } from '../page/format.ts';
 import { keyText } from '../page/key-text.ts';
 import type { Toast } from '../page/toast.ts';
+import { checkPut } from './put-check.ts';
 
 const booleanPairs = [
   ['true', 'false'],
@@ -33,6 +39,8 @@ export interface Write {
   readonly value: ByteString | undefined;
   /** What to tell the user, after the name of the key: "was saved". */
   readonly outcome: string;
+  /** True if the key has had this value before, possibly with another type. */
+  readonly isRestored?: boolean;
 }
 
 /**
@@ -52,9 +60,17 @@ export class KeyWriter {
     this.#toast = toast;
   }
 
-  /** @throws ConflictError if the key has changed, and any error of the store. */
+  /**
+   * @throws ConflictError if the key has changed, Error if programs would ignore or misread the
+   * value, and any error of the store.
+   */
   async write(write: Write): Promise<void> {
-    const { key, seen, value } = write;
+    const { key, seen, value, isRestored = false } = write;
+    const name = textFromBytes(key);
+    if (name !== undefined && value !== undefined && (seen?.lease ?? noLease) === noLease) {
+      const text = textFromBytes(value) ?? '';
+      await checkPut(this.#client, { key: name, text, mayRetype: isRestored });
+    }
     try {
       this.#announce(write, await this.#writeIfUnchanged(key, seen?.modRevision ?? 0, value));
     } catch (error) {

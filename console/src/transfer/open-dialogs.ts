@@ -34,7 +34,13 @@ export function startRestore(app: ConsoleState, open: OpenKey, version: KeyValue
       const job = { kind: 'restore', from, exact: true, revision: version.modRevision } as const;
       if (await dialogs.mayChangeTypes(app.client, job)) return dialogs.showTransfer(app, job);
     }
-    app.writer.start({ key: open.key, seen, value: valueIn(version), outcome: 'was restored' });
+    app.writer.start({
+      key: open.key,
+      seen,
+      value: valueIn(version),
+      outcome: 'was restored',
+      isRestored: true,
+    });
   });
 }
 

@@ -79,6 +79,31 @@ describe('changing keys in the console', { skip: noBrowser }, () => {
     assert.deepEqual([kv?.value, kv?.lease], ['{"n":12345678901234567891}', id]);
   });
 
+  test('does not save what the readers of an imported folder would ignore or misread', async (t) => {
+    const file = join(temporaryDirectory(), 'app.json');
+    await writeFile(file, '{"admins": {"ada": true}, "pool": 10}');
+    await lockstep(['import', file, 'guarded/', '--yes', '--endpoints', suite.address]);
+    const before = await suite.values('guarded/');
+    const page = await suite.open(t, 'keys/guarded/pool');
+    await type(page, '8o');
+    await button(page, 'Save').click();
+    await page.getByText(/is a number, but programs would get a string/).waitFor();
+    await replaceText(page, '80');
+    await save(page);
+
+    await button(page, 'New key').click();
+    await replaceText(page, '{}', 'new-value');
+    for (const [key, fault] of [
+      ['guarded/admins', /guarded\/admins is a section/],
+      ['guarded/pool/size', /guarded\/pool is stored as a single value/],
+    ] as const) {
+      await page.getByRole('textbox', { name: 'Key' }).fill(key);
+      await button(page, 'Create').click();
+      await page.getByText(fault).waitFor();
+    }
+    assert.deepEqual(await suite.values('guarded/'), { ...before, pool: '80' });
+  });
+
   test('keeps the line breaks of a value', async (t) => {
     await suite.client.put('lines/crlf', 'first=1\r\nsecond=2\r\n');
     const page = await suite.open(t, 'keys/lines/crlf');
