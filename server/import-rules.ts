@@ -77,7 +77,7 @@ export const modules: readonly ModuleRule[] = [
   {
     name: 'service',
     files: ['server/src/service'],
-    modules: ['protocol', 'editing', 'core/model', 'shared', 'schema thread'],
+    modules: ['base', 'protocol', 'editing', 'core/model', 'shared', 'schema thread'],
   },
   {
     name: 'api/json',

@@ -507,6 +507,8 @@ export interface Store {
   mayUseLease(user: string, id: LeaseId): boolean;
   /** Looks up a lease in the applied state of this member. */
   leaseOwnership(id: LeaseId): LeaseOwnership | undefined;
+  /** Returns whether the cluster version checks puts against imported documents. */
+  checksPuts(): boolean;
   /** Returns the users and roles in the applied state of this member. */
   auth(): AuthView;
   /** Calls back when {@link auth} has changed. The returned function removes the callback. */

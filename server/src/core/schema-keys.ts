@@ -18,6 +18,14 @@ export const metadataKeyName: typeof protocolName = '.lockstep-document';
  */
 const prefixLengthMax = 1_024;
 
+/** How many keys below a put's key are searched for a setting of an imported document. */
+export const keysBelowMax = 1_000;
+
+/** Checking a put against imported documents grows with the square of the key's depth. */
+export function isTooDeep(key: string): boolean {
+  return /^(?:[^/]*\/){33}/.test(key);
+}
+
 /** Returns the range of all keys under `prefix`, which must end with "/". */
 export function folderRange(prefix: string): KeyRange {
   return { key: prefix as ByteString, rangeEnd: `${prefix.slice(0, -1)}0` as ByteString };

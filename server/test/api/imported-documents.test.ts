@@ -46,6 +46,7 @@ const rows: [title: string, puts: string[], error?: RegExp][] = [
   ['a lease on a setting', ['db/pool 50 @'], /if it had a lease.*pool VALUE$/],
   ['"off" for a boolean', ['beta off'], /is a boolean.*lockstep put \S+\/beta false$/],
   ['"True" for a boolean', ['beta True'], /lockstep put \S+\/beta true$/],
+  ['a typo in a boolean', ['beta ture'], /lockstep put \S+\/beta BOOLEAN$/],
   ['a typo in a number', ['db/pool 8o'], /is a number.*pool NUMBER$/],
   ['another type in JSON', ['beta 0.25', 'db/pool [80,443]', 'beta "30s"']],
   ['any text for a string', ['version 2', 'version auto', 'version {}']],

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Client, Dial } from '@lockstep/client';
+import { type Client, type Dial, op } from '@lockstep/client';
 import { LiveDocument } from '@lockstep/config';
 import { Random } from '../../support/random.ts';
 import { fileOf, firstValues, schemas, typos, validValues } from './schemas.ts';
@@ -143,7 +143,9 @@ class Run {
     );
     const put = (key: string, value: unknown) => {
       this.steps.push(`put ${folder}${key} ${value}`);
-      return store.change((client) => client.put(folder + key, String(value)));
+      // Members reject a plain put of some typos, but a transaction still brings them to readers.
+      const success = [op.put(folder + key, String(value))];
+      return store.change((client) => client.txn({ success }));
     };
     const remove = (start: string) => {
       this.steps.push(`delete ${folder}${start}*`);

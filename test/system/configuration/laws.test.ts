@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
+import { op } from '@lockstep/client';
 import * as fc from 'fast-check';
 import { startGateways } from '../../support/gateways/gateways.ts';
 import { harmless } from '../../support/processes/machine-guard.ts';
@@ -24,7 +25,7 @@ function changedKeys(before: Record<string, number>, after: Record<string, numbe
   return Object.keys({ ...before, ...after }).filter((key) => before[key] !== after[key]);
 }
 
-/** Returns a folder that an import and single puts have filled. */
+/** Returns a folder that an import and single writes have filled, even with conflicting keys. */
 async function filled(
   folders: Folders,
   imported: unknown,
@@ -33,7 +34,7 @@ async function filled(
   const prefix = folders.fresh();
   if (imported !== null) await folders.import(imported, prefix);
   for (const [name, value] of [...keys, ['z', 'last'] as const])
-    await folders.client.put(prefix + name, value);
+    await folders.client.txn({ success: [op.put(prefix + name, value)] });
   return prefix;
 }
 

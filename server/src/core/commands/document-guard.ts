@@ -8,11 +8,8 @@ import { emptyBytes, isTombstone, noLease, type PutRequest } from '../model.ts';
 import { fieldOf, isObject, parsedJson, type RecordedName } from '../mvcc/imported-folders.ts';
 import { latestOf } from '../mvcc/key-history.ts';
 import type { MvccStore } from '../mvcc/store.ts';
-import { folderRange, metadataKeyName } from '../schema-keys.ts';
+import { folderRange, keysBelowMax, metadataKeyName } from '../schema-keys.ts';
 import type { Envelope } from './command.ts';
-
-/** How many keys below a put's key are searched for a setting. */
-export const keysBelowMax = 1_000;
 
 const booleanOrNumber = /^\s*(?:true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?)\s*$/;
 const objectOrNull = /^\s*(?:\{|null\s*$)/;

@@ -1,5 +1,5 @@
 import { isTombstone, type KeyValue } from '../model.ts';
-import { metadataKeyName } from '../schema-keys.ts';
+import { isTooDeep, metadataKeyName } from '../schema-keys.ts';
 
 /** A type tag of the metadata: 1 for a string, null for no type, and anything else for JSON. */
 type TypeTag = number | null | readonly unknown[];
@@ -8,11 +8,6 @@ export type RecordedName = TypeTag | 'section';
 const noNames: readonly RecordedName[] = [];
 /** The total length of the type metadata that is kept parsed. */
 const parsedLengthMax = 4 * 1024 * 1024;
-
-/** The work for a key grows with the square of its depth, so deeper keys aren't looked up. */
-export function isTooDeep(key: string): boolean {
-  return /^(?:[^/]*\/){33}/.test(key);
-}
 
 /** The folders that have type metadata, and the names that imports recorded in it. */
 export class ImportedFolders {

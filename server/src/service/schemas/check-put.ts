@@ -1,6 +1,6 @@
 /** Rejects a put that the readers of an imported document would ignore or misread. */
 
-import { shellQuoted } from '@lockstep/client/internal';
+import { shellQuoted } from '@lockstep/client/internal/base';
 import {
   type ByteString,
   bytesFromText,
@@ -16,12 +16,9 @@ import {
   putConflict,
 } from '@lockstep/editing';
 import { goQuoted, printableText } from '@lockstep/editing/printable';
-import { documentChecksSince } from '../../core/cluster/cluster-version.ts';
-import { keysBelowMax } from '../../core/commands/document-guard.ts';
 import { rangeMessage } from '../../core/messages/requests.ts';
 import type { KeyValue } from '../../core/model.ts';
-import { isTooDeep } from '../../core/mvcc/imported-folders.ts';
-import { folderRange } from '../../core/schema-keys.ts';
+import { folderRange, isTooDeep, keysBelowMax } from '../../core/schema-keys.ts';
 import type { KeyRange, RequestOf, Store } from '../../store.ts';
 import type { Caller } from '../caller.ts';
 
@@ -36,8 +33,7 @@ export async function checkPut(
   hasSchema: boolean,
 ): Promise<void> {
   const key = textFromBytes(put.key);
-  if (key === undefined || isTooDeep(key) || store.status().clusterVersion < documentChecksSince)
-    return;
+  if (key === undefined || isTooDeep(key) || !store.checksPuts()) return;
   const read = async (range: KeyRange): Promise<readonly KeyValue[]> => {
     const request = rangeMessage.of({ ...range, limit: keysBelowMax });
     return (await store.run('kv.range', request, { serializable: true })).kvs;
@@ -94,10 +90,14 @@ function messageOf(
     }
     case 'not-json': {
       const isBoolean = conflict.type === 'boolean';
-      const meant = /^(?:true|on|yes|y|enabled?)$/i.test(text.trim()) ? 'true' : 'false';
-      return `${name} is a ${conflict.type}, but readers would get this value as a string. To store a string, put it in double quotes; otherwise write ${isBoolean ? 'true or false' : 'a JSON number'}: ${put(key, isBoolean ? meant : 'NUMBER')}`;
+      return `${name} is a ${conflict.type}, but readers would get this value as a string. To store a string, put it in double quotes; otherwise write ${isBoolean ? 'true or false' : 'a JSON number'}: ${put(key, isBoolean ? booleanIn(text) : 'NUMBER')}`;
     }
   }
+}
+
+function booleanIn(text: string): string {
+  if (/^\s*(?:true|on|yes|enabled?)\s*$/i.test(text)) return 'true';
+  return /^\s*(?:false|off|no|disabled?)\s*$/i.test(text) ? 'false' : 'BOOLEAN';
 }
 
 function txnWord(key: string): string {
