@@ -16,6 +16,13 @@ import type {
   UserRoleParams,
 } from './auth-model.ts';
 import type {
+  ClientsParams,
+  ClientsResult,
+  ReadersParams,
+  ReadersResult,
+  WatchReportParams,
+} from './client-model.ts';
+import type {
   HistoryParams,
   HistoryResult,
   RecallParams,
@@ -130,6 +137,9 @@ export interface Methods {
   'watch.credit': { params: WatchCreditParams; result: WatchCreditResult; changes: true };
   'watch.progress': { params: Record<string, never>; result: WatchProgressResult };
   'watch.turn': { params: WatchTurnParams; result: WatchTurnResult };
+  'watch.report': { params: WatchReportParams; result: { readonly header: Header } };
+  'cluster.clients': { params: ClientsParams; result: ClientsResult };
+  'cluster.readers': { params: ReadersParams; result: ReadersResult };
   'cluster.members': { params: MemberListParams; result: MemberListResult };
   'cluster.memberAdd': { params: MemberAddParams; result: MemberAddResult; changes: true };
   'cluster.memberRemove': { params: MemberRemoveParams; result: MemberChangeResult; changes: true };
@@ -184,7 +194,12 @@ export type ResultOf<Name extends MethodName> = Methods[Name]['result'];
 
 /** Methods that work only over WebSocket; all others work the same in every API. */
 export type ConnectionMethodName =
-  'watch.create' | 'watch.cancel' | 'watch.credit' | 'watch.progress' | 'watch.turn';
+  | 'watch.create'
+  | 'watch.cancel'
+  | 'watch.credit'
+  | 'watch.progress'
+  | 'watch.turn'
+  | 'watch.report';
 export type UnaryMethodName = Exclude<MethodName, ConnectionMethodName>;
 
 type ChangingMethodName = {

@@ -88,6 +88,9 @@ function checkField(
     case 'text':
       if (typeof value === 'string') return;
       break;
+    case 'texts':
+      if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return;
+      break;
     case 'flag':
       if (typeof value === 'boolean') return;
       break;

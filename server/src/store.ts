@@ -1,5 +1,7 @@
 /** The interface between the service of a member and its store. A gateway runs the same methods. */
+
 import type { UnhealthyReason } from '@lockstep/client/internal/base';
+import type { MissingMember } from '@lockstep/client/internal/protocol';
 import type {
   Alarm,
   AlarmKind,
@@ -406,6 +408,8 @@ export interface WatchStream {
    * events, immediately if they already have. Never calls back after `close`.
    */
   whenSynced(synced: (revision: number) => void): void;
+  /** Returns how many revisions have yet to be searched for a watch; 0 if it is up to date. */
+  revisionsBehind(watchId: number): number;
   /** Continues delivery when the sink is ready again. */
   resume(): void;
   close(): void;
@@ -491,12 +495,23 @@ export interface Handoffs {
   whenAnnounced(key: ByteString, listener: () => void): () => void;
 }
 
+export type PeerAnswer =
+  { readonly memberId: MemberId; readonly name: string; readonly text: string } | MissingMember;
+
+/** Questions between the members' services, which bypass the log and need no quorum. */
+export interface PeerQuestions {
+  answerWith(answer: (question: string) => Promise<string>): void;
+  /** Asks every other member. Never rejects. */
+  ask(question: string): Promise<PeerAnswer[]>;
+}
+
 /**
  * A member's replicated key-value store, as the service sees it. Promises reject only with a
  * RequestError.
  */
 export interface Store {
   readonly handoffs: Handoffs;
+  readonly questions: PeerQuestions;
   /** Runs a method. The reply has the revision and the term of the data in it. */
   run<Name extends StoreMethod>(
     name: Name,

@@ -7,7 +7,12 @@ import {
 import type { Place, QueuePosition } from '../core/queue-position.ts';
 import { type AccessRule, accessRules, attemptsMax } from '../service/access-rules.ts';
 import type { Authenticator } from '../service/auth/authenticator.ts';
-import { type Caller, type UpstreamUser, withoutExpiry } from '../service/caller.ts';
+import {
+  type Caller,
+  type Permission,
+  type UpstreamUser,
+  withoutExpiry,
+} from '../service/caller.ts';
 import type { CountedMethod } from '../service/request-counts.ts';
 import type { RequestLimits } from '../service/request-validation.ts';
 import {
@@ -31,6 +36,7 @@ import type {
   WatchSink,
 } from '../store.ts';
 import type { EtcdPermissions } from './permissions/etcd-permissions.ts';
+import { PermissionProbes } from './permissions/permission-probes.ts';
 import { readQueuePosition } from './queue-position.ts';
 import type { UpstreamWatchStream } from './watch/connection-watches.ts';
 
@@ -89,6 +95,16 @@ export class GatewayService extends Service {
     const store = this.#store.forUser(upstreamUser);
     await store.permissions?.requireUser();
     return store.limitsWithin({ ...this.limits, bytesMax: this.frameBytesMax / 2 });
+  }
+
+  protected async permits(
+    { upstreamUser }: Caller,
+    { action, range }: Permission,
+  ): Promise<boolean> {
+    const probes = new PermissionProbes(this.#store.forUser(upstreamUser));
+    await probes.requireUser();
+    if (action === 'administer' || range === undefined) return probes.isRoot();
+    return (await probes.firstMissing([{ action, range }])) < 0;
   }
 
   longLivedCaller(caller: Caller): Caller {

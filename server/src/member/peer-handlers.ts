@@ -16,6 +16,7 @@ import type { HandshakeInfo, PeerFrame, PeerInfo } from './peers/frame.ts';
 import type { IncomingLink, Refusal } from './peers/incoming-link.ts';
 import { wipedDiskMessage } from './peers/links.ts';
 import type { Peer } from './peers/outgoing-link.ts';
+import type { Questions } from './peers/peer-questions.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 
 interface PeerHandlersContext {
@@ -25,6 +26,7 @@ interface PeerHandlersContext {
   readonly membership: MembershipKeeper;
   readonly snapshots: Snapshots;
   readonly handoffs: LockHandoffs;
+  readonly questions: Questions;
   readonly appliedIndex: number;
   readonly joined: boolean;
   readIndex(done: Parameters<LinearizableReads['add']>[1]): void;
@@ -52,6 +54,7 @@ export class PeerHandlers {
   request(link: IncomingLink, frame: PeerFrame): void {
     const member = this.#member;
     if (frame.type === 'handoff') return member.handoffs.received(frame.key, frame.revision);
+    if (frame.type === 'question') return member.questions.asked(link, frame);
     if (!member.joined && frame.type === 'inquiry') return;
     if (!member.joined) return link.answer({ type: 'snapshotReply', ok: false });
     if (frame.type === 'changeRequest') return member.membership.requested(link, frame);
@@ -99,6 +102,7 @@ export class PeerHandlers {
   reply(peer: Peer, frame: PeerFrame): void {
     const member = this.#member;
     if (frame.type === 'snapshotReply') member.snapshots.replied(peer, frame.ok);
+    else if (frame.type === 'answer') member.questions.answered(peer.id, frame);
     else if (frame.type === 'inquiryReply') {
       const guard = this.#voteGuard;
       const { name } = member.options;

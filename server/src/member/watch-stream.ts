@@ -40,6 +40,10 @@ export class MemberWatchStream implements WatchStream {
     this.#member.wakeUp();
   }
 
+  revisionsBehind(watchId: number): number {
+    return this.#stream.revisionsBehind(watchId);
+  }
+
   resume(): void {
     this.#stream.resume();
     this.#member.wakeUp();

@@ -1,6 +1,7 @@
 import { type ByteString, type LeaseId, RequestError } from '@lockstep/client/internal/protocol';
 import { folderRange, schemaPrefixOf } from '../core/schema-keys.ts';
 import { type AuthInfo, type KeyRange, type PutRequest, requiresExistingKey } from '../store.ts';
+import type { ClientConnection } from './clients/client-connection.ts';
 import { keysDenied, leaseDenied, rootDenied } from './permission-errors.ts';
 
 export type Action = 'read' | 'write' | 'administer';
@@ -65,14 +66,20 @@ export interface Caller {
   readonly upstreamUser?: UpstreamUser | undefined;
   /** The IP address that the request came from, for the audit log. */
   readonly address?: string | undefined;
+  readonly connection?: ClientConnection | undefined;
 }
 
 export const anyone: Caller = { name: 'anyone', permits: undefined };
 
-/** Adds the address to a caller that an authenticator has identified. */
-export function callerAt(address: string | undefined, caller: Caller): Caller {
+/** Places a caller that an authenticator has identified, and makes it its connection's user. */
+export function callerAt(
+  address: string | undefined,
+  caller: Caller,
+  connection?: ClientConnection,
+): Caller {
   const { name, identity, permits, upstreamUser } = caller;
-  return { name, identity, permits, upstreamUser, address };
+  if (connection !== undefined) connection.user = upstreamUser?.claimedName ?? identity?.user;
+  return { name, identity, permits, upstreamUser, address, connection };
 }
 
 /**

@@ -5,7 +5,7 @@ import type { RequestOf, Stamped, Store, StoreMethod, WatchSink } from '../store
 import { localCaller } from './audit/audit-log.ts';
 import { MemberAuthenticator } from './auth/member-authenticator.ts';
 import { AuthorizedStore, type AuthorizedStoreSetup } from './authorized-store.ts';
-import { anyone, authorize, type Caller, withoutExpiry } from './caller.ts';
+import { anyone, authorize, type Caller, type Permission, withoutExpiry } from './caller.ts';
 import { AccessControl } from './caller-permissions.ts';
 import type { CountedMethod } from './request-counts.ts';
 import { authorizeDelete } from './request-permissions.ts';
@@ -52,7 +52,7 @@ export class MemberService extends Service {
 
   constructor(options: MemberServiceOptions) {
     const { store, credentials } = options;
-    super(store, options);
+    super(store, options, store.questions);
     this.#store = store;
     this.#access = new AccessControl(store, this.wallMs, options.needsAuth);
     this.authentication = new MemberAuthenticator({
@@ -80,6 +80,10 @@ export class MemberService extends Service {
       ? caller
       : this.#access.withCurrentPermissions(caller);
     return new AuthorizedStore(this.#setup, authenticated);
+  }
+
+  protected async permits(caller: Caller, permission: Permission): Promise<boolean> {
+    return this.#access.withCurrentPermissions(caller).permits?.(permission) ?? true;
   }
 
   protected override knowsUser(name: string): boolean {

@@ -12,6 +12,7 @@ import type { ServiceReadings, StoreReadings } from '../metrics/metric-types.ts'
 import type {
   BackupOptions,
   Handoffs,
+  PeerQuestions,
   ReplyOf,
   RequestOf,
   RunOptions,
@@ -26,7 +27,10 @@ import type {
 import type { AuditLog } from './audit/audit-log.ts';
 import { isAudited } from './audit/audited-requests.ts';
 import type { Authenticator, CallerCredentials } from './auth/authenticator.ts';
-import { type Caller, callerAt } from './caller.ts';
+import { type Caller, callerAt, type Permission } from './caller.ts';
+import type { ClientConnection } from './clients/client-connection.ts';
+import { ClientRegistry } from './clients/client-registry.ts';
+import { ClusterClients } from './clients/cluster-clients.ts';
 import { type CountedMethod, RequestCounts } from './request-counts.ts';
 import { RequestRates } from './request-rates.ts';
 import { defaultLimits, frameBytesFor, type RequestLimits } from './request-validation.ts';
@@ -99,6 +103,8 @@ export abstract class Service {
   abstract readonly authentication: Authenticator;
   readonly wallMs: () => number;
   readonly requests: RequestCounts;
+  readonly clients: ClientRegistry;
+  readonly clusterClients: ClusterClients;
   readonly audit: AuditLog | undefined;
   readonly limits: RequestLimits;
   readonly frameBytesMax: number;
@@ -120,7 +126,7 @@ export abstract class Service {
   /** The cluster and member IDs, cached because they never change. */
   #ids: Pick<Header, 'clusterId' | 'memberId'> | undefined;
 
-  constructor(store: StoreReports, options: ServiceOptions) {
+  constructor(store: StoreReports, options: ServiceOptions, peers?: PeerQuestions) {
     this.version = options.version;
     this.wallMs = options.wallMs ?? Date.now;
     this.limits = options.limits ?? defaultLimits;
@@ -129,6 +135,13 @@ export abstract class Service {
     this.audit = options.audit;
     this.requests = new RequestCounts(options.monotonicMs ?? (() => performance.now()));
     this.#onInternalError = options.onInternalError;
+    this.clients = new ClientRegistry(() => this.requests.now());
+    this.clusterClients = new ClusterClients({
+      registry: this.clients,
+      peers,
+      status: () => store.status(),
+      permits: (caller, permission) => this.permits(caller, permission),
+    });
   }
 
   /**
@@ -142,6 +155,7 @@ export abstract class Service {
     options?: RunOptions,
   ): Promise<Stamped<ReplyOf<Name>>> {
     const sinceMs = this.requests.now();
+    caller.connection?.requested(name, request, false);
     try {
       const running = this.storeFor(name, caller).run(name, request, options);
       const reply = await this.audited(name, caller, request, running);
@@ -165,11 +179,15 @@ export abstract class Service {
   }
 
   /** See {@link Authenticator.identify}. Also logs a wrong password. */
-  identify(presented: CallerCredentials, address: string | undefined): Caller | Promise<Caller> {
+  identify(
+    presented: CallerCredentials,
+    address: string | undefined,
+    connection?: ClientConnection,
+  ): Caller | Promise<Caller> {
     const caller = this.authentication.identify(presented);
-    if (!(caller instanceof Promise)) return callerAt(address, caller);
+    if (!(caller instanceof Promise)) return callerAt(address, caller, connection);
     const checked = this.auditLogin(presented.basic?.name, address, caller);
-    return checked.then((known) => callerAt(address, known));
+    return checked.then((known) => callerAt(address, known, connection));
   }
 
   /** Logs a login if its password turns out to be wrong. An expired token is routine. */
@@ -200,6 +218,9 @@ export abstract class Service {
    * @throws RequestError if the caller is not authenticated.
    */
   abstract storeFor(method: CountedMethod, caller: Caller): CallerStore;
+
+  /** @throws RequestError (rejects) if the caller is not authenticated. */
+  protected abstract permits(caller: Caller, permission: Permission): Promise<boolean>;
 
   /** Returns the store's limits for a put or a transaction. */
   async storeLimits(_caller: Caller): Promise<RequestLimits> {

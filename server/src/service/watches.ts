@@ -11,6 +11,7 @@ import type {
 } from '../store.ts';
 import { authorize, type Caller, withoutExpiry } from './caller.ts';
 import type { AccessControl } from './caller-permissions.ts';
+import type { ClientConnection, WatchPosition } from './clients/client-connection.ts';
 import { checkRange } from './request-validation.ts';
 
 /** Where the watches of one connection get their events. */
@@ -49,6 +50,8 @@ export class Watches {
   readonly #stopListening: (() => void) | undefined;
   /** Maps each watch ID to the revision from which its client would resume. */
   readonly #nextRevisions = new Map<number, number>();
+  readonly #ranges = new Map<number, readonly KeyRange[]>();
+  #connection: ClientConnection | undefined;
   #isStarting = false;
   /** True if the store had events while a watch was being started. */
   #hasPending = false;
@@ -84,6 +87,11 @@ export class Watches {
     return this.#nextRevisions.has(watchId);
   }
 
+  *positions(): Generator<WatchPosition> {
+    for (const [watchId, ranges] of this.#ranges)
+      yield { ranges, behind: this.#source.stream.revisionsBehind(watchId) };
+  }
+
   /** @throws RequestError `empty_key`, or an error if the caller may not read the ranges. */
   authorize(caller: Caller, ranges: readonly KeyRange[]): void {
     for (const range of ranges) checkRange(range);
@@ -108,6 +116,10 @@ export class Watches {
     try {
       const startRevision = this.#source.create(watchId, request, caller);
       this.#nextRevisions.set(watchId, startRevision);
+      this.#ranges.set(watchId, request.ranges);
+      this.#connection ??= caller.connection;
+      if (!this.#isClosed) this.#connection?.watchSets.add(this);
+      caller.connection?.requested('watch.create', request.ranges[0] ?? {}, false);
       this.#permissions?.add(watchId, caller, request.ranges);
       started(startRevision);
     } finally {
@@ -200,7 +212,9 @@ export class Watches {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#stopListening?.();
+    this.#connection?.watchSets.delete(this);
     this.#nextRevisions.clear();
+    this.#ranges.clear();
     this.#permissions?.clear();
     this.#source.stream.close();
   }
@@ -246,6 +260,7 @@ export class Watches {
 
   #forget(watchId: number): boolean {
     this.#permissions?.forget(watchId);
+    this.#ranges.delete(watchId);
     return this.#nextRevisions.delete(watchId);
   }
 

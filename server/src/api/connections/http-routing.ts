@@ -67,10 +67,15 @@ export function attachHandlers(server: Server, wiring: Wiring): HttpHandlers {
     try {
       acceptAbsoluteTarget(incoming);
       guard.check(incoming, true);
+      const connection = service.clients.of(incoming.socket, 'websocket', incoming.headers);
       if (gateway.serves(incoming.url)) return gateway.upgrade(incoming, socket, head);
       const presented = parseAuthorization(incoming.headers.authorization);
       const commonName = commonNameOf?.(socket);
-      const caller = service.identify({ ...presented, commonName }, incoming.socket.remoteAddress);
+      const caller = service.identify(
+        { ...presented, commonName },
+        incoming.socket.remoteAddress,
+        connection,
+      );
       if (!(caller instanceof Promise)) return upgrade(caller);
       // No other listener handles the socket's errors while the credentials are checked.
       socket.on('error', () => socket.destroy());

@@ -151,7 +151,9 @@ export async function startApis(options: ApisOptions): Promise<Apis> {
   });
   port.http2.open((socket, begunAt) => etcd.accept(socket, begunAt));
   port.early.release();
+  service.clients.yieldToOthers = () => new Promise((resolve) => setImmediate(resolve));
   const timers = [
+    setInterval(() => service.clients.tick(), 1_000),
     setInterval(service.startRequestHistory(), rateSampleMs),
     setInterval(() => sweep({ ...apis, etcd }, responses, budgets, allowed), sweepMs),
   ];

@@ -72,6 +72,7 @@ export class EtcdApi {
       callerAt(
         call.address,
         service.authentication.identifyByToken({ token: tokenOf(call), commonName }, verification),
+        call.connection,
       );
     this.#server = new GrpcServer({
       methods,
@@ -94,6 +95,7 @@ export class EtcdApi {
         large: options.large,
       },
       commonNameOf,
+      connectionOf: (socket, headers) => service.clients.of(socket, 'grpc', headers),
       other,
     });
   }

@@ -11,6 +11,7 @@ import { SendBudget } from '../send-budget.ts';
 import { withAudit } from './audited-methods.ts';
 import { deriveMethods } from './methods/admin-methods.ts';
 import { authMethods } from './methods/auth.ts';
+import { clientMethods } from './methods/clients.ts';
 import { kvMethods } from './methods/kv.ts';
 import { leaseMethods } from './methods/lease.ts';
 import { maintenanceMethods } from './methods/maintenance.ts';
@@ -26,7 +27,9 @@ export class JsonApi {
   constructor(service: Service, unread = new SendBudget(Number.POSITIVE_INFINITY)) {
     this.service = service;
     this.unread = unread;
+    const own = clientMethods(service);
     const methods = {
+      ...own,
       ...deriveMethods(service),
       ...kvMethods(service),
       ...leaseMethods(service),
@@ -36,6 +39,7 @@ export class JsonApi {
     const all = service.forward === undefined ? methods : withForwarding(methods, service.forward);
     this.#methods = {
       ...withAudit(all, service),
+      ...own,
       'kv.put': withTurns(all['kv.put']),
       'kv.deleteRange': withHandoff(all['kv.deleteRange'], service),
     };
@@ -49,6 +53,7 @@ export class JsonApi {
   ): Promise<ResultOf<Name>> {
     const { requests } = this.service;
     const sinceMs = requests.now();
+    context.caller.connection?.requested(name, params, true);
     try {
       const store = this.service.storeFor(name, context.caller);
       const result = await this.#methods[name](params, store, context);

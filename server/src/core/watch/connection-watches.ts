@@ -117,6 +117,12 @@ export class ConnectionWatches {
     return this.#behind.size;
   }
 
+  revisionsBehind(watchId: number): number {
+    const watch = this.#watches.get(watchId);
+    if (watch === undefined || watch.state === 'live') return 0;
+    return Math.max(0, this.#dispatcher.source.revision + 1 - watch.next);
+  }
+
   has(watchId: number): boolean {
     return this.#watches.has(watchId);
   }

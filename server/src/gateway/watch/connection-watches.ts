@@ -116,6 +116,12 @@ export class GatewayStream implements UpstreamWatchStream, WatchOwner {
     if (this.#syncRequests.size === 0) this.#host.setSyncing(this, false);
   }
 
+  revisionsBehind(watchId: number): number {
+    const watch = this.#watches.get(watchId);
+    if (watch === undefined || watch.feed !== undefined) return 0;
+    return Math.max(0, this.#host.latest + 1 - watch.next);
+  }
+
   resume(): void {
     for (const watch of this.#watches.values()) if (watch.feed === undefined) this.#deliver(watch);
   }

@@ -89,6 +89,8 @@ export type PeerFrame =
        * omits it is too old to join.
        */
       readonly diskBytes?: number;
+      /** True if the sender can decode `question` frames. Sent only after `diskBytes`. */
+      readonly takesQuestions?: boolean;
     }
   | {
       readonly type: 'refusal';
@@ -147,6 +149,9 @@ export type PeerFrame =
   /** A membership change forwarded to the leader, and the outcome. */
   | { readonly type: 'changeRequest'; readonly number: number; readonly text: string }
   | { readonly type: 'changeReply'; readonly number: number; readonly text: string }
+  /** See `peer-questions.ts`. */
+  | { readonly type: 'question'; readonly number: number; readonly text: string }
+  | { readonly type: 'answer'; readonly number: number; readonly text: string }
   | { readonly type: 'messages'; readonly messages: readonly Message[] }
   /** Announces the release of a lock. See `lock-handoffs.ts`. */
   | { readonly type: 'handoff'; readonly key: ByteString; readonly revision: number }
@@ -190,6 +195,8 @@ const tags = {
   surveyReply: 17,
   // Likewise, an empty `messages` frame with more fields.
   handoff: 6,
+  question: 18,
+  answer: 19,
 } as const satisfies Record<PeerFrame['type'], number>;
 
 const refusalKinds: readonly RefusalKind[] = ['protocol', 'cluster', 'member', 'wiped', 'name'];
@@ -210,6 +217,7 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       writeTime(writer, frame);
       if (frame.quotaBytes !== undefined) writer.number(frame.quotaBytes);
       writeDiskLimit(writer, frame);
+      if (frame.takesQuestions !== undefined) writer.flag(frame.takesQuestions);
       break;
     case 'pong':
       writeTime(writer, frame);
@@ -252,6 +260,8 @@ export function encodeFrame(frame: PeerFrame): Uint8Array {
       break;
     case 'changeRequest':
     case 'changeReply':
+    case 'question':
+    case 'answer':
       writer.number(frame.number).text(frame.text);
       break;
     case 'ping':
@@ -279,6 +289,7 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
         ...readTime(reader),
         ...(reader.atEnd ? {} : { quotaBytes: reader.number() }),
         ...readDiskLimit(reader),
+        ...(reader.atEnd ? {} : { takesQuestions: reader.flag() }),
       };
     case tags.refusal: {
       const kind = refusalKinds[reader.u8()];
@@ -317,6 +328,10 @@ export function decodeFrame(bytes: Uint8Array): PeerFrame {
       return { type: 'changeRequest', number: reader.number(), text: reader.text() };
     case tags.changeReply:
       return { type: 'changeReply', number: reader.number(), text: reader.text() };
+    case tags.question:
+      return { type: 'question', number: reader.number(), text: reader.text() };
+    case tags.answer:
+      return { type: 'answer', number: reader.number(), text: reader.text() };
     case tags.messages: {
       const messages: Message[] = [];
       for (let left = listLength(reader); left > 0; left--) messages.push(readMessage(reader));

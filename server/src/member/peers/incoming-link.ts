@@ -178,6 +178,7 @@ export class IncomingLink {
       wallMs: this.#events.wallMs(),
       quotaBytes: this.#events.quotaBytes,
       diskBytes: this.#events.diskBytes(),
+      takesQuestions: true,
     });
   }
 

@@ -63,6 +63,8 @@ export interface PeerEvents {
 export class Peer {
   readonly id: string;
   readonly traffic = new PeerTraffic();
+  /** Whether the peer announced in its last welcome that it can decode questions. */
+  takesQuestions = false;
   readonly #network: PeerNetwork;
   readonly #events: PeerEvents;
   readonly #probe: StaleDnsProbe;
@@ -250,6 +252,7 @@ export class Peer {
     this.#redialPause = 1;
     this.problem = '';
     this.quotaBytes = frame.quotaBytes;
+    this.takesQuestions = frame.takesQuestions === true;
     this.diskBytes = frame.diskBytes;
     this.#reportTime(frame.wallMs, this.#helloAtMs);
     this.#events.up(this);

@@ -4,6 +4,7 @@ import { MessageReader } from '../../../etcd/messages/grpc-framing.ts';
 import { encodeMessage, GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
 import type { Verification } from '../../../io-interfaces.ts';
 import type { Caller } from '../../../service/caller.ts';
+import type { ClientConnection } from '../../../service/clients/client-connection.ts';
 import type { RequestLimits } from '../../../service/request-validation.ts';
 import { headerValue } from '../../http-headers.ts';
 import type { LargeResponses } from '../../large-responses.ts';
@@ -26,7 +27,7 @@ export interface GrpcCallSetup {
    * @throws RequestError for an invalid token.
    */
   callerOf(
-    call: Call,
+    call: GrpcCall,
     commonName: string | undefined,
     verification: Verification | undefined,
   ): Caller;
@@ -48,6 +49,8 @@ export interface CallConnection {
   readonly receiveQuota: ReceiveQuota;
   readonly commonName: string | undefined;
   readonly address: string | undefined;
+  /** Set by the first call, whose headers name the program. */
+  client: ClientConnection | undefined;
   readonly calls: OpenCalls<GrpcCall>;
   readonly order: CallOrder;
 }
@@ -100,6 +103,10 @@ export abstract class GrpcCall implements Call, Indexed, StreamReader {
 
   get address(): string | undefined {
     return this.host.address;
+  }
+
+  get connection(): ClientConnection | undefined {
+    return this.host.client;
   }
 
   get signal(): AbortSignal {

@@ -4,6 +4,10 @@ import { errorCodes } from '../../../etcd/http2/frames.ts';
 import { Http2Connection } from '../../../etcd/http2/http2-connection.ts';
 import type { Http2Stream } from '../../../etcd/http2/http2-stream.ts';
 import { GrpcError, grpcCodes } from '../../../etcd/messages/grpc-status.ts';
+import type {
+  ClientConnection,
+  ClientHeaders,
+} from '../../../service/clients/client-connection.ts';
 import type { ByteBudget } from '../../byte-budget.ts';
 import type { SendBudget } from '../../send-budget.ts';
 import type { StallLimits } from '../../stall-limits.ts';
@@ -39,6 +43,7 @@ export interface GrpcServerOptions {
   readonly setup: GrpcCallSetup;
   /** Returns the common name of the client's verified certificate, if any. */
   readonly commonNameOf?: ((socket: Duplex) => string | undefined) | undefined;
+  connectionOf(socket: Socket, headers: ClientHeaders): ClientConnection;
   /** Handles a stream that is not a gRPC call. */
   other(stream: Http2Stream, socket: Socket): void;
 }
@@ -87,6 +92,7 @@ export class GrpcServer {
       order: new CallOrder(),
       commonName: this.#options.commonNameOf?.(socket),
       address: socket.remoteAddress,
+      client: undefined,
       socket,
       http2,
       first: new FirstRequestTimer(http2, socket, begunAt, firstRequestMs),
@@ -156,6 +162,7 @@ export class GrpcServer {
       this.#options.other(stream, connection.socket);
       return;
     }
+    connection.client ??= this.#options.connectionOf(connection.socket, stream.headers);
     const path = stream.headers[':path'] ?? '';
     const method = this.#methods.get(path);
     const Call = method === undefined || method.kind === 'unary' ? UnaryCall : StreamedCall;

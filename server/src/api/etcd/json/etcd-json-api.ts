@@ -161,6 +161,7 @@ export class EtcdJsonApi {
         callerAt(
           call.address,
           service.authentication.identifyByToken({ token: call.metadata('token') }, verification),
+          service.clients.of(request.socket, 'http', request.headers),
         ),
       address: request.socket.remoteAddress,
       metadata: metadataOf(request.headers, token ?? request.headers.authorization),

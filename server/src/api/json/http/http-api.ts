@@ -10,7 +10,8 @@ import {
 } from '@lockstep/client/internal/protocol';
 import type { Ticket } from '../../../service/auth/authenticator.ts';
 import { parseAuthorization } from '../../../service/auth/authorization-header.ts';
-import type { Caller } from '../../../service/caller.ts';
+import { type Caller, callerAt } from '../../../service/caller.ts';
+import type { ClientConnection } from '../../../service/clients/client-connection.ts';
 import type { Service } from '../../../service/service.ts';
 import type { SnapshotStream } from '../../../store.ts';
 import { Heartbeats } from '../../heartbeats.ts';
@@ -187,7 +188,11 @@ export class HttpApi {
     const caller =
       ticket === undefined
         ? await this.#callerOf(request)
-        : callerOfTicket(this.#service, ticket, params);
+        : callerAt(
+            request.socket.remoteAddress,
+            callerOfTicket(this.#service, ticket, params),
+            this.#connectionOf(request),
+          );
     // While the password was being checked, the client may have left or the member shut down.
     if (response.destroyed) return;
     if (this.#stopping) throw new RequestError('server_stopped');
@@ -205,7 +210,16 @@ export class HttpApi {
   async #callerOf(request: IncomingMessage): Promise<Caller> {
     const presented = parseAuthorization(request.headers.authorization);
     const commonName = this.#commonNameOf?.(request.socket);
-    return this.#service.identify({ ...presented, commonName }, request.socket.remoteAddress);
+    const { remoteAddress } = request.socket;
+    return this.#service.identify(
+      { ...presented, commonName },
+      remoteAddress,
+      this.#connectionOf(request),
+    );
+  }
+
+  #connectionOf({ socket, headers }: IncomingMessage): ClientConnection {
+    return this.#service.clients.of(socket, 'http', headers);
   }
 
   async #snapshot(

@@ -191,6 +191,7 @@ export class ProtocolConnection {
       if (method === 'auth.login') this.#logIn(call, parseParams(method, call.params));
       else if (isUnaryMethodName(method)) this.#startUnary(call, method);
       else if (method === 'watch.turn') this.#askTurn(call, parseParams(method, call.params));
+      else if (method === 'watch.report') this.#report(call, parseParams(method, call.params));
       else this.#startWatchCall(call, method);
     } catch (error) {
       this.#refuse(call, error);
@@ -217,13 +218,14 @@ export class ProtocolConnection {
   /** Protocol [W-104]: calls after the login run as the new user. */
   #logIn(call: ClientCall, params: ParamsOf<'auth.login'>): void {
     this.#loggingIn = true;
-    const { address } = this.#caller;
+    const { address, connection } = this.#caller;
     // A login attempt drops the certificate identity, even if it fails.
-    if (this.#caller.identity?.revision === undefined) this.#caller = callerAt(address, anyone);
+    if (this.#caller.identity?.revision === undefined)
+      this.#caller = callerAt(address, anyone, connection);
     const entered = (async () => {
       const result = await this.#api.call('auth.login', params, { caller: this.#caller });
       const { token } = result;
-      const caller = await this.#api.service.identify({ token }, address);
+      const caller = await this.#api.service.identify({ token }, address, connection);
       this.#caller = afterLogin(this.#caller, caller);
       return result;
     })();
@@ -246,7 +248,17 @@ export class ProtocolConnection {
     );
   }
 
-  #startWatchCall(call: ClientCall, method: Exclude<ConnectionMethodName, 'watch.turn'>): void {
+  #report(call: ClientCall, params: ParamsOf<'watch.report'>): void {
+    const { service } = this.#api;
+    const { connection } = this.#caller;
+    if (connection !== undefined) service.clients.readers.add(connection, params);
+    this.#answer(call, { header: service.header() });
+  }
+
+  #startWatchCall(
+    call: ClientCall,
+    method: Exclude<ConnectionMethodName, 'watch.turn' | 'watch.report'>,
+  ): void {
     const watches = this.#openWatches();
     if (method === 'watch.cancel') {
       this.#answer(call, watches.cancel(parseParams(method, call.params)));
