@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import { WebSocket } from 'ws';
 import { bytesSubprotocol, subprotocol } from '../../protocol/index.ts';
 import { isObject } from '../base/is-object.ts';
+import { hostName } from '../runtime/host-name-node.ts';
 import { encodeTextFrames, parseBinaryMessage } from './frames-node.ts';
 import { lookupOptionFor } from './known-addresses-node.ts';
 import { proxyFor } from './proxy-node.ts';
@@ -14,6 +15,7 @@ import {
   type OwnTransport,
   type TransportEnd,
 } from './transport.ts';
+import { userAgentOf } from './user-agent-node.ts';
 
 /**
  * Larger than any frame from a member: an event can have two values of 10 MiB, and JSON takes six
@@ -26,6 +28,7 @@ export const dialNode: Dial = (url, handler, tls): OwnTransport => {
   const host = proxy?.host ?? new URL(url).hostname;
   const socket = new WebSocket(url, [subprotocol, bytesSubprotocol], {
     createConnection: proxy?.connect,
+    headers: { 'user-agent': userAgentOf(hostName(), process) },
     // Compressing small messages costs more CPU time than it saves.
     perMessageDeflate: false,
     maxPayload: frameBytesMax,

@@ -11,6 +11,7 @@ import {
   optionRule,
   warn,
 } from '@lockstep/client/internal';
+import type { ReaderState } from '@lockstep/client/internal/protocol';
 import { openCacheFile } from '#cache-file';
 import { folderPrefix } from '../documents/document.ts';
 import { LayoutCache } from '../documents/layout-cache.ts';
@@ -22,6 +23,7 @@ import { type FollowedFolders, followFolders } from './folder-watch.ts';
 import { LostKeys, valuesAmong } from './lost-keys.ts';
 import { incompleteFolder, provesSameStore } from './other-endpoints.ts';
 import { isSameData } from './plain-data.ts';
+import { reportChanges } from './reader-report.ts';
 import { ValidValue } from './valid-value.ts';
 
 export interface DocumentOptions extends CallOptions {
@@ -109,6 +111,8 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   readonly #warnings = new DocumentWarnings();
   /** Undefined if the cache has changed since the last refresh. */
   #content: Content<Value> | undefined;
+  /** The latest revision that the schema accepted. */
+  #validRevision = 0;
 
   /**
    * Resolves once the folder has been loaded. An empty folder yields an empty object.
@@ -203,6 +207,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
       const document = new LiveDocument(followed, lost, valid, file, folders, client.clock);
       // Validate even while nobody reads, so that the last valid value is a recent one.
       if ((schema ?? fallback ?? file) !== undefined) document.#refreshOnChanges();
+      reportChanges(client, cache, folders, () => document.#readerState());
       return document;
     } catch (error) {
       followed.cache.close();
@@ -373,6 +378,22 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     return false;
   }
 
+  /** Without a schema, nothing can be rejected, so this doesn't rebuild the document. */
+  #readerState(): ReaderState {
+    const { isClosed, revision: seenRevision } = this.#cache;
+    if (isClosed) return { revision: seenRevision, seenRevision, staleReason: 'closed' };
+    if (this.#valid.hasSchema && !this.#tryRefresh())
+      return {
+        revision: this.#validRevision,
+        seenRevision,
+        staleReason: 'invalid',
+        rejectedKeys: [],
+      };
+    const { rejectedKeys } = this.#valid;
+    const revision = rejectedKeys === undefined ? seenRevision : this.#validRevision;
+    return { revision, seenRevision, staleReason: this.staleReason, rejectedKeys };
+  }
+
   #fingerprint(): readonly unknown[] {
     try {
       const { value, omitted } = this.#refresh();
@@ -398,6 +419,7 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
     const { isIntact, filled } = this.#emptied;
     const value = this.#valid.update({ text, isIntact, hasEmptyFolder, keyOf, isUntyped });
     const { lastValid, isRejected } = this.#valid;
+    if (!isRejected) this.#validRevision = this.revision;
     if (lastValid !== undefined) {
       const valid = isRejected ? undefined : { text: lastValid, filled, isIntact };
       this.#file?.save(this.#lost.toSaved(this.#cache), valid);
@@ -407,10 +429,13 @@ export class LiveDocument<Value = Record<string, unknown>> implements AsyncDispo
   }
 
   /** Refreshes the content, leaving any error, such as an abort, to the next read of `value`. */
-  #tryRefresh(): void {
+  #tryRefresh(): boolean {
     try {
       this.#refresh();
-    } catch {}
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   /** Refreshes the content shortly after each change, even while nobody reads it. */

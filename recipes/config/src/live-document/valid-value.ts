@@ -55,6 +55,7 @@ export class ValidValue<Value> {
   #latest: Pick<StoredDocument, 'text' | 'hasEmptyFolder'> | undefined;
   /** Set while the schema rejects that document, so that each problem causes one warning. */
   #problem: string | undefined;
+  #rejectedKeys: readonly string[] = [];
   /** The fields of the value in use whose numbers JavaScript has rounded. */
   #rounded: readonly FieldPath[] = [];
   /** The keys with such numbers that a warning has named. */
@@ -108,6 +109,11 @@ export class ValidValue<Value> {
   /** Whether the schema rejects the latest stored document. */
   get isRejected(): boolean {
     return this.#problem !== undefined;
+  }
+
+  /** The keys that the schema rejects; undefined if it accepts the latest stored document. */
+  get rejectedKeys(): readonly string[] | undefined {
+    return this.isRejected ? this.#rejectedKeys : undefined;
   }
 
   /**
@@ -190,6 +196,8 @@ export class ValidValue<Value> {
         error,
       );
     this.#problem = problem;
+    // A field inside a value, such as the name of a map's entry, is part of that value.
+    this.#rejectedKeys = [...new Set(pathsOf(rejection.issues).map(keyOf))];
   }
 
   /** Combines the valid keys with the fallback, but only while no valid document is known. */
